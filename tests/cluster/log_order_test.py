@@ -3,18 +3,31 @@
 import concurrent.futures
 import contextlib
 import os
+import random
 import threading
+import types
 import unittest
 
 import harness
 from harness import OK, STANDALONE, wait_until
+from redis_servers import needs_redis_7_0
 from replicated_log_test import BOOTSTRAP, FLAGS, SECONDS
+from types_test import KEYS, RedisServer, answer, words_of, words_on_many
 
 WRITERS = 6
 # Both return what the connection has written before them. The second is so long that it travels to the leader by its SHA-1.
 COUNT = "return {redis.call('INCR', KEYS[1] .. ':scripts'), tonumber(redis.call('GET', KEYS[1] .. ':after'))}"
 SCRIPTS = (COUNT, "-- " + "long " * 2000 + "\n" + COUNT) * 3
 OBSERVE = "return {redis.call('STRLEN', KEYS[1] .. ':value'), tonumber(redis.call('GET', KEYS[1] .. ':after')) or 0}"
+
+
+def draw_command(draw):
+    if draw.random() < .3:
+        return words_on_many(draw)
+    if draw.random() < .2:
+        return ["EVAL", "return redis.call('RPUSH', ARGV[1], redis.call('TYPE', KEYS[1]).ok)", 1, draw.choice(KEYS), "types"]
+    name, *arguments = words_of(draw)
+    return [name, draw.choice(KEYS), *arguments] if draw.random() < .98 else ["LPOP", "types", 100]
 
 
 class OrderTest(unittest.TestCase):
@@ -82,6 +95,20 @@ class OrderTest(unittest.TestCase):
             with node.resp(STANDALONE) as client:
                 wait_until(lambda: client.ask("ACL", "GETUSER", "worker"), "the user to reach every node")
         self.assert_order(cluster, login=("worker", "secret"))
+
+    @needs_redis_7_0
+    def test_long_pipelines_get_the_replies_of_redis(self):
+        draw = random.Random(int(os.environ.get("EDDY_SEED", "1")))
+        cluster = self.start()
+        clients = [self.enterContext(node.resp(STANDALONE)) for node in cluster.nodes]
+        with RedisServer() as redis:
+            for client in clients * 10:
+                commands = [draw_command(draw) for _ in range(300)]
+                for words in commands:
+                    client.send(*words)
+                for place, words in enumerate(commands):
+                    found = answer(types.SimpleNamespace(ask=lambda *_: client.receive()), words)
+                    self.assertEqual(found, answer(redis, words), commands[max(place - 20, 0):place + 1])
 
 
 if __name__ == "__main__":
