@@ -276,7 +276,7 @@ void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& buc
                        {Code::kInvalidArgument,
                         fmt::format("nothing done: bucket {} is closed, or being dropped: it takes "
                                     "nothing but deletes",
-                                    request.bucket)},
+                                    coordination.bucket)},
                        0, 0);
   }
   if (auto* const edit = std::get_if<wire::EditAction>(&request.action)) {

@@ -278,6 +278,39 @@ class NewClusterTest(unittest.TestCase):
         self.assertTrue(uses_log(node, 11))
 
 
+class RefusedWritesTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(harness.Cluster(flags=FLAGS, environment=BOOTSTRAP))
+        self.client = connect(self.cluster.nodes[0])
+        self.client.mset({"a": "x" * 2_000_000, "b": 2})
+
+    def set_properties(self, *words):
+        ended = self.cluster.nodes[0].ctl("bucket", "set", "redis:0", *words)
+        self.assertEqual(ended.returncode, OK, ended)
+
+    def assert_reads_and_deletes(self, error):
+        client = self.client
+        wait_until(lambda: not succeeds(lambda: client.set("c", 3)), "writes to be refused")
+        self.assertRaisesRegex(redis.ResponseError, error, client.set, "c", 3)
+        self.assertEqual([client.mget("b", "absent"), client.exists("a", "b"), client.delete("a", "b")], [["2", None], 2, 2])
+
+    def test_a_closed_database_reads_and_deletes_several_keys(self):
+        self.set_properties("closed=true")
+        self.assert_reads_and_deletes("bucket redis:0 is closed")
+
+    def test_a_database_over_its_limit_reads_and_deletes_several_keys(self):
+        self.set_properties("bytes_max=1MiB", "eviction=noeviction", "--yes")
+        self.assert_reads_and_deletes("maxmemory")
+
+    def test_a_database_on_full_disks_reads_and_deletes_several_keys(self):
+        for node in self.cluster.nodes:
+            self.assertEqual(node.ctl("faults", "set", "[]", "--disk-full").returncode, OK)
+        self.assert_reads_and_deletes("disk")
+        # A long script travels to the leader by its SHA-1.
+        for node in self.cluster.nodes * 2:
+            self.assertEqual(connect(node).eval("-- " + "long " * 2000 + "\nreturn redis.call('DEL', KEYS[1])", 1, "absent"), 0)
+
+
 class OlderClusterTest(unittest.TestCase):
     def test_bootstrap_changes_no_cluster_that_exists_and_one_command_converts_a_database(self):
         cluster = self.enterContext(harness.Cluster(flags=FLAGS))

@@ -22,14 +22,21 @@ std::vector<std::string> KeysOfCall(const RespCall& call) {
   return keys;
 }
 
-RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program,
+// Whether nothing was written, and the steps may succeed where the program has failed.
+bool NeedsSteps(const Error& error, bool wants_small_keys) {
+  // The patterns of SORT can name keys of other slots. A closed bucket refuses every program, but
+  // allows reads and deletes.
+  return error.code == Code::kTooLarge || error.reason == Reason::kCrossSlot ||
+         (wants_small_keys && error.code == Code::kInvalidArgument);
+}
+
+RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, bool wants_small_keys,
                         RespPipeline::Steps stepwise) {
   const auto replies = co_await way.Ask(std::move(program));
   const wire::ClientReply& reply = replies[0];
   if (!reply.error) {
     way.Finish([&](RespWriter* writer) { writer->Raw(reply.result); });
-  } else if (reply.error->code == Code::kTooLarge || reply.error->reason == Reason::kCrossSlot) {
-    // Nothing was written. The patterns of SORT can name keys of other slots.
+  } else if (NeedsSteps(*reply.error, wants_small_keys)) {
     stepwise(
         [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });
   } else {
@@ -40,7 +47,8 @@ RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program,
 void RunAsProgram(const RespCall& call, RespProgram program, RespPipeline::Steps stepwise) {
   program.commands = {PackWords(call.arguments)};
   program = RespProgramOf(call, std::move(program));
-  RunSteps(call, SendAsProgram, RespRequestOf(program, KeysOfCall(call)), std::move(stepwise));
+  RunSteps(call, SendAsProgram, RespRequestOf(program, KeysOfCall(call)), program.wants_small_keys,
+           std::move(stepwise));
 }
 
 }  // namespace
