@@ -26,7 +26,7 @@ inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
 // is over its size limit: a program that would add data must then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
 // A list of this word follows the commands of a program that its sender could also run key by key,
-// which needs less memory. It is refused with kTooLarge if a key exceeds its share of so many bytes.
+// which needs less memory. It fails with kTooLarge if a key exceeds its share of so many bytes.
 inline constexpr std::string_view kSmallKeysMark = "EDDY.SMALL";
 inline constexpr size_t kSmallKeysBytesMax = size_t{8} << 20;
 

@@ -42,8 +42,8 @@ using RequestKind =
     std::variant<UnknownCommand, KeyCommand, ProgramCommand, StepsCommand, NewRoundCommand,
                  RestoredCommand, storage::HoldWords, storage::SettleWords>;
 
-// Both borrow from the command. The commands of Paxos and two-phase commit are unknown in a bucket that is
-// not linearizable.
+// Both borrow from the command. The commands of Paxos and two-phase commit are unknown in a bucket
+// that is not linearizable.
 RequestKind DecodeEdit(std::string_view packed, bool linearizable);
 RequestKind DecodeEdit(std::span<const std::string_view> words, bool linearizable);
 

@@ -42,6 +42,13 @@ class DatabaseLogTest : public ::testing::Test {
     bench_.Advance(std::chrono::milliseconds(5));
   }
 
+  void MakeSmallCache() {
+    BucketTable buckets = WithLogs();
+    BucketProperties cache = buckets.Find(database_);
+    cache.bytes_max = 1000;
+    ASSERT_TRUE(buckets.Set(database_, cache));
+    bench_.node().Follow(bench_.now(), std::move(buckets));
+  }
   std::string KeyOf(std::string_view key) const {
     return storage::EncodeKey({ring::TokenOf(database_, key).value, database_, key});
   }
@@ -261,11 +268,7 @@ TEST_F(DatabaseLogTest, ADeposedLeaderResendsAPipelineThatBeginsWithAWriteWithou
 }
 
 TEST_F(DatabaseLogTest, AReadWaitsBehindItsConnectionsWriteThatWaitsForRoomInACache) {
-  BucketTable buckets = WithLogs();
-  BucketProperties cache = buckets.Find(database_);
-  cache.bytes_max = 1000;
-  ASSERT_TRUE(buckets.Set(database_, cache));
-  bench_.node().Follow(bench_.now(), std::move(buckets));
+  MakeSmallCache();
   wire::ClientRequest write = IncrementRequest();
   write.connection = 7;
   bench_.Submit(std::move(write));
@@ -371,12 +374,30 @@ TEST_F(DatabaseLogTest, AScriptWithManyKeysGetsMoreTimeAfterTheOthersAreTold) {
   EXPECT_EQ(bench_.Reply(script)->result, "-ERR stopped\r\n");
 }
 
+TEST_F(DatabaseLogTest, AProgramForSmallKeysIsRefusedBeforeALargeOneIsReadFromAQuorum) {
+  bench_.node().SetProgramRunner([](const ProgramInput&) { return ProgramOutput{"+OK\r\n"}; });
+  wire::ClientRequest request = IncrementRequest();
+  const std::string value(kSmallKeysBytesMax, 'v');
+  request.action = wire::EditAction{PackWords(Words{"SET", value})};
+  bench_.Submit(wire::ClientRequest(request));
+  Elect();
+  AnswerVote();
+  const std::string program = PackWords(Words{PackWords(Words{kSmallKeysMark})});
+  request.action = wire::EditAction{PackWords(Words{kProgramCommand, program, "n"})};
+  const auto error_of_program = [&] {
+    const uint64_t ticket = bench_.Submit(wire::ClientRequest(request));
+    bench_.Advance(std::chrono::milliseconds(1));
+    const wire::ClientReply* const reply = bench_.Reply(ticket);
+    return reply != nullptr && reply->error ? std::optional(reply->error->code) : std::nullopt;
+  };
+  EXPECT_EQ(error_of_program(), Code::kTooLarge) << "while the record is in the log";
+  bench_.Advance(std::chrono::milliseconds(5));
+  AnswerVote();
+  EXPECT_EQ(error_of_program(), Code::kTooLarge) << "from the store, without the other replicas";
+}
+
 TEST_F(DatabaseLogTest, ACacheIsCountedOnlyOnceItsAcknowledgedWritesAreApplied) {
-  BucketTable buckets = WithLogs();
-  BucketProperties cache = buckets.Find(database_);
-  cache.bytes_max = 1000;
-  ASSERT_TRUE(buckets.Set(database_, cache));
-  bench_.node().Follow(bench_.now(), std::move(buckets));
+  MakeSmallCache();
   const auto answer_count = [&] {
     for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
       const auto asked = bench_.Sent<wire::CountRequest>(peer);
