@@ -131,7 +131,7 @@ class Admission {
     std::map<uint64_t, size_t> keys;  // of a line apart: how many wait, by a hash of their key
   };
 
-  // The requests of one order behind the first, which is in a queue.
+  // The later requests of a connection whose first one waits in a queue.
   struct Followers {
     std::deque<Request> waiting;
     MonotonicTime patient_since = MonotonicTime::min();

@@ -21,7 +21,7 @@ target_compile_options(eddy_options INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   # g++ would collect its garbage several times in each large unit
   $<$<AND:$<BOOL:${EDDY_UNITS}>,$<CXX_COMPILER_ID:GNU>>:--param=ggc-min-heapsize=750000>
-  # these passes take a twentieth of the compiler's time, and make the server no faster
+  # optimisations that cost compile time, and do little for code that mostly waits for memory
   "$<$<AND:$<BOOL:${EDDY_UNITS}>,$<CXX_COMPILER_ID:GNU>>:-fno-schedule-insns2;-fno-ipa-icf;-fno-tree-tail-merge;-fno-code-hoisting;-fno-gcse>"
   # libstdc++ 12 deprecates what its own stable_sort calls
   $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
@@ -36,7 +36,7 @@ if(EDDY_SANITIZE)
   target_link_options(eddy_options INTERFACE -fsanitize=${EDDY_SANITIZE})
 else()
   target_compile_options(eddy_options INTERFACE -fstack-protector-strong)
-  # All symbols are bound at the start, so a call of memcpy or operator new needs no stub.
+  # All symbols are bound at the start, so calls of memcpy or operator new can skip the procedure linkage table.
   target_compile_options(eddy_options INTERFACE -fno-plt)
   target_link_options(eddy_options INTERFACE -Wl,-z,relro,-z,now)
 endif()
@@ -49,7 +49,7 @@ function(eddy_library name)
   add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
 
-  # No exception passes through these two, and the code to clean up after one is a tenth of their size. A library that uses JSON
+  # No exception passes through these two, so they need no code to clean up after one. A library that uses JSON
   # must not be added: the linker could then choose a copy of the parser that aborts on bad input.
   if(name MATCHES "^eddy_(node|storage)$")
     target_compile_options(${name} PRIVATE -fno-exceptions)
