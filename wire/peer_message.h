@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <variant>
 #include <vector>
 
@@ -605,7 +606,7 @@ struct LagReply {
   friend bool operator==(const LagReply&, const LagReply&) = default;
 };
 
-using PeerMessage =
+using PeerBodies =
     std::variant<ReadRequest, ReadReply, WriteRequest, WriteReply, ForwardRequest, ForwardReply,
                  LeaseAnnouncement, LeaseAnswer, TreeRequest, TreeReply, SegmentRequest,
                  SegmentReply, JoinRequest, JoinReply, LayoutNews, LayoutBallot, LayoutVote,
@@ -614,4 +615,49 @@ using PeerMessage =
                  CountReply, CacheNotice, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
                  Parcel, ParcelReply, LagRequest, LagReply>;
 
+// The position of `Body` among the alternatives, or their number if it is none of them.
+template <class Body, class Variant = PeerBodies>
+inline constexpr size_t kBodyIndex = 0;
+template <class Body, class... Bodies>
+inline constexpr size_t kBodyIndex<Body, std::variant<Bodies...>> = [] {
+  size_t index = 0;
+  static_cast<void>(((std::is_same_v<Body, Bodies> || (++index, false)) || ...));
+  return index;
+}();
+template <class Body>
+concept PeerBody = kBodyIndex<Body> < std::variant_size_v<PeerBodies>;
+
+// One of the bodies. It is used like the variant, but its special members are compiled only once:
+// libstdc++ generates N * N functions to copy, move and destroy a variant of N alternatives, which
+// would be a third of all functions in a unit.
+class PeerMessage : public PeerBodies {
+ public:
+  using PeerBodies::PeerBodies;
+  PeerMessage();
+  // NOLINTBEGIN(google-explicit-constructor)
+  template <PeerBody Body>
+  PeerMessage(Body&& body) : PeerMessage(kBodyIndex<Body>, &body) {}
+  template <PeerBody Body>
+  PeerMessage(const Body& body) : PeerMessage(Body(body)) {}
+  template <PeerBody Body>
+  PeerMessage(Body& body) : PeerMessage(Body(body)) {}
+  // NOLINTEND(google-explicit-constructor)
+
+  PeerMessage(const PeerMessage& other);
+  PeerMessage(PeerMessage&& other) noexcept;
+  PeerMessage& operator=(const PeerMessage& other);
+  PeerMessage& operator=(PeerMessage&& other) noexcept;
+  ~PeerMessage();
+
+ private:
+  // Moves from `body`, which has the type of the alternative `index`.
+  PeerMessage(size_t index, void* body);
+};
+
 }  // namespace eddy::wire
+
+template <>
+struct std::variant_size<eddy::wire::PeerMessage> : variant_size<eddy::wire::PeerBodies> {};
+template <size_t kIndex>
+struct std::variant_alternative<kIndex, eddy::wire::PeerMessage>
+    : variant_alternative<kIndex, eddy::wire::PeerBodies> {};

@@ -1,6 +1,7 @@
 // Which of the messages between nodes are about the cluster as a whole; all others are a node's.
 #pragma once
 
+#include <array>
 #include <type_traits>
 #include <variant>
 
@@ -16,7 +17,11 @@ inline constexpr bool kIsOfCluster =
     std::is_same_v<Body, wire::GossipState>;
 
 inline bool IsOfCluster(const wire::PeerMessage& message) {
-  return std::visit([]<class Body>(const Body&) { return kIsOfCluster<Body>; }, message);
+  // A table, because std::visit is expensive to compile for so many alternatives.
+  static constexpr auto kTable = []<class... Bodies>(const std::variant<Bodies...>*) {
+    return std::array{kIsOfCluster<Bodies>...};
+  }(static_cast<const wire::PeerBodies*>(nullptr));
+  return kTable[message.index()];
 }
 
 }  // namespace eddy::cluster
