@@ -84,7 +84,7 @@ eddy_library(eddy_server
           net/client_memory.cc
           net/announcement.cc
           auth/first_user.cc
-          config/cores.cc core_processes.cc monitor/event_log.cc fatal_signals.cc
+          config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
           memory/forwarded_writes.cc memory/memory_governor.cc memory/write_cost.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_dynamodb eddy_tls
@@ -94,6 +94,6 @@ target_link_libraries(eddy_server PUBLIC eddy_version)
 eddy_program(eddyd SOURCES main.cc
   LINKS eddy_server)
 eddy_allocator(eddyd)
-eddy_link_optimised_first(eddyd eddy_node eddy_storage eddy_types eddy_resp eddy_server eddy_wire eddy_rocks_engine eddy_tables eddy_dynamodb)
+eddy_link_optimised_first(eddyd eddy_node eddy_storage eddy_types eddy_resp eddy_server eddy_wire eddy_rocks_engine eddy_tables)
 # So that the stack trace of a fatal signal has names, also in a stripped program.
 set_target_properties(eddyd PROPERTIES ENABLE_EXPORTS ON)

@@ -42,20 +42,30 @@ else()
 endif()
 include(${CMAKE_CURRENT_LIST_DIR}/pgo.cmake)
 
-# eddy_library(NAME SOURCES a.cc ... LINKS x y): a static library.
+# eddy_library(NAME SOURCES a.cc ... LINKS x y): a static library, or a part of the one that units.cmake merges it into.
 function(eddy_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
-  eddy_units(sources ${name} ${ARG_SOURCES})
-  add_library(${name} STATIC ${sources})
+  set(host ${eddy_host_of_${name}})
+  if(host)
+    add_library(${name} INTERFACE)
+    eddy_sources(${host} ${ARG_SOURCES})
+    target_link_libraries(${name} INTERFACE ${host} ${ARG_LINKS})
+    return()
+  endif()
+  add_library(${name} STATIC)
+  eddy_sources(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PUBLIC eddy_options ${ARG_LINKS})
+  foreach(part ${eddy_parts_of_${name}})
+    target_link_libraries(${name} PUBLIC $<TARGET_NAME_IF_EXISTS:${part}>)
+  endforeach()
 
-  # No exception passes through these two, so they need no code to clean up after one. A library that uses JSON
+  # No exception passes through these, so they need no code to clean up after one. A library that uses JSON
   # must not be added: the linker could then choose a copy of the parser that aborts on bad input.
-  if(name MATCHES "^eddy_(node|storage)$")
+  if(name MATCHES "^eddy_(cluster|node|storage|types)$")
     target_compile_options(${name} PRIVATE -fno-exceptions)
   endif()
   # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
-  if(EDDY_UNITS AND NOT EDDY_PROFILE AND name MATCHES "^eddy_(lattice|node|resp|rocks_engine|server|storage|types|wire)$")
+  if(EDDY_UNITS AND NOT EDDY_PROFILE AND name MATCHES "^eddy_(node|resp|rocks_engine|server|storage|types|wire)$")
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
   endif()
 endfunction()
@@ -63,8 +73,8 @@ endfunction()
 # eddy_program(NAME SOURCES ... LINKS ...): an executable in bin/.
 function(eddy_program name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINKS" ${ARGN})
-  eddy_units(sources ${name} ${ARG_SOURCES})
-  add_executable(${name} ${sources})
+  add_executable(${name})
+  eddy_sources(${name} ${ARG_SOURCES})
   target_link_libraries(${name} PRIVATE eddy_options ${ARG_LINKS})
 endfunction()
 

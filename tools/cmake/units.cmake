@@ -1,87 +1,122 @@
-# Compiles the sources of a target together. Most of the compiler's time goes into parsing and instantiating the same
-# templates in every source file, and a unit of many files pays for that once. In return, private names must be unique
-# within a target.
+# Compiles many sources as one unit. Much of the compiler's time goes into parsing and instantiating the same templates in
+# every source file, and a unit pays for that once. In return, private names must be unique within a unit.
+# docs/internals/decisions/optimised-builds.md explains how large a unit should be.
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
 
-# The kinds of unit, named after their optimisation, with the paths of their sources. The first that matches counts. Each level has
-# a second unit, so that a change in one of the largest libraries compiles only a part of it.
-set(eddy_unit_kinds og_second og o1_second o1 o2_second o2)
+# eddy_merge(HOST LIBRARY...): these libraries are too small for units of their own, so their sources are compiled into HOST.
+macro(eddy_merge host)
+  set(eddy_parts_of_${host} ${ARGN})
+  foreach(library ${ARGN})
+    set(eddy_host_of_${library} ${host})
+  endforeach()
+endmacro()
+if(EDDY_UNITS)
+  eddy_merge(eddy_wire eddy_base eddy_lattice eddy_replies eddy_ring)
+  eddy_merge(eddy_client_core eddy_tls)
+  eddy_merge(eddy_types eddy_access eddy_expressions eddy_items eddy_rdb)
+  eddy_merge(eddy_cluster eddy_gossip)
+  eddy_merge(eddy_resp eddy_authority eddy_changes)
+  eddy_merge(eddy_server eddy_dynamodb eddy_dynamodb_requests)
+  eddy_merge(eddy_tools eddy_client eddy_table_tools)
+endif()
+
+# eddy_unit(NAME PATTERN...): a target's sources whose paths match form one unit, unless an earlier unit has taken them. The
+# name begins with the level of optimisation.
+macro(eddy_unit name)
+  list(APPEND eddy_units ${name})
+  set(eddy_paths_of_${name} ${ARGN})
+endmacro()
 # Code that runs when a process starts or an operator asks.
-set(eddy_og_second_code "^server/admin/" "^tools/ctl/(cluster|diagnose)/")
-set(eddy_og_code
+eddy_unit(og_admin "^server/admin/" "^tools/ctl/(cluster|diagnose)/.*_command")
+eddy_unit(og
   "^server/(config|insight)/"
-  "^server/(core_processes|fatal_signals|main|reload|service_manager|shutdown)\\.cc"
-  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))\\.cc"
+  "^server/(core_processes|fatal_signals|main|reload|run_node|service_manager|shutdown)[.]cc"
+  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))[.]cc"
   "^tools/(chaos|ctl|tables)/")
 # Code that a Redis GET or SET does not run.
-set(eddy_o1_second_code
-  "^node/commands/(transactions/|chunks/voted_chunks\\.cc)"
-  "^node/(core_layouts|core_reaping|lease_keeper|caches/evictor)\\.cc"
-  "^node/requests/(key_count|key_list)\\.cc"
-  "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)\\.cc"
-  "^tools/(migrate|rdb|backup/export)/")
-set(eddy_o1_code
+eddy_unit(o1_requests
+  "^node/commands/(transactions/|chunks/voted_chunks[.]cc)"
+  "^node/(core_failures|core_layouts|core_reaping|hang_detector|lease_keeper|caches/evictor)[.]cc"
+  "^node/requests/(key_count|key_list)[.]cc"
+  "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)[.]cc"
+  "^tools/(migrate|backup/export)/")
+eddy_unit(o1
+  "^gossip/"
   "^node/(cluster|upkeep|regions)/"
   "^server/http/"
-  "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)\\.cc"
-  "^server/store/cache_limits\\.cc"
-  "^server/changes/change_(hub|question)\\.cc"
-  "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|metrics|monitor|node_events|node_metrics|space_reclaimer)\\.cc"
-  "^server/net/(announcement|gossip_door|peer_dialling|tcp_listener)\\.cc"
-  "^server/resp/resp_size_limits\\.cc"
-  "^server/resp/commands/(rdb_pager|resp_(acl|cluster|config|dump|eddy|geo|info|introspection|lcs|move))\\.cc"
-  "^server/resp/commands/resp_(sentinel|settings|slowlog|snapshot|sort|users|walk)\\.cc"
-  "^server/resp/programs/resp_(functions|libraries)\\.cc"
-  "^storage/rocks/(wal/rocks_log_(check|mend)|rocks_(compactor|directory|meta_copy|open|purge|reclaim|recovery|salvage))\\.cc"
+  "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)[.]cc"
+  "^server/store/cache_limits[.]cc"
+  "^server/changes/change_(hub|question)[.]cc"
+  "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|metrics|monitor|node_events|node_metrics|space_reclaimer)[.]cc"
+  "^server/net/(announcement|gossip_door|peer_dialling|tcp_listener)[.]cc"
+  "^server/resp/resp_size_limits[.]cc"
+  "^server/resp/commands/(rdb_pager|resp_(acl|cluster|config|dump|eddy|geo|info|introspection|lcs|move))[.]cc"
+  "^server/resp/commands/resp_(sentinel|settings|slowlog|snapshot|sort|users|walk)[.]cc"
+  "^server/resp/programs/resp_(functions|libraries)[.]cc"
   "^tools/(backup/|[^/]+$)")
 # All other code.
-set(eddy_o2_second_code "^model/types/commands/" "^node/(commands|log|caches)/" "^server/resp/(programs|pubsub)/"
-  "^server/net/")
-set(eddy_o2_code ".")
+eddy_unit(o2_commands
+  "^model/(types/commands|tables|rdb)/"
+  "^node/(caches|commands|log|resend)/"
+  "^server/(changes/change_|resp/programs/|resp/pubsub/)"
+  "^server/(dynamodb|net)/")
+eddy_unit(o2 ".")
 
-function(eddy_unit_kind out path)
-  foreach(kind ${eddy_unit_kinds})
-    foreach(pattern ${eddy_${kind}_code})
+# Units below -O2 also skip these passes of g++, which saves an eighth of their time. At -O2 that would slow down requests.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  set(eddy_passes_off combine-stack-adjustments compare-elim cprop-registers dse forward-propagate if-conversion if-conversion2
+    ipa-modref move-loop-invariants shrink-wrap thread-jumps tree-dominator-opts tree-loop-optimize tree-pta tree-reassoc tree-sink
+    tree-slsr)
+  list(TRANSFORM eddy_passes_off PREPEND -fno-)
+endif()
+
+function(eddy_unit_of out path)
+  foreach(unit ${eddy_units})
+    foreach(pattern ${eddy_paths_of_${unit}})
       if(path MATCHES "${pattern}")
-        set(${out} ${kind} PARENT_SCOPE)
+        set(${out} ${unit} PARENT_SCOPE)
         return()
       endif()
     endforeach()
   endforeach()
 endfunction()
 
-# eddy_units(OUT TARGET SOURCE...): sets OUT to the files to compile in place of the sources.
-function(eddy_units out target)
-  set(files)
-  foreach(kind ${eddy_unit_kinds})
-    set(includes_${kind} "")
-  endforeach()
+# eddy_sources(TARGET SOURCE...): adds sources of the current folder to the target, which need not exist yet.
+function(eddy_sources target)
   foreach(source ${ARGN})
     # Generated files have absolute paths, and stay apart so that nothing else waits for them.
     if(NOT EDDY_UNITS OR IS_ABSOLUTE ${source})
-      list(APPEND files ${source})
+      target_sources(${target} PRIVATE ${source})
       continue()
     endif()
     file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-    eddy_unit_kind(kind ${path})
-    string(APPEND includes_${kind} "#include \"${path}\"\n")
+    eddy_unit_of(unit ${path})
+    set_property(GLOBAL APPEND_STRING PROPERTY eddy_unit_${target}_${unit} "#include \"${path}\"\n")
+    set_property(GLOBAL APPEND PROPERTY eddy_unit_targets ${target})
   endforeach()
-
-  foreach(kind ${eddy_unit_kinds})
-    if(NOT includes_${kind} STREQUAL "")
-      set(unit ${PROJECT_BINARY_DIR}/units/${target}_${kind}.cc)
-      file(CONFIGURE OUTPUT ${unit} CONTENT "${includes_${kind}}")
-      list(APPEND files ${unit})
-    endif()
-  endforeach()
-  # With a profile, the compiler knows better what is cold.
-  if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE)
-    set(unit ${PROJECT_BINARY_DIR}/units/${target})
-    set_source_files_properties(${unit}_og.cc ${unit}_og_second.cc PROPERTIES COMPILE_OPTIONS -Og)
-    set_source_files_properties(${unit}_o1.cc ${unit}_o1_second.cc PROPERTIES COMPILE_OPTIONS -O1)
-  endif()
-  set(${out} ${files} PARENT_SCOPE)
 endfunction()
+
+# Runs when all folders have named their sources.
+function(eddy_write_units)
+  get_property(targets GLOBAL PROPERTY eddy_unit_targets)
+  list(REMOVE_DUPLICATES targets)
+  foreach(target ${targets})
+    foreach(unit ${eddy_units})
+      get_property(includes GLOBAL PROPERTY eddy_unit_${target}_${unit})
+      if(NOT includes)
+        continue()
+      endif()
+      set(file ${PROJECT_BINARY_DIR}/units/${target}_${unit}.cc)
+      file(CONFIGURE OUTPUT ${file} CONTENT "${includes}")
+      target_sources(${target} PRIVATE ${file})
+      # With a profile, the compiler knows better what is cold.
+      if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE AND unit MATCHES "^o([g1])")
+        set_property(SOURCE ${file} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS -O${CMAKE_MATCH_1} ${eddy_passes_off})
+      endif()
+    endforeach()
+  endforeach()
+endfunction()
+cmake_language(DEFER CALL eddy_write_units)
 
 # eddy_link_optimised_first(PROGRAM LIBRARY...): of the copies of a template that several units have made, the linker keeps
 # the first. So the units of these libraries come first, in the order of their optimisation.
@@ -89,7 +124,7 @@ function(eddy_link_optimised_first program)
   if(EDDY_UNITS AND NOT EDDY_PROFILE)
     foreach(level o2 o1)
       foreach(library ${ARGN})
-        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_${level}(_second)?[.]cc>")
+        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_${level}(_[a-z]+)?[.]cc>")
       endforeach()
     endforeach()
   endif()

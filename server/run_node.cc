@@ -1,0 +1,96 @@
+#include "server/run_node.h"
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "server/config/command_line.h"
+#include "server/config/cores.h"
+#include "server/core_processes.h"
+#include "server/fatal_signals.h"
+#include "server/monitor/log_sink.h"
+#include "server/process.h"
+#include "server/service_manager.h"
+
+namespace eddy::server {
+namespace {
+
+LineLog::Form LogFormOf(const Config& config) {
+  const bool json = config.log_format == LogFormat::kJson ||
+                    (config.log_format == LogFormat::kAuto && isatty(STDERR_FILENO) == 0);
+  return json ? LineLog::Form::kJson : LineLog::Form::kText;
+}
+
+LineLog LogOf(const Config& config) {
+  return LineLog({.fd = STDERR_FILENO,
+                  .form = LogFormOf(config),
+                  .least = config.log_level,
+                  .node = config.name});
+}
+
+ExitCode RunMember(Config config, const Process::Reread& reread,
+                   const std::function<void()>& started) {
+  LineLog log = LogOf(config);
+  LogFatalSignals(LogFormOf(config), config.name);
+  for (bool reopened = false;; reopened = true) {
+    Process process(config, &log, {.levels = &log, .reread = reread, .reopened = reopened});
+    if (const auto problem = process.Start()) {
+      log.Log(LogLevel::kError, problem->text);
+      return problem->exit;
+    }
+    if (!reopened) started();
+    const ExitCode exit = process.Run();
+    const auto next = process.ReopenWith();
+    if (!next) return exit;
+    config = *next;
+  }
+}
+
+ExitCode RunWith(const std::function<CommandLine()>& read) {
+  const CommandLine line = read();
+  if (line.exit) {
+    fputs(line.text.c_str(), *line.exit == ExitCode::kOk ? stdout : stderr);
+    return *line.exit;
+  }
+  LineLog log = LogOf(line.config);
+  const auto reread = [&](unsigned core) -> Process::Reread {
+    return [&, core]() -> Result<Config> {
+      const CommandLine now = read();
+      if (now.exit) return Fail(Code::kInvalidArgument, now.text);
+      return ConfigOfCore(now.config, core);
+    };
+  };
+  const auto run = [&](const Config& config, unsigned core, const std::function<void()>& started) {
+    const auto advice = core == 1 ? CoresLeftOut(line.config) : std::nullopt;
+    if (!advice) return RunMember(config, reread(core), started);
+    log.Log(LogLevel::kError, *advice);
+    return ExitCode::kDataDirectory;
+  };
+  const auto run_core = [&](unsigned core, const std::function<void()>& started) {
+    // One that is started again must not undo a reload, which may have ended trust_local.
+    const Result<Config> config = reread(core)();
+    if (config) return run(*config, core, started);
+    log.Log(LogLevel::kError, config.error().text);
+    return ExitCode::kConfig;
+  };
+  LogFatalSignals(LogFormOf(line.config), line.config.name);
+  const ExitCode exit = line.config.cores == 1 ? run(line.config, 1, [] {})
+                                               : RunCoreProcesses(line.config, &log, run_core);
+  RemovePidFile(line.config.pid_file);
+  return exit;
+}
+
+}  // namespace
+
+int RunNode(int argc, char** argv) {
+  std::vector<std::string> environment;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    environment.emplace_back(*variable);
+  }
+  return static_cast<int>(RunWith([&] { return ReadCommandLine(argc, argv, environment); }));
+}
+
+}  // namespace eddy::server
