@@ -24,4 +24,6 @@ std::optional<std::vector<std::string_view>> UnpackWords(std::string_view packed
   return words;
 }
 
+std::string_view FirstWord(std::string_view packed) { return ByteReader(packed).Bytes(); }
+
 }  // namespace eddy

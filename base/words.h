@@ -15,4 +15,7 @@ std::string PackWords(std::span<const std::string_view> words);
 // Borrowed from `packed`; nullopt for what PackWords has not made, and for no words at all.
 std::optional<std::vector<std::string_view>> UnpackWords(std::string_view packed);
 
+// The command's name, without reading the rest. Borrowed; empty if there is none.
+std::string_view FirstWord(std::string_view packed);
+
 }  // namespace eddy

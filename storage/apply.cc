@@ -8,7 +8,6 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
-#include "base/words.h"
 #include "model/tables/item_edit.h"
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
@@ -212,7 +211,7 @@ Result<VotedChange> Hold(EditVerb* edit, const HoldWords& hold, const Voted& bef
   edit->terms.now = hold.now;
   std::string unheard;
   Result<std::string> held =
-      RunEdit(edit, *UnpackWords(hold.words), before.record, remembered_since, &unheard);
+      RunEdit(edit, hold.unpacked, before.record, remembered_since, &unheard);
   if (!held.has_value()) return std::unexpected(held.error());
   if (held->size() + before.record.size() > kWrittenRecordBytesMax) {
     return Fail(Code::kTooLarge,

@@ -4,7 +4,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/words.h"
 #include "model/tables/item_edit.h"
 #include "node/log/database_logs.h"
 #include "node/resend/receipts.h"
@@ -26,8 +25,7 @@ storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
 // Of an item command, also within a transaction's lock. Other edits write no item.
 uint64_t KnownTableIdIn(const ParsedCommand& command) {
   const auto hold = storage::HoldIn(command.unpacked());
-  const auto several = hold ? UnpackWords(hold->words) : std::nullopt;
-  return tables::HeaderIn(several ? several->back() : command.packed()).known_id;
+  return tables::HeaderIn(hold ? hold->unpacked.back() : command.packed()).known_id;
 }
 
 }  // namespace

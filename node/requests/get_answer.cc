@@ -64,15 +64,15 @@ void GetOp::AnswerJoin(OpContext& context) {
                                     .term = queue->term});
     return;
   }
-  const auto words = action_.words.empty() ? std::nullopt : UnpackWords(action_.words);
-  if (words && words->front() == kLookCommand) {
+  const std::string_view command = FirstWord(action_.words);
+  if (command == kLookCommand) {
     const std::string_view holder = storage::HolderIn(encoded_);
     wire::ClientReply shown;
     types::ReplyWriter writer(&shown.result);
     holder.empty() ? writer.Bulk(encoded_) : writer.Status(holder);
     return Answer(context, coordination_.origin, std::move(shown));
   }
-  if (words && types::MannerOf(words->front()) != types::Manner::kLooks) {
+  if (!action_.words.empty() && types::MannerOf(command) != types::Manner::kLooks) {
     return AnswerWith(context, CommandDoesNotOnlyRead());
   }
   const bool is_large =

@@ -26,7 +26,7 @@ size_t ValueBytesOf(const wire::ClientRequest& request) {
 size_t PaddedBytesOf(const wire::ClientRequest& request) {
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   if (edit == nullptr) return 0;
-  const std::string_view name = ByteReader(edit->words).Bytes();
+  const std::string_view name = FirstWord(edit->words);
   if (!WordIs(name, "SETRANGE") && !WordIs(name, "SETBIT") && !WordIs(name, "BITFIELD")) return 0;
   const auto words = UnpackWords(edit->words);
   if (!words || words->size() < 3) return 0;
@@ -60,7 +60,7 @@ bool MayGrow(const wire::ClientRequest& request) {
 
 bool RunsProgram(const wire::ClientRequest& request) {
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
-  return edit != nullptr && ByteReader(edit->words).Bytes() == kProgramCommand;
+  return edit != nullptr && FirstWord(edit->words) == kProgramCommand;
 }
 
 bool ForbidGrowth(wire::ClientRequest* request) {

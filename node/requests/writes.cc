@@ -27,10 +27,9 @@ bool Writes::OnlyDeletes(const wire::ClientRequest& request) {
     return record && record->IsTombstone();
   }
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
-  const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
-  return words ? words->front() == "DEL" || words->front() == types::kTend ||
-                     words->front() == kRestoredCommand
-               : std::holds_alternative<wire::DeleteAction>(request.action);
+  if (edit == nullptr) return std::holds_alternative<wire::DeleteAction>(request.action);
+  const std::string_view name = FirstWord(edit->words);
+  return name == "DEL" || name == types::kTend || name == kRestoredCommand;
 }
 
 bool Writes::Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request) {

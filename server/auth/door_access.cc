@@ -96,11 +96,9 @@ Status MayAsk(const wire::ClientRequest& request) {
     }
     return {};
   }
-  const auto words = UnpackWords(edit->words);
-  // The node says what is wrong with steps that cannot be read.
-  const bool is_known = words && (words->front() == types::kStepsCommand ||
-                                  types::MannerOf(words->front()) != types::Manner::kUnknown);
-  if (is_known) return {};
+  // The node says what is wrong with a command that cannot be read.
+  const std::string_view name = FirstWord(edit->words);
+  if (name == types::kStepsCommand || types::MannerOf(name) != types::Manner::kUnknown) return {};
   return Fail(
       Code::kUnsupported,
       "nothing done: this node has no such command for clients; upgrade it if the client is "

@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "base/words.h"
@@ -58,7 +57,7 @@ WriteCosts::Cost WriteCosts::Of(const wire::ClientRequest& request) const {
     if (cost.value_bytes >= kGrowingPutBytesMin) AddGrowth(request, &cost);
     return cost;
   }
-  const std::string_view name = ByteReader(edit->words).Bytes();
+  const std::string_view name = FirstWord(edit->words);
   if (name == node::kProgramCommand) {
     cost.record_bytes = StoredBytesOfProgram(request, edit->words);
   } else if (WordIs(name, "APPEND")) {

@@ -15,8 +15,7 @@ namespace {
 // Somebody asks how large a key is, as `eddyctl top --keys` does: that is no load of its own.
 bool AsksForSize(const wire::ClientRequest& request) {
   const auto* const get = std::get_if<wire::GetAction>(&request.action);
-  const auto words = get == nullptr ? std::nullopt : UnpackWords(get->words);
-  return words && words->front() == "MEMORY|USAGE";
+  return get != nullptr && FirstWord(get->words) == "MEMORY|USAGE";
 }
 
 }  // namespace

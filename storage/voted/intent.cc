@@ -65,13 +65,14 @@ std::optional<HoldWords> HoldIn(std::span<const std::string_view> words) {
   int64_t now = 0;
   const auto [end, error] =
       std::from_chars(words[3].data(), words[3].data() + words[3].size(), now);
-  const auto inner = UnpackWords(words[4]);
+  auto inner = UnpackWords(words[4]);
   const bool sound = error == std::errc() && end == words[3].data() + words[3].size() && inner &&
                      types::MannerOf(*inner) != types::Manner::kUnknown &&
                      types::MannerOf(*inner) != types::Manner::kLooks;
   if (!sound) return std::nullopt;
   HoldWords hold{words[1], words[2], WallTime(std::chrono::milliseconds(now)), words[4],
                  static_cast<HoldWords::Mode>(name - kHolds.begin())};
+  hold.unpacked = *std::move(inner);
   if (words.size() == 5) return hold;
   ByteReader reader(words[5]);
   while (reader.ok() && !reader.AtEnd()) {
@@ -92,7 +93,7 @@ std::optional<SettleWords> SettleIn(std::span<const std::string_view> words) {
 uint64_t DotsForEdit(std::span<const std::string_view> words) {
   if (const auto vote = VoteIn(words))
     return std::max<uint64_t>(DotsForEdit(*UnpackWords(vote->words)), 1);
-  if (const auto hold = HoldIn(words)) return types::DotsFor(*UnpackWords(hold->words)) + 1;
+  if (const auto hold = HoldIn(words)) return types::DotsFor(hold->unpacked) + 1;
   return types::DotsFor(words);
 }
 

@@ -44,7 +44,8 @@ struct HoldWords {
   WallTime now;
   std::string_view words;  // packed
   Mode mode = Mode::kRecord;
-  std::vector<Command> commands = {};  // those that the transaction serves, each once
+  std::vector<Command> commands = {};           // those that the transaction serves, each once
+  std::vector<std::string_view> unpacked = {};  // `words`, as HoldIn has found them
 };
 // Lets it go, unless another one holds it: as it is, or as it was to become. Answers a status.
 struct SettleWords {

@@ -124,8 +124,8 @@ std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key
   if (words.empty()) return ShowLargeKey(now, key, edit);
   if (edit.work == EditQueue::ChunkWork::kTransaction) {
     const storage::HoldWords hold = *storage::HoldIn(words);
-    return RunSeveralOnLargeKey(*UnpackWords(hold.words),
-                                hold.mode == storage::HoldWords::Mode::kTrial, key.large.get());
+    return RunSeveralOnLargeKey(hold.unpacked, hold.mode == storage::HoldWords::Mode::kTrial,
+                                key.large.get());
   }
   if (words.front() == types::kSeveral) {
     // An empty one only asks for a vote. Others could fail after a part of their commands.
