@@ -46,6 +46,7 @@ enum class Reason : uint8_t {
   kSuperseded = 7,    // the replica has promised a later Paxos round
   kDiskFull = 8,      // no other leader would find room either
   kContended = 9,     // other clients are changing the same keys
+  kNoSuchTable = 10,  // the cluster has no table of that name
 };
 
 struct Error {

@@ -60,7 +60,8 @@ Error ErrorOfAnswer(long status, std::string_view body) {
   }
   if (type.ends_with("ConditionalCheckFailedException")) return {Code::kConflict, text};
   if (type.ends_with("ResourceNotFoundException")) {
-    return {Code::kUnsupported, "there is no such table: 'eddyctl table list' shows the tables"};
+    return {Code::kUnsupported, "there is no such table: 'eddyctl table list' shows the tables",
+            Reason::kNoSuchTable};
   }
   if (type.empty() && status != kTooLarge) {
     return {Code::kUnsupported,

@@ -105,7 +105,7 @@ class TableImport {
     if (!status) return std::unexpected(status.error());
     for (size_t i = 0; i < options_.window; ++i) slots_.push_back({TableApi(global_, *status, i)});
     const auto table = slots_.front().api.Describe(options_.table);
-    if (!table && table.error().text.starts_with("there is no such table")) {
+    if (!table && table.error().reason == Reason::kNoSuchTable) {
       return Fail(
           Code::kInvalidArgument,
           fmt::format("there is no table {}. An export does not define its table, so create "

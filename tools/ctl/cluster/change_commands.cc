@@ -272,8 +272,9 @@ Result<Json> OrderAt(const GlobalOptions& global, const client::Address& node,
   Json signed_by = arguments;
   signed_by["by"] = Somebody();
   auto ordered = AskJson(global, node, call, signed_by);
-  const bool is_older = !ordered && ordered.error().text.starts_with("unknown argument 'by'");
-  return is_older ? AskJson(global, node, call, arguments) : std::move(ordered);
+  // Nothing was done, and a request that is wrong in another way gets the same error again.
+  const bool may_be_older = !ordered && ordered.error().code == Code::kInvalidArgument;
+  return may_be_older ? AskJson(global, node, call, arguments) : std::move(ordered);
 }
 
 ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
