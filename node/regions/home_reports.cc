@@ -75,7 +75,7 @@ bool HomeReports::MayBeRunning(MonotonicTime now, PeerIndex peer, const Peers& p
   if (!peers.HasClosed(peer)) return true;
   const auto lost = lost_at_.find(peer);
   return view.LivenessOf(id) == gossip::Liveness::kAlive &&
-         (lost == lost_at_.end() || now >= lost->second + kDoubtedWithin);
+         (lost == lost_at_.end() || now >= lost->second + kRestartSuspectedAfter);
 }
 
 HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,

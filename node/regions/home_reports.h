@@ -49,7 +49,7 @@ class HomeReports {
   static constexpr Duration kKeptFor = std::chrono::seconds(3);
   // A neighbour whose process has ended, and which gossip still calls alive after so long, may have
   // restarted where this node cannot reach it. The votes that it is assumed to give last longer.
-  static constexpr Duration kDoubtedWithin = std::chrono::seconds(2);
+  static constexpr Duration kRestartSuspectedAfter = std::chrono::seconds(2);
 
   // `topology` outlives it.
   explicit HomeReports(const Topology* topology) : topology_(*topology) {}

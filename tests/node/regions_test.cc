@@ -66,7 +66,7 @@ TEST(HomeReports, ANodeDoesNotSpeakForANeighbourThatHasRestartedOutOfItsReach) {
   // A crash delays no takeover, before gossip has noticed it or afterwards.
   peers.Down(neighbour, /*closed=*/true);
   EXPECT_TRUE(is_complete());
-  now += HomeReports::kDoubtedWithin;
+  now += HomeReports::kRestartSuspectedAfter;
   view.doubted[Bench::Peer(2)] = gossip::Liveness::kSuspect;
   EXPECT_TRUE(is_complete());
 
