@@ -137,6 +137,10 @@ void Node::SetLocalReader(LocalReader reader) {
 
 void Node::SetReplicaReader(ReplicaReader reader) { core_->logs().SetReader(std::move(reader)); }
 
+void Node::SetSizeEstimator(SizeEstimator estimate) {
+  core_->commands().executor().paced_reads().SetSizeEstimator(std::move(estimate));
+}
+
 void Node::Tick(Now now) { core_->Tick(now); }
 
 Duration Node::TickPeriod() const {

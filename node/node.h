@@ -227,6 +227,8 @@ class Node {
   void SetLocalReader(LocalReader reader);
   // Without one, the leader of a replicated log reads every key from a quorum.
   void SetReplicaReader(ReplicaReader reader);
+  // Without one, a program reads all its keys at once, however large they are.
+  void SetSizeEstimator(SizeEstimator estimate);
   // New transactions and scripts wait so long; zero: they wait no longer.
   void PauseTransactions(Now now, Duration length);
   PauseState pause_state(Now now) const;

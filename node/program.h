@@ -74,5 +74,7 @@ using LocalReader = std::function<std::string(std::string_view key, storage::Tie
 // The same, but never a guess (storage::Store::PeekExactly).
 using ReplicaReader =
     std::function<std::optional<std::string>(std::string_view key, storage::Tier tier)>;
+// About how large the record under an encoded key is here (storage::RecordSizes); 0 if it is small.
+using SizeEstimator = std::function<size_t(std::string_view key)>;
 
 }  // namespace eddy::node

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "model/types/reply.h"
 #include "node/commands/chunks/large_request.h"
 #include "node/log/database_logs.h"
@@ -157,6 +158,7 @@ Result<Run> Executor::RunFor(const Run::Request& program) const {
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination));
   run.wants_small_keys = program.HasSmallKeysMark();
+  run.record_bytes_max = std::max(node_.options.chunks.reach_bytes, kRecordBytesMax);
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
   }
@@ -195,8 +197,9 @@ void Executor::OpenKeys(OpContext& context, Run& run) {
     EditQueue::Edit turn{.coordination = run.For(key), .words = {}, .program = run.id()};
     turn.coordination.origin.read_bytes_max = run.key_bytes_max();
     const Coordination* const read = queue_.Add(std::move(turn)).read;
-    if (read != nullptr) reader_.Read(context, *read);
+    if (read != nullptr) paced_reads_.Read(context, run, *read);
   }
+  paced_reads_.ReadBatch(context, run);
 }
 
 void Executor::HoldFreeKeys(Run& run) {
@@ -232,7 +235,8 @@ void Executor::Take(OpContext& context, OpenedKey&& opened) {
   if (WaitsForHolder(context, &opened, run)) return;
   // Whoever waits for the read to end waits for what is made of it.
   node_.fences.Succeed(opened.op, run.id());
-  if (run.Opened(std::move(opened))) Proceed(context, run);
+  if (run.Opened(std::move(opened))) return Proceed(context, run);
+  if (run.keys_awaited() == run.unread.size()) paced_reads_.ReadBatch(context, run);
 }
 
 void Executor::Take(OpContext& context, ChunkPage&& page) {

@@ -29,6 +29,7 @@
 #include "node/commands/key_reader.h"
 #include "node/commands/key_writer.h"
 #include "node/commands/long_scripts.h"
+#include "node/commands/paced_reads.h"
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
@@ -59,6 +60,7 @@ class Executor {
   Executor(const Services& services, WaitingRoom* room);
 
   ProgramEvaluator& programs() { return programs_; }
+  PacedReads& paced_reads() { return paced_reads_; }
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
   VotedChunks& voted() { return voted_; }
@@ -158,6 +160,7 @@ class Executor {
   ConnectionOrder order_{&queue_};
   OperationTable<Run> runs_;
   KeyReader reader_;
+  PacedReads paced_reads_{&queue_, &reader_};
   KeyWriter writer_;
   LogWriter log_writer_{node_, &writer_, &room_};
   ChunkReader chunks_;

@@ -17,6 +17,18 @@
 
 namespace eddy::node {
 
+namespace {
+
+Error KeysTooLarge(size_t bytes_max) {
+  return {Code::kTooLarge,
+          fmt::format("its keys hold more than the {} MiB that a node reads for one transaction or "
+                      "script (an eighth of memory_limit, or 64 MiB): use fewer keys at a time, or "
+                      "raise the limit",
+                      bytes_max >> 20)};
+}
+
+}  // namespace
+
 bool Run::Request::HasSmallKeysMark() const {
   // Only kNoGrowthMark may follow it.
   const auto lists = std::views::take(std::views::reverse(edit.words.unpacked()), 2);
@@ -105,9 +117,11 @@ Coordination Run::For(const Key& key) const {
 bool Run::Opened(OpenedKey&& opened) {
   Key& key = keys_[places_.at(opened.key)];
   key.held = true;
-  if (wants_small_keys && opened.record.size() > key_bytes_max()) {
+  held_bytes_ += opened.record.size();
+  const bool exceeds_share = wants_small_keys && opened.record.size() > key_bytes_max();
+  if (exceeds_share || (held_bytes_ > record_bytes_max && held_ > 0)) {
     std::string().swap(opened.record);
-    opened.error = KeyExceedsReadLimit();
+    opened.error = exceeds_share ? KeyExceedsReadLimit() : KeysTooLarge(record_bytes_max);
   }
   if (opened.error && !error_) error_ = opened.error;
   key.opened = std::move(opened);
@@ -122,7 +136,7 @@ bool Run::IsGuessRight() const {
 
 void Run::LetGo() {
   outcome.is_guess = false;
-  held_ = 0;
+  held_ = held_bytes_ = 0;
   reads.reached = {};
   for (Key& key : keys_) {
     key.held = false;

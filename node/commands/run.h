@@ -149,7 +149,7 @@ class Run {
   // For an operation that reads or writes the key on behalf of this run.
   Coordination For(const Key& key) const;
 
-  // The key was read, and is held. True: all are.
+  // The key was read, and is held. True: all are. A record beyond the limits sets `error`.
   bool Opened(OpenedKey&& opened);
   size_t keys_awaited() const { return keys_.size() - held_; }
   // Why a key could not be read.
@@ -164,9 +164,11 @@ class Run {
 
   Kind kind;
   Stage stage = Stage::kReading;
-  bool is_long = false;           // node/commands/long_scripts.h
-  bool wants_small_keys = false;  // a request has kSmallKeysMark
+  bool is_long = false;                // node/commands/long_scripts.h
+  bool wants_small_keys = false;       // a request has kSmallKeysMark
+  size_t record_bytes_max = SIZE_MAX;  // of all its keys together, unless it has only one
   std::vector<Request> requests;
+  std::vector<std::string> unread;  // encoded keys that wait in node/commands/paced_reads.h
   ChunkReads reads;
   Outcome outcome;
 
@@ -184,6 +186,7 @@ class Run {
   // In keys_, by encoded key.
   std::unordered_map<std::string, size_t, KeyHash> places_;  // lookup only
   size_t held_ = 0;
+  size_t held_bytes_ = 0;
   std::optional<Error> error_;
   uint32_t rounds_ = 0;
 };

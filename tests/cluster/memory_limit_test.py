@@ -8,6 +8,7 @@ import unittest
 
 import harness
 from memory_test import figures, peak_mib
+from replicated_log_test import BOOTSTRAP
 
 LIMIT_MIB = 192
 # Counts memory that is mapped but never touched too, such as the stacks of threads.
@@ -17,9 +18,9 @@ VALUE = os.urandom(1_000_000)
 
 class MemoryLimitTest(unittest.TestCase):
     @contextlib.contextmanager
-    def nodes(self, count):
-        flags = ("--memory-limit", "%dMiB" % LIMIT_MIB, "--durability", "os")
-        with harness.Cluster(count, flags=flags, start=False) as cluster:
+    def nodes(self, count, environment=None):
+        flags = ("--memory-limit", "%dMiB" % LIMIT_MIB, "--durability", "os", "--standalone-port", str(harness.STANDALONE))
+        with harness.Cluster(count, flags=flags, environment=environment, start=False) as cluster:
             for node in cluster.nodes:
                 node.wrapper = HEAP_CAP
             cluster.start()
@@ -77,6 +78,29 @@ class MemoryLimitTest(unittest.TestCase):
         script = "return redis.call('SETRANGE', KEYS[1], 4000000, 'x')"
         with self.nodes(1) as nodes:
             self.assertEqual(self.assert_all_change(nodes, lambda number: ("EVAL", script, 1, number), clients=32), [4_000_001] * 32)
+
+    def assert_transaction_is_refused(self, port, keys, reason):
+        with self.nodes(3, BOOTSTRAP) as nodes:
+            with nodes[0].resp(port) as client:
+                for key in set(keys):
+                    client.ask("SET", key, VALUE)
+            # Only one of them leads the keys.
+            for node in nodes:
+                with node.resp(port) as client:
+                    for command in [("MULTI",), ("INCR", "{t}runs"), *(("GET", key) for key in keys)]:
+                        client.ask(*command)
+                    with self.assertRaisesRegex(harness.RespError, "nothing.*" + reason):
+                        client.ask("EXEC")
+                    self.assertIsNone(client.ask("GET", "{t}runs"))
+
+    def test_a_transaction_on_more_data_than_fits_is_refused(self):
+        # With and without a replicated log.
+        for port in (harness.STANDALONE, harness.RESP):
+            with self.subTest(port):
+                self.assert_transaction_is_refused(port, ["{t}%d" % number for number in range(200)], "more than the 64 MiB")
+
+    def test_a_transaction_whose_reply_is_too_large_takes_no_effect(self):
+        self.assert_transaction_is_refused(harness.RESP, ["{t}key"] * 70, "more than 64 MiB")
 
     def test_a_huge_mget_is_streamed_and_no_message_lands_inside_it(self):
         with self.nodes(1) as nodes, nodes[0].resp() as client, nodes[0].resp() as other:

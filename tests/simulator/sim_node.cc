@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/limits.h"
 #include "storage/identity.h"
 #include "storage/trees/kept_trees.h"
 #include "tests/simulator/replica_changes.h"
@@ -135,6 +136,10 @@ bool SimNode::Start() {
         static_cast<uint64_t>(world_->now.time_since_epoch() / std::chrono::milliseconds(20));
     const bool is_cold = setting_.plan->seed % 4 == 0 && Hash64(key, period) % 4 == 0;
     return is_cold && tier == storage::Tier::kCache ? std::nullopt : turns_->PeekExactly(key, tier);
+  });
+  // In some runs, half of the keys count as so large that a program reads them one by one.
+  node_->SetSizeEstimator([seed = setting_.plan->seed](std::string_view key) {
+    return seed % 4 == 1 && Hash64(key, seed) % 2 == 0 ? kValueBytesMax : 0;
   });
   MakeServer();
   // The checkers must also hear of the layouts that it starts with.

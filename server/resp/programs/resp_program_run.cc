@@ -12,6 +12,7 @@
 
 #include "base/base64.h"
 #include "base/glob.h"
+#include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
@@ -136,6 +137,10 @@ class RespProgramDoor final : public Front, public Outlet {
 
 namespace {
 
+// No message could carry the reply back to the client's node, so the writes must not take effect.
+constexpr std::string_view kReplyTooLarge =
+    "-ERR nothing done: the reply would have more than 64 MiB; read fewer values in one "
+    "transaction or script\r\n";
 RespProgramDoor& ProgramDoorOf(RespClients* clients) {
   auto& door = clients->program_door();
   if (door == nullptr) door = std::make_shared<RespProgramDoor>();
@@ -428,6 +433,7 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
     if (run.was_refused()) return undone(fmt::format("-{}\r\n", kRespOverLimit));
+    if (output.reply.size() > kRecordBytesMax) return undone(kReplyTooLarge);
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);
   }
