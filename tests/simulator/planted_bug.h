@@ -194,6 +194,7 @@ enum class PlantedBug : uint8_t {
   kLogOutcomesLost,      // a new leader forgets which commands have taken effect
   kLogOrderLost,         // a leader does not know which commands share a connection
   kLogScriptEarly,       // a script runs although the one before it has to be sent again
+  kLogReadTorn,          // MGET reads its keys one by one
   kPatchBaseLost,        // a crash keeps a stored patch, but not the row that it changes
   kCount
 };
@@ -377,6 +378,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-outcomes-lost",
                         "log-order-lost",
                         "log-script-early",
+                        "log-read-torn",
                         "patch-base-lost"};
 
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }

@@ -212,6 +212,14 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
     if (words.front() == "ZADD") words.insert(words.begin() + 1, "NX");
     edit->words = PackWords(words);
   }
+  if (setting_.bug == PlantedBug::kLogReadTorn && edit != nullptr &&
+      edit->words.contains(node::kSmallKeysMark)) {
+    // The limit on a key's size, which makes the Redis port go key by key.
+    *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
+      reply.error = Error{Code::kTooLarge, "nothing done"};
+      told(std::move(reply));
+    };
+  }
   if (setting_.bug == PlantedBug::kDoneIsBusy && request->IsWrite() && random_.Chance(1, 10)) {
     *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
       reply.error = Error{Code::kBusy, "nothing done"};

@@ -5,6 +5,8 @@
 //
 // Each pipeline begins with a write that changes nothing, as when Sidekiq adds its queue to a set
 // before each job. That write must not be refused because a later one has overtaken it.
+//
+// Other clients give two keys the same value with MSET, and no MGET may find them different.
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -27,6 +29,7 @@ class SequenceJudge final : public RedisJudge {
   explicit SequenceJudge(RedisContext* context) : context_(*context), random_(context->random()) {}
 
   void Step() override {
+    SetAndReadPair();
     for (int clients = 0; clients < 3; ++clients) {
       std::vector<RedisCommand> commands = {{"SADD", "sequences", "same"}};
       for (uint64_t left = random_.Between(2, 4); left > 0; --left) {
@@ -64,6 +67,17 @@ class SequenceJudge final : public RedisJudge {
     std::vector<size_t> followers = {};
     size_t predecessors = 0;
   };
+
+  void SetAndReadPair() {
+    const std::string mark = fmt::format("m{}", ++marks_);
+    context_.Ask({{"MSET", "left", mark, "right", mark}}, [](const RedisClients::Replies&) {});
+    context_.Ask({{"MGET", "left", "right"}}, [this](const RedisClients::Replies& replies) {
+      const std::vector<RedisValue>& values = replies[0].value.items;
+      if (!replies[0].done() || values[0].text == values[1].text) return;
+      context_.Violated(Rule::kMoves, fmt::format("MGET found half of an MSET: '{}' and '{}'",
+                                                  values[0].text, values[1].text));
+    });
+  }
 
   // Lists grow into chunks, which take longer to read than a counter.
   RedisCommand DrawCommand() {
@@ -137,6 +151,7 @@ class SequenceJudge final : public RedisJudge {
 
   RedisContext& context_;
   Random& random_;
+  uint64_t marks_ = 0;
   std::vector<Done> commands_;
   // By key, then by the count in the reply; the reads of a count follow its write.
   std::map<std::string, std::map<std::pair<int64_t, bool>, std::vector<size_t>>> places_;
