@@ -45,12 +45,16 @@ class OrderTest(unittest.TestCase):
             self.assertEqual([client.receive(), client.receive()], [b"OK", number])
             for count in range((number - 1) * len(SCRIPTS), number * len(SCRIPTS)):
                 self.assertEqual(client.receive(), [count + 1, number])
+            client.ask("MSET", f"{name}:left", number, f"{name}:right", number)
+            if number % 2:
+                self.assertEqual(client.ask("DEL", f"{name}:left", f"{name}:right"), 2)
             rounds[name] = number
 
     def observe(self, client, name, value_bytes, _rounds, stopping):
         while not stopping.is_set():
             length, after = client.ask("EVAL", OBSERVE, 1, name)
             self.assertGreaterEqual(max(length - value_bytes, 0), after, f"INCR of {name} has overtaken the SET before it")
+            self.assertEqual(*client.ask("MGET", f"{name}:left", f"{name}:right"))
 
     def assert_order(self, cluster, steps=(), value_bytes=10, login=(), rounds_per_step=100):
         """Clients of every node write and observe, before and after each step."""
