@@ -35,6 +35,12 @@ TEST(ParsedCommand, ACopyOutlivesTheOriginal) {
   EXPECT_THAT(WordsIn(copy), ElementsAre("SADD", ""));
 }
 
+TEST(FirstWord, IsTheNameOrEmpty) {
+  EXPECT_EQ(FirstWord(PackWords(std::vector<std::string_view>{"SADD", "a"})), "SADD");
+  EXPECT_EQ(FirstWord(""), "");
+  EXPECT_EQ(FirstWord("\x05SAD"), "");
+}
+
 TEST(ParsedCommand, OtherBytesAreKeptAndHaveNoWords) {
   const ParsedCommand cut_short(std::string("\x09SADD"));
   EXPECT_EQ(cut_short.packed(), "\x09SADD");

@@ -5,10 +5,12 @@
 #include <chrono>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "node/commands/paced_reads.h"
 #include "storage/log/log_row.h"
 #include "storage/voted/voted.h"
 #include "tests/node/bench.h"
@@ -394,6 +396,61 @@ TEST_F(DatabaseLogTest, AProgramForSmallKeysIsRefusedBeforeALargeOneIsReadFromAQ
   bench_.Advance(std::chrono::milliseconds(5));
   AnswerVote();
   EXPECT_EQ(error_of_program(), Code::kTooLarge) << "from the store, without the other replicas";
+}
+
+TEST_F(DatabaseLogTest, AProgramOfAnEarlierTermIsNoPredecessor) {
+  constexpr uint64_t kId = 7;
+  std::vector<bool> found;
+  bench_.node().SetProgramRunner([&](const ProgramInput& input) {
+    found.push_back(input.has_run(kId));
+    return ProgramOutput{.reply = "+OK\r\n", .id = kId};
+  });
+  wire::ClientRequest request = IncrementRequest();
+  request.action = wire::EditAction{PackWords(Words{kProgramCommand, "program", "n"})};
+  const auto forward = [&](uint64_t op) {
+    bench_.Receive(Bench::Peer(2), wire::ForwardRequest{.op = op, .request = request});
+    bench_.Advance(std::chrono::milliseconds(1));
+  };
+  forward(1);
+  Elect();
+  forward(2);
+  AnswerReads();
+  // Neither program is decided.
+  AnswerVote(superseded_);
+  forward(3);
+  Elect();
+  EXPECT_EQ(found, (std::vector<bool>{false, true, false}));
+}
+
+TEST_F(DatabaseLogTest, AProgramReadsItsLargeKeysInBatches) {
+  bench_.node().SetReplicaReader(nullptr);
+  bench_.node().SetSizeEstimator([](std::string_view) { return PacedReads::kBatchBytes / 2; });
+  bench_.node().SetProgramRunner([](const ProgramInput&) { return ProgramOutput{"+OK\r\n"}; });
+  Increment();
+  Elect();
+  AnswerVote();
+  wire::ClientRequest request = IncrementRequest();
+  request.action =
+      wire::EditAction{PackWords(Words{kProgramCommand, "program", "a", "b", "c", "d", "e"})};
+  bench_.Submit(std::move(request));
+  bench_.Advance(std::chrono::milliseconds(1));
+  std::vector<size_t> batches;
+  do {
+    std::vector<std::pair<NodeId, uint64_t>> reads;
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      for (const auto& asked : bench_.Sent<wire::DigestRequest>(peer)) {
+        bench_.Receive(peer, wire::DigestReply{.op = asked.op, .digests = {}});
+      }
+    }
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      for (const auto& read : bench_.Sent<wire::ReadRequest>(peer))
+        reads.emplace_back(peer, read.op);
+    }
+    for (const auto& [peer, op] : reads)
+      bench_.Receive(peer, wire::ReadReply{.op = op, .same = true, .record = ""});
+    batches.push_back(reads.size());
+  } while (batches.back() > 0);
+  EXPECT_EQ(batches, (std::vector<size_t>{2, 2, 1, 0}));
 }
 
 TEST_F(DatabaseLogTest, ACacheIsCountedOnlyOnceItsAcknowledgedWritesAreApplied) {
