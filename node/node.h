@@ -69,6 +69,8 @@ struct NodeOptions {
   uint32_t range_rows_max = 1024;  // that a replica lists of a table at once
   // Of what running scripts write beyond the size of their keys (node/commands/growth_gate.h).
   size_t script_growth_bytes_max = size_t{4} << 20;
+  // Of the records of all keys of one transaction or script, which are in memory together.
+  size_t program_record_bytes_max = size_t{128} << 20;
   // Of the records of answered writes that still wait for a slow replica, besides the largest.
   // Beyond, that replica gets hints.
   size_t lingering_bytes_max = size_t{32} << 20;

@@ -56,6 +56,7 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.chunks.order_bytes = *config.memory_limit_bytes / 4;
   options.chunks.reach_bytes =
       std::max<size_t>(options.chunks.reach_bytes, *config.memory_limit_bytes / 8);
+  options.program_record_bytes_max = *config.memory_limit_bytes / 2;
   options.script_growth_bytes_max = plan.requests / 8;
   options.lingering_bytes_max = plan.peers;
   options.durability = config.durability;

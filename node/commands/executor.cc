@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "base/limits.h"
 #include "model/types/reply.h"
 #include "node/commands/chunks/large_request.h"
 #include "node/log/database_logs.h"
@@ -158,7 +157,7 @@ Result<Run> Executor::RunFor(const Run::Request& program) const {
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination));
   run.wants_small_keys = program.HasSmallKeysMark();
-  run.record_bytes_max = std::max(node_.options.chunks.reach_bytes, kRecordBytesMax);
+  run.record_bytes_max = node_.options.program_record_bytes_max;
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
   }

@@ -22,8 +22,7 @@ namespace {
 Error KeysTooLarge(size_t bytes_max) {
   return {Code::kTooLarge,
           fmt::format("its keys hold more than the {} MiB that a node reads for one transaction or "
-                      "script (an eighth of memory_limit, or 64 MiB): use fewer keys at a time, or "
-                      "raise the limit",
+                      "script (half of memory_limit): use fewer keys at a time, or raise the limit",
                       bytes_max >> 20)};
 }
 

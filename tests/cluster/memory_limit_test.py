@@ -97,7 +97,7 @@ class MemoryLimitTest(unittest.TestCase):
         # With and without a replicated log.
         for port in (harness.STANDALONE, harness.RESP):
             with self.subTest(port):
-                self.assert_transaction_is_refused(port, ["{t}%d" % number for number in range(200)], "more than the 64 MiB")
+                self.assert_transaction_is_refused(port, ["{t}%d" % number for number in range(200)], "more than the 96 MiB")
 
     def test_a_transaction_whose_reply_is_too_large_takes_no_effect(self):
         self.assert_transaction_is_refused(harness.RESP, ["{t}key"] * 70, "more than 64 MiB")
