@@ -58,7 +58,8 @@ add_custom_command(
   COMMAND ${CMAKE_COMMAND} -D PAGE=${CMAKE_CURRENT_SOURCE_DIR}/http/page -D OUT=${page} -P ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   COMMENT "Assembling the web console")
-set_source_files_properties(${page} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # so that others need not wait for it
+# Apart, so that the server's sources need not wait until it is assembled.
+eddy_library(eddy_page SOURCES ${page})
 
 eddy_library(eddy_server
   SOURCES memory/admission.cc store/backup_keeper.cc auth/door_access.cc store/inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
@@ -77,7 +78,7 @@ eddy_library(eddy_server
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/service_variables.cc
           http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_items.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
-          http/http_page.cc http/http_tables.cc http/http_transaction.cc ${page}
+          http/http_page.cc http/http_tables.cc http/http_transaction.cc
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
@@ -87,7 +88,7 @@ eddy_library(eddy_server
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
           memory/forwarded_writes.cc memory/memory_governor.cc memory/write_cost.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_dynamodb eddy_tls
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 
