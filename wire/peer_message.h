@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -615,43 +616,40 @@ using PeerBodies =
                  CountReply, CacheNotice, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
                  Parcel, ParcelReply, LagRequest, LagReply>;
 
-// The position of `Body` among the alternatives, or their number if it is none of them.
-template <class Body, class Variant = PeerBodies>
-inline constexpr size_t kBodyIndex = 0;
+template <class Body, class Variant>
+inline constexpr bool kIsAlternative = false;
 template <class Body, class... Bodies>
-inline constexpr size_t kBodyIndex<Body, std::variant<Bodies...>> = [] {
-  size_t index = 0;
-  static_cast<void>(((std::is_same_v<Body, Bodies> || (++index, false)) || ...));
-  return index;
-}();
+inline constexpr bool kIsAlternative<Body, std::variant<Bodies...>> =
+    (std::is_same_v<Body, Bodies> || ...);
 template <class Body>
-concept PeerBody = kBodyIndex<Body> < std::variant_size_v<PeerBodies>;
+concept PeerBody = kIsAlternative<Body, PeerBodies>;
 
 // One of the bodies. It is used like the variant, but its special members are compiled only once:
 // libstdc++ generates N * N functions to copy, move and destroy a variant of N alternatives, which
 // would be a third of all functions in a unit.
 class PeerMessage : public PeerBodies {
  public:
-  using PeerBodies::PeerBodies;
   PeerMessage();
   // NOLINTBEGIN(google-explicit-constructor)
   template <PeerBody Body>
-  PeerMessage(Body&& body) : PeerMessage(kBodyIndex<Body>, &body) {}
+  PeerMessage(Body&& body);  // instantiated for each body in peer_message.cc
   template <PeerBody Body>
   PeerMessage(const Body& body) : PeerMessage(Body(body)) {}
   template <PeerBody Body>
   PeerMessage(Body& body) : PeerMessage(Body(body)) {}
   // NOLINTEND(google-explicit-constructor)
+  template <class Body, class... Arguments>
+  explicit PeerMessage(std::in_place_type_t<Body> type, Arguments&&... arguments)
+      : PeerBodies(type, std::forward<Arguments>(arguments)...) {}
+  template <size_t kIndex, class... Arguments>
+  explicit PeerMessage(std::in_place_index_t<kIndex> index, Arguments&&... arguments)
+      : PeerBodies(index, std::forward<Arguments>(arguments)...) {}
 
   PeerMessage(const PeerMessage& other);
   PeerMessage(PeerMessage&& other) noexcept;
   PeerMessage& operator=(const PeerMessage& other);
   PeerMessage& operator=(PeerMessage&& other) noexcept;
   ~PeerMessage();
-
- private:
-  // Moves from `body`, which has the type of the alternative `index`.
-  PeerMessage(size_t index, void* body);
 };
 
 }  // namespace eddy::wire
