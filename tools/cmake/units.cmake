@@ -4,6 +4,7 @@
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
 
 # eddy_merge(HOST LIBRARY...): these libraries are too small for units of their own, so their sources are compiled into HOST.
+# What the fuzzers link must not be merged into a library that needs the store (tests/fuzz/CMakeLists.txt).
 macro(eddy_merge host)
   set(eddy_parts_of_${host} ${ARGN})
   foreach(library ${ARGN})
@@ -14,9 +15,8 @@ if(EDDY_UNITS)
   eddy_merge(eddy_wire eddy_base eddy_lattice eddy_replies eddy_ring)
   eddy_merge(eddy_client_core eddy_tls)
   eddy_merge(eddy_types eddy_access eddy_expressions eddy_items eddy_rdb)
-  eddy_merge(eddy_cluster eddy_gossip)
   eddy_merge(eddy_resp eddy_authority eddy_changes)
-  eddy_merge(eddy_server eddy_dynamodb eddy_dynamodb_requests)
+  eddy_merge(eddy_server eddy_dynamodb)
   eddy_merge(eddy_tools eddy_client eddy_table_tools)
 endif()
 
@@ -41,7 +41,6 @@ eddy_unit(o1_requests
   "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)[.]cc"
   "^tools/(migrate|backup/export)/")
 eddy_unit(o1
-  "^gossip/"
   "^node/(cluster|upkeep|regions)/"
   "^server/http/"
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)[.]cc"
