@@ -157,6 +157,7 @@ Result<Run> Executor::RunFor(const Run::Request& program) const {
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination));
   run.wants_small_keys = program.HasSmallKeysMark();
+  run.declared_keys = program.keys.size();
   run.record_bytes_max = node_.options.program_record_bytes_max;
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());

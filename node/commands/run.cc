@@ -90,6 +90,7 @@ Status Run::AddKey(std::string_view client_key) {
 void Run::TakeRequestsOf(Run* other) {
   coordination_.deadline = std::min(coordination_.deadline, other->coordination_.deadline);
   wants_small_keys |= other->wants_small_keys;
+  declared_keys = std::max(declared_keys, other->declared_keys);
   std::ranges::move(other->requests, std::back_inserter(requests));
   for (Key& key : other->keys_) {
     if (places_.try_emplace(key.key, keys_.size()).second) keys_.push_back(std::move(key));

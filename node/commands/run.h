@@ -3,6 +3,7 @@
 // that have waited for one large collection.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -124,7 +125,8 @@ class Run {
   size_t keys_max() const { return is_long ? kLongProgramKeysMax : kKeysMax; }
   // Of each key's record; 0: no limit.
   uint32_t key_bytes_max() const {
-    return wants_small_keys ? static_cast<uint32_t>(kSmallKeysBytesMax / keys_.size()) : 0;
+    const size_t shares = std::max(keys_.size(), declared_keys);
+    return wants_small_keys ? static_cast<uint32_t>(kSmallKeysBytesMax / shares) : 0;
   }
   // The term of its database's log in which it has read all its keys; 0: there is no such term.
   uint64_t term() const;
@@ -166,6 +168,7 @@ class Run {
   Stage stage = Stage::kReading;
   bool is_long = false;                // node/commands/long_scripts.h
   bool wants_small_keys = false;       // a request has kSmallKeysMark
+  size_t declared_keys = 0;            // with repetitions, because each adds its value to the reply
   size_t record_bytes_max = SIZE_MAX;  // of all its keys together, unless it has only one
   std::vector<Request> requests;
   std::vector<std::string> unread;  // encoded keys that wait in node/commands/paced_reads.h

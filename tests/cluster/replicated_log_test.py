@@ -222,6 +222,12 @@ class NewClusterTest(unittest.TestCase):
             pipeline.mget(*values, "absent").exists(*values).delete(*values).set("large:0", "new").mget("large:0", "large:1")
             self.assertTrue(pipeline.execute()[len(values):] == [[*values.values(), None], 8, 8, True, ["new", None]])
 
+    def test_mget_repeats_a_large_key_beyond_the_limit_of_a_transactions_reply(self):
+        value = "v" * 1_000_000
+        client = connect(self.cluster.nodes[0], 6)
+        client.set("repeated", value)
+        self.assertTrue(client.mget(["repeated", "absent"] * 70) == [value, None] * 70)
+
     def test_a_large_collection_is_whole_at_the_next_leader(self):
         leader = leader_of(self.cluster, "redis:8")
         client = connect(next(node for node in self.cluster.nodes if node is not leader), 8)
