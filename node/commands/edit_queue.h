@@ -7,6 +7,7 @@
 // the same order everywhere. Part of the node, on its thread.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -36,6 +37,18 @@ class EditQueue {
     kFlush,
     kExpire,  // with a replicated log: replaces the record by its tombstone if it has expired
   };
+  // Of a command in the order of its connection (node/log/connection_order.h). It is kept apart
+  // from the origin, which is replaced when a read is handed back.
+  struct Place {
+    PeerIndex node = {};
+    uint64_t lane = 0;
+    uint64_t step = 0;  // 0: it has no place
+
+    auto operator<=>(const Place&) const = default;
+    bool SharesConnection(const Place& other) const {
+      return node == other.node && lane == other.lane;
+    }
+  };
   struct Edit {
     Coordination coordination;
     ParsedCommand words;   // of a program: its bytes, which need not be words
@@ -53,8 +66,8 @@ class EditQueue {
     ChunkWork work = ChunkWork::kNone;
     std::string transaction = {};  // that wants to hold the key
     uint64_t dots = 0;             // that it takes at most; 0: not counted yet
-    uint64_t step = 0;             // of its connection (node/log/connection_order.h); 0: none
-    bool is_answered = false;      // and is about to be removed
+    Place place = {};
+    bool is_answered = false;  // and is about to be removed
 
     void Answer(OpContext& context, wire::ClientReply&& reply) const {
       AnswerAndCount(context, coordination.origin, std::move(reply));

@@ -10,31 +10,26 @@
 
 namespace eddy::node {
 
-ConnectionOrder::Place ConnectionOrder::PlaceOf(const EditQueue::Edit& command) {
-  const Origin& origin = command.coordination.origin;
-  return {{origin.sender(), origin.position.lane}, command.step};
-}
-
 bool ConnectionOrder::IsFirst(Steps::const_iterator step) const {
-  return step == steps_.begin() || std::prev(step)->first.connection != step->first.connection;
+  return step == steps_.begin() || !std::prev(step)->first.SharesConnection(step->first);
 }
 
 void ConnectionOrder::Enter(EditQueue::Edit* command) {
   const Coordination& coordination = command->coordination;
-  if (!coordination.logged || coordination.origin.position.lane == 0) return;
-  const Place next = {PlaceOf(*command).connection, ++steps_begun_};
+  const Origin& origin = coordination.origin;
+  if (!coordination.logged || origin.position.lane == 0) return;
+  const Place next = {origin.sender(), origin.position.lane, ++steps_begun_};
   const size_t key_hash = storage::HashOfKey(coordination.key);
   auto step = steps_.lower_bound(next);
-  const bool joins_last = step != steps_.begin() &&
-                          std::prev(step)->first.connection == next.connection &&
+  const bool joins_last = step != steps_.begin() && std::prev(step)->first.SharesConnection(next) &&
                           std::prev(step)->second.key_hash == key_hash;
   step = joins_last ? std::prev(step) : steps_.emplace_hint(step, next, Step{key_hash});
   ++step->second.commands;
-  command->step = step->first.step;
+  command->place = step->first;
 }
 
 bool ConnectionOrder::IsNext(const EditQueue::Edit& command) const {
-  return command.step == 0 || IsFirst(steps_.find(PlaceOf(command)));
+  return command.place.step == 0 || IsFirst(steps_.find(command.place));
 }
 
 std::vector<EditQueue::Edit> ConnectionOrder::TakeEarly(
@@ -52,7 +47,7 @@ void ConnectionOrder::Postpone(OpContext& context, OpenedKey&& opened,
   const EditQueue::Edit& first = queue_.Postpone(opened.key, std::move(commands));
   // The commands before it may just have run.
   if (IsNext(first)) return ServeAgain(context, std::move(opened));
-  steps_.at(PlaceOf(first)).waiting = std::move(opened);
+  steps_.at(first.place).waiting = std::move(opened);
 }
 
 void ConnectionOrder::ServeAgain(OpContext& context, OpenedKey&& opened) {
@@ -61,9 +56,9 @@ void ConnectionOrder::ServeAgain(OpContext& context, OpenedKey&& opened) {
 }
 
 void ConnectionOrder::Leave(OpContext& context, EditQueue::Edit* command) {
-  if (command->step == 0) return;
-  auto step = steps_.find(PlaceOf(*command));
-  command->step = 0;
+  if (command->place.step == 0) return;
+  auto step = steps_.find(std::exchange(command->place, {}));
+  CHECK(step != steps_.end());
   if (--step->second.commands > 0) return;
   step = steps_.erase(step);
   if (step == steps_.end() || !IsFirst(step) || !step->second.waiting) return;

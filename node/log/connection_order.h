@@ -6,7 +6,6 @@
 // its thread.
 #pragma once
 
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -34,18 +33,7 @@ class ConnectionOrder {
   void Leave(OpContext& context, EditQueue::Edit* command);
 
  private:
-  struct Connection {
-    PeerIndex node;
-    uint64_t lane = 0;
-
-    auto operator<=>(const Connection&) const = default;
-  };
-  struct Place {
-    Connection connection;
-    uint64_t step = 0;
-
-    auto operator<=>(const Place&) const = default;
-  };
+  using Place = EditQueue::Place;
   // Consecutive commands on one key, which may share a read and a run.
   struct Step {
     size_t key_hash = 0;
@@ -54,7 +42,6 @@ class ConnectionOrder {
   };
   using Steps = std::map<Place, Step>;
 
-  static Place PlaceOf(const EditQueue::Edit& command);
   bool IsFirst(Steps::const_iterator step) const;
   // Whether all earlier commands of its connection have left, or are ahead of it on its own key.
   bool IsNext(const EditQueue::Edit& command) const;

@@ -63,6 +63,7 @@ eddy_python_test(large_siblings_test SCRIPT large_siblings_test.py COST 10 PROCE
 eddy_python_test(library_test SCRIPT library_test.py ARGS ${CMAKE_BINARY_DIR} COST 30 PROCESSORS 2)
 eddy_python_test(memory_test SCRIPT memory_test.py)
 # It keeps two cores busy by itself, as does busy_node_test.
+eddy_python_test(large_values_test SCRIPT large_values_test.py COST 30 PROCESSORS 4)
 eddy_python_test(memory_limit_test SCRIPT memory_limit_test.py COST 10 PROCESSORS 4)
 eddy_python_test(slow_clients_test SCRIPT slow_clients_test.py)
 eddy_python_test(lost_nodes_test SCRIPT lost_nodes_test.py)

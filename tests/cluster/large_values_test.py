@@ -1,0 +1,163 @@
+"""Commands on keys of several megabytes get the replies of Redis, through every node and in every kind of database. Such commands wait
+for memory, are handed back by the key leader and run again, which small ones never do."""
+
+import concurrent.futures
+import hashlib
+import os
+import random
+import unittest
+
+import harness
+import redis_servers
+from harness import OK, STANDALONE
+from replicated_log_test import BOOTSTRAP, FLAGS
+
+SEED = int(os.environ.get("EDDY_SEED", "1"))
+ROUNDS = int(os.environ.get("EDDY_ROUNDS", "60"))
+CLIENTS = 3
+NOISE = random.Random(0).randbytes(2_000_000)
+UNORDERED = {"SMEMBERS", "SUNION", "SINTER", "SDIFF", "HKEYS", "HVALS", "HGETALL"}
+READ_ALL = "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))"
+
+
+class Commands:
+    """Draws the commands of one client. Its keys stay below ten megabytes each."""
+
+    def __init__(self, tag, seed):
+        self.tag, self.draw, self.entries = tag, random.Random(seed), 0
+
+    def key(self, kind):
+        return "{%s}%s%d" % (self.tag, kind, self.draw.randrange(2))
+
+    def value(self, size):
+        start = self.draw.randrange(1000)
+        return NOISE[start:start + size]
+
+    def shape(self):
+        """How many elements of which size: few that are large, or enough for chunks."""
+        return self.draw.choice([(1, 10), (2, 400_000), (150, 8_000), (1000, 600)])
+
+    def member(self, size):
+        number = self.draw.randrange(400 if size > 600 else 3000) if size < 100_000 else self.draw.randrange(4)
+        return b"%d:" % number + NOISE[:size]
+
+    def on_string(self, key):
+        draw = self.draw
+        return draw.choice([("SET", key, self.value(draw.choice([10, 300_000, 1_900_000]))), ("GET", key), ("STRLEN", key),
+                            ("SETRANGE", key, draw.randrange(3_000_000), "x"), ("GETRANGE", key, 1000, -1000), ("BITCOUNT", key),
+                            ("GETSET", key, self.value(1_500_000)), ("GETDEL", key), ("GETEX", key, "EX", 10_000)])
+
+    def on_list(self, key):
+        count, size = self.shape()
+        return self.draw.choice([("RPUSH", key, *(self.value(size) for _ in range(count)))] * 3 + [
+            ("LRANGE", key, 0, -1), ("LRANGE", key, 100, 300), ("LPOP", key, 200), ("RPOP", key, 1000), ("LTRIM", key, -300, -1),
+            ("LINDEX", key, 130), ("LREM", key, 0, self.value(size)), ("LPOS", key, self.value(size)), ("LSET", key, 0, self.value(size))])
+
+    def on_hash(self, key):
+        count, size = self.shape()
+        fields = [self.member(size)[:8] for _ in range(count)]
+        return self.draw.choice([("HSET", key, *(word for field in fields for word in (field, self.value(size))))] * 3 + [
+            ("HGETALL", key), ("HVALS", key), ("HMGET", key, *fields), ("HDEL", key, *fields), ("HLEN", key), ("HGET", key, fields[0])])
+
+    def on_set(self, key):
+        count, size = self.shape()
+        members = [self.member(size) for _ in range(count)]
+        return self.draw.choice([("SADD", key, *members)] * 3 + [
+            ("SMEMBERS", key), ("SREM", key, *members), ("SMISMEMBER", key, *members), ("SCARD", key)])
+
+    def on_sorted_set(self, key):
+        count, size = self.shape()
+        members = [self.member(size) for _ in range(count)]
+        return self.draw.choice([("ZADD", key, *(word for member in members for word in (self.draw.randrange(100), member)))] * 3 + [
+            ("ZRANGE", key, 0, -1, "WITHSCORES"), ("ZRANGEBYSCORE", key, 20, 80), ("ZPOPMIN", key, 300), ("ZREM", key, *members),
+            ("ZREMRANGEBYRANK", key, 50, 400), ("ZRANK", key, members[0])])
+
+    def on_stream(self, key):
+        self.entries += 1
+        entry = ("XADD", key, "MAXLEN", 12, "%d-1" % self.entries, "field", self.value(self.draw.choice([10, 400_000])))
+        return self.draw.choice([entry] * 4 + [("XRANGE", key, "-", "+"), ("XREVRANGE", key, "+", "-", "COUNT", 5), ("XLEN", key)])
+
+    def on_several_keys(self):
+        key = self.key
+        kind = self.draw.choice("slhez")
+        return self.draw.choice([
+            ("MGET", key("s"), key("s"), key("l")), ("BITOP", "XOR", key("s"), key("s"), key("s")), ("SUNION", key("e"), key("e")),
+            ("SDIFF", key("e"), key("e")), ("SINTERSTORE", key("e"), key("e"), key("e")), ("ZUNIONSTORE", key("z"), 2, key("z"), key("z")),
+            ("LMOVE", key("l"), key("l"), "LEFT", "RIGHT"), ("BLMPOP", 0.01, 2, key("l"), key("l"), "LEFT", "COUNT", 200),
+            ("RENAME", key(kind), key(kind)), ("COPY", key(kind), key(kind), "REPLACE"), ("DEL", key(kind), key(kind)),
+            ("XREAD", "STREAMS", key("x"), key("x"), 0, 0), ("EVAL", READ_ALL, 1, key("l"), "LRANGE", 0, -1),
+            ("EVAL", READ_ALL, 1, key("z"), "ZPOPMAX", 200)])
+
+    def pipeline(self):
+        """Its commands share a key, or a transaction, so they keep their order."""
+        if self.draw.random() < .25:
+            return [self.on_several_keys()]
+        kind, command_on = self.draw.choice([("s", self.on_string), ("l", self.on_list), ("h", self.on_hash), ("e", self.on_set),
+                                             ("z", self.on_sorted_set), ("x", self.on_stream)])
+        key = self.key(kind)
+        commands = [command_on(key) for _ in range(self.draw.choice([1, 1, 4]))]
+        if self.draw.random() < .2:
+            return [("MULTI",), *(command for command in commands if command[0] not in UNORDERED), ("EXEC",)]
+        return commands
+
+
+def outline(reply):
+    """Short enough for a failure's message."""
+    if isinstance(reply, list):
+        return [outline(each) for each in reply]
+    return (len(reply), hashlib.sha1(reply).hexdigest()[:8]) if isinstance(reply, bytes) and len(reply) > 40 else reply
+
+
+class Client(harness.RespClient):
+    def receive(self):
+        try:
+            return super().receive()
+        except harness.RespError as error:
+            return str(error)
+
+    def replies(self, commands):
+        # A server may stop reading while its replies are not taken.
+        with concurrent.futures.ThreadPoolExecutor(1) as sender:
+            sender.submit(lambda: [self.send(*command) for command in commands])
+            replies = [self.receive() for _ in commands]
+        return [outline(sorted(reply) if command[0] in UNORDERED and isinstance(reply, list) else reply)
+                for command, reply in zip(commands, replies)]
+
+
+@redis_servers.needs_redis_7_0
+class LargeValuesTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # One of the four is no replica of a key.
+        cls.cluster = cls.enterClassContext(harness.Cluster(4, flags=(*FLAGS, "--memory-limit", "512MiB"), environment=BOOTSTRAP))
+        cls.redis = cls.enterClassContext(redis_servers.Server("redis-server"))
+
+    def compare(self, port, database, tag):
+        commands = Commands(tag, "%d %s" % (SEED, tag))
+        model = self.enterContext(Client(self.redis.host, redis_servers.PORT))
+        clients = [self.enterContext(Client(node.address, port)) for node in self.cluster.nodes]
+        for client in clients:
+            client.ask("SELECT", database)
+        for number in range(ROUNDS):
+            pipeline = commands.pipeline()
+            self.assertEqual(commands.draw.choice(clients).replies(pipeline), model.replies(pipeline),
+                             "round %d: %s" % (number, [outline(list(command[:4])) for command in pipeline]))
+
+    def assert_like_redis(self, port, database):
+        with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+            list(pool.map(lambda number: self.compare(port, database, "%d.%d.%d" % (port, database, number)), range(CLIENTS)))
+
+    def test_eventual(self):
+        self.assert_like_redis(harness.RESP, 0)
+
+    def test_with_a_replicated_log(self):
+        self.assert_like_redis(STANDALONE, 0)
+
+    def test_linearizable_without_a_log(self):
+        ended = self.cluster.nodes[0].ctl("bucket", "set", "redis:2", "consistency=linearizable", "log=false")
+        self.assertEqual(ended.returncode, OK, ended)
+        self.assert_like_redis(STANDALONE, 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
