@@ -39,7 +39,7 @@ eddy_library(eddy_resp
           resp/commands/resp_geo.cc resp/commands/resp_hyperloglog.cc resp/commands/resp_lcs.cc resp/pubsub/resp_monitors.cc resp/commands/resp_move.cc resp/commands/resp_slowlog.cc resp/commands/resp_sort.cc resp/commands/resp_streams.cc resp/programs/resp_blocking.cc resp/commands/resp_config.cc resp/pubsub/resp_events.cc resp/resp_times.cc
           resp/programs/resp_eval.cc resp/programs/resp_functions.cc resp/programs/resp_libraries.cc resp/commands/resp_settings.cc
           resp/pubsub/own_writes.cc resp/pubsub/resp_caching.cc resp/pubsub/resp_tracking.cc resp/programs/resp_wait.cc
-          resp/programs/resp_program_run.cc resp/programs/resp_script_batch.cc resp/resp_other_commands.cc resp/resp_revocation.cc
+          resp/programs/resp_program_run.cc resp/programs/resp_reads.cc resp/programs/resp_script_batch.cc resp/resp_other_commands.cc resp/resp_revocation.cc
   LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_node eddy_ring eddy_types eddy_wire eddy_lua eddy_resp_writer
         eddy_insight
         eddy_rdb

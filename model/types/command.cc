@@ -101,11 +101,15 @@ std::string Look(std::span<const std::string_view> words, const lattice::Record&
 }
 
 std::string RunOn(std::span<const std::string_view> words, Elements* key, uint64_t random,
-                  OrderedKey* ordered) {
+                  OrderedKey* ordered, size_t reply_bytes_max) {
   std::string reply;
-  ReplyWriter writer(&reply);
+  ReplyWriter writer(&reply, reply_bytes_max);
   Random draws(random);
   RunCommand({words, *key, writer, draws, ordered});
+  if (writer.has_overflowed()) {
+    if (MannerOf(words) != Manner::kLooks) key->Abandon();
+    ErrorReply(ReplyTooLarge(reply_bytes_max)).swap(reply);
+  }
   return reply;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/limits.h"
 #include "model/record/record.h"
 #include "model/types/elements.h"
 #include "model/types/score_order.h"
@@ -38,8 +39,9 @@ std::string Look(std::span<const std::string_view> words, const lattice::Record&
                  WallTime now, uint64_t random);
 std::string Edit(std::span<const std::string_view> words, const EditTerms& terms,
                  lattice::Record* record);
-// On elements that were read already, and whose changes are the caller's to finish.
+// On elements that were read already, and whose changes are the caller's to finish. A reply beyond
+// `reply_bytes_max` becomes an error and abandons the changes: nobody could receive what they remove.
 std::string RunOn(std::span<const std::string_view> words, Elements* key, uint64_t random,
-                  OrderedKey* ordered = nullptr);
+                  OrderedKey* ordered = nullptr, size_t reply_bytes_max = kRecordBytesMax);
 
 }  // namespace eddy::types

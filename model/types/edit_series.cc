@@ -17,7 +17,9 @@ std::string EditSeries::Run(std::span<const std::string_view> words, uint64_t ra
   }
   terms_.dots += DotsFor(words);
   terms_.random = random;
-  std::string reply = RunOn(words, view_.get(), random);
+  // A shared view cannot abandon one command's changes. Such a reply is no larger than the record.
+  std::string reply =
+      RunOn(words, view_.get(), random, nullptr, shares ? SIZE_MAX : kRecordBytesMax);
   changed_ = terms_.has_read = true;
   // A key that has ended begins anew.
   if (!shares || view_->size() == 0) Finish();

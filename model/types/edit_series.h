@@ -28,6 +28,8 @@ class EditSeries {
   // The reply of a command, which looks or edits. Requires a known command.
   std::string Run(std::span<const std::string_view> words, uint64_t random);
   void Finish();
+  // Whether the record has all changes.
+  bool is_finished() const { return !changed_; }
   // As in Elements, of all commands. Complete after Finish.
   const std::vector<lattice::ExpiryChange>& expiry_changes() const { return expiry_changes_; }
 

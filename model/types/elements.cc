@@ -603,6 +603,14 @@ void Elements::Expire(WallTime expires_at) {
   sibling.expires_at = expires_at;
 }
 
+void Elements::Abandon() {
+  is_abandoned_ = true;
+  cleared_ = false;
+  dropped_.clear();
+  added_.clear();
+  expiry_changes_.clear();
+}
+
 void Elements::Finish(lattice::Record* record) {
   CHECK(record == &record_);
   const bool changes = !dropped_.empty() || !added_.empty();

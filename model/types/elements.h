@@ -173,6 +173,9 @@ class Elements {
 
   // Makes the changes: `record` is the one that was borrowed.
   void Finish(lattice::Record* record);
+  // Finish is to change nothing. Only it may follow.
+  void Abandon();
+  bool is_abandoned() const { return is_abandoned_; }
 
  private:
   static constexpr size_t kNone = SIZE_MAX;
@@ -223,6 +226,7 @@ class Elements {
   Contents beyond_;
   const uint64_t next_page_ = 0;
   bool cleared_ = false;
+  bool is_abandoned_ = false;
   Type type_ = Type::kNone;
   WallTime expires_at_ = lattice::Sibling::kNever;
   const lattice::Sibling* string_ = nullptr;  // the winning one, also if it has expired

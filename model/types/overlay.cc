@@ -4,9 +4,10 @@
 #include <array>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "base/check.h"
 #include "base/words.h"
-#include "model/types/command.h"
 #include "model/types/reply.h"
 
 namespace eddy::types {
@@ -16,6 +17,13 @@ namespace {
 constexpr std::array<std::string_view, 1> kTypeOfKey = {"TYPE"};
 // The view of a key takes two kilobytes, and a program with so many keys uses most of them once.
 constexpr size_t kKeptViewsMax = 1024;
+
+size_t BytesIn(const lattice::Record& record) {
+  size_t bytes = 0;
+  for (const lattice::Sibling& sibling : record.siblings())
+    bytes += sibling.value.size() + sibling.field.size();
+  return bytes;
+}
 
 }  // namespace
 
@@ -37,31 +45,59 @@ Overlay::Used& Overlay::Use(std::string_view key) {
 }
 
 std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
+  if (!refusal_.empty()) return ErrorReply(refusal_);
   const auto words = UnpackWords(packed_words);
   CHECK(words.has_value());
   const Manner manner = MannerOf(*words);
   grows_ |= manner == Manner::kGrows;
-  if (const auto large = large_.find(key); large != large_.end()) {
-    const uint64_t random = random_.Next();
-    auto reply = large->second->Run(*words, random);
-    while (!reply && guess_chunks_ && guess_chunks_(key))
-      reply = large->second->Run(*words, random);
-    return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
+  const auto large = large_.find(key);
+  const bool is_large = large != large_.end();
+  if (is_large && manner == Manner::kGrows) added_bytes_ += std::ssize(packed_words);
+  std::string reply = is_large ? RunOnLarge(key, large->second, *words)
+                               : RunOnSmall(key, *words, packed_words, manner);
+  if (std::cmp_greater(added_bytes_, added_bytes_max_) || edits_bytes_ > added_bytes_max_) {
+    TakeBack();
+    refusal_ = fmt::format(
+        "ERR nothing written: a transaction or script adds at most {} MiB (an eighth of "
+        "memory_limit); write less at a time",
+        added_bytes_max_ >> 20);
+    reply = ErrorReply(refusal_);
   }
+  return reply;
+}
+
+std::string Overlay::RunOnLarge(std::string_view key, ChunkedKey* large,
+                                std::span<const std::string_view> words) {
+  const uint64_t random = random_.Next();
+  auto reply = large->Run(words, random);
+  while (!reply && guess_chunks_ && guess_chunks_(key)) reply = large->Run(words, random);
+  return reply ? *std::move(reply) : Look(kTypeOfKey, lattice::Record(), terms_.now, 0);
+}
+
+std::string Overlay::RunOnSmall(std::string_view key, std::span<const std::string_view> words,
+                                std::string_view packed_words, Manner manner) {
   const size_t lacking_before = lacking_.size();
   Used& used = Use(key);
   if (manner != Manner::kLooks && !used.dots_before) {
     std::vector<lattice::Dot>& dots = used.dots_before.emplace();
     for (const lattice::Sibling& sibling : used.record.siblings()) dots.push_back(sibling.dot);
+    used.bytes = BytesIn(used.record);
   }
   const uint64_t random = random_.Next();
-  std::string reply = used.series.Run(*words, random);
+  std::string reply = used.series.Run(words, random);
   if (lacking_.size() > std::max(lacking_before, kKeptViewsMax)) used.series.Finish();
   if (review_) reply = review_(key, packed_words, std::move(reply));
   if (manner == Manner::kLooks) return reply;
+
+  // Commands that share a view add only what their words hold.
+  const size_t bytes =
+      used.series.is_finished() ? BytesIn(used.record) : used.bytes + packed_words.size();
+  added_bytes_ += static_cast<int64_t>(bytes - std::exchange(used.bytes, bytes));
+  if (!keeps_edits_) return reply;
   const auto answer = ReplyReader(reply).Next();
   if (!answer || answer->kind != ReplyKind::kError) {
     edits_.push_back({std::string(key), std::string(packed_words), random});
+    edits_bytes_ += packed_words.size();
   }
   return reply;
 }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "base/random.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/command.h"
 #include "model/types/edit_series.h"
 #include "model/types/elements.h"
 
@@ -48,6 +50,14 @@ class Overlay {
   // Is to give a large key the chunks that it lacks, and to return whether it has.
   using GuessChunks = std::function<bool(std::string_view key)>;
   void GuessChunksWith(GuessChunks guess) { guess_chunks_ = std::move(guess); }
+
+  // Short commands can add much, such as SETRANGE and COPY. The one that makes it more than
+  // `bytes_max` takes everything back, and it and all later ones answer with `refusal`.
+  void LimitGrowth(size_t bytes_max) { added_bytes_max_ = bytes_max; }
+  // An error with its code; empty: there is none.
+  const std::string& refusal() const { return refusal_; }
+  // For a caller that does not need `edits`.
+  void KeepNoEdits() { keeps_edits_ = false; }
 
   // What the command answers (model/types/reply.h). Requires one that is known
   // (model/types/command.h). A key that was not given is noted as lacking, and is absent unless
@@ -86,9 +96,14 @@ class Overlay {
     const lattice::Record& record;
     EditSeries series;
     std::optional<std::vector<lattice::Dot>> dots_before = {};  // once it is edited
+    size_t bytes = 0;                                           // from then on; an upper bound
   };
 
   Used& Use(std::string_view key);
+  std::string RunOnLarge(std::string_view key, ChunkedKey* large,
+                         std::span<const std::string_view> words);
+  std::string RunOnSmall(std::string_view key, std::span<const std::string_view> words,
+                         std::string_view packed_words, Manner manner);
 
   Records records_;
   Review review_;
@@ -101,6 +116,11 @@ class Overlay {
   uint64_t seed_ = 0;
   std::vector<std::string> lacking_;
   std::vector<Edit> edits_;
+  size_t edits_bytes_ = 0;
+  int64_t added_bytes_ = 0;  // negative if it has removed more
+  size_t added_bytes_max_ = SIZE_MAX;
+  std::string refusal_;
+  bool keeps_edits_ = true;
   bool taken_back_ = false;
   bool grows_ = false;
 };

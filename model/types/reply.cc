@@ -2,6 +2,8 @@
 
 #include <bit>
 
+#include <fmt/core.h>
+
 #include "base/bytes.h"
 
 namespace eddy::types {
@@ -22,6 +24,10 @@ void ReplyWriter::LongDouble(double value) {
 }
 
 void ReplyWriter::Text(ReplyKind kind, std::string_view text) {
+  if (out_->size() + text.size() >= bytes_max_) {
+    bytes_max_ = 0;
+    return;
+  }
   Tag(kind);
   AppendBytes(out_, text);
 }
@@ -29,6 +35,18 @@ void ReplyWriter::Text(ReplyKind kind, std::string_view text) {
 void ReplyWriter::Size(ReplyKind kind, size_t size) {
   Tag(kind);
   AppendVarint(out_, size);
+}
+
+std::string ErrorReply(std::string_view text) {
+  std::string reply;
+  ReplyWriter(&reply).Error(text);
+  return reply;
+}
+
+std::string ReplyTooLarge(size_t bytes_max) {
+  return fmt::format(
+      "ERR nothing done: the reply would have more than {} MiB; ask for fewer values at a time",
+      bytes_max >> 20);
 }
 
 std::optional<ReplyValue> ReplyReader::Next() {

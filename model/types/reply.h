@@ -28,8 +28,12 @@ enum class ReplyKind : char {
 
 class ReplyWriter {
  public:
-  // Borrows the string, and appends.
-  explicit ReplyWriter(std::string* out) : out_(out) {}
+  // Borrows the string, and appends. Texts that would take it beyond `bytes_max` are left out.
+  explicit ReplyWriter(std::string* out, size_t bytes_max = SIZE_MAX)
+      : out_(out), bytes_max_(bytes_max) {}
+
+  // Whether a text was left out, so that the string is of no use.
+  bool has_overflowed() const { return bytes_max_ == 0; }
 
   void Null() { Tag(ReplyKind::kNull); }
   void NoArray() { Tag(ReplyKind::kNoArray); }
@@ -55,7 +59,13 @@ class ReplyWriter {
   void Size(ReplyKind kind, size_t size);
 
   std::string* out_;
+  size_t bytes_max_;
 };
+
+// A reply that is only this error.
+std::string ErrorReply(std::string_view text);
+// The error, with its code, for a command whose reply would exceed `bytes_max`.
+std::string ReplyTooLarge(size_t bytes_max);
 
 struct ReplyValue {
   ReplyKind kind = ReplyKind::kNull;

@@ -66,6 +66,8 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                .writes_notes = node_.WritesNotes(bucket)};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
+  overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
+  overlay.KeepNoEdits();
   for (const Run::Key& key : run.keys()) {
     if (key.large) overlay.Add(key.client_key, &*key.large->chunked);
   }

@@ -159,5 +159,51 @@ class LargeValuesTest(unittest.TestCase):
         self.assert_like_redis(STANDALONE, 2)
 
 
+class OversizedReplyTest(unittest.TestCase):
+    """No message between nodes can carry a reply of more than 64 MiB."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(2, flags=("--memory-limit", "1GiB", "--durability", "os")))
+
+    def setUp(self):
+        # Only one of them leads a key.
+        self.clients = [self.enterContext(Client(node.address)) for node in self.cluster.nodes]
+        self.value = NOISE[:1_000_000]
+
+    def test_a_pop_removes_nothing(self):
+        for _ in range(70):
+            self.clients[0].ask("RPUSH", "jobs", self.value)
+        for client in self.clients:
+            reply = outline(client.ask("LPOP", "jobs", 70))
+            self.assertEqual(client.ask("LLEN", "jobs"), 70)
+            self.assertRegex(reply, "nothing done.*64 MiB")
+
+    def test_a_claim_moves_no_entry(self):
+        ask = self.clients[0].ask
+        ask("XADD", "stream", "1-1", "field", self.value)
+        ask("XGROUP", "CREATE", "stream", "group", 0)
+        ask("XREADGROUP", "GROUP", "group", "first", "STREAMS", "stream", ">")
+        self.assertRegex(ask("XCLAIM", "stream", "group", "second", 0, *["1-1"] * 70), "nothing done.*64 MiB")
+        self.assertEqual(ask("XPENDING", "stream", "group")[3], [[b"first", b"1"]])
+
+    def test_a_read_in_a_transaction_leaves_its_writes_alone(self):
+        commands = [("MULTI",), ("HSET", "hash", "field", self.value), ("HMGET", "hash", *["field"] * 70), ("EXEC",)]
+        added, read = self.clients[0].replies(commands)[-1]
+        self.assertRegex(read, "64 MiB")
+        self.assertEqual([added, self.clients[0].ask("HSTRLEN", "hash", "field")], [1, len(self.value)])
+
+    def test_a_group_gets_all_entries_of_many_streams_in_several_calls(self):
+        ask, streams = self.clients[0].ask, ["stream%d" % number for number in range(70)]
+        for stream in streams:
+            ask("XGROUP", "CREATE", stream, "group", 0, "MKSTREAM")
+            ask("XADD", stream, "*", "field", self.value)
+        calls = []
+        while reply := ask("XREADGROUP", "GROUP", "group", "worker", "NOACK", "STREAMS", *streams, *[">"] * len(streams)):
+            calls.append([stream.decode() for stream, _ in reply])
+        self.assertGreater(len(calls), 1)
+        self.assertEqual(sum(calls, []), streams)
+
+
 if __name__ == "__main__":
     unittest.main()

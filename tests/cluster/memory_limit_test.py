@@ -102,6 +102,35 @@ class MemoryLimitTest(unittest.TestCase):
     def test_a_transaction_whose_reply_is_too_large_takes_no_effect(self):
         self.assert_transaction_is_refused(harness.RESP, ["{t}key"] * 70, "more than 64 MiB")
 
+    def test_short_commands_that_would_need_gigabytes_are_refused(self):
+        many = 2000
+        repeat = "for i = 1, %d do redis.call(ARGV[1], '{t}' .. i, redis.call('GET', KEYS[1])) end" % many
+        commands = [("HMGET", "hash", *["field"] * many), ("HRANDFIELD", "hash", -many, "WITHVALUES"), ("SRANDMEMBER", "set", -many),
+                    ("SORT", "set", "ALPHA", *["GET", "#"] * many), ("XREAD", "STREAMS", *["stream"] * many, *[0] * many),
+                    ("EVAL", "return #redis.call('MGET', unpack(KEYS))", many, *["{t}key"] * many),
+                    ("EVAL", repeat, 1, "{t}key", "SET"), ("EVAL", repeat, 1, "{t}key", "PUBLISH")]
+        for port in (harness.STANDALONE, harness.RESP):
+            with self.nodes(1, BOOTSTRAP) as nodes, nodes[0].resp(port) as client:
+                for command in [("HSET", "hash", "field"), ("SADD", "set"), ("XADD", "stream", "*", "field"), ("SET", "{t}key")]:
+                    client.ask(*command, VALUE)
+                for command in commands:
+                    # On a slow machine, a script reaches its time limit first.
+                    with self.subTest(command[:2]), self.assertRaisesRegex(harness.RespError, "64 MiB|longer than 500 ms"):
+                        client.ask(*command)
+                for command in [("MULTI",), *(("SETRANGE", "{t}%d" % number, 8_000_000, "x") for number in range(many))]:
+                    client.ask(*command)
+                with self.assertRaisesRegex(harness.RespError, "nothing written.*64 MiB"):
+                    client.ask("EXEC")
+                self.assertEqual(client.ask("EXISTS", "{t}1"), 0)
+
+    def test_commands_on_many_keys_take_them_one_at_a_time(self):
+        with self.nodes(1) as nodes, nodes[0].resp() as client:
+            client.ask("SET", "bits", VALUE)
+            client.ask("SADD", "set", VALUE)
+            client.ask("BITOP", "XOR", "result", *["bits"] * 301)
+            self.assertEqual(client.ask("GET", "result"), VALUE)
+            self.assertEqual(client.ask("SUNION", *["set"] * 300), [VALUE])
+
     def test_a_huge_mget_is_streamed_and_no_message_lands_inside_it(self):
         with self.nodes(1) as nodes, nodes[0].resp() as client, nodes[0].resp() as other:
             client.ask("SET", "key", VALUE)

@@ -42,11 +42,7 @@ size_t OrderBytesOf(const Contents& total) {
   return total.counts[Type::kSortedSet] * (ScoreOrder::kBytesPerMember + name_bytes);
 }
 
-std::string RefusalOf(const std::string& why) {
-  std::string reply;
-  ReplyWriter(&reply).Error("ERR " + why);
-  return reply;
-}
+std::string RefusalOf(const std::string& why) { return ErrorReply("ERR " + why); }
 
 }  // namespace
 
@@ -275,9 +271,12 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   const std::vector<std::string> for_view =
       reach.figures == 0 ? std::vector<std::string>() : WordsForView(words, reach, skipped_);
   const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
-  std::string reply = RunOn(instead.empty() ? words : instead, &key, random);
+  const bool looks = MannerOf(words) == Manner::kLooks;
+  // A larger reply can still reach a client of this node, and a read loses nothing if it does not.
+  std::string reply = RunOn(instead.empty() ? words : instead, &key, random, nullptr,
+                            looks ? limits_.bytes_in_memory_max() : kRecordBytesMax);
   terms_.has_read = true;
-  if (MannerOf(words) == Manner::kLooks) return reply;
+  if (looks || key.is_abandoned()) return reply;
   // Also if it has expired, or its chunks would show again once its own record is deleted.
   if (levels_ > 0 && WordIs(words.front(), "DEL")) key.Clear();
   if (key.type() != Type::kNone && key.size() > total.counts[key.type()]) {
@@ -306,6 +305,7 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
 }
 
 void ChunkedKey::Finish(Elements* key) {
+  if (key->is_abandoned()) return;
   key->Finish(&view_);
   Scatter(key->cleared(), key->expiry_changes());
   terms_.first_counter += terms_.dots;
@@ -321,11 +321,11 @@ std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_vi
   for (;;) {
     Elements key(view_, terms_, beyond_);
     reply = RunOn(words, &key, random, &ordered);
+    if (key.is_abandoned()) return reply;
     if (ordered.missing.low == 0 && ordered.missing.high == 0) break;
     ordered.removed.clear();
     if (!ExtendOrder(std::exchange(ordered.missing, {}))) return std::nullopt;
   }
-  if (reply.size() > kWholeBytesMax) return RefusalOf(TooLargeText(Total()));
   if (ordered.removed.empty()) return reply;
   std::vector<std::string_view> removal = {"ZREM"};
   removal.insert(removal.end(), ordered.removed.begin(), ordered.removed.end());

@@ -15,13 +15,11 @@ namespace eddy::types {
 namespace {
 
 std::string TooManyEntries(size_t bytes) {
-  std::string reply;
-  ReplyWriter(&reply).Error(fmt::format(
+  return ErrorReply(fmt::format(
       "ERR a command takes up to {} MB of a stream, and this one asks for {}: read with "
       "a smaller COUNT, or trim in steps with ~ and LIMIT; before you remove a group or a "
       "consumer, XACK some of its pending entries",
       ChunkedKey::kWholeBytesMax >> 20, bytes >> 20));
-  return reply;
 }
 
 }  // namespace

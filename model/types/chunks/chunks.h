@@ -16,6 +16,7 @@
 // grows, whoever joins, deletes or replaces what (docs/internals/decisions/large-collections.md).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -23,6 +24,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/limits.h"
 #include "model/record/causal_context.h"
 #include "model/types/stream_id.h"
 
@@ -48,6 +50,8 @@ struct ChunkLimits {
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }
+  // Of a read's reply, and of what a program adds.
+  size_t bytes_in_memory_max() const { return std::max(reach_bytes, kRecordBytesMax); }
 };
 
 inline constexpr ActorId kChunksActor{.high = 0x6368756e6b730000, .low = 0};

@@ -215,6 +215,7 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
                                .ttl = node_.buckets.Find(transaction.coordination().bucket).ttl};
   // Each run of a try draws the same, or it might name other keys each time.
   types::Overlay overlay(std::move(records), terms, Hash64(transaction.record()));
+  overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
   overlay.ReviewWith([&](std::string_view key, std::string_view words, std::string reply) {
     KeyTrial* const trial = transaction.TrialOf(key);
     return trial == nullptr ? std::move(reply) : trial->Run(words, std::move(reply));

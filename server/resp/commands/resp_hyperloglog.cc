@@ -15,40 +15,25 @@ namespace {
 
 using Way = RespSteps::Way;
 
-std::vector<wire::ClientRequest> DumpsOf(Way* way, const std::vector<std::string>& keys) {
-  std::vector<wire::ClientRequest> dumps;
-  for (const std::string& key : keys) dumps.push_back(way->Command(key, {"EDDY.DUMP"}));
-  return dumps;
-}
-
-// Joins what the keys have counted; false: one of them is of another type, which was the answer.
-bool JoinCounted(Way* way, const std::vector<wire::ClientReply>& dumps, types::Registers* all) {
-  for (const wire::ClientReply& dump : dumps) {
+// `merges`: into the first key, which may have counted more by then, and joins what it is given.
+RespSteps JoinCounted(Way way, std::vector<std::string> keys, bool merges) {
+  types::Registers all;
+  for (RespReads reads = way.ReadWhole(keys); !reads.done();) {
+    const wire::ClientReply dump = co_await reads.Next();
+    if (way.Failed(dump)) co_return;
     const WholeKey whole = WholeKeyIn(dump);
     const types::Type type = types::TypeNamed(whole.type);
     if (type == types::Type::kHyperLogLog && !whole.elements.empty()) {
-      all->Join(whole.elements[0]);
+      all.Join(whole.elements[0]);
     } else if (type != types::Type::kNone) {
-      way->Error(type == types::Type::kString ? types::kNoHyperLogLog : types::kWrongType);
-      return false;
+      way.Error(type == types::Type::kString ? types::kNoHyperLogLog : types::kWrongType);
+      co_return;
     }
   }
-  return true;
-}
-
-RespSteps CountTogether(Way way, std::vector<std::string> keys) {
-  const auto dumps = co_await way.Ask(DumpsOf(&way, keys));
-  if (way.Failed(dumps)) co_return;
-  types::Registers all;
-  if (JoinCounted(&way, dumps, &all)) way.Integer(all.Estimate());
-}
-
-// Into the first, which may have counted more by then: it joins what it is given.
-RespSteps MergeCounted(Way way, std::vector<std::string> keys) {
-  const auto dumps = co_await way.Ask(DumpsOf(&way, keys));
-  if (way.Failed(dumps)) co_return;
-  types::Registers all;
-  if (!JoinCounted(&way, dumps, &all)) co_return;
+  if (!merges) {
+    way.Integer(all.Estimate());
+    co_return;
+  }
   wire::ClientRequest join = way.Command(keys[0], {"EDDY.PFJOIN", all.Encode()});
   const auto joined = co_await way.Ask(std::move(join));
   way.Answer(joined[0]);
@@ -60,11 +45,11 @@ std::vector<std::string> KeysAfterName(const RespCall& call) {
 
 void RespRunPfCount(const RespCall& call) {
   if (call.arguments.size() == 2) return RespRunOnKey(call);
-  RunAtomicallyByLog(call, CountTogether, KeysAfterName(call));
+  RunAtomicallyByLog(call, JoinCounted, KeysAfterName(call), /*merges=*/false);
 }
 
 void RespRunPfMerge(const RespCall& call) {
-  RunAtomically(call, MergeCounted, KeysAfterName(call));
+  RunAtomically(call, JoinCounted, KeysAfterName(call), /*merges=*/true);
 }
 
 }  // namespace

@@ -168,14 +168,22 @@ std::optional<Scores> ScoresOf(const WholeKey& whole, bool scored, double weight
   return scores;
 }
 
-void Combine(const Combination& how, const Scores& next, Scores* all) {
-  if (how.algebra == Algebra::kUnion) {
-    for (const auto& [member, score] : next) {
-      const auto [known, fresh] = all->emplace(member, score);
-      if (!fresh) known->second = Together(how.aggregate, known->second, score);
+// Returns the bytes of the new members.
+size_t Unite(Aggregate aggregate, const Scores& next, Scores* all) {
+  size_t bytes = 0;
+  for (const auto& [member, score] : next) {
+    const auto [known, fresh] = all->try_emplace(member, score);
+    if (fresh) {
+      bytes += member.size();
+    } else {
+      known->second = Together(aggregate, known->second, score);
     }
-    return;
   }
+  return bytes;
+}
+
+// To the intersection or the difference.
+void Narrow(const Combination& how, const Scores& next, Scores* all) {
   const bool differs = how.algebra == Algebra::kDifference;
   for (auto entry = all->begin(); entry != all->end();) {
     const auto found = next.find(entry->first);
@@ -209,24 +217,30 @@ void Show(Way* way, const Combination& how, const Scores& scores) {
     writer.Bulk(member);
     if (how.with_scores) writer.Double(score);
   }
-  way->Answer({.result = reply});
+  way->Answer({.result = std::move(reply)});
 }
 
 RespSteps CombineSets(Way way, Keys keys, Combination how) {
-  const auto found = co_await way.Ask(OfEach(&way, keys, "EDDY.DUMP"));
-  if (way.Failed(found)) co_return;
   Scores all;
-  for (size_t i = 0; i < found.size(); ++i) {
-    const double weight = how.weights.empty() ? 1 : how.weights[i];
-    const auto scores = ScoresOf(WholeKeyIn(found[i]), how.scored, weight);
+  size_t bytes = 0;
+  for (RespReads reads = way.ReadWhole(keys); !reads.done();) {
+    const size_t index = reads.taken();
+    const wire::ClientReply found = co_await reads.Next();
+    if (way.Failed(found)) co_return;
+    const double weight = how.weights.empty() ? 1 : how.weights[index];
+    const auto scores = ScoresOf(WholeKeyIn(found), how.scored, weight);
     if (!scores) {
       way.Error(types::kWrongType);
       co_return;
     }
-    if (i == 0) {
-      all = *scores;
+    if (index == 0 || how.algebra == Algebra::kUnion) {
+      bytes += Unite(how.aggregate, *scores, &all);
     } else {
-      Combine(how, *scores, &all);
+      Narrow(how, *scores, &all);
+    }
+    if (bytes > kRecordBytesMax) {
+      way.Error("ERR nothing done: the union would have more than 64 MiB; combine fewer keys");
+      co_return;
     }
   }
   const auto size = static_cast<int64_t>(all.size());
@@ -324,40 +338,32 @@ std::optional<std::span<const std::string_view>> CountedKeys(const RespCall& cal
 
 enum class BitOperation { kAnd, kOr, kXor, kNot };
 
-std::string CombineBits(BitOperation operation, const std::vector<WholeKey>& keys) {
-  size_t size = 0;
-  for (const WholeKey& key : keys) {
-    if (!key.elements.empty()) size = std::max(size, key.elements[0].size());
-  }
-  std::string bits(size, '\0');
-  for (size_t i = 0; i < keys.size(); ++i) {
-    std::string next = keys[i].elements.empty() ? std::string() : keys[i].elements[0];
-    next.resize(size);
-    for (size_t at = 0; at < size; ++at) {
-      const auto a = static_cast<unsigned char>(bits[at]);
-      const auto b = static_cast<unsigned char>(next[at]);
-      const int both = i == 0                            ? b
-                       : operation == BitOperation::kAnd ? a & b
-                       : operation == BitOperation::kOr  ? a | b
-                                                         : a ^ b;
-      bits[at] = static_cast<char>(operation == BitOperation::kNot ? ~both : both);
-    }
-  }
-  return bits;
+// The shorter one continues with zeros.
+void CombineBits(BitOperation operation, std::string next, std::string* bits) {
+  bits->resize(std::max(bits->size(), next.size()));
+  next.resize(bits->size());
+  std::ranges::transform(*bits, next, bits->begin(), [operation](char a, char b) {
+    return static_cast<char>(operation == BitOperation::kAnd   ? a & b
+                             : operation == BitOperation::kOr  ? a | b
+                             : operation == BitOperation::kXor ? a ^ b
+                                                               : ~b);
+  });
 }
 
 RespSteps StoreBits(Way way, BitOperation operation, std::string to, Keys from) {
-  const auto found = co_await way.Ask(OfEach(&way, from, "EDDY.DUMP"));
-  if (way.Failed(found)) co_return;
-  std::vector<WholeKey> keys;
-  for (const wire::ClientReply& reply : found) {
-    keys.push_back(WholeKeyIn(reply));
-    if (keys.back().type != "string" && keys.back().type != "none") {
+  std::string bits;
+  for (RespReads reads = way.ReadWhole(from); !reads.done();) {
+    const bool copies = reads.taken() == 0 && operation != BitOperation::kNot;
+    const wire::ClientReply found = co_await reads.Next();
+    if (way.Failed(found)) co_return;
+    WholeKey key = WholeKeyIn(found);
+    if (key.type != "string" && key.type != "none") {
       way.Error(types::kWrongType);
       co_return;
     }
+    key.elements.resize(1);
+    CombineBits(copies ? BitOperation::kOr : operation, std::move(key.elements[0]), &bits);
   }
-  const std::string bits = CombineBits(operation, keys);
   WholeKey whole{.type = "string"};
   if (!bits.empty()) whole.elements.push_back(bits);
   wire::ClientRequest load = LoadWhole(way.database(), to, whole);

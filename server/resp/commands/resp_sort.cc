@@ -24,9 +24,6 @@ namespace {
 using Way = RespSteps::Way;
 using Value = std::optional<std::string>;
 
-// So many keys are read at once.
-constexpr size_t kReadAtOnce = 256;
-
 struct SortOptions {
   std::optional<std::string> by;
   std::vector<std::string> gets;
@@ -40,66 +37,71 @@ struct SortOptions {
   bool Sorts() const { return !by || by->find('*') != std::string::npos; }
 };
 
-// Values that patterns name for elements: "#" the element itself, "weight:*" a key, "user:*->name"
-// a field of a hash. Asked for some at a time, in the order in which they were added.
-class PatternValues {
- public:
-  explicit PatternValues(uint32_t database) : database_(database) {}
-
-  void Add(std::string_view pattern, const std::string& element) {
-    values_.emplace_back();
-    if (pattern == "#") {
-      values_.back() = element;
-      return;
-    }
-    const size_t star = pattern.find('*');
-    if (star == pattern.npos) return;
-    const size_t arrow = pattern.find("->", star + 1);
-    const bool has_field = arrow != pattern.npos && arrow + 2 < pattern.size();
-    const std::string_view rest =
-        pattern.substr(star + 1, has_field ? arrow - star - 1 : pattern.npos);
-    const std::string key = std::string(pattern.substr(0, star)) + element + std::string(rest);
-    // No such key can be.
-    if (key.size() > kKeyBytesMax) return;
-    places_.push_back(values_.size() - 1);
-    // What is no string, or no hash, has no value here.
-    questions_.push_back(has_field
-                             ? Way::Command(database_, key, {"HGET", pattern.substr(arrow + 2)})
-                             : Way::Command(database_, key, {"MGET"}));
-  }
-
-  bool IsComplete() const { return taken_ == questions_.size(); }
-  std::vector<wire::ClientRequest> Next() {
-    const size_t count = std::min(kReadAtOnce, questions_.size() - taken_);
-    const auto from = questions_.begin() + static_cast<std::ptrdiff_t>(taken_);
-    return {std::make_move_iterator(from),
-            std::make_move_iterator(from + static_cast<std::ptrdiff_t>(count))};
-  }
-  // The answers to those. False: some could not be read, which was the command's answer.
-  bool Take(Way* way, const std::vector<wire::ClientReply>& replies) {
-    for (const wire::ClientReply& reply : replies) {
-      if (reply.error) return !way->Failed({reply});
-      const auto value = types::ReplyReader(reply.result).Next();
-      const bool there = value && value->kind == types::ReplyKind::kBulk;
-      if (there) values_[places_[taken_]] = value->text;
-      ++taken_;
-    }
-    return true;
-  }
-  const std::vector<Value>& values() const { return values_; }
-
- private:
-  const uint32_t database_;
-  std::vector<Value> values_;
-  std::vector<wire::ClientRequest> questions_;
-  std::vector<size_t> places_;  // of their answers among the values
-  size_t taken_ = 0;
-};
-
 struct SortedElement {
   std::string element;
   Value weight;      // what it is sorted by, as text
   double score = 0;  // as a number
+};
+
+// Values that patterns name for elements: "#" the element itself, "weight:*" a key, "user:*->name"
+// a field of a hash. They are in the order of the elements, and for each in that of the patterns.
+class PatternValues {
+ public:
+  // Borrows the elements.
+  PatternValues(std::vector<std::string> patterns, const std::vector<SortedElement>& elements)
+      : patterns_(std::move(patterns)), elements_(elements) {}
+
+  RespReads Read(Way* way) const {
+    return {
+        &way->front(), elements_.size() * patterns_.size(),
+        [this, database = way->database()](size_t index) { return RequestAt(database, index); }};
+  }
+  // The next reply of those. False: the command has failed, and is answered.
+  bool Take(Way* way, const wire::ClientReply& reply) {
+    if (reply.error) return !way->Failed(reply);
+    const size_t index = values_.size();
+    Value& value = values_.emplace_back();
+    const auto found = types::ReplyReader(reply.result).Next();
+    if (found && found->kind == types::ReplyKind::kBulk) value = found->text;
+    if (PatternAt(index) == "#") value = ElementAt(index);
+    bytes_ += kBytesPerValue + (value ? value->size() : 0);
+    if (bytes_ <= kRecordBytesMax) return true;
+    way->Error(
+        "ERR nothing done: SORT reads at most 64 MiB of values; use LIMIT or fewer patterns");
+    return false;
+  }
+  std::vector<Value>& values() { return values_; }
+
+ private:
+  // No more than an element counts in its collection, so any that can be read can also be sorted.
+  static constexpr size_t kBytesPerValue = 16;
+
+  std::string_view PatternAt(size_t index) const { return patterns_[index % patterns_.size()]; }
+  const std::string& ElementAt(size_t index) const {
+    return elements_[index / patterns_.size()].element;
+  }
+
+  std::optional<wire::ClientRequest> RequestAt(uint32_t database, size_t index) const {
+    const std::string_view pattern = PatternAt(index);
+    const size_t star = pattern.find('*');
+    if (star == pattern.npos) return std::nullopt;
+    const size_t arrow = pattern.find("->", star + 1);
+    const bool has_field = arrow != pattern.npos && arrow + 2 < pattern.size();
+    const std::string_view rest =
+        pattern.substr(star + 1, has_field ? arrow - star - 1 : pattern.npos);
+    const std::string key =
+        std::string(pattern.substr(0, star)) + ElementAt(index) + std::string(rest);
+    // No such key can be.
+    if (key.size() > kKeyBytesMax) return std::nullopt;
+    // What is no string, or no hash, has no value here.
+    return has_field ? Way::Command(database, key, {"HGET", pattern.substr(arrow + 2)})
+                     : Way::Command(database, key, {"MGET"});
+  }
+
+  const std::vector<std::string> patterns_;
+  const std::vector<SortedElement>& elements_;
+  std::vector<Value> values_;
+  size_t bytes_ = 0;
 };
 
 // In the key's own order; nullopt: the key is of another type.
@@ -184,13 +186,14 @@ RespSteps Sort(Way way, std::string key, SortOptions options) {
     co_return;
   }
   if (options.Sorts()) {
-    PatternValues weights(way.database());
-    for (const SortedElement& each : *elements) weights.Add(options.by.value_or("#"), each.element);
-    while (!weights.IsComplete()) {
-      const auto replies = co_await way.Ask(weights.Next());
-      if (!weights.Take(&way, replies)) co_return;
+    PatternValues weights({options.by.value_or("#")}, *elements);
+    for (RespReads reads = weights.Read(&way); !reads.done();) {
+      const wire::ClientReply reply = co_await reads.Next();
+      if (!weights.Take(&way, reply)) co_return;
     }
-    for (size_t i = 0; i < elements->size(); ++i) (*elements)[i].weight = weights.values()[i];
+    for (size_t i = 0; i < elements->size(); ++i) {
+      (*elements)[i].weight = std::move(weights.values()[i]);
+    }
     if (!SortElements(options, &*elements)) {
       way.Error("ERR One or more scores can't be converted into double");
       co_return;
@@ -198,13 +201,10 @@ RespSteps Sort(Way way, std::string key, SortOptions options) {
   }
   CutElements(options, &*elements);
   if (options.gets.empty()) options.gets.emplace_back("#");
-  PatternValues shown(way.database());
-  for (const SortedElement& each : *elements) {
-    for (const std::string& get : options.gets) shown.Add(get, each.element);
-  }
-  while (!shown.IsComplete()) {
-    const auto replies = co_await way.Ask(shown.Next());
-    if (!shown.Take(&way, replies)) co_return;
+  PatternValues shown(options.gets, *elements);
+  for (RespReads reads = shown.Read(&way); !reads.done();) {
+    const wire::ClientReply reply = co_await reads.Next();
+    if (!shown.Take(&way, reply)) co_return;
   }
   if (!options.store_at) {
     ShowValues(&way, shown.values());

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "server/resp/programs/resp_atomic.h"
@@ -121,23 +122,41 @@ std::optional<StreamRead> ReadStreamRead(const RespCall& call) {
   return std::nullopt;
 }
 
+std::optional<wire::ClientRequest> RequestOfStream(uint32_t database, const StreamRead& read,
+                                                   size_t index) {
+  const std::string& key = read.keys[index];
+  const std::string& id = read.ids[index];
+  // Nothing is newer than the newest now.
+  if (id == "$") return std::nullopt;
+  if (read.group.empty())
+    return RespSteps::Way::Command(database, key, {"XREAD", key, id, read.count});
+  return RespSteps::Way::Command(database, key,
+                                 {"XREADGROUP", key, read.group, read.consumer, id, read.count,
+                                  read.acknowledges ? "NOACK" : "ACK"});
+}
+
 RespSteps ReadEach(RespSteps::Way way, StreamRead read) {
-  std::vector<wire::ClientRequest> asked;
-  std::vector<std::string> keys;
-  for (size_t i = 0; i < read.keys.size(); ++i) {
-    const std::string& key = read.keys[i];
-    // Nothing is newer than the newest now.
-    if (read.ids[i] == "$") continue;
-    keys.push_back(key);
-    asked.push_back(read.group.empty() ? way.Command(key, {"XREAD", key, read.ids[i], read.count})
-                                       : way.Command(key, {"XREADGROUP", key, read.group,
-                                                           read.consumer, read.ids[i], read.count,
-                                                           read.acknowledges ? "NOACK" : "ACK"}));
+  const bool in_group = !read.group.empty();
+  std::vector<wire::ClientReply> found;
+  size_t bytes = 0;
+  const auto request_at = [&](size_t index) {
+    return RequestOfStream(way.database(), read, index);
+  };
+  for (RespReads reads(&way.front(), read.keys.size(), request_at); !reads.done();) {
+    wire::ClientReply reply = co_await reads.Next();
+    bytes += reply.result.size();
+    found.push_back(std::move(reply));
+    // A group has to get the entries that it has taken. Its next call reads the other streams.
+    if (in_group && bytes > kValueBytesMax) reads.BeginNoMore();
+    if (!in_group && bytes > kRecordBytesMax) {
+      way.Error(types::ReplyTooLarge(kRecordBytesMax));
+      co_return;
+    }
   }
-  const auto found = co_await way.Ask(std::move(asked));
   if (way.Failed(found)) co_return;
   const auto has_any = [](const wire::ClientReply& reply) {
-    return reply.result != std::string(1, static_cast<char>(types::ReplyKind::kNoArray));
+    const auto first = types::ReplyReader(reply.result).Next();
+    return first && first->kind != types::ReplyKind::kNoArray;
   };
   const auto streams = static_cast<size_t>(std::ranges::count_if(found, has_any));
   way.Finish([&](RespWriter* writer) {
@@ -147,7 +166,7 @@ RespSteps ReadEach(RespSteps::Way way, StreamRead read) {
     for (size_t i = 0; i < found.size(); ++i) {
       if (!has_any(found[i])) continue;
       if (!is_map) writer->Array(2);
-      writer->Bulk(keys[i]);
+      writer->Bulk(read.keys[i]);
       RespWriteReply(found[i].result, writer);
     }
   });

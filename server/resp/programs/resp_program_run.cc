@@ -42,24 +42,33 @@ class RespProgramDoor final : public Front, public Outlet {
     may_grow_ = program.may_grow;
     was_refused_ = false;
     published_.clear();
+    published_bytes_ = 0;
   }
   RespPipeline& pipeline() { return pipeline_; }
   // The program has tried to add data to a database that is over its limit.
   bool was_refused() const { return was_refused_; }
   // Of the command that was given to the pipeline.
   std::string TakeReply() {
+    bool is_cut = false;
     while (!asked_.empty()) {
       auto [request, done] = std::move(asked_.front());
       asked_.pop_front();
-      wire::ClientReply reply = Do(request);
+      // The values of an MGET are appended one by one.
+      is_cut = reply_.size() > kRecordBytesMax;
+      wire::ClientReply reply = is_cut ? Refusal("too large") : Do(request);
       if (events_->any() && !reply.error) {
         std::ranges::move(events_->Of(request, reply.result), std::back_inserter(published_));
       }
       done(std::move(reply));
     }
+    if (is_cut) {
+      std::string().swap(reply_);
+      pipeline_.Answer().Error(types::ReplyTooLarge(kRecordBytesMax));
+    }
     return std::exchange(reply_, {});
   }
   std::vector<wire::Publication> TakePublished() { return std::move(published_); }
+  size_t published_bytes() const { return published_bytes_; }
 
   void Submit(wire::ClientRequest&& request, Done done) override {
     asked_.emplace_back(std::move(request), std::move(done));
@@ -70,6 +79,7 @@ class RespProgramDoor final : public Front, public Outlet {
   void ListKeys(wire::KeyListRequest, Listed listed) override { listed({}); }
   void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
   void Publish(wire::Publication publication) override {
+    published_bytes_ += publication.channel.size() + publication.message.size();
     published_.push_back(std::move(publication));
   }
   wire::NodeStatus Status() override { return node_->Status(); }
@@ -131,6 +141,7 @@ class RespProgramDoor final : public Front, public Outlet {
   bool was_refused_ = false;
   std::deque<std::pair<wire::ClientRequest, Done>> asked_;
   std::vector<wire::Publication> published_;
+  size_t published_bytes_ = 0;
   std::string reply_;
   RespPipeline pipeline_{this, this, {}};
 };
@@ -208,19 +219,25 @@ class ProgramRun final : LuaHost {
     } else if (RespWalksKeys(command)) {
       RunOnListed(call);
     } else if (command.name.ends_with("PUBLISH")) {
-      const bool sharded = command.name == "SPUBLISH";
-      if (RespChannels::IsReserved(words[1], sharded)) {
-        call.Error(RespChannels::kReservedError);
-        return door_.TakeReply();
-      }
-      door_.Publish({.channel = RespChannels::PublishedAs(client_, words[1]),
-                     .message = std::string(words[2]),
-                     .sharded = sharded});
-      call.pipeline.Answer().Integer(host_.clients->channels().Receivers(words[1], sharded));
+      Publish(call);
     } else {
       (command.flags & RespCommand::kBlocks) != 0 ? RespTry(call) : command.handler(call);
     }
     return door_.TakeReply();
+  }
+
+  // Messages wait in memory until the program's writes are stored.
+  void Publish(const RespCall& call) {
+    const std::string_view channel = call.arguments[1];
+    const bool sharded = call.command.name == "SPUBLISH";
+    if (RespChannels::IsReserved(channel, sharded)) return call.Error(RespChannels::kReservedError);
+    if (door_.published_bytes() > kRecordBytesMax) {
+      return call.Error("ERR a script publishes at most 64 MiB; publish less at a time");
+    }
+    door_.Publish({.channel = RespChannels::PublishedAs(client_, channel),
+                   .message = std::string(call.arguments[2]),
+                   .sharded = sharded});
+    call.pipeline.Answer().Integer(host_.clients->channels().Receivers(channel, sharded));
   }
 
   std::string TypeOf(std::string_view key) {
@@ -433,6 +450,9 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
     if (run.was_refused()) return undone(fmt::format("-{}\r\n", kRespOverLimit));
+    if (const std::string& refusal = input.keys->refusal(); !refusal.empty()) {
+      return undone(fmt::format("-{}\r\n", refusal));
+    }
     if (output.reply.size() > kRecordBytesMax) return undone(kReplyTooLarge);
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);

@@ -52,26 +52,30 @@ wire::ClientRequest RespSteps::Way::Command(uint32_t database, std::string_view 
   return request;
 }
 
+RespReads RespSteps::Way::ReadWhole(const std::vector<std::string>& keys) {
+  return {front_, keys.size(), [database = database_, &keys](size_t index) {
+            return Command(database, keys[index], {"EDDY.DUMP"});
+          }};
+}
+
 void RespSteps::Way::Answer(const wire::ClientReply& reply) {
-  if (!Failed({reply})) {
-    Finish([&](RespWriter* writer) { RespWriteReply(reply.result, writer); });
-  }
+  if (!Failed(reply)) Finish([&](RespWriter* writer) { RespWriteReply(reply.result, writer); });
 }
 
 bool RespSteps::Way::Failed(const std::vector<wire::ClientReply>& replies) {
-  for (const wire::ClientReply& reply : replies) {
-    if (reply.error) {
-      const bool starting = reply.error->code == Code::kUnavailable && !front_->Status().ready;
-      Error(RespErrorText(reply, starting));
-      return true;
-    }
-    const auto value = types::ReplyReader(reply.result).Next();
-    if (value && value->kind == types::ReplyKind::kError) {
-      Error(value->text);
-      return true;
-    }
+  return std::ranges::any_of(replies, [&](const wire::ClientReply& one) { return Failed(one); });
+}
+
+bool RespSteps::Way::Failed(const wire::ClientReply& reply) {
+  if (reply.error) {
+    const bool starting = reply.error->code == Code::kUnavailable && !front_->Status().ready;
+    Error(RespErrorText(reply, starting));
+    return true;
   }
-  return false;
+  const auto value = types::ReplyReader(reply.result).Next();
+  const bool is_error = value && value->kind == types::ReplyKind::kError;
+  if (is_error) Error(value->text);
+  return is_error;
 }
 
 bool RespSteps::Way::FailedMidway(const std::vector<wire::ClientReply>& replies) {

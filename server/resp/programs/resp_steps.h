@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "server/front.h"
+#include "server/resp/programs/resp_reads.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_pipeline.h"
 
@@ -71,6 +72,8 @@ class RespSteps {
       requests.push_back(std::move(request));
       return {front_, std::move(requests)};
     }
+    // Of each key as a whole (WholeKeyIn). Borrows the keys.
+    RespReads ReadWhole(const std::vector<std::string>& keys);
     // A command on a key of the database, which edits it or looks at it.
     wire::ClientRequest Command(std::string_view key, const std::vector<std::string_view>& words) {
       return Command(database_, key, words);
@@ -93,6 +96,7 @@ class RespSteps {
     void Answer(const wire::ClientReply& reply);
     // Whether one of them failed, or is an error of its command: then that was the answer.
     bool Failed(const std::vector<wire::ClientReply>& replies);
+    bool Failed(const wire::ClientReply& reply);
     // The same for a command that has already changed something. Its error is EDDYUNKNOWN, because
     // clients take TRYAGAIN and CLUSTERDOWN to mean that nothing changed, and retry.
     bool FailedMidway(const std::vector<wire::ClientReply>& replies);
