@@ -40,7 +40,7 @@ std::string Look(std::span<const std::string_view> words, const lattice::Record&
 std::string Edit(std::span<const std::string_view> words, const EditTerms& terms,
                  lattice::Record* record);
 // On elements that were read already, and whose changes are the caller's to finish. A reply beyond
-// `reply_bytes_max` becomes an error and abandons the changes: nobody could receive what they remove.
+// `reply_bytes_max` becomes an error and abandons the changes, or a pop would lose its elements.
 std::string RunOn(std::span<const std::string_view> words, Elements* key, uint64_t random,
                   OrderedKey* ordered = nullptr, size_t reply_bytes_max = kRecordBytesMax);
 
