@@ -179,6 +179,13 @@ class OversizedReplyTest(unittest.TestCase):
             self.assertEqual(client.ask("LLEN", "jobs"), 70)
             self.assertRegex(reply, "nothing done.*64 MiB")
 
+    def test_a_pop_from_a_sorted_set_removes_nothing(self):
+        ask = self.clients[0].ask
+        for number in range(70):
+            ask("ZADD", "ranked", number, b"%d" % number + self.value)
+        self.assertRegex(outline(ask("ZPOPMIN", "ranked", 70)), "nothing done.*64 MiB")
+        self.assertEqual(ask("ZCARD", "ranked"), 70)
+
     def test_a_claim_moves_no_entry(self):
         ask = self.clients[0].ask
         ask("XADD", "stream", "1-1", "field", self.value)
