@@ -196,6 +196,20 @@ TEST_F(ChaosJudgeTest, FindsADotWithTwoValues) {
   EXPECT_THAT(Judge().broken, UnorderedElementsAre(Key("no value from nowhere")));
 }
 
+TEST_F(ChaosJudgeTest, OnlyWhereTheLastWriterWinsAPutMayGetALaterTimestamp) {
+  const auto read_with_two_timestamps = [this] {
+    const auto put = UnknownPut();
+    Read({{kA, 1}}, {{{kA, 1}, put}}, 1);
+    Read({{kA, 1}}, {{{kA, 1}, put}}).shown[0].timestamp.value += 1;
+  };
+  key_ = 2;
+  read_with_two_timestamps();
+  EXPECT_TRUE(Judge().kept());
+  key_ = 0;
+  read_with_two_timestamps();
+  EXPECT_THAT(Judge().broken, UnorderedElementsAre(Key("no value from nowhere")));
+}
+
 TEST_F(ChaosJudgeTest, FindsWhatWasDeletedAndIsBack) {
   const auto put = Put({kA, 1});
   Delete({{kA, 1}});

@@ -202,7 +202,9 @@ class KeyJudge {
                           Describe(shown.dot), put.number));
       }
       Write* write = Add(shown.dot, put, operation);
-      if (write->timestamp.value_or(shown.timestamp) != shown.timestamp) {
+      // Where the last writer wins, a coordinator may raise the timestamp of a put that a reader
+      // has seen already (node/requests/overwrite.h).
+      if (!key_.last_writer && write->timestamp.value_or(shown.timestamp) != shown.timestamp) {
         Break(kInvented, operation, fmt::format("shows {} with another time", Name(*write)));
       }
       write->timestamp = shown.timestamp;
