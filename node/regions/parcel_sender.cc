@@ -21,7 +21,8 @@ constexpr size_t kTransferBytes = 256;
 constexpr size_t kMissingMax = 128 * 1024;
 // Of the keys on their way, the ones that are being read, and whose size is not known yet.
 constexpr size_t kUnsentMax = 2048;
-// Clients wait in the same queue for the disk, so there are fewer while reads take longer.
+// Clients wait in the same queue for the disk, so there are fewer while reads take longer. The
+// first reads are few too, because they show the size of the records.
 constexpr Duration kOwnReadTimeMax = milliseconds(2);
 constexpr size_t kUnsentMin = 32;
 static_assert(kUnsentMax <= ParcelCodec::kRecordsMax);
@@ -61,7 +62,7 @@ ParcelSender::ParcelSender(const Services& node, Outbox* outbox, ParcelCodec* co
       transfers_(node.options.parcel_bytes_max / kTransferBytes,
                  static_cast<uint32_t>(node.random.Next()), TransferIdsOf(region)),
       window_(node.options.parcel_bytes_max),
-      unsent_max_(kUnsentMax) {}
+      unsent_max_(kUnsentMin) {}
 
 ring::RegionId ParcelSender::RegionOfId(uint64_t id) {
   return {static_cast<uint8_t>(id >> kRegionIdShift & (ring::kRegionsMax - 1))};
@@ -129,8 +130,11 @@ void ParcelSender::OnPages(OpContext& context, const storage::StoreResult& resul
 void ParcelSender::Advance(OpContext& context, bool is_urgent) {
   const MonotonicTime now = context.now.monotonic;
   if (now < paused_until_) return;
-  while (is_reachable_ && queue_.has_urgent() &&
-         HasRoom(window_.bytes() + window_.bytes() / 2, kUnsentMax)) {
+  // Urgent keys have half a window of their own, also beside a backlog that has overfilled its
+  // window with records larger than was guessed.
+  const size_t urgent_max =
+      std::max(window_.bytes(), bytes_in_flight_ - urgent_bytes_) + window_.bytes() / 2;
+  while (is_reachable_ && queue_.has_urgent() && HasRoom(urgent_max, kUnsentMax)) {
     Begin(context, queue_.TakeUrgent());
   }
   ReadPages(context);
@@ -159,11 +163,17 @@ void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
     for (const auto& [owner, notes] : context.hints.notes()) read.hint_owners.push_back(owner);
   }
   const size_t charged = std::max(item.bytes, item.is_hint ? kUnknownRecordBytes : usual_bytes_);
-  bytes_in_flight_ += charged;
   context.effects.verbs.push_back(
       {.id = transfers_.NextId(), .key = item.key, .action = std::move(read)});
-  transfers_.Insert(
-      {.item = std::move(item), .charged = charged, .began_at = context.now.monotonic});
+  Transfer transfer{.item = std::move(item), .began_at = context.now.monotonic};
+  Charge(&transfer, charged);
+  transfers_.Insert(std::move(transfer));
+}
+
+void ParcelSender::Charge(Transfer* transfer, size_t bytes) {
+  const size_t before = std::exchange(transfer->charged, bytes);
+  bytes_in_flight_ = bytes_in_flight_ - before + bytes;
+  if (transfer->item.is_urgent) urgent_bytes_ = urgent_bytes_ - before + bytes;
 }
 
 void ParcelSender::Complete(OpContext& context, storage::StoreResult&& result) {
@@ -240,8 +250,7 @@ void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) 
   // An absent record was never stored, or all regions have removed its tombstone.
   if (transfer->record.empty() || !placed) return Arrived(End(id));
   const size_t bytes = key.size() + transfer->record.size();
-  bytes_in_flight_ += bytes;
-  bytes_in_flight_ -= std::exchange(transfer->charged, bytes);
+  Charge(transfer, bytes);
   if (bytes <= kSmallRecordBytesMax) usual_bytes_ = (7 * usual_bytes_ + bytes) / 8;
   InlineVector<PeerIndex, Placement::kPlacesMax + ring::kWalkMax> receivers;
   const auto add_reachable = [&](std::span<const PeerIndex> peers) {
@@ -351,7 +360,7 @@ void ParcelSender::Receive(OpContext& context, PeerIndex from, const wire::Parce
 
 RegionQueue::Item ParcelSender::End(uint64_t id) {
   Transfer& transfer = *transfers_.Find(id);
-  bytes_in_flight_ -= transfer.charged;
+  Charge(&transfer, 0);
   RegionQueue::Item item = std::move(transfer.item);
   transfers_.Erase(id);
   return item;

@@ -92,6 +92,8 @@ class ParcelSender {
   // Whether one more key may be read, if the bytes in flight are to stay below these.
   bool HasRoom(size_t bytes_max, size_t unsent_max) const;
   void Begin(OpContext& context, RegionQueue::Item item);
+  // From now on the transfer counts with so many bytes against the window.
+  void Charge(Transfer* transfer, size_t bytes);
   void OnRead(OpContext& context, uint64_t id, Transfer* transfer, storage::StoreResult&& result);
   void OnReplicaAnswered(OpContext& context, uint64_t id, Transfer* transfer);
   // Its record is complete.
@@ -121,6 +123,7 @@ class ParcelSender {
 
   LinkWindow window_;
   size_t bytes_in_flight_ = 0;
+  size_t urgent_bytes_ = 0;   // of those
   size_t unsent_max_;         // follows how long the reads take
   size_t usual_bytes_ = 256;  // of a key and its record
 };

@@ -13,6 +13,7 @@
 #include "node/regions/home_reports.h"
 #include "node/regions/link_window.h"
 #include "node/regions/parcel.h"
+#include "ring/planner.h"
 #include "storage/key.h"
 #include "storage/outbox_rows.h"
 #include "tests/node/bench.h"
@@ -120,6 +121,74 @@ TEST(LinkWindow, FillsALongLinkSoonAndKeepsItsQueueShorterThanTheLease) {
     EXPECT_GT(use.share_of_rate, 0.7) << bytes_per_ms;
     EXPECT_LT(use.longest_queue, std::chrono::seconds(1)) << bytes_per_ms;
   }
+}
+
+// This node is the region eu, and peer 2 is the region us, which answers no parcel.
+class ParcelsTest : public testing::Test {
+ protected:
+  static ring::Layout TwoRegions() {
+    ring::PlanRequest request{.members = LayoutOf(2).members(), .first_region = "eu"};
+    request.members[0].region = "eu";
+    request.members[1].region = "us";
+    return ring::PlanLayout(request)->layout;
+  }
+  static BucketTable Buckets() {
+    BucketTable buckets;
+    BucketProperties properties;
+    properties.n = 1;
+    EXPECT_TRUE(buckets.Set("b", properties).has_value());
+    properties.w_regions = 2;
+    EXPECT_TRUE(buckets.Set("orders", properties).has_value());
+    return buckets;
+  }
+
+  void Put(const std::string& bucket, int keys, size_t value_bytes) {
+    for (int each = 0; each < keys; ++each) {
+      wire::ClientRequest request = PutOf(std::to_string(++key_), std::string(value_bytes, 'v'));
+      request.bucket = bucket;
+      bench_.Submit(std::move(request));
+    }
+  }
+  size_t RecordsSent() {
+    bench_.Sync();
+    for (int tick = 0; tick < 4; ++tick) bench_.Advance(std::chrono::milliseconds(25));
+    size_t records = 0;
+    for (const wire::Parcel& parcel : bench_.Sent<wire::Parcel>(Bench::Peer(2))) {
+      records += ParcelCodec().Unpack(parcel.compressed)->size();
+    }
+    return records;
+  }
+
+  void SetUp() override { bench_.GrantLeases(); }
+
+  static constexpr size_t kWindowBytes = size_t{256} << 10;  // of a new link
+  static constexpr size_t kLarge = 4000;
+  Bench bench_{TwoRegions(), {}, Buckets()};
+  int key_ = 0;
+};
+
+TEST_F(ParcelsTest, TheFirstBacklogStaysWithinTheWindow) {
+  bench_.PeerDown(Bench::Peer(2));
+  EXPECT_EQ(RecordsSent(), 0U);
+  Put("b", 500, kLarge);
+  EXPECT_EQ(RecordsSent(), 0U);
+  bench_.PeerUp(Bench::Peer(2));
+  const size_t bytes = RecordsSent() * kLarge;
+  EXPECT_GT(bytes, kWindowBytes / 2);
+  EXPECT_LT(bytes, kWindowBytes * 3 / 2);
+}
+
+TEST_F(ParcelsTest, WritesThatClientsAwaitHaveHalfAWindowBesideAnOverfilledOne) {
+  Put("b", 300, 1);
+  ASSERT_EQ(RecordsSent(), 300U);
+  // The sender now expects small records.
+  Put("b", 500, kLarge);
+  ASSERT_GT(RecordsSent() * kLarge, 2 * kWindowBytes);
+
+  Put("orders", 1, kLarge);
+  EXPECT_EQ(RecordsSent(), 1U);
+  Put("orders", 100, kLarge);
+  EXPECT_LE(RecordsSent() * kLarge, kWindowBytes / 2);
 }
 
 TEST(OutboxSizes, AreKnownToWithinAPercentOfTheWhole) {
