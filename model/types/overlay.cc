@@ -58,8 +58,7 @@ std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   if (std::cmp_greater(added_bytes_, added_bytes_max_) || edits_bytes_ > added_bytes_max_) {
     TakeBack();
     refusal_ = fmt::format(
-        "ERR nothing written: a transaction or script adds at most {} MiB (an eighth of "
-        "memory_limit); write less at a time",
+        "ERR nothing written: a transaction or script adds at most {} MiB; write less at a time",
         added_bytes_max_ >> 20);
     reply = ErrorReply(refusal_);
   }

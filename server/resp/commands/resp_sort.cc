@@ -67,7 +67,8 @@ class PatternValues {
     bytes_ += kBytesPerValue + (value ? value->size() : 0);
     if (bytes_ <= kRecordBytesMax) return true;
     way->Error(
-        "ERR nothing done: SORT reads at most 64 MiB of values; use LIMIT or fewer patterns");
+        "ERR nothing done: SORT reads at most 64 MiB for BY, and as much for GET; use shorter "
+        "weights for BY, or LIMIT for GET");
     return false;
   }
   std::vector<Value>& values() { return values_; }
