@@ -209,7 +209,32 @@ class OversizedReplyTest(unittest.TestCase):
         while reply := ask("XREADGROUP", "GROUP", "group", "worker", "NOACK", "STREAMS", *streams, *[">"] * len(streams)):
             calls.append([stream.decode() for stream, _ in reply])
         self.assertGreater(len(calls), 1)
-        self.assertEqual(sum(calls, []), streams)
+        self.assertCountEqual(sum(calls, []), streams)
+
+    def test_busy_streams_do_not_keep_a_group_from_the_last_one(self):
+        ask, streams = self.clients[0].ask, ["busy%d" % number for number in range(40)]
+        for stream in streams:
+            ask("XGROUP", "CREATE", stream, "group", 0, "MKSTREAM")
+        served = streams
+        # A call reads at least 17 of the 40 streams.
+        for _ in range(40):
+            for stream in served:
+                ask("XADD", stream, "MAXLEN", 1, "*", "field", self.value)
+            reply = ask("XREADGROUP", "GROUP", "group", "worker", "NOACK", "STREAMS", *streams, *[">"] * len(streams))
+            served = [stream.decode() for stream, _ in reply]
+            if streams[-1] in served:
+                break
+        self.assertIn(streams[-1], served)
+
+    def test_a_group_keeps_its_entries_when_another_stream_is_too_large(self):
+        ask = self.clients[0].ask
+        for stream, values in (("small", ["value"]), ("large", [self.value] * 70)):
+            ask("XGROUP", "CREATE", stream, "group", 0, "MKSTREAM")
+            for value in values:
+                ask("XADD", stream, "*", "field", value)
+        read = ("XREADGROUP", "GROUP", "group", "worker", "NOACK", "STREAMS", "small", "large", ">", ">")
+        self.assertEqual(ask(*read)[0][0], b"small")
+        self.assertRegex(outline(ask(*read)), "smaller COUNT")
 
 
 if __name__ == "__main__":

@@ -54,6 +54,8 @@ def words_of(draw, next_id):
         lambda: ["XGROUP", *pick([["DESTROY", key, group], ["DELCONSUMER", key, group, consumer]])],
         *[lambda: ["XREADGROUP", "GROUP", group, consumer, *pick([[], ["COUNT", "2"], ["NOACK"], ["BLOCK", "1"]]), "STREAMS", key, ">"]] * 5,
         lambda: ["XREADGROUP", "GROUP", group, consumer, "STREAMS", key, pick(["0", old(), "$", "no"])],
+        *[lambda: ["XREADGROUP", "GROUP", group, consumer, *pick([[], ["COUNT", "1"], ["NOACK"], ["BLOCK", "1"]]),
+                   "STREAMS", *pick([KEYS, KEYS[::-1], [key, key]]), *pick([[">", ">"], [">", "0"], ["0", ">"], [">", "no"]])]] * 3,
         lambda: ["XACK", key, group, *ids(5)],
         lambda: ["XPENDING", key, group],
         lambda: ["XCLAIM", key, group, consumer, "0", *ids(), *pick([[], ["JUSTID"], ["FORCE"], ["RETRYCOUNT", "7"], ["LASTID", old()], ["no"]])],

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
+#include "base/hash.h"
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/reply.h"
@@ -135,8 +137,49 @@ std::optional<wire::ClientRequest> RequestOfStream(uint32_t database, const Stre
                                   read.acknowledges ? "NOACK" : "ACK"});
 }
 
-RespSteps ReadEach(RespSteps::Way way, StreamRead read) {
-  const bool in_group = !read.group.empty();
+// Fails if the group cannot read the stream, and changes nothing.
+wire::ClientRequest CheckOfStream(uint32_t database, const StreamRead& read, size_t index) {
+  const std::string& key = read.keys[index];
+  const std::string_view id = read.ids[index] == ">" ? "-" : std::string_view(read.ids[index]);
+  return RespSteps::Way::Command(database, key, {"XPENDING", key, read.group, id, "+", "0"});
+}
+
+bool HasFailed(const wire::ClientReply& reply) {
+  const auto first = types::ReplyReader(reply.result).Next();
+  return reply.error || (first && first->kind == types::ReplyKind::kError);
+}
+
+bool ShowsStream(const wire::ClientReply& reply) {
+  const auto first = types::ReplyReader(reply.result).Next();
+  return first && first->kind != types::ReplyKind::kNoArray && !HasFailed(reply);
+}
+
+// `found` has a reply for each stream, which is empty if the stream was not read.
+void ShowStreams(RespSteps::Way* way, const StreamRead& read,
+                 const std::vector<wire::ClientReply>& found) {
+  bool has_taken = false;
+  for (size_t i = 0; i < found.size(); ++i) {
+    const std::optional<Error>& error = found[i].error;
+    if (error && error->code == Code::kUnknownOutcome) return way->Answer(found[i]);
+    has_taken |= read.ids[i] == ">" && ShowsStream(found[i]);
+  }
+  // An error in place of the entries that a group has taken would lose them.
+  if (!has_taken && way->Failed(found)) return;
+  const auto streams = static_cast<size_t>(std::ranges::count_if(found, ShowsStream));
+  way->Finish([&](RespWriter* writer) {
+    if (streams == 0) return writer->NoArray();
+    const bool is_map = writer->version() == RespVersion::k3;
+    is_map ? writer->Map(streams) : writer->Array(streams);
+    for (size_t i = 0; i < found.size(); ++i) {
+      if (!ShowsStream(found[i])) continue;
+      if (!is_map) writer->Array(2);
+      writer->Bulk(read.keys[i]);
+      RespWriteReply(found[i].result, writer);
+    }
+  });
+}
+
+RespSteps ReadAlone(RespSteps::Way way, StreamRead read) {
   std::vector<wire::ClientReply> found;
   size_t bytes = 0;
   const auto request_at = [&](size_t index) {
@@ -146,44 +189,70 @@ RespSteps ReadEach(RespSteps::Way way, StreamRead read) {
     wire::ClientReply reply = co_await reads.Next();
     bytes += reply.result.size();
     found.push_back(std::move(reply));
-    // A group has to get the entries that it has taken. Its next call reads the other streams.
-    if (in_group && bytes > kValueBytesMax) reads.BeginNoMore();
-    if (!in_group && bytes > kRecordBytesMax) {
+    if (bytes > kRecordBytesMax) {
       way.Error(types::ReplyTooLarge(kRecordBytesMax));
       co_return;
     }
   }
-  if (way.Failed(found)) co_return;
-  const auto has_any = [](const wire::ClientReply& reply) {
-    const auto first = types::ReplyReader(reply.result).Next();
-    return first && first->kind != types::ReplyKind::kNoArray;
-  };
-  const auto streams = static_cast<size_t>(std::ranges::count_if(found, has_any));
-  way.Finish([&](RespWriter* writer) {
-    if (streams == 0) return writer->NoArray();
-    const bool is_map = writer->version() == RespVersion::k3;
-    is_map ? writer->Map(streams) : writer->Array(streams);
-    for (size_t i = 0; i < found.size(); ++i) {
-      if (!has_any(found[i])) continue;
-      if (!is_map) writer->Array(2);
-      writer->Bulk(read.keys[i]);
-      RespWriteReply(found[i].result, writer);
-    }
-  });
+  ShowStreams(&way, read, found);
 }
+
+// A large reply leaves streams to the next call. Calls begin with different streams, so that busy
+// ones cannot keep the others waiting.
+size_t FirstStreamOf(const StreamRead& read, MonotonicTime now) {
+  const size_t count = read.keys.size();
+  // The order matters if a stream is named twice.
+  if (std::set<std::string_view>(read.keys.begin(), read.keys.end()).size() < count) return 0;
+  return Hash64({}, static_cast<uint64_t>(now.time_since_epoch().count())) % count;
+}
+
+RespSteps ReadInGroup(RespSteps::Way way, StreamRead read) {
+  const size_t count = read.keys.size();
+  // As in Redis, a wrong key, group or ID fails the command before it takes any entry.
+  const auto check_at = [&](size_t index) { return CheckOfStream(way.database(), read, index); };
+  std::optional<size_t> suspect;
+  for (RespReads checks(&way.front(), count > 1 ? count : 0, check_at);
+       !checks.done() && !suspect;) {
+    const wire::ClientReply reply = co_await checks.Next();
+    if (HasFailed(reply)) suspect = checks.taken() - 1;
+  }
+  std::vector<wire::ClientReply> found(count);
+  if (suspect) {
+    // The check may have read a stale replica, so the key's leader decides.
+    wire::ClientRequest request = *RequestOfStream(way.database(), read, *suspect);
+    auto replies = co_await way.Ask(std::move(request));
+    if (way.Failed(replies)) co_return;
+    found[*suspect] = std::move(replies[0]);
+  }
+  const size_t first = FirstStreamOf(read, way.front().now().monotonic);
+  const auto request_at = [&](size_t turn) {
+    const size_t index = (first + turn) % count;
+    return index == suspect ? std::nullopt : RequestOfStream(way.database(), read, index);
+  };
+  size_t bytes = suspect ? found[*suspect].result.size() : 0;
+  for (RespReads reads(&way.front(), count, request_at); !reads.done();) {
+    const size_t index = (first + reads.taken()) % count;
+    wire::ClientReply reply = co_await reads.Next();
+    bytes += reply.result.size();
+    if (index != suspect) found[index] = std::move(reply);
+    if (bytes > kValueBytesMax) reads.BeginNoMore();
+  }
+  ShowStreams(&way, read, found);
+}
+
+auto StepsFor(const StreamRead& read) { return read.group.empty() ? ReadAlone : ReadInGroup; }
 
 }  // namespace
 
 void RespTryXRead(const RespCall& call) {
-  auto read = ReadStreamRead(call);
-  if (read) RunSteps(call, ReadEach, *std::move(read));
+  if (const auto read = ReadStreamRead(call)) RunSteps(call, StepsFor(*read), *read);
 }
 
 static void RespRunXRead(const RespCall& call) {
-  auto read = ReadStreamRead(call);
+  const auto read = ReadStreamRead(call);
   if (!read) return;
   if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max);
-  RunAtomicallyByLog(call, ReadEach, *std::move(read));
+  RunAtomicallyByLog(call, StepsFor(*read), *read);
 }
 
 std::span<const RespCommand> RespStreamCommands() {
