@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/cluster/view.h"
 #include "node/topology.h"
 #include "wire/peer_message.h"
 
