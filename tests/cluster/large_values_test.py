@@ -210,6 +210,8 @@ class OversizedReplyTest(unittest.TestCase):
             calls.append([stream.decode() for stream, _ in reply])
         self.assertGreater(len(calls), 1)
         self.assertCountEqual(sum(calls, []), streams)
+        # A call may begin with any stream, but its reply has the order of the arguments.
+        self.assertEqual(calls, [sorted(call, key=streams.index) for call in calls])
 
     def test_busy_streams_do_not_keep_a_group_from_the_last_one(self):
         ask, streams = self.clients[0].ask, ["busy%d" % number for number in range(40)]
