@@ -146,6 +146,13 @@ groups:
           summary: "{{ $labels.instance }} has corrupt records on its disk"
           description: "The other replicas serve those keys. Restart or replace any replica that is down, because the repair needs all of them. If it happens again, replace the disk."
 
+      - alert: EddyDataLost
+        expr: max(eddy_lost_buckets) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} buckets have lost data with all its replicas"
+          description: "eddyctl doctor names them. Restore a backup, or continue without the data: eddyctl cluster accept-loss."
+
       - alert: EddyClockWrong
         expr: eddy_clock_error_seconds > 0
         for: 1m

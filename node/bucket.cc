@@ -361,12 +361,15 @@ void BucketTable::SetRename(const RegionRename& rename) {
   for (auto& [name, bucket] : named_) note(name, &bucket);
 }
 
-std::string_view BucketTable::LostWith(std::string_view bucket) const {
-  if (lost_.empty() || storage::HoldsTransactions(bucket)) return {};
+const ring::BucketLoss* BucketTable::LossOf(std::string_view bucket) const {
+  if (lost_.empty() || storage::HoldsTransactions(bucket)) return nullptr;
   if (const auto table = OrderedBucket::Parse(bucket)) bucket = ListedParent(table->parent);
-  auto found = lost_.find(bucket);
-  if (found == lost_.end()) found = lost_.find("");
-  return found == lost_.end() ? std::string_view() : found->second;
+  return ring::FindLoss(lost_, bucket);
+}
+
+size_t BucketTable::CountLost() const {
+  const auto has_loss = [](const auto& each) { return !each.second.empty(); };
+  return static_cast<size_t>(std::ranges::count_if(lost_, has_loss));
 }
 
 void BucketTable::SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id) {

@@ -20,6 +20,7 @@
 #include "node/caches/eviction_policy.h"
 #include "node/replica_count.h"
 #include "node/staleness_target.h"
+#include "ring/bucket_loss.h"
 #include "storage/store.h"
 #include "storage/transaction_buckets.h"
 #include "wire/client_message.h"
@@ -195,10 +196,11 @@ class BucketTable {
   // Call it after the buckets are set.
   void SetRename(const RegionRename& rename);
   const std::optional<RegionRename>& rename() const { return rename_; }
-  // By bucket, the region that it was lost with, as in server/insight/lost_buckets.h.
-  void SetLost(std::map<std::string, std::string, std::less<>> lost) { lost_ = std::move(lost); }
-  // Empty unless the bucket is lost. A lost bucket takes only restored records.
-  std::string_view LostWith(std::string_view bucket) const;
+  // As in server/insight/lost_buckets.h.
+  void SetLost(ring::BucketLosses lost) { lost_ = std::move(lost); }
+  // Null if the bucket has lost nothing.
+  const ring::BucketLoss* LossOf(std::string_view bucket) const;
+  size_t CountLost() const;
   // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
   // that none has had (base/ordered_bucket.h).
   void SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id);
@@ -240,7 +242,7 @@ class BucketTable {
   DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;
   std::optional<RegionRename> rename_;
-  std::map<std::string, std::string, std::less<>> lost_;
+  ring::BucketLosses lost_;
 };
 
 }  // namespace eddy::node

@@ -11,6 +11,7 @@
 #include "node/cluster/messages.h"
 #include "node/requests/item_list.h"
 #include "node/requests/key_list.h"
+#include "node/requests/lost_data.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -93,18 +94,9 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   }
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
   // Only where a client's request arrives, because a restore causes requests between nodes.
-  if (const std::string_view region = buckets.LostWith(request.bucket);
-      !region.empty() && !origin.forwarder() && !origin.Is<ToNobody>() &&
-      !std::holds_alternative<wire::RestoreAction>(request.action)) {
-    const auto table = OrderedBucket::Parse(request.bucket);
-    return refuse({Code::kInvalidArgument,
-                   fmt::format("nothing done: bucket {} was lost with region {}, and refuses "
-                               "requests until it is restored or an operator accepts the loss: "
-                               "'eddyctl doctor' says how",
-                               !table                  ? std::string_view(request.bucket)
-                               : table->parent.empty() ? "of this table"
-                                                       : table->parent,
-                               region)});
+  if (const ring::BucketLoss* const loss = buckets.LossOf(request.bucket);
+      loss != nullptr && !origin.forwarder() && !origin.Is<ToNobody>()) {
+    if (auto ok = CheckNotLost(*loss, request); !ok) return refuse(ok.error());
   }
   const bool is_table = IsOrderedBucket(request.bucket);
   if (is_table) {

@@ -66,7 +66,7 @@ eddy_library(eddy_server
           store/reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store/store_runner.cc store/sync_thread.cc watchdog.cc
           store/cache_limits.cc store/data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc
-          admin/bucket_rules.cc admin/region_loss.cc admin/region_rename.cc
+          admin/bucket_rules.cc admin/loss_marker.cc admin/new_losses.cc admin/region_rename.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
           memory/large_reads.cc quorum_view.cc
           monitor/disk_monitor.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc

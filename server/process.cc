@@ -350,7 +350,7 @@ void Process::ExchangeViews() {
     listeners_->Follow(view);
     shard_->Follow(std::move(view));
   }
-  if (region_loss_.Record(now(), config_, shard_->buckets(), &*cluster_, &random_)) {
+  if (loss_marker_.Record(now(), config_, shard_->buckets(), &*cluster_, &random_)) {
     cluster_->Follow(shard_->node().report());
   }
 }

@@ -21,7 +21,7 @@ eddy_library(eddy_tools
           ctl/admin_json.cc ctl/diagnose/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc
           ctl/cluster/member_calls.cc ctl/cluster/neighbour.cc ctl/output.cc ctl/progress.cc
-          ctl/data/bucket_rule_calls.cc ctl/data/lost_bucket_calls.cc
+          ctl/data/bucket_rule_calls.cc ctl/data/lost_bucket_calls.cc ctl/cluster/accept_loss.cc
           ctl/session.cc ctl/cluster/settings_calls.cc ctl/shell.cc ctl/data/staleness_calls.cc ctl/verb.cc ctl/wait.cc
           load/bench_report.cc load/demo_load.cc load/key_chooser.cc load/load_mix.cc load/load_protocol.cc
           load/load_run.cc load/load_schedule.cc load/load_socket.cc load/load_tally.cc load/permutation.cc

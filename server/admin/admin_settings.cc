@@ -282,28 +282,27 @@ Status ReviewLostBuckets(const Settings& settings, SettingsOrder* order) {
   const auto own =
       std::ranges::find(order->changes, insight::LostBuckets::kSetting, &SettingsChange::name);
   if (own != order->changes.end()) {
-    const auto wanted = insight::LostBuckets::FromJson(ValueOf(own->value.value_or("")));
-    const auto is_recorded = [&](const std::string& name) { return recorded.Contains(name); };
-    const auto stays_open = [&](const auto& each) {
-      return !each.second.empty() || !wanted->Contains(each.first);
-    };
-    if (wanted && wanted->layout == recorded.layout &&
-        std::ranges::all_of(wanted->Names(), is_recorded) &&
-        std::ranges::all_of(recorded.regions, stays_open)) {
-      return {};
+    const Json value = ValueOf(own->value.value_or(""));
+    auto wanted = insight::LostBuckets::FromJson(value);
+    // The eddyctl of version 0.3 knows only lost regions, and must not reopen anything else.
+    if (wanted && !value.contains("partitions")) {
+      for (const auto& [bucket, loss] : recorded.losses) {
+        if (loss.region.empty()) wanted->losses[bucket] = loss;
+      }
+      own->value = ChangeOfLostBuckets(settings, *wanted).value;
     }
+    if (wanted && wanted->OnlyReopens(recorded)) return {};
     return Fail(
         Code::kInvalidArgument,
         "nothing was changed: a change of lost_buckets can only reopen buckets, as 'eddyctl "
-        "region accept-loss' does");
+        "cluster accept-loss' does");
   }
   insight::LostBuckets lost = recorded;
   for (const SettingsChange& change : order->changes) {
     if (change.value || !change.name.starts_with(kBucketPrefixName)) continue;
     lost.Reopen(change.name.substr(kBucketPrefixName.size()));
   }
-  if (lost.regions != recorded.regions)
-    order->changes.push_back(ChangeOfLostBuckets(settings, lost));
+  if (lost.losses != recorded.losses) order->changes.push_back(ChangeOfLostBuckets(settings, lost));
   return {};
 }
 

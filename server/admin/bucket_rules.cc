@@ -75,14 +75,14 @@ insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
                              .sloppy = bucket.sloppy && !bucket.one_order(),
                              .has_home = node::BucketTable::HasHome(name, bucket),
                              .closed = bucket.closed,
-                             .w_regions = bucket.w_regions,
-                             .lost_with = std::string(table.LostWith(name))};
+                             .w_regions = bucket.w_regions};
+  if (const ring::BucketLoss* const loss = table.LossOf(name)) rules.loss = *loss;
   rules.needs_vote = rules.has_home && bucket.failover == node::Failover::kVote &&
                      layouts.back().regions().size() > 1;
   rules.is_standard = bucket.n == insight::kReplicasDefault && bucket.regions.empty() &&
                       !bucket.r && !bucket.w && bucket.pr == 0 && bucket.pw == 0 &&
                       bucket.w_regions == 1 && !rules.linearizable && !rules.closed &&
-                      !rules.needs_vote && rules.lost_with.empty();
+                      !rules.needs_vote && rules.loss.empty();
   for (const ring::Layout& layout : layouts) {
     rules.groups.push_back(GroupsOfBucket(layout, table, bucket));
   }

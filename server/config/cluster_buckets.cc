@@ -168,7 +168,7 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
     }
   }
   if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
-  table.SetLost(LostBucketsOf(settings).regions);
+  table.SetLost(LostBucketsOf(settings).losses);
   if (const auto* value = settings.Find(insight::kRenamedRegionSetting)) {
     const auto rename = ParseRegionRename(value->text);
     if (!rename) return std::unexpected(rename.error());

@@ -116,6 +116,8 @@ class ReplicaSet {
     return Reaches(places, &QuorumRule::w) ? Service::kFallback : Service::kRefused;
   }
 
+  bool HasPrimaryAmong(const std::set<NodeId>& up) const { return !Among(primaries_, up).empty(); }
+
   Tolerance Serving(const std::set<NodeId>& up) const {
     MemberList writers = primaries_;
     writers.insert(writers.end(), fallbacks_.begin(), fallbacks_.end());
@@ -236,7 +238,7 @@ std::vector<PartitionService> ServiceFrom(const std::set<Vantage>& vantages,
                                           const BucketRules& rules, const BucketClass& buckets) {
   const uint32_t partitions = rules.layouts[rules.reading].partition_count();
   std::vector<PartitionService> services(partitions);
-  if (!buckets.lost_with.empty() || buckets.groups[rules.reading].empty()) {
+  if (buckets.groups[rules.reading].empty()) {
     services.assign(partitions, {.reads = Service::kRefused, .writes = Service::kRefused});
     return services;
   }
@@ -247,6 +249,12 @@ std::vector<PartitionService> ServiceFrom(const std::set<Vantage>& vantages,
       services[i].reads = std::max(services[i].reads, service.reads);
       services[i].writes = std::max(services[i].writes, service.writes);
     }
+  }
+  for (uint32_t i = 0; i < partitions; ++i) {
+    const ring::Token token =
+        ring::TokensOf({i}, rules.layouts[rules.reading].partition_bits()).first;
+    services[i].is_lost = buckets.loss.Contains(token);
+    if (buckets.loss.Refuses(token)) services[i].reads = services[i].writes = Service::kRefused;
   }
   return services;
 }
@@ -295,14 +303,37 @@ std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
     for (const PartitionService& service : ServiceFrom(vantages, rules, buckets)) {
       verdict.worst.reads = std::max(verdict.worst.reads, service.reads);
       verdict.worst.writes = std::max(verdict.worst.writes, service.writes);
+      verdict.worst.is_lost |= service.is_lost;
       if (service.is_impaired()) ++verdict.partitions_impaired;
       verdict.is_partial |= !service.is_impaired();
     }
-    if (!buckets.is_standard && buckets.lost_with.empty()) JudgeTolerance(rules, views, &verdict);
+    if (!buckets.is_standard && buckets.loss.region.empty()) JudgeTolerance(rules, views, &verdict);
     if (verdict.worst.is_impaired()) verdict.serving = {};
     verdicts.push_back(std::move(verdict));
   }
   return verdicts;
+}
+
+bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>& views) {
+  std::set<NodeId> answering;
+  for (const NodeView& view : views) {
+    // A node that has lost its disk answers at the member's address, with another id.
+    const bool is_member =
+        view.status && (view.status->node.IsNone() || view.status->node == view.member.id);
+    if (is_member) answering.insert(view.member.id);
+  }
+  const ring::Layout& layout = rules.layouts[rules.reading];
+  for (const BucketClass& buckets : rules.classes) {
+    const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
+    if (groups.empty()) continue;
+    for (uint32_t i = 0; i < layout.partition_count(); ++i) {
+      const auto has_replica = [&](const ReplicaGroup& group) {
+        return ReplicaSet(layout, group, false, {i}).HasPrimaryAmong(answering);
+      };
+      if (std::ranges::none_of(groups, has_replica)) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace eddy::insight

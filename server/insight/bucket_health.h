@@ -22,9 +22,12 @@ enum class Service : uint8_t {
 struct PartitionService {
   Service reads = Service::kServed;
   Service writes = Service::kServed;
+  bool is_lost = false;  // its keys from before a loss are missing, even if it serves requests
 
   // Fallback nodes keep a write safe, but a read that needs them can fail or miss the key.
-  bool is_impaired() const { return reads != Service::kServed || writes == Service::kRefused; }
+  bool is_impaired() const {
+    return is_lost || reads != Service::kServed || writes == Service::kRefused;
+  }
 };
 
 // By partition. `views` are the current members, and all others count as down. It disregards
@@ -45,5 +48,8 @@ struct BucketVerdict {
 
 std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
                                         const std::vector<NodeView>& views);
+
+// Whether all replicas of some keys are on members that do not answer.
+bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>& views);
 
 }  // namespace eddy::insight

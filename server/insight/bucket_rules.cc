@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "server/insight/lost_buckets.h"
 
 namespace eddy::insight {
 
@@ -55,8 +56,14 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
                       .has_home = json.at("has_home").get<bool>(),
                       .needs_vote = json.value("needs_vote", false),
                       .closed = json.at("closed").get<bool>(),
-                      .w_regions = json.at("w_regions").get<size_t>(),
-                      .lost_with = json.at("lost_with").get<std::string>()};
+                      .w_regions = json.at("w_regions").get<size_t>()};
+  if (const auto region = json.at("lost_with").get<std::string>(); !region.empty()) {
+    buckets.loss = ring::BucketLoss::WithRegion(region);
+  } else if (json.contains("lost_partitions")) {
+    auto loss = ReadLostPartitions(json.at("lost_partitions"));
+    if (!loss) return std::nullopt;
+    buckets.loss = *std::move(loss);
+  }
   for (const ring::Layout& layout : layouts) {
     const Json& listed = json.at("groups").at(buckets.groups.size());
     std::vector<ReplicaGroup>& groups = buckets.groups.emplace_back();
@@ -77,12 +84,14 @@ Json ToJson(const BucketClass& buckets) {
     by_layout.push_back(Json::array());
     for (const ReplicaGroup& group : groups) by_layout.back().push_back(ReplicaGroupJson(group));
   }
-  return {{"names", buckets.names},          {"count", buckets.count},
-          {"standard", buckets.is_standard}, {"linearizable", buckets.linearizable},
-          {"sloppy", buckets.sloppy},        {"has_home", buckets.has_home},
-          {"closed", buckets.closed},        {"w_regions", buckets.w_regions},
-          {"lost_with", buckets.lost_with},  {"groups", std::move(by_layout)},
-          {"needs_vote", buckets.needs_vote}};
+  Json json = {{"names", buckets.names},           {"count", buckets.count},
+               {"standard", buckets.is_standard},  {"linearizable", buckets.linearizable},
+               {"sloppy", buckets.sloppy},         {"has_home", buckets.has_home},
+               {"closed", buckets.closed},         {"w_regions", buckets.w_regions},
+               {"lost_with", buckets.loss.region}, {"groups", std::move(by_layout)},
+               {"needs_vote", buckets.needs_vote}};
+  if (!buckets.loss.empty()) json["lost_partitions"] = LostPartitionsJson(buckets.loss);
+  return json;
 }
 
 Json ToJson(const BucketRules& rules) {

@@ -10,6 +10,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "ring/bucket_loss.h"
 #include "ring/layout.h"
 
 namespace eddy::insight {
@@ -47,7 +48,7 @@ struct BucketClass {
   bool needs_vote = false;  // and only on the side of a cut that holds the vote
   bool closed = false;
   size_t w_regions = 1;
-  std::string lost_with = {};  // a region; empty if the bucket is not lost
+  ring::BucketLoss loss = {};
   // For each live layout, in the order of preference. None: no region stores the bucket.
   std::vector<std::vector<ReplicaGroup>> groups = {};
 };

@@ -13,6 +13,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "server/insight/lost_buckets.h"
 #include "server/insight/regions.h"
 
 namespace eddy::insight {
@@ -39,7 +40,7 @@ struct BucketNames {
 
 // Buckets with equal symptoms are reported together.
 struct BucketSymptom {
-  std::string lost_with;
+  ring::BucketLoss loss;
   bool is_stored = true;
   Service reads = Service::kServed;
   bool refuses_writes = false;
@@ -48,14 +49,29 @@ struct BucketSymptom {
   friend auto operator<=>(const BucketSymptom&, const BucketSymptom&) = default;
 };
 
+std::string SayLoss(const ring::BucketLoss& loss, const BucketNames& buckets) {
+  const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
+  if (loss.is_whole()) {
+    const std::string cause =
+        loss.region.empty() ? fmt::format("all {} replicas", buckets.is_one() ? "its" : "their")
+                            : "region " + loss.region;
+    return fmt::format(
+        "{} {} lost with {}, and {}", buckets.Say(), buckets.is_one() ? "was" : "were", cause,
+        loss.refuses ? fmt::format("{} all requests", refuse) : "the lost keys read as absent");
+  }
+  return fmt::format("{} lost all replicas of {} of {} partitions, and {}", buckets.Say(),
+                     loss.partitions.size(), ring::PartitionCount(loss.partition_bits),
+                     loss.refuses ? fmt::format("{} requests for their keys", refuse)
+                                  : "their keys read as absent");
+}
+
 BucketTrouble DescribeLoss(const BucketSymptom& symptom, const BucketNames& buckets) {
-  const std::string text = fmt::format("{} {} lost with region {}, and {} all requests",
-                                       buckets.Say(), buckets.is_one() ? "was" : "were",
-                                       symptom.lost_with, buckets.is_one() ? "refuses" : "refuse");
+  const std::string text = SayLoss(symptom.loss, buckets);
+  const std::string scope = symptom.loss.region.empty() ? "cluster" : "region";
   const Command restore("eddyctl backup restore LOCATION");
   const Command accept = buckets.Argument() == "NAME"
-                             ? Command("eddyctl region accept-loss --all")
-                             : Command("eddyctl region accept-loss {}", buckets.Argument());
+                             ? Command("eddyctl {} accept-loss --all", scope)
+                             : Command("eddyctl {} accept-loss {}", scope, buckets.Argument());
   if (symptom.is_stored) {
     return {
         text,
@@ -68,7 +84,7 @@ BucketTrouble DescribeLoss(const BucketSymptom& symptom, const BucketNames& buck
 }
 
 BucketTrouble DescribeSymptom(const BucketSymptom& symptom, const BucketNames& buckets) {
-  if (!symptom.lost_with.empty()) return DescribeLoss(symptom, buckets);
+  if (!symptom.loss.empty()) return DescribeLoss(symptom, buckets);
   const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
   if (!symptom.is_stored) {
     return {fmt::format("{} {} all requests, because no region in {} property 'regions' holds data",
@@ -186,7 +202,7 @@ void AdviseOnBuckets(ClusterVerdict* verdict) {
   bool is_permanent = false;
   for (const BucketVerdict& each : verdict->buckets) {
     health.partitions_impaired = std::max(health.partitions_impaired, each.partitions_impaired);
-    is_permanent |= !each.is_stored || !each.buckets.lost_with.empty();
+    is_permanent |= !each.is_stored || !each.buckets.loss.empty();
   }
   if (is_permanent) {
     health.advice.emplace_back(
@@ -230,7 +246,7 @@ std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts
   for (const BucketVerdict& verdict : verdicts) {
     if (verdict.buckets.is_standard && !with_standard) continue;
     if (verdict.worst.is_impaired()) {
-      by_symptom[{.lost_with = verdict.buckets.lost_with,
+      by_symptom[{.loss = verdict.buckets.loss,
                   .is_stored = verdict.is_stored,
                   .reads = verdict.worst.reads,
                   .refuses_writes = verdict.worst.writes == Service::kRefused,
@@ -275,7 +291,8 @@ nlohmann::ordered_json ToJson(const std::vector<BucketVerdict>& verdicts) {
          {"reads", ServiceName(verdict.worst.reads)},
          {"writes", ServiceName(buckets.closed ? Service::kRefused : verdict.worst.writes)},
          {"partitions_impaired", verdict.partitions_impaired}});
-    if (!buckets.lost_with.empty()) list.back()["lost_with"] = buckets.lost_with;
+    if (!buckets.loss.region.empty()) list.back()["lost_with"] = buckets.loss.region;
+    if (!buckets.loss.empty()) list.back()["lost_partitions"] = LostPartitionsJson(buckets.loss);
   }
   return list;
 }

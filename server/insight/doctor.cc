@@ -451,6 +451,19 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
       diagnosis->Problem(trouble.text, trouble.advice);
     }
   }
+  // A region that is down has its own finding.
+  const auto is_region_down = [&](const NodeView& view) {
+    return IsRegionSilent(diagnosis->nodes(), view.member.region);
+  };
+  const auto has_loss = [](const BucketClass& buckets) { return !buckets.loss.empty(); };
+  if (std::ranges::none_of(views, is_region_down) &&
+      std::ranges::none_of(rules.classes, has_loss) && HasKeysWithoutReplica(rules, views)) {
+    diagnosis->Problem(
+        "all replicas of some keys are on the nodes that are down, so replacing or removing those "
+        "nodes loses these keys",
+        "restart as many of them with their data as you can; if their disks are lost, replace them "
+        "and then restore a backup");
+  }
 }
 
 void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {

@@ -1,12 +1,14 @@
-// The cluster-wide setting that lists the buckets whose only copy was in a lost region. They refuse
-// requests until a restore or the operator reopens them. A plain value.
+// The cluster-wide setting that lists the buckets that have lost data: with their only region, or
+// with all replicas of some partitions. A bucket stays listed until a restore or the operator
+// reopens it. A plain value.
 //
-//   lost_buckets   {"layout":7,"buckets":{"":"eu","carts":"","patients":"eu"}}
+//   lost_buckets   {"layout":7,"buckets":{"":"eu","carts":"","locks":"","patients":"eu"},
+//                   "partitions":{"locks":{"of":256,"lost":[3,17],"refuses":true}}}
+//
+// Version 0.3 reads only "buckets", which has the region of each.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,7 +16,14 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "ring/bucket_loss.h"
+
 namespace eddy::insight {
+
+// Without the region.
+nlohmann::ordered_json LostPartitionsJson(const ring::BucketLoss& loss);
+// nullopt: the value is malformed.
+std::optional<ring::BucketLoss> ReadLostPartitions(const nlohmann::ordered_json& value);
 
 struct LostBuckets {
   static constexpr std::string_view kSetting = "lost_buckets";
@@ -23,17 +32,20 @@ struct LostBuckets {
   static std::optional<LostBuckets> FromJson(const nlohmann::ordered_json& value);
   nlohmann::ordered_json ToJson() const;
 
-  // The region that the bucket was lost with; empty if it is not lost.
-  std::string_view RegionOf(std::string_view bucket) const;
-  bool Contains(std::string_view bucket) const { return !RegionOf(bucket).empty(); }
-  // The lost buckets, with the empty name if all unlisted buckets are lost.
+  // Empty if the bucket has lost nothing.
+  ring::BucketLoss Of(std::string_view bucket) const;
+  bool Contains(std::string_view bucket) const { return FindLoss(losses, bucket) != nullptr; }
+  // Whether the key accepts only restored records. The bucket may be that of a table.
+  bool Refuses(std::string_view bucket, std::string_view key) const;
+  // The buckets with a loss, with the empty name if all unlisted buckets have one.
   std::vector<std::string> Names() const;
   void Reopen(const std::string& bucket);
+  // Whether every bucket has either no loss or the one that it has in `before`.
+  bool OnlyReopens(const LostBuckets& before) const;
 
   // The losses up to this layout version are recorded, so a reopened bucket is not marked again.
   uint64_t layout = 0;
-  // The empty name stands for all unlisted buckets, and an empty region is an exception from that.
-  std::map<std::string, std::string, std::less<>> regions = {};
+  ring::BucketLosses losses = {};
 };
 
 }  // namespace eddy::insight

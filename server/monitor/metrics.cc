@@ -212,6 +212,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the certificate files are invalid and the node still uses the previous certificate."},
     {"now_damaged_partitions",
      "Partitions with corrupt data on this node that are not repaired yet."},
+    {"now_lost_buckets",
+     "Buckets with data that was lost with all its replicas, until it is restored or the loss is "
+     "accepted."},
     {"now_damaged_ranges",
      "Hash slots for which this node serves no reads until it has repaired corrupt data."},
 });

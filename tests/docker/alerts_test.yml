@@ -86,7 +86,17 @@ tests:
       - {series: 'eddy_damaged_ranges{instance="n1"}', values: '0x20'}
       - {series: 'eddy_damaged_ranges{instance="n2"}', values: '3x20'}
       - {series: 'eddy_store_errors_total{instance="n2"}', values: '5x20'}
+      - {series: 'eddy_lost_buckets{instance="n1"}', values: '0x8 2x12'}
+      - {series: 'eddy_lost_buckets{instance="n2"}', values: '0x8 2x12'}
     alert_rule_test:
+      - eval_time: 1m
+        alertname: EddyDataLost
+        exp_alerts: []
+      - eval_time: 3m
+        alertname: EddyDataLost
+        exp_alerts: [{exp_labels: {severity: critical},
+                      exp_annotations: {summary: "2 buckets have lost data with all its replicas",
+                                        description: "eddyctl doctor names them. Restore a backup, or continue without the data: eddyctl cluster accept-loss."}}]
       - eval_time: 3m
         alertname: EddyPeerUnreachable
         exp_alerts: [{exp_labels: {severity: warning, peer: n2},

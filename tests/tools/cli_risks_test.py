@@ -15,7 +15,7 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
             "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
-            "region accept-loss, region promote",
+            "cluster accept-loss, region accept-loss, region promote",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "

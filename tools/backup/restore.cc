@@ -161,7 +161,8 @@ void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   const Type type = TypeShown(work->record, Now());
   work->has_elements = type != Type::kNone;
   work->large = work->chunks_follow && type != Type::kString;
-  if (options_.lost.Contains(work->bucket)) return Write(work, &RestoreCounts::back);
+  if (options_.lost.Refuses(work->bucket, work->client_key))
+    return Write(work, &RestoreCounts::back);
   Look(work, work->large);
 }
 

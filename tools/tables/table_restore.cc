@@ -159,10 +159,10 @@ Status TableRestore::RebuildIndexes() {
   const auto lost = AskLostBuckets(*global_);
   if (!lost) return std::unexpected(lost.error());
   for (const auto& [name, saved] : tables_) {
-    if (saved.indexes.empty() || !lost->Contains(ListedParent(saved.parent))) continue;
+    if (saved.indexes.empty() || !lost->Of(ListedParent(saved.parent)).refuses) continue;
     return Fail(Code::kUnavailable,
-                fmt::format("the indexes of table {} are rebuilt when its bucket, which was lost "
-                            "with a region, is reopened: 'eddyctl doctor' says how",
+                fmt::format("the indexes of table {} are rebuilt when its bucket, which has lost "
+                            "data, is reopened: 'eddyctl doctor' says how",
                             name));
   }
   return WaitForIndexes(*global_, Names());

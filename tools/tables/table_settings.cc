@@ -207,19 +207,30 @@ Status WaitForIndexes(const GlobalOptions& global, const std::vector<std::string
               "the nodes continue to rebuild the indexes: 'eddyctl tasks' shows the progress");
 }
 
-void RebuildIndexesAfterLoss(const GlobalOptions& global, bool is_complete) {
+Status RenewIndexesOf(const GlobalOptions& global,
+                      const std::function<bool(const insight::Table&)>& is_chosen) {
   const auto status = AskStatus(global);
-  if (!status) return;
+  if (!status) return std::unexpected(status.error());
+  const auto tables = AskTables(global, *status);
+  if (!tables) return std::unexpected(tables.error());
   std::vector<std::string> names;
-  for (const auto& [name, table] : AskTables(global, *status).value_or(TablesByName())) {
-    if (!table.indexes.empty()) names.push_back(name);
+  for (const auto& [name, table] : *tables) {
+    if (!table.indexes.empty() && is_chosen(table)) names.push_back(name);
   }
-  if (names.empty()) return;
   const auto renew = [](const std::string&, std::optional<insight::Table>* table, uint64_t* id) {
     if (*table) RenewIndexes(&**table, id);
     return Status();
   };
-  if (is_complete && ChangeTables(global, names, 0, renew)) {
+  return names.empty() ? Status() : ChangeTables(global, names, 0, renew);
+}
+
+void RebuildIndexesAfterLoss(const GlobalOptions& global, bool is_complete) {
+  const auto status = AskStatus(global);
+  if (!status) return;
+  const TablesByName tables = AskTables(global, *status).value_or(TablesByName());
+  const auto has_indexes = [](const auto& each) { return !each.second.indexes.empty(); };
+  if (std::ranges::none_of(tables, has_indexes)) return;
+  if (is_complete && RenewIndexesOf(global, [](const insight::Table&) { return true; })) {
     return global.output.Note(
         "The indexes of tables may have lost entries, so the nodes rebuild them: 'eddyctl tasks' "
         "shows the progress.");

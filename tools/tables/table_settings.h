@@ -39,6 +39,9 @@ using TableEdit = std::function<Status(const std::string& name,
                                   const TableEdit& edit);
 // For an edit: has the nodes build every index of the table anew.
 void RenewIndexes(insight::Table* table, uint64_t* next_id);
+// That edit for all chosen tables. It does not wait for the indexes.
+[[nodiscard]] Status RenewIndexesOf(const GlobalOptions& global,
+                                    const std::function<bool(const insight::Table&)>& is_chosen);
 
 // One task for each index under construction. Only the first ones have their progress, and there
 // are none if the user may not see the settings.

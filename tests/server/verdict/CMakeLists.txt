@@ -1,3 +1,3 @@
 eddy_test(verdict_test
-  SOURCES cluster_verdict_test.cc node_network.cc region_loss_test.cc
+  SOURCES cluster_verdict_test.cc node_network.cc partition_loss_test.cc region_loss_test.cc
   LINKS eddy_server)

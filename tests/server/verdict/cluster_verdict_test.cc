@@ -275,7 +275,7 @@ TEST_F(BucketVerdictTest, FiveReplicasOfEverythingSurviveTwoFailures) {
 }
 
 TEST_F(BucketVerdictTest, ALostBucketRefusesRequestsAndIsNamed) {
-  table_.SetLost({{kDrawnBucket, "eu"}});
+  table_.SetLost({{kDrawnBucket, ring::BucketLoss::WithRegion("eu")}});
   ASSERT_TRUE(table_.Set(kDrawnBucket, {}));
   NodeNetwork network(layout_, table_);
   const Observed observed = TryPartition(layout_, 0, &network);
@@ -283,6 +283,31 @@ TEST_F(BucketVerdictTest, ALostBucketRefusesRequestsAndIsNamed) {
   EXPECT_THAT(observed.write_error, HasSubstr("was lost with region eu"));
   EXPECT_THAT(Judge(0).health.headline,
               HasSubstr("NOT SAFE: all 3 nodes are ready. Bucket 'drawn' was lost with region eu"));
+}
+
+TEST_F(BucketVerdictTest, OnlyTheLostPartitionsOfALinearizableBucketRefuseRequests) {
+  ASSERT_TRUE(table_.Set(kDrawnBucket, {.consistency = node::Consistency::kLinearizable}));
+  table_.SetLost({{kDrawnBucket, {kDrawnPartitionBits, {1}, true}}});
+  NodeNetwork network(layout_, table_);
+  const Observed lost = TryPartition(layout_, 1, &network);
+  EXPECT_THAT(lost.read_error, HasSubstr("was lost with all its replicas"));
+  EXPECT_THAT(lost.write_error, HasSubstr("was lost with all its replicas"));
+  const Observed intact = TryPartition(layout_, 2, &network);
+  EXPECT_EQ(intact.read_error + intact.write_error, "");
+  EXPECT_THAT(Judge(0).health.headline,
+              HasSubstr("NOT SAFE: all 3 nodes are ready. Bucket 'drawn' lost all replicas of 1 of "
+                        "4 partitions, and refuses requests for their keys."));
+}
+
+TEST_F(BucketVerdictTest, AnEventualBucketStaysWritableAndItsLossIsNamed) {
+  ASSERT_TRUE(table_.Set(kDrawnBucket, {}));
+  table_.SetLost({{kDrawnBucket, {kDrawnPartitionBits, {1}, false}}});
+  NodeNetwork network(layout_, table_);
+  const Observed lost = TryPartition(layout_, 1, &network);
+  EXPECT_EQ(lost.read_error + lost.write_error, "");
+  EXPECT_THAT(Judge(0).health.headline,
+              HasSubstr("NOT SAFE: all 3 nodes are ready. Bucket 'drawn' lost all replicas of 1 of "
+                        "4 partitions, and their keys read as absent."));
 }
 
 TEST(BucketRules, AMalformedAnswerIsRefused) {

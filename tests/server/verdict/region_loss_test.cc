@@ -1,5 +1,3 @@
-#include "server/admin/region_loss.h"
-
 #include <string>
 #include <vector>
 
@@ -8,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "ring/planner.h"
+#include "server/admin/new_losses.h"
 
 namespace eddy::server {
 namespace {
@@ -46,12 +45,13 @@ class RegionLossTest : public ::testing::Test {
 TEST_F(RegionLossTest, MarksTheBucketsThatOnlyTheRemovedRegionStored) {
   ChangeTo({MemberIn("us", 3)});
   EXPECT_THAT(Lost().Names(), ElementsAre("locks", "patients"));
-  EXPECT_EQ(Lost().RegionOf("locks"), "eu");
+  EXPECT_EQ(Lost().Of("locks").region, "eu");
 }
 
 TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
   ChangeTo({MemberIn("eu", 2), MemberIn("us", 3), MemberIn("eu", 4)});
-  EXPECT_THAT(Lost().Names(), ElementsAre());
+  EXPECT_THAT(Lost().Names(), ElementsAre("patients"));  // it has one replica
+  EXPECT_FALSE(Lost().Of("patients").is_whole());
   ChangeTo({MemberIn("us", 3), MemberIn("eu", 4), MemberIn("eu", 5)});
   EXPECT_THAT(Lost().Names(), ElementsAre("locks", "patients"));
 }
@@ -84,11 +84,12 @@ TEST_F(RegionLossTest, BucketsThatInheritTheRegionAreLostAndReopenOneByOne) {
   EXPECT_FALSE(lost.Contains("orders"));
   lost.Reopen("redis");
   lost.Reopen("carts");
-  table_.SetLost(lost.regions);
-  for (const char* bucket : {"redis", "carts", "orders"}) EXPECT_EQ(table_.LostWith(bucket), "");
-  for (const char* bucket : {"redis:3", "other", "locks"}) EXPECT_EQ(table_.LostWith(bucket), "eu");
-  lost.Reopen("");
-  EXPECT_TRUE(lost.regions.empty());
+  table_.SetLost(lost.losses);
+  for (const char* bucket : {"redis", "carts", "orders"}) EXPECT_EQ(table_.LossOf(bucket), nullptr);
+  for (const char* bucket : {"redis:3", "other", "locks"})
+    EXPECT_EQ(table_.LossOf(bucket)->region, "eu");
+  for (const std::string& bucket : lost.Names()) lost.Reopen(bucket);
+  EXPECT_TRUE(lost.losses.empty());
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "tools/ctl/cluster/accept_loss.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
@@ -468,6 +469,7 @@ void AddChangeCommands(Verb app) {
   force.Flag("--yes", &forcing->yes, "Do not ask for confirmation");
   force.Flag("--wait", &forcing->wait, "Wait until the data has moved");
   force.Does([forcing](const GlobalOptions& global) { return ChangeNow(global, *forcing); });
+  AddAcceptLoss(cluster);
 
   const Verb found =
       cluster.Add("bootstrap", "Bootstrap a new cluster although some of its seeds are missing");

@@ -15,12 +15,12 @@
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/regions.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/accept_loss.h"
 #include "tools/ctl/cluster/change_commands.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
-#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 
@@ -316,46 +316,6 @@ ExitCode PromoteRegion(const GlobalOptions& global, const RegionOptions& options
   return ExitCode::kOk;
 }
 
-struct LossOptions {
-  std::vector<std::string> buckets;
-  bool all = false;
-  bool yes = false;
-};
-
-ExitCode AcceptLoss(const GlobalOptions& global, const LossOptions& options) {
-  const Output& output = global.output;
-  if (options.all != options.buckets.empty()) {
-    return output.Fail(ExitCode::kUsage, "invalid_argument",
-                       "nothing was changed: name the buckets, or pass --all; 'eddyctl status' "
-                       "shows which are lost");
-  }
-  const auto lost = AskLostBuckets(global);
-  if (!lost) return output.Fail(lost.error());
-  const std::vector<std::string> buckets = options.all ? lost->Names() : options.buckets;
-  for (const std::string& bucket : buckets) {
-    if (options.all || (!bucket.empty() && lost->Contains(bucket))) continue;
-    return output.Fail({Code::kConflict,
-                        fmt::format("nothing was changed: bucket {} is not lost", Quoted(bucket))});
-  }
-  if (!buckets.empty()) {
-    output.Note(
-        fmt::format("This reopens {} without the lost keys. A later restore does not replace what "
-                    "clients write from now on.",
-                    insight::SayBuckets(buckets, buckets.size())));
-    if (const auto ended =
-            AskToContinue(output, options.yes, "Accept the loss?", "restore a backup instead"))
-      return *ended;
-    if (Status ok = ReopenBuckets(global, buckets); !ok) return output.Fail(ok.error());
-  }
-  if (output.json()) {
-    output.Json({{"reopened", buckets}});
-  } else {
-    output.Line(buckets.empty() ? "No bucket is lost."
-                                : "Reopened " + insight::SayBuckets(buckets, buckets.size()) + ".");
-  }
-  return ExitCode::kOk;
-}
-
 }  // namespace
 
 void AddRegionCommands(Verb app) {
@@ -400,14 +360,7 @@ void AddRegionCommands(Verb app) {
               "With --lost, when the remaining regions are too few to vote");
   remove.Does(
       [options = removing](const GlobalOptions& global) { return RemoveRegion(global, *options); });
-
-  const Verb accept =
-      region.Add("accept-loss", "Reopen buckets that were lost with a region, without their data");
-  const auto accepting = std::make_shared<LossOptions>();
-  accept.Take("BUCKET", &accepting->buckets, "The lost buckets to reopen");
-  accept.Flag("--all", &accepting->all, "Reopen all lost buckets");
-  accept.Flag("--yes", &accepting->yes, "Do not ask for confirmation");
-  accept.Does([accepting](const GlobalOptions& global) { return AcceptLoss(global, *accepting); });
+  AddAcceptLoss(region);
 }
 
 }  // namespace eddy::tools

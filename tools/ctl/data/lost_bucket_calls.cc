@@ -2,8 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/ordered_bucket.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/json_input.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -30,7 +32,14 @@ Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>
   const SettingSeen seen = FindSetting(*settings, name);
   auto lost = LostBuckets::FromJson(seen.value);
   if (!lost) return {};
+  const LostBuckets before = *lost;
   for (const std::string& bucket : buckets) lost->Reopen(bucket);
+  // First, so that an interrupted command leaves the loss marked.
+  Status renewed = RenewIndexesOf(global, [&](const insight::Table& table) {
+    const std::string_view parent = ListedParent(table.parent);
+    return before.Contains(parent) && !before.Of(parent).is_whole() && !lost->Contains(parent);
+  });
+  if (!renewed) return renewed;
   const auto version = ChangeSetting(global, name, seen, lost->ToJson());
   if (!version) return std::unexpected(version.error());
   return WaitForSettings(global, *version);

@@ -1,4 +1,4 @@
-// Reading and reopening the buckets that were lost with a region (server/insight/lost_buckets.h).
+// Reading and reopening the buckets that have lost data (server/insight/lost_buckets.h).
 #pragma once
 
 #include <map>
@@ -15,7 +15,8 @@ namespace eddy::tools {
 insight::LostBuckets LostBucketsIn(const std::map<std::string, std::string>& settings);
 Result<insight::LostBuckets> AskLostBuckets(const GlobalOptions& global);
 
-// Lets these buckets serve requests again, and waits until all members that answer know it.
+// Lets these buckets serve requests again, and waits until all members that answer know it. The
+// nodes rebuild the indexes of their tables, because a surviving item may have lost its entries.
 Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>& buckets);
 
 // The lost buckets that a complete restore brings back. `bucket` is the only one that it covers, or

@@ -1,0 +1,40 @@
+#include "node/requests/lost_data.h"
+
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include <fmt/core.h>
+
+#include "base/ordered_bucket.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+namespace {
+
+bool NeedsLostKeys(const ring::BucketLoss& loss, const wire::ClientRequest& request) {
+  if (std::holds_alternative<wire::RestoreAction>(request.action)) return false;
+  const auto* const list = std::get_if<wire::ListAction>(&request.action);
+  if (list == nullptr) return loss.Contains(ring::TokenOf(request.bucket, request.key));
+  // A listing without bounds skips empty partitions, so it would end as if it were complete.
+  return list->end.empty() || loss.Contains({storage::TokenOfKey(list->from)});
+}
+
+}  // namespace
+
+Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& request) {
+  if (!loss.refuses || !NeedsLostKeys(loss, request)) return {};
+  std::string_view name = request.bucket;
+  if (const auto table = OrderedBucket::Parse(name)) {
+    name = table->parent.empty() ? "of this table" : table->parent;
+  }
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format("nothing done: {}bucket {} was lost with {}, and refuses requests until "
+                  "it is restored or an operator accepts the loss: 'eddyctl doctor' says how",
+                  loss.is_whole() ? "" : "a part of the ", name,
+                  loss.region.empty() ? "all its replicas" : "region " + loss.region));
+}
+
+}  // namespace eddy::node

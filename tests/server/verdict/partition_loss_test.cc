@@ -1,0 +1,178 @@
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
+
+#include "base/random.h"
+#include "ring/planner.h"
+#include "server/admin/new_losses.h"
+
+namespace eddy::server {
+namespace {
+
+// A cluster whose members join, die and are removed, with the set of members that really hold the
+// first write to each partition of the bucket "locks".
+class HeldPartitions {
+ public:
+  static constexpr unsigned kBits = 4;
+
+  HeldPartitions(uint64_t members, uint8_t n) : n_(n), history_(FirstLayout(members)) {
+    EXPECT_TRUE(table_.Set("locks", {.consistency = node::Consistency::kLinearizable, .n = n}));
+    for (uint32_t i = 0; i < ring::PartitionCount(kBits); ++i) holders_.push_back(OwnersOf(i));
+  }
+
+  const ring::LayoutHistory& history() const { return history_; }
+  insight::LostBuckets& recorded() { return recorded_; }
+
+  void Change(const std::set<size_t>& removed, size_t added) {
+    std::vector<ring::Member> members;
+    for (size_t i = 0; i < history_.newest().members().size(); ++i) {
+      const ring::Member& member = history_.newest().members()[i];
+      if (!removed.contains(i)) {
+        members.push_back(member);
+        continue;
+      }
+      for (std::set<NodeId>& holders : holders_) holders.erase(member.id);
+    }
+    for (size_t i = 0; i < added; ++i) members.push_back(NextMember());
+    const auto plan = ring::PlanLayout(
+        {.members = members, .partition_bits = kBits, .previous = &history_.newest()});
+    ASSERT_TRUE(plan && history_.Add(plan->layout));
+    Mark();
+  }
+
+  // The member copies its partitions from those who hold them.
+  void Fill(NodeId member) {
+    for (uint32_t i = 0; i < holders_.size(); ++i) {
+      if (!holders_[i].empty() && OwnersOf(i).contains(member)) holders_[i].insert(member);
+    }
+    const uint64_t version = history_.newest().version();
+    history_.Advance(member, {.acked = version, .synced = version});
+    Mark();
+  }
+
+  void Settle() {
+    const ring::Layout newest = history_.newest();
+    for (const ring::Member& member : newest.members()) Fill(member.id);
+    history_ = ring::LayoutHistory(newest);
+    for (uint32_t i = 0; i < holders_.size(); ++i) {
+      if (!holders_[i].empty()) holders_[i] = OwnersOf(i);
+    }
+  }
+
+  std::vector<uint32_t> WithoutHolder() const {
+    std::vector<uint32_t> lost;
+    for (uint32_t i = 0; i < holders_.size(); ++i) {
+      if (holders_[i].empty()) lost.push_back(i);
+    }
+    return lost;
+  }
+
+  void Mark() {
+    const auto marked = WithNewLosses(history_, table_, recorded_);
+    if (marked) recorded_ = insight::LostBuckets::FromJson(marked->ToJson()).value();
+  }
+
+ private:
+  ring::Member NextMember() {
+    ++members_made_;
+    return {.id = {1, members_made_}, .name = "n" + std::to_string(members_made_)};
+  }
+  ring::Layout FirstLayout(uint64_t count) {
+    std::vector<ring::Member> members;
+    while (members.size() < count) members.push_back(NextMember());
+    return ring::PlanLayout({.members = members, .partition_bits = kBits})->layout;
+  }
+  std::set<NodeId> OwnersOf(uint32_t partition) const {
+    std::set<NodeId> owners;
+    for (const ring::MemberIndex index : history_.newest().PreferenceList({partition}, n_)) {
+      owners.insert(history_.newest().member(index).id);
+    }
+    return owners;
+  }
+
+  const uint8_t n_;
+  uint64_t members_made_ = 0;
+  node::BucketTable table_;
+  ring::LayoutHistory history_;
+  std::vector<std::set<NodeId>> holders_;
+  insight::LostBuckets recorded_;
+};
+
+TEST(PartitionLoss, MarksExactlyThePartitionsThatNoMemberHolds) {
+  int seeds_with_loss = 0;
+  constexpr int kSeeds = 2000;
+  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Random random(seed);
+    HeldPartitions cluster(7, static_cast<uint8_t>(random.Between(1, 3)));
+    const auto pick = [&] {
+      return random.Between(0, cluster.history().newest().members().size() - 1);
+    };
+    for (int step = 0; step < 5; ++step) {
+      const bool is_full = cluster.history().live().size() == ring::LayoutHistory::kLiveMax;
+      if (is_full || random.Between(0, 3) == 0) cluster.Settle();
+      std::set<size_t> removed;
+      for (uint64_t i = random.Between(0, 2); i > 0; --i) removed.insert(pick());
+      cluster.Change(removed, random.Between(removed.size() / 2, 2));
+      ASSERT_EQ(cluster.recorded().Of("locks").partitions, cluster.WithoutHolder()) << seed;
+      for (uint64_t i = random.Between(0, 3); i > 0; --i) {
+        cluster.Fill(cluster.history().newest().members()[pick()].id);
+      }
+    }
+    if (cluster.recorded().Contains("locks")) ++seeds_with_loss;
+  }
+  EXPECT_THAT(seeds_with_loss, testing::AllOf(testing::Gt(100), testing::Lt(kSeeds - 100)));
+}
+
+TEST(PartitionLoss, ADatabaseIsLostWholeOrNotAtAllAndOnlyLinearizableDataRefuses) {
+  HeldPartitions cluster(7, 3);
+  const ring::Layout layout = cluster.history().newest();
+  const auto partition_of = [&](const std::string& bucket) {
+    return layout.PartitionOf(ring::TokenOf(bucket, "k"));
+  };
+  std::set<size_t> replicas;
+  for (const auto index : layout.PreferenceList(partition_of("redis:0"), 3)) {
+    replicas.insert(index.value);
+  }
+  cluster.Change(replicas, 3);
+  const insight::LostBuckets& lost = cluster.recorded();
+  for (uint32_t database = 1; database <= node::BucketTable::kStandaloneDatabase; ++database) {
+    const std::string name = node::BucketTable::RedisBucket(database);
+    const bool is_lost = std::ranges::count(cluster.WithoutHolder(), partition_of(name).value) > 0;
+    EXPECT_EQ(lost.Of(name), is_lost ? ring::BucketLoss::Whole(false) : ring::BucketLoss()) << name;
+  }
+  EXPECT_TRUE(lost.Of("locks").refuses);
+  EXPECT_FALSE(lost.Of("carts").refuses);
+  EXPECT_EQ(lost.Of("carts").partitions, cluster.WithoutHolder());
+  EXPECT_FALSE(lost.Contains(kBuiltInParent));
+}
+
+TEST(PartitionLoss, AnAcceptedLossIsNotMarkedAgainButALaterOneIs) {
+  HeldPartitions cluster(7, 1);
+  cluster.Change({0}, 1);
+  const insight::LostBuckets marked = cluster.recorded();
+  cluster.recorded().Reopen("locks");
+  EXPECT_TRUE(cluster.recorded().OnlyReopens(marked));
+  EXPECT_FALSE(marked.OnlyReopens(cluster.recorded()));
+  cluster.Mark();
+  EXPECT_FALSE(cluster.recorded().Contains("locks"));
+  cluster.Change({0}, 1);
+  EXPECT_TRUE(cluster.recorded().Contains("locks"));
+}
+
+TEST(PartitionLoss, AMalformedListIsRefused) {
+  for (const char* text :
+       {R"({"of":3,"lost":[1],"refuses":true})", R"({"of":4,"lost":[4],"refuses":true})",
+        R"({"of":4,"lost":[2,1],"refuses":true})", R"({"of":4,"lost":[],"refuses":true})",
+        R"({"of":32768,"lost":[1],"refuses":true})", R"({"of":4,"lost":[1]})", "7"}) {
+    EXPECT_FALSE(insight::ReadLostPartitions(nlohmann::ordered_json::parse(text))) << text;
+  }
+}
+
+}  // namespace
+}  // namespace eddy::server
