@@ -24,7 +24,7 @@ eddy_library(eddy_node
           log/append_op.cc log/connection_order.cc log/database_log.cc log/database_logs.cc log/log_entry.cc log/log_writer.cc
           log/replica_backlog.cc requests/shown_record.cc
           bucket_regions.cc regions/homes.cc regions/outbox.cc regions/parcel.cc regions/parcel_receiver.cc regions/parcel_sender.cc
-          regions/region_lag.cc regions/region_queue.cc regions/region_waits.cc regions/regions.cc
+          regions/dropped_hints.cc regions/region_lag.cc regions/region_queue.cc regions/region_waits.cc regions/regions.cc
           regions/far_sends.cc regions/home_reports.cc regions/link_window.cc regions/recent_patches.cc regions/vote_lease.cc
   LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt ${ZSTD_LIBRARY})
 

@@ -43,6 +43,8 @@ struct OutboxCursor {
   uint64_t page = 0;  // all before it has arrived, or was dropped
   // Notes were dropped, and the records have not been compared with that region since.
   bool has_gap = false;
+  // Notes of hints were dropped, and those writes may not have arrived.
+  bool has_dropped_hints = false;
 
   friend bool operator==(const OutboxCursor&, const OutboxCursor&) = default;
 };

@@ -17,6 +17,9 @@ constexpr size_t kOutboxTailBytesMax = size_t{1} << 20;
 constexpr uint64_t kRemovedPagesMax = 2048;  // in one tick
 constexpr Duration kCursorsPeriod = std::chrono::seconds(1);
 
+// Real lives are odd, so no node confirms this one, and the receiver takes its notes over.
+constexpr uint64_t kLifeOfDeliveredHints = 2;
+
 constexpr uint64_t kCursorsId = kOutboxIds + 1;
 uint64_t IdOfPage(uint64_t page) { return page << 32 | kOutboxIds; }
 
@@ -27,6 +30,11 @@ storage::StoreVerb OutboxVerb(uint64_t id, std::string key, std::string value) {
           .durability = storage::Durability::kOs,
           .action =
               storage::PutMetaVerb{.value = std::move(value), .format = storage::kFormatOfRegions}};
+}
+
+bool AnyHasDroppedHints(const storage::OutboxCursors& cursors) {
+  return std::ranges::any_of(cursors,
+                             [](const auto& each) { return each.second.has_dropped_hints; });
 }
 
 }  // namespace
@@ -53,13 +61,17 @@ wire::OutboxMark Outbox::Note(OpContext& context, storage::OutboxNote note) {
     tail_.push_back({.page = {.boot = boot_, .at = context.now}});
     ++next_page_;
   }
+  if (note.is_hint) {
+    last_hint_page_ = next_page_ - 1;
+    has_unsent_hints_ = true;
+  }
   TailPage& open = tail_.back();
   open.bytes += sizeof(note) + note.key.size();
   open.page.notes.push_back(std::move(note));
   return {.life = life_, .page = next_page_ - 1};
 }
 
-void Outbox::NoteReplicated(OpContext& context, PeerIndex from, const wire::WriteRequest& request) {
+void Outbox::NoteReplicated(OpContext& context, const wire::WriteRequest& request) {
   const auto note = [&](const std::string& key) {
     Note(context, {.key = key,
                    .life = request.outbox.life,
@@ -68,15 +80,10 @@ void Outbox::NoteReplicated(OpContext& context, PeerIndex from, const wire::Writ
   };
   note(request.key);
   for (const wire::KeyedRecord& each : request.more) note(each.key);
-  if (!request.hint_for.IsNone()) last_hint_page_[from] = next_page_ - 1;
 }
 
-std::vector<PeerIndex> Outbox::CoordinatorsOfHints(uint64_t page) const {
-  std::vector<PeerIndex> coordinators;
-  for (const auto& [coordinator, last_page] : last_hint_page_) {
-    if (last_page >= page) coordinators.push_back(coordinator);
-  }
-  return coordinators;
+wire::OutboxMark Outbox::MarkForHint() const {
+  return {.life = has_unsent_hints_ ? kLifeOfDeliveredHints : 0};
 }
 
 void Outbox::ClosePage(Effects* effects) {
@@ -137,6 +144,8 @@ void Outbox::Tick(OpContext& context, const storage::OutboxCursors& cursors) {
   lost_cursors_ = false;
   uint64_t passed = end();
   for (const auto& [region, cursor] : cursors) passed = std::min(passed, cursor.page);
+  has_unsent_hints_ = HasHintsFrom(passed) || AnyHasDroppedHints(cursors);
+  if (!has_unsent_hints_) hint_receivers_.clear();
   const bool writes_again = std::exchange(has_failed_pages_, false);
   for (size_t at = 0; writes_again && at < tail_.size(); ++at) {
     if (tail_[at].state != TailPage::State::kFailed) continue;

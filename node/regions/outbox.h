@@ -10,9 +10,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <map>
 #include <optional>
-#include <vector>
+#include <set>
 
 #include "node/operation.h"
 #include "node/regions/recent_patches.h"
@@ -29,13 +28,23 @@ class Outbox {
   // Call these before the write's verbs are added to the effects. The coordinator passes the mark
   // to the other replicas, who note it with theirs.
   wire::OutboxMark Note(OpContext& context, storage::OutboxNote note);
-  void NoteReplicated(OpContext& context, PeerIndex from, const wire::WriteRequest& request);
-  // The nodes that have sent the hints which this process has noted from that page on.
-  std::vector<PeerIndex> CoordinatorsOfHints(uint64_t page) const;
+  void NoteReplicated(OpContext& context, const wire::WriteRequest& request);
   // Must be called before the effects are taken.
   void EndTurn(Effects* effects) {
     if (open_verb_) ClosePage(effects);
   }
+
+  // Whether that page or a later one may have the note of a hint.
+  bool HasHintsFrom(uint64_t page) const { return last_hint_page_ >= page; }
+  // For the delivery of a hint. While a region may lack some hint, the mark makes the receiver send
+  // the key too, because this node may drop its own note (node/regions/dropped_hints.h).
+  wire::OutboxMark MarkForHint() const;
+  // Call it before the hint is removed.
+  void NoteHintDelivered(PeerIndex receiver) {
+    if (has_unsent_hints_) hint_receivers_.insert(receiver);
+  }
+  // Whether the node may have got a hint that some region lacks.
+  bool MayHaveUnsentHint(PeerIndex peer) const { return hint_receivers_.contains(peer); }
 
   // Within one life, this node sends every write that it has marked. When it can no longer promise
   // that, it begins another, and the other replicas send the writes of the old one.
@@ -88,7 +97,10 @@ class Outbox {
   storage::OutboxCursors found_cursors_;
   bool lost_cursors_;
   RecentPatches patches_;
-  std::map<PeerIndex, uint64_t> last_hint_page_;  // by coordinator
+
+  uint64_t last_hint_page_ = 0;
+  bool has_unsent_hints_ = false;
+  std::set<PeerIndex> hint_receivers_;  // since all hints had last arrived
 
   // The newest pages, without a gap. One leaves only when it is stored.
   std::deque<TailPage> tail_;

@@ -38,6 +38,9 @@ constexpr size_t kUnknownRecordBytes = size_t{32} << 10;
 // After so many failures a key goes by itself, in case another one of its slot is the cause.
 constexpr uint8_t kFailuresUntilAlone = 3;
 
+// In the place of a comparison's id, for the keys of node/regions/dropped_hints.h.
+constexpr uint64_t kDroppedHintsExchange = UINT64_MAX;
+
 constexpr Duration kRetryPause = milliseconds(50);
 constexpr Duration kReplicaReadMax = seconds(2);
 constexpr Duration kParcelReplyMax = seconds(5);
@@ -74,7 +77,7 @@ void ParcelSender::AddMissing(std::string key, uint64_t exchange) {
   if (missing_.size() < kMissingMax) {
     missing_.push_back({.key = std::move(key), .needs_record = true, .exchange = exchange});
   } else {
-    ended_missing_.emplace_back(exchange, false);
+    EndMissing(exchange, false);
   }
 }
 
@@ -87,7 +90,7 @@ RegionQueue::Item ParcelSender::Take() {
 
 void ParcelSender::Arrived(const RegionQueue::Item& item) {
   if (item.exchange == 0) return queue_.Arrived(item);
-  ended_missing_.emplace_back(item.exchange, true);
+  EndMissing(item.exchange, true);
 }
 
 void ParcelSender::Retry(RegionQueue::Item item) {
@@ -95,12 +98,51 @@ void ParcelSender::Retry(RegionQueue::Item item) {
   missing_.push_back(std::move(item));
 }
 
+void ParcelSender::EndMissing(uint64_t exchange, bool has_arrived) {
+  if (exchange == kDroppedHintsExchange) return queue_.dropped_hints().KeyEnded(has_arrived);
+  ended_missing_.emplace_back(exchange, has_arrived);
+}
+
+// --- Hints whose notes were dropped
+
+void ParcelSender::ScanDroppedHints(OpContext& context) {
+  DroppedHints& dropped = queue_.dropped_hints();
+  // After the comparison, so that the scan also sees hints that were being written at the overflow.
+  if (!dropped.is_scan_due() || !is_reachable_ || queue_.has_gap()) return;
+  if (std::optional<storage::StoreVerb> scan = dropped.NextScan(context.hints)) {
+    scan->id = NewScanId();
+    hint_scan_ = scan->id;
+    return context.effects.verbs.push_back(*std::move(scan));
+  }
+  // This node may have become a replica of a hint's key.
+  std::vector<PeerIndex> receivers = {kSelf};
+  for (const PeerIndex peer : node_.topology.neighbours()) {
+    if (outbox_.MayHaveUnsentHint(peer)) receivers.push_back(peer);
+  }
+  dropped.Await(context.now.monotonic, std::move(receivers));
+}
+
+void ParcelSender::OnDroppedHints(MonotonicTime now, const storage::StoreResult& page) {
+  hint_scan_.reset();
+  if (!page.record) paused_until_ = now + kRetryPause;
+  for (std::string& key : queue_.dropped_hints().OnScanned(page)) {
+    missing_.push_back({.key = std::move(key),
+                        .is_hint = true,
+                        .needs_record = true,
+                        .exchange = kDroppedHintsExchange});
+  }
+}
+
 // --- Reading
+
+// No transfer has an id whose lower half is the base itself.
+uint64_t ParcelSender::NewScanId() const {
+  return node_.random.Next() << 32 | TransferIdsOf(region_);
+}
 
 void ParcelSender::ReadPages(OpContext& context) {
   if (scan_ || !queue_.Read(context.now)) return;
-  // No transfer has an id whose lower half is the base itself.
-  scan_ = node_.random.Next() << 32 | TransferIdsOf(region_);
+  scan_ = NewScanId();
   scan_end_ = outbox_.first_in_memory();
   context.effects.verbs.push_back(
       {.id = *scan_,
@@ -138,6 +180,7 @@ void ParcelSender::Advance(OpContext& context, bool is_urgent) {
     Begin(context, queue_.TakeUrgent());
   }
   ReadPages(context);
+  ScanDroppedHints(context);
   const bool is_due = is_urgent || now >= begin_at_ || waiting() >= kGatheredKeys;
   if (!is_reachable_ || !is_due || waiting() == 0) return;
   // A few keys at a time would make small parcels, which compress badly.
@@ -179,6 +222,7 @@ void ParcelSender::Charge(Transfer* transfer, size_t bytes) {
 void ParcelSender::Complete(OpContext& context, storage::StoreResult&& result) {
   const uint64_t id = result.id;
   if (scan_ == id) return OnPages(context, result);
+  if (hint_scan_ == id) return OnDroppedHints(context.now.monotonic, result);
   if (Transfer* const transfer = transfers_.Find(id)) {
     OnRead(context, id, transfer, std::move(result));
   }
@@ -205,7 +249,10 @@ void ParcelSender::OnRead(OpContext& context, uint64_t id, Transfer* transfer,
   if (!placed) return has_read ? Address(context, id, transfer) : Fail(context.now.monotonic, id);
   const Placement& placement = placed->placement;
   const bool is_reader = placement.PlaceOf(kSelf) < placement.readers;
-  if (has_read && is_reader && !transfer->item.is_hint) return Address(context, id, transfer);
+  // A dropped hint that has left this node is sent by the replica that got it.
+  const bool is_complete =
+      transfer->item.exchange == kDroppedHintsExchange || (is_reader && !transfer->item.is_hint);
+  if (has_read && is_complete) return Address(context, id, transfer);
   // This node's copy was removed only after a replica had stored it, so that is read second.
   const size_t others = placement.readers - (is_reader ? 1U : 0U);
   transfer->answers_needed =
@@ -390,7 +437,7 @@ void ParcelSender::Tick(OpContext& context) {
   if (!is_reachable_) {
     window_.Forget();
     for (; !missing_.empty(); missing_.pop_front()) {
-      ended_missing_.emplace_back(missing_.front().exchange, false);
+      EndMissing(missing_.front().exchange, false);
     }
   }
   std::erase_if(parcels_, [&](const auto& each) {

@@ -86,7 +86,12 @@ class ParcelSender {
   RegionQueue::Item Take();
   void Arrived(const RegionQueue::Item& item);
   void Retry(RegionQueue::Item item);
+  void EndMissing(uint64_t exchange, bool has_arrived);
 
+  void ScanDroppedHints(OpContext& context);
+  void OnDroppedHints(MonotonicTime now, const storage::StoreResult& page);
+
+  uint64_t NewScanId() const;
   void ReadPages(OpContext& context);
   void OnPages(OpContext& context, const storage::StoreResult& result);
   // Whether one more key may be read, if the bytes in flight are to stay below these.
@@ -115,6 +120,7 @@ class ParcelSender {
   MonotonicTime paused_until_;
   std::optional<uint64_t> scan_;  // the id of the read of pages that is under way
   uint64_t scan_end_ = 0;
+  std::optional<uint64_t> hint_scan_;  // like `scan_`, of dropped hints
   OperationTable<Transfer> transfers_;
   std::map<PeerIndex, std::vector<uint64_t>> ready_;  // by receiver
   std::map<uint64_t, SentParcel> parcels_;            // by the id of their first transfer

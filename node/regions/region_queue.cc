@@ -88,7 +88,11 @@ bool RegionQueue::WasTaken(uint64_t page, const storage::OutboxNote& note) const
 void RegionQueue::Add(Now now, uint64_t number, const storage::OutboxPage* page) {
   if (number < unread_) return;
   unread_ = number + 1;
-  if (page == nullptr) return OpenGap(now.monotonic);
+  if (page == nullptr) {
+    OpenGap(now.monotonic);
+    if (outbox_.HasHintsFrom(number)) dropped_hints_.Hold(gap_since_);
+    return;
+  }
   read_until_ = outbox_.TimeOf(*page);
   for (const storage::OutboxNote& note : page->notes) {
     if (WasTaken(number, note)) continue;
@@ -203,8 +207,8 @@ void RegionQueue::OpenGap(MonotonicTime now) {
 }
 
 void RegionQueue::Drop(MonotonicTime now) {
-  dropped_hints_.Add(now, outbox_.CoordinatorsOfHints(cursor().page), ArrivedUntil(now));
   OpenGap(now);
+  if (outbox_.HasHintsFrom(cursor().page)) dropped_hints_.Hold(gap_since_);
   unread_ = urgent_unread_ = outbox_.end();
   taken_.clear();
   urgent_.clear();
@@ -219,7 +223,9 @@ void RegionQueue::Drop(MonotonicTime now) {
 }
 
 storage::OutboxCursor RegionQueue::cursor() const {
-  return {.page = FirstPageOf(open_, unread_), .has_gap = has_gap_};
+  return {.page = FirstPageOf(open_, unread_),
+          .has_gap = has_gap_,
+          .has_dropped_hints = dropped_hints_.holds()};
 }
 
 uint64_t RegionQueue::arrived_below() const { return FirstPageOf(own_, unread_); }

@@ -257,6 +257,8 @@ void Regions::CloseGaps(OpContext& context) {
   ForEachSender([&](ring::RegionId region, ParcelSender& sender) {
     RegionQueue& queue = sender.queue();
     queue.dropped_hints().ForgetIf([&](PeerIndex peer) { return !node_.topology.IsMember(peer); });
+    if (const auto until = queue.ArrivedUntil(now))
+      queue.dropped_hints().NoteProgress(kSelf, *until);
     if (queue.TakeNewGap()) background_.anti_entropy().CatchUp(now, region);
     if (queue.has_gap() && background_.anti_entropy().TakeCaughtUp(region)) queue.CloseGap();
   });

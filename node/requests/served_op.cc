@@ -82,7 +82,7 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
       receipt_(receipt),
       records_left_(1 + request.more.size()) {
   context.counters.Add(Count::kReplicaWrites, records_left_);
-  if (request.outbox) context.outbox.NoteReplicated(context, from, request);
+  if (request.outbox) context.outbox.NoteReplicated(context, request);
   const auto join = [&](std::string&& key, std::string&& record) {
     storage::StoreVerb& verb = context.effects.verbs.emplace_back(
         storage::StoreVerb{.id = op,

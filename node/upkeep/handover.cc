@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/regions/outbox.h"
 #include "node/upkeep/partition_page.h"
 #include "ring/partition.h"
 #include "storage/apply.h"
@@ -19,12 +20,17 @@ HandoverRow::HandoverRow(Setting setting, const Topology& topology)
       digest_(storage::RecordDigest(setting_.record)),
       bytes_(setting_.key.size() + setting_.record.size()) {}
 
+wire::OutboxMark HandoverRow::MarkForOwners(const OpContext& context) const {
+  return setting_.hint_owner ? context.outbox.MarkForHint() : wire::OutboxMark();
+}
+
 Progress HandoverRow::Begin(OpContext& context) {
   give_up_at_ = context.now.monotonic + kRowMax;
   if (setting_.held) return Remove(context);
   for (size_t place = 0; place < setting_.owners.size(); ++place) {
     const PeerIndex owner = setting_.owners[place];
     if (owner == kSelf) {
+      if (MarkForOwners(context)) context.outbox.Note(context, {.key = setting_.key});
       context.effects.verbs.push_back(
           storage::StoreVerb{.id = id(),
                              .key = setting_.key,
@@ -51,18 +57,21 @@ Progress HandoverRow::OnReadReply(OpContext& context, PeerIndex from, wire::Read
   }
   asked_ &= ~PlaceBit(place);
   if (reply.error) return Progress::kFailed;
-  if (reply.same) return Held(context, place);
+  // An owner that has the record from a repair has no note of it.
+  const wire::OutboxMark mark = MarkForOwners(context);
+  if (reply.same && !mark) return Held(context, place);
   storage::JoinVerb ours{setting_.record};
   const auto joined = storage::ApplyJoin(&ours, reply.record, {});
   if (!joined) return Progress::kFailed;
-  if (*joined == reply.record) return Held(context, place);
+  if (*joined == reply.record && !mark) return Held(context, place);
   context.Send(from,
                wire::WriteRequest{.op = id(),
                                   .key = setting_.key,
                                   .record = setting_.record,
                                   .durability = static_cast<uint8_t>(storage::Durability::kSync),
                                   .budget = kRowMax,
-                                  .background = true});
+                                  .background = true,
+                                  .outbox = mark});
   return Progress::kUnderWay;
 }
 
@@ -76,6 +85,7 @@ Progress HandoverRow::OnWriteReply(OpContext& context, PeerIndex from,
 
 Progress HandoverRow::Held(OpContext& context, size_t owner) {
   holding_ |= PlaceBit(owner);
+  if (setting_.hint_owner) context.outbox.NoteHintDelivered(setting_.owners[owner]);
   const bool all = static_cast<size_t>(std::popcount(holding_)) == setting_.owners.size();
   return removing_ || !all ? Progress::kUnderWay : Remove(context);
 }

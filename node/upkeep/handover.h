@@ -63,6 +63,8 @@ class HandoverRow : public Errand {
   bool IsCurrent() const { return epoch_ == topology_.epoch(); }
 
  private:
+  // Set: the row is a hint that its owners have to send to other regions.
+  wire::OutboxMark MarkForOwners(const OpContext& context) const;
   Progress Held(OpContext& context, size_t owner);
   Progress Remove(OpContext& context);
 

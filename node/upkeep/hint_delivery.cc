@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "node/regions/outbox.h"
 #include "node/upkeep/handover.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -27,7 +28,8 @@ class HintDelivery::ToOwner final : public Errand {
                                     .record = std::move(row.record),
                                     .durability = static_cast<uint8_t>(storage::Durability::kSync),
                                     .budget = kRowMax,
-                                    .background = true});
+                                    .background = true,
+                                    .outbox = context.outbox.MarkForHint()});
   }
 
   Progress OnWriteReply(OpContext& context, PeerIndex from,
@@ -36,6 +38,7 @@ class HintDelivery::ToOwner final : public Errand {
     context.peers.Answered(to_);
     if (reply.error) return Progress::kFailed;
     removing_ = true;
+    context.outbox.NoteHintDelivered(to_);
     context.counters.Add(Count::kHintsDelivered);
     // Synced: a hint that came back after a crash would be news of what may be forgotten by then.
     context.effects.verbs.push_back(

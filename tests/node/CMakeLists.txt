@@ -4,7 +4,7 @@ eddy_test(node_test
           membership_test.cc put_test.cc read_choice_test.cc reaper_test.cc recent_requests_test.cc release_expired_test.cc
           restore_test.cc session_test.cc settings_test.cc slow_replicas_test.cc staleness_test.cc sync_test.cc topology_test.cc
           executor_test.cc
-          receipts_test.cc regions_test.cc
+          dropped_hints_test.cc receipts_test.cc regions_test.cc
           database_log_test.cc transaction_group_test.cc transaction_op_test.cc transaction_pause_test.cc waiting_room_test.cc
           leadership_test.cc overwrite_test.cc parked_requests_test.cc write_router_test.cc
           cluster_clock_test.cc caches_test.cc command_ids_test.cc transaction_queues_test.cc voted_chunks_test.cc

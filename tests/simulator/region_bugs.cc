@@ -41,6 +41,11 @@ void RegionBugs::PlantInBuckets(node::BucketTable* buckets) const {
 }
 
 bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results) {
+  if (bug_ == PlantedBug::kDroppedHintsForgotten && verb->hint_owner &&
+      node::IsAmongIds(verb->id, node::kTransferIds)) {
+    results->push_back({verb->id, storage::Stage::kApplied, std::string()});
+    return false;
+  }
   auto* const read = std::get_if<storage::ReadVerb>(&verb->action);
   if (read == nullptr || !node::IsAmongIds(verb->id, node::kTransferIds)) return true;
   if (bug_ == PlantedBug::kNoteWithoutRecord) read->hint_owners.clear();
