@@ -19,6 +19,15 @@ constexpr std::string_view kOutboxCursorsRow = "outbox-cursors";
 
 constexpr uint8_t kNoteHasMark = 1;
 constexpr uint8_t kNoteIsHint = 2;
+constexpr uint8_t kCursorHasGap = 1;
+constexpr uint8_t kCursorHasDroppedHints = 2;
+
+bool MayNoteHint(std::string_view key, std::string_view row) {
+  std::string value(row);
+  if (!UnsealRow(key, &value)) return true;
+  const std::optional<OutboxPage> page = DecodeOutboxPage(value);
+  return !page || std::ranges::any_of(page->notes, &OutboxNote::is_hint);
+}
 
 Status ReadOutboxCursors(Engine* engine, OutboxRows* rows) {
   std::string value;
@@ -29,7 +38,9 @@ Status ReadOutboxCursors(Engine* engine, OutboxRows* rows) {
   for (ByteReader reader(value); !rows->lost_cursors && reader.ok() && !reader.AtEnd();) {
     OutboxCursor& cursor = rows->cursors[reader.U8()];
     cursor.page = reader.Varint();
-    cursor.has_gap = reader.U8() != 0;
+    const uint8_t flags = reader.U8();
+    cursor.has_gap = (flags & kCursorHasGap) != 0;
+    cursor.has_dropped_hints = (flags & kCursorHasDroppedHints) != 0;
   }
   return {};
 }
@@ -66,6 +77,7 @@ Result<OutboxRows> ReadOutboxRows(Engine* engine) {
                                         if (!first) first = page;
                                         rows.sizes.Add(*page, key.size() + row.size());
                                         rows.next_page = *page + 1;
+                                        if (MayNoteHint(key, row)) rows.last_hint_page = *page;
                                         return true;
                                       });
   if (!scanned) return std::unexpected(scanned.error());
@@ -130,7 +142,8 @@ std::string EncodeOutboxCursors(const OutboxCursors& cursors) {
   for (const auto& [region, cursor] : cursors) {
     AppendU8(&value, region);
     AppendVarint(&value, cursor.page);
-    AppendU8(&value, cursor.has_gap ? 1 : 0);
+    AppendU8(&value, (cursor.has_gap ? kCursorHasGap : 0) |
+                         (cursor.has_dropped_hints ? kCursorHasDroppedHints : 0));
   }
   SealRow(kOutboxCursorsRow, &value);
   return value;

@@ -5,7 +5,8 @@
 //                    note := flags(u8) [life(u64) page(varint)] key(bytes)
 //                    flags: 1 another node has coordinated the write, and its mark follows;
 //                           2 the record was stored as a hint
-//   outbox-cursors   (region(u8) page(varint) has_gap(u8))*
+//   outbox-cursors   (region(u8) page(varint) flags(u8))*
+//                    flags: 1 has_gap; 2 has_dropped_hints, which earlier versions read as a gap
 #pragma once
 
 #include <cstdint>
@@ -73,6 +74,7 @@ class OutboxSizes {
 struct OutboxRows {
   uint64_t first_page = 1;
   uint64_t next_page = 1;
+  uint64_t last_hint_page = 0;  // the last that notes a hint, or is damaged; 0: none
   OutboxSizes sizes;
   OutboxCursors cursors;
   // The row of the cursors is damaged, so any region may have a gap.

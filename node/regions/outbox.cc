@@ -47,6 +47,9 @@ Outbox::Outbox(uint64_t boot, storage::OutboxRows rows)
       sizes_(std::move(rows.sizes)),
       found_cursors_(std::move(rows.cursors)),
       lost_cursors_(rows.lost_cursors),
+      last_hint_page_(rows.last_hint_page),
+      has_unsent_hints_(last_hint_page_ > 0 || lost_cursors_ || AnyHasDroppedHints(found_cursors_)),
+      has_unknown_receivers_(has_unsent_hints_),
       stored_{.cursors = found_cursors_, .passed = first_page_} {
   BeginLife();
 }
@@ -105,6 +108,7 @@ storage::OutboxCursor Outbox::TakeCursor(ring::RegionId region) {
   storage::OutboxCursor cursor = found ? found.mapped() : storage::OutboxCursor();
   cursor.page = std::max(cursor.page, first_page_);
   cursor.has_gap |= lost_cursors_;
+  cursor.has_dropped_hints |= lost_cursors_;
   return cursor;
 }
 
@@ -145,7 +149,10 @@ void Outbox::Tick(OpContext& context, const storage::OutboxCursors& cursors) {
   uint64_t passed = end();
   for (const auto& [region, cursor] : cursors) passed = std::min(passed, cursor.page);
   has_unsent_hints_ = HasHintsFrom(passed) || AnyHasDroppedHints(cursors);
-  if (!has_unsent_hints_) hint_receivers_.clear();
+  if (!has_unsent_hints_) {
+    hint_receivers_.clear();
+    has_unknown_receivers_ = false;
+  }
   const bool writes_again = std::exchange(has_failed_pages_, false);
   for (size_t at = 0; writes_again && at < tail_.size(); ++at) {
     if (tail_[at].state != TailPage::State::kFailed) continue;

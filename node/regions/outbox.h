@@ -44,7 +44,9 @@ class Outbox {
     if (has_unsent_hints_) hint_receivers_.insert(receiver);
   }
   // Whether the node may have got a hint that some region lacks.
-  bool MayHaveUnsentHint(PeerIndex peer) const { return hint_receivers_.contains(peer); }
+  bool MayHaveUnsentHint(PeerIndex peer) const {
+    return has_unknown_receivers_ || hint_receivers_.contains(peer);
+  }
 
   // Within one life, this node sends every write that it has marked. When it can no longer promise
   // that, it begins another, and the other replicas send the writes of the old one.
@@ -98,8 +100,9 @@ class Outbox {
   bool lost_cursors_;
   RecentPatches patches_;
 
-  uint64_t last_hint_page_ = 0;
-  bool has_unsent_hints_ = false;
+  uint64_t last_hint_page_;
+  bool has_unsent_hints_;
+  bool has_unknown_receivers_;          // an earlier process may have delivered some of those
   std::set<PeerIndex> hint_receivers_;  // since all hints had last arrived
 
   // The newest pages, without a gap. One leaves only when it is stored.

@@ -36,7 +36,9 @@ RegionQueue::RegionQueue(const Outbox* outbox, const storage::OutboxCursor& curs
       unread_(cursor.page),
       urgent_unread_(outbox->end()),
       has_gap_(cursor.has_gap),
-      has_new_gap_(cursor.has_gap) {}
+      has_new_gap_(cursor.has_gap) {
+  if (cursor.has_dropped_hints) dropped_hints_.Hold(std::nullopt);
+}
 
 bool RegionQueue::Read(Now now) {
   while (unread_ < outbox_.end() && held_bytes_ < kHeldNoteBytesMax) {

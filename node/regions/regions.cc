@@ -420,9 +420,9 @@ RegionsReport Regions::Report(MonotonicTime now) const {
       RegionsReport::Link& link = report.links.emplace_back(RegionsReport::Link{
           .from = from.id(), .to = to.id(), .lag = lag_.LagOf(now, from.id(), to.id())});
       if (from.id() != topology.region()) continue;
-      const RegionQueue& queue = SenderTo(to.id())->queue();
-      link.outbox_bytes = outbox_.BytesFrom(queue.cursor().page);
-      link.has_gap = queue.has_gap();
+      const storage::OutboxCursor cursor = SenderTo(to.id())->queue().cursor();
+      link.outbox_bytes = outbox_.BytesFrom(cursor.page);
+      link.has_gap = cursor.has_gap || cursor.has_dropped_hints;
     }
   }
   return report;

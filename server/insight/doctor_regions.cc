@@ -63,6 +63,7 @@ void ExamineRegionLink(Diagnosis* diagnosis, const RegionView& region,
     return diagnosis->Warning(
         fmt::format("the outbox from {} to {} has overflowed, and the regions compare their data",
                     from, to),
+        "start any node that is down, because the lag waits for the writes that it may hold; then "
         "this ends by itself; to bridge longer outages, raise outbox_bytes_max in [background]");
   }
   if (!link.lag_ms) {

@@ -1,4 +1,5 @@
 // The lag covers the writes that a fallback node has stored, also after its outbox has overflowed.
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <string>
@@ -6,7 +7,10 @@
 #include <gtest/gtest.h>
 
 #include "node/regions/parcel.h"
+#include "node/regions/region_queue.h"
 #include "ring/planner.h"
+#include "storage/memory_engine.h"
+#include "storage/outbox_rows.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -101,6 +105,39 @@ TEST_F(DroppedHintsTest, TheLagWaitsForTheReplicaThatGotAHint) {
     ReportNoLag(Replica());
     return HasNoLag();
   }));
+}
+
+TEST_F(DroppedHintsTest, TheHoldIsReportedAndOutlastsARestart) {
+  ASSERT_TRUE(RunUntil([&] { return bench_.HasSent<wire::Parcel>(FarNode()); }));
+  ASSERT_TRUE(LagIsHeld());
+  const RegionsReport report = bench_.node().ReportRegions(bench_.now());
+  EXPECT_TRUE(std::ranges::any_of(report.links, &RegionsReport::Link::has_gap));
+
+  Outbox outbox(2, *storage::ReadOutboxRows(&bench_.engine()));
+  const RegionQueue queue(&outbox, outbox.TakeCursor(Lag().region), 0);
+  EXPECT_TRUE(queue.ArrivedUntil(bench_.now().monotonic).has_value());
+  EXPECT_FALSE(queue.AllArrivedUntil(bench_.now().monotonic).has_value());
+  EXPECT_NE(outbox.MarkForHint().life, 0U);
+  EXPECT_TRUE(outbox.MayHaveUnsentHint(PeerIndex{1}));
+}
+
+TEST(DroppedHintsOfAnEarlierProcess, HoldTheLagUnlikeOtherNotes) {
+  for (const bool is_hint : {false, true}) {
+    storage::OutboxPage page;
+    page.notes.push_back({.key = RecordKeyOf("k"), .is_hint = is_hint});
+    const std::string key = storage::OutboxPageKey(1);
+    const std::string row = storage::EncodeOutboxPage(1, page);
+    storage::MemoryEngine engine;
+    ASSERT_TRUE(
+        engine.Write({{storage::Space::kMeta, key, row}}, storage::Logging::kLogged).has_value());
+
+    Outbox outbox(2, *storage::ReadOutboxRows(&engine));
+    RegionQueue queue(&outbox, outbox.TakeCursor(ring::RegionId{1}), 0);
+    const MonotonicTime now(std::chrono::seconds(1));
+    queue.Drop(now);
+    queue.CloseGap();
+    EXPECT_EQ(queue.AllArrivedUntil(now).has_value(), !is_hint);
+  }
 }
 
 }  // namespace
