@@ -62,24 +62,28 @@ std::vector<uint64_t> HomeReports::ForgetLostNeighbours(MonotonicTime now, const
       if (use.Has(wire::HomeReport::kRuns) || use.unsent != 0) orphans.push_back(bucket);
     }
     lost_at_[neighbour.first] = now;
+    restarted_.erase(neighbour.first);
     return true;
   });
   return orphans;
 }
 
 bool HomeReports::MayBeRunning(MonotonicTime now, PeerIndex peer, const Peers& peers,
-                               const cluster::View& view) const {
+                               const cluster::View& view) {
   if (peers.Reachable(peer)) return true;
   const NodeId id = peers.IdOf(peer);
   if (!view.present.contains(id)) return false;
   if (!peers.HasClosed(peer)) return true;
   const auto lost = lost_at_.find(peer);
-  return view.LivenessOf(id) == gossip::Liveness::kAlive &&
-         (lost == lost_at_.end() || now >= lost->second + kRestartSuspectedAfter);
+  if (view.LivenessOf(id) == gossip::Liveness::kAlive &&
+      (lost == lost_at_.end() || now >= lost->second + kRestartSuspectedAfter)) {
+    restarted_.insert(peer);
+  }
+  return restarted_.contains(peer);
 }
 
 HomeSummary HomeReports::OfNeighbours(MonotonicTime now, const Peers& peers,
-                                      const cluster::View& view) const {
+                                      const cluster::View& view) {
   HomeSummary all{.as_of = now, .silent_regions = UINT8_MAX};
   for (const PeerIndex peer : topology_.neighbours()) {
     if (const auto report = neighbours_.find(peer); report != neighbours_.end()) {

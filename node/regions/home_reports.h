@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "node/cluster/view.h"
@@ -63,7 +64,7 @@ class HomeReports {
 
   // Of all that can be reached. It is incomplete while only other nodes reach some neighbour,
   // because that one may hear most of the region too, and give votes or run buckets.
-  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers, const cluster::View& view) const;
+  HomeSummary OfNeighbours(MonotonicTime now, const Peers& peers, const cluster::View& view);
   // Null: it has not answered lately.
   const HomeSummary* OfRegion(MonotonicTime now, ring::RegionId region) const;
 
@@ -74,11 +75,14 @@ class HomeReports {
   };
 
   bool MayBeRunning(MonotonicTime now, PeerIndex peer, const Peers& peers,
-                    const cluster::View& view) const;
+                    const cluster::View& view);
 
   const Topology& topology_;
   std::map<PeerIndex, HomeSummary> neighbours_;
   std::map<PeerIndex, MonotonicTime> lost_at_;  // when each was last forgotten
+  // Lost neighbours that seem to run again. A suspicion does not take one out, because gossip
+  // suspects a node behind a cut time and again.
+  std::set<PeerIndex> restarted_;
   std::array<std::optional<FarReport>, ring::kRegionsMax> regions_;
 };
 

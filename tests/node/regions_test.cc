@@ -73,6 +73,19 @@ TEST(HomeReports, ANodeDoesNotSpeakForANeighbourThatHasRestartedOutOfItsReach) {
 
   view.doubted.clear();
   EXPECT_FALSE(is_complete());
+
+  // It goes on voting while probes that cross the cut fail.
+  view.doubted[Bench::Peer(2)] = gossip::Liveness::kSuspect;
+  EXPECT_FALSE(is_complete());
+  view.present.clear();
+  EXPECT_TRUE(is_complete());
+
+  // Its next crash delays nothing either.
+  view.present.insert(Bench::Peer(2));
+  peers.Up(neighbour, now);
+  reports.Receive(now, neighbour, {});
+  peers.Down(neighbour, /*closed=*/true);
+  EXPECT_TRUE(is_complete());
 }
 
 // A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.

@@ -103,6 +103,10 @@ bool Faults::Inject(Fault fault) {
       DrawBridge(&active);
       // Until the connections that were cut have timed out.
       if (active.bridge != 0) lasts *= 4;
+      if (active.bridge != 0 && plan_.regions->restarts_behind_cut) {
+        Active restart{.fault = Fault::kKill, .node = active.peer, .peer = {}};
+        if (TakeDownOne(&restart)) Hold(restart, milliseconds(50));
+      }
       SetSplit(active, true);
       break;
     }

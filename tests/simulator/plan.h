@@ -166,6 +166,8 @@ struct RegionPlan {
   bool has_arbiter = false;
   bool nodes_fail = false;          // and not only the links between regions
   std::vector<uint32_t> region_of;  // by node
+  // The node that a split leaves with one neighbour restarts as the split begins.
+  bool restarts_behind_cut = false;
 
   // The rest is never set in a world with tables.
   bool has_queues = false;  // tests/simulator/checkers/home_judge.h
@@ -285,6 +287,7 @@ struct PlanOptions {
   bool log = false;           // likewise, and it has a replicated log
   bool regions = false;       // a world of tests/simulator/region_world.h
   bool tables = false;
+  bool restarts_behind_cut = false;  // as in RegionPlan
 };
 
 inline constexpr uint32_t kNodesMax = 50;

@@ -154,6 +154,7 @@ enum class PlantedBug : uint8_t {
   kClaimsUnheard,          // a region does not hear that another one runs a bucket
   kVoteIgnored,            // both sides of a cut run a bucket with failover = "vote"
   kNeighbourForgotten,     // a node speaks for its region without a neighbour that others reach
+  kRestartUnnoticed,       // likewise, but only once it has seen that neighbour's process end
   kDroppedHintsForgotten,  // after an overflow, the lag leaves out the writes that were hints
   kDrainUnsent,            // the nodes of a drained region leave without sending their last writes
   // Of tables (tests/simulator/tables/table_bugs.h).
@@ -340,6 +341,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "claims-unheard",
                         "vote-ignored",
                         "neighbour-forgotten",
+                        "restart-unnoticed",
                         "dropped-hints-forgotten",
                         "drain-unsent",
                         "page-longest",
@@ -405,6 +407,7 @@ inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kBackfillSkipsDelete
 
 // These need a split that leaves one link inside a region, and no other fault for a long time.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,
+                                              PlantedBug::kRestartUnnoticed,
                                               PlantedBug::kDroppedHintsForgotten};
 
 constexpr bool IsFoundBySeed(PlantedBug bug) {

@@ -40,6 +40,16 @@ void RegionBugs::PlantInBuckets(node::BucketTable* buckets) const {
   }
 }
 
+void RegionBugs::PlantInView(cluster::View* view) const {
+  if (bug_ == PlantedBug::kNeighbourForgotten) view->present.clear();
+  for (const NodeId peer : closed_peers_) view->present.erase(peer);
+}
+
+bool RegionBugs::NoteConnection(NodeId peer, bool has_closed) {
+  if (bug_ != PlantedBug::kRestartUnnoticed) return false;
+  return has_closed ? closed_peers_.insert(peer).second : closed_peers_.erase(peer) > 0;
+}
+
 bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results) {
   if (bug_ == PlantedBug::kDroppedHintsForgotten && verb->hint_owner &&
       node::IsAmongIds(verb->id, node::kTransferIds)) {

@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "node/bucket.h"
+#include "node/cluster/view.h"
 #include "node/regions/parcel.h"
 #include "storage/verb.h"
 #include "tests/simulator/plan.h"
@@ -25,6 +27,9 @@ class RegionBugs {
       : bug_(bug), plan_(*plan), node_(node) {}
 
   void PlantInBuckets(node::BucketTable* buckets) const;
+  void PlantInView(cluster::View* view) const;
+  // `has_closed`: the peer's process has ended. True: the node needs a new view.
+  bool NoteConnection(NodeId peer, bool has_closed);
   // False: the verb is answered in `results`, and must not run.
   bool PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results);
   // The node that gets a message which is meant for `to`.
@@ -45,6 +50,7 @@ class RegionBugs {
   const Plan& plan_;
   const NodeIndex node_;
 
+  std::set<NodeId> closed_peers_;
   std::map<NodeId, uint64_t> first_lives_;
   std::map<std::string, std::string> noted_records_;
   std::map<VirtualTime, wire::PeerMessage> stalled_;  // by when they arrive again

@@ -122,6 +122,7 @@ Plan DrawRegionPlan(const PlanOptions& options) {
   Plan plan;
   plan.seed = options.seed;
   DrawRegions(&random, &plan);
+  plan.regions->restarts_behind_cut = options.restarts_behind_cut;
   // A lost region takes acknowledged writes and entries with it.
   if (options.tables && plan.regions->change == Change::kLose)
     plan.regions->change = Change::kDrain;

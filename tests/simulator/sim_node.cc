@@ -421,6 +421,7 @@ void SimNode::PeerUp(NodeId peer) {
   Now now = ProcessNow();
   if (setting_.bug == PlantedBug::kReconnectionTrusted) now.monotonic -= seconds(2);
   node_->PeerUp(now, peer);
+  if (region_bugs_.NoteConnection(peer, false)) view_ = 0;
   Perform();
 }
 
@@ -428,6 +429,7 @@ void SimNode::PeerDown(NodeId peer, bool closed) {
   CHECK(running());
   cluster_->PeerDown(peer);
   node_->PeerDown(ProcessNow(), peer, closed);
+  if (region_bugs_.NoteConnection(peer, closed)) view_ = 0;
   Perform();
 }
 
@@ -476,7 +478,7 @@ void SimNode::ExchangeViews() {
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
     if (IsOld()) views_.back().view.common_format = 0;
-    if (setting_.bug == PlantedBug::kNeighbourForgotten) views_.back().view.present.clear();
+    region_bugs_.PlantInView(&views_.back().view);
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
   }

@@ -59,25 +59,33 @@ TEST(PlantedBugs, TheHandoverRuleFindsTwoLeadersAfterARestart) {
   EXPECT_TRUE(found);
 }
 
-TEST(PlantedBugs, ASplitThatLeavesALinkInsideARegionFindsTwoHomesAndAFalseLag) {
-  const auto violation_of = [](PlantedBug bug, uint64_t seed) {
+// Whether the bug breaks the rule with one of the seeds, which must all hold without it.
+bool IsFoundBySplits(PlantedBug bug, std::string_view rule, const std::vector<uint64_t>& seeds) {
+  const auto violation_of = [bug](PlantedBug planted, uint64_t seed) {
     RunOptions options;
     options.plan.seed = seed;
     options.plan.regions = true;
+    options.plan.restarts_behind_cut = bug == PlantedBug::kRestartUnnoticed;
     options.plan.without.fill(true);
     options.plan.without[static_cast<size_t>(Fault::kSplit)] = false;
-    options.bug = bug;
+    options.bug = planted;
     return RunWorld(options).violation;
   };
-  const auto is_found = [&](PlantedBug bug, std::string_view rule, std::vector<uint64_t> seeds) {
-    for (const uint64_t seed : seeds) EXPECT_EQ(violation_of(PlantedBug::kNone, seed), "") << seed;
-    return std::ranges::any_of(
-        seeds, [&](uint64_t seed) { return violation_of(bug, seed).starts_with(rule); });
-  };
-  EXPECT_TRUE(
-      is_found(PlantedBug::kNeighbourForgotten, "one-home: ", {5'000'810, 5'002'766, 5'003'330}));
-  EXPECT_TRUE(
-      is_found(PlantedBug::kDroppedHintsForgotten, "lag: ", {5'005'322, 5'006'074, 5'008'674}));
+  for (const uint64_t seed : seeds) EXPECT_EQ(violation_of(PlantedBug::kNone, seed), "") << seed;
+  return std::ranges::any_of(
+      seeds, [&](uint64_t seed) { return violation_of(bug, seed).starts_with(rule); });
+}
+
+TEST(PlantedBugs, ASplitThatLeavesALinkInsideARegionFindsTwoHomesAndAFalseLag) {
+  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kNeighbourForgotten,
+                              "one-home: ", {5'000'810, 5'002'766, 5'003'330}));
+  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kDroppedHintsForgotten,
+                              "lag: ", {5'005'322, 5'006'074, 5'008'674}));
+}
+
+TEST(PlantedBugs, ARestartBehindASplitFindsTwoHomes) {
+  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kRestartUnnoticed,
+                              "one-home: ", {5'000'810, 5'002'766, 5'003'330}));
 }
 
 TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
