@@ -400,6 +400,10 @@ RecordDifference DifferenceBetween(std::string_view before, std::string_view aft
     return {};
   }
   CausalContext dots = DotsAdded(earlier->context, later->context);
+  // The reaper may remove a dead `before` first, and without the levels nobody finds the chunks.
+  if (const unsigned levels = types::ChunkLevels(later->context); levels > 0) {
+    dots.Add({types::kChunksActor, 0, levels});
+  }
   std::vector<Sibling> added;
   SiblingCursor cursor(*earlier);
   SiblingView old;

@@ -13,6 +13,7 @@
 
 #include "base/random.h"
 #include "base/words.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/command.h"
 #include "storage/apply.h"
 #include "storage/key.h"
@@ -280,6 +281,28 @@ TEST(RecordDifference, BothFormsMakeTheLaterRecordOfTheEarlierOne) {
   }
   EXPECT_GT(records, 10'000U);
   EXPECT_GT(patches, 10'000U);
+}
+
+// A new leader joins the log's changes with what the replicas store, which may be nothing by then.
+TEST(RecordDifference, KeepsTheChunkLevelsOfATombstoneThatIsReaped) {
+  for (unsigned levels = 1; levels <= types::kChunkLevelsMax; ++levels) {
+    lattice::CausalContext context = types::ContextOfLevels(levels);
+    context.Add({ActorId{0, 1}, 0, 10});
+    context.Add({ActorId{0, 2}, 0, 10});
+    const std::string tombstone = EncodeRecord(*lattice::Record::FromParts(context, {}));
+    context.Add({ActorId{0, 1}, 10, 11});
+    lattice::Sibling element;
+    element.dot = {ActorId{0, 1}, 11};
+    element.value = "v";
+    const std::string written = EncodeRecord(*lattice::Record::FromParts(context, {element}));
+
+    const std::string logged = DifferenceBetween(tombstone, written).record;
+    ASSERT_FALSE(logged.empty());
+    EXPECT_EQ(JoinedWith(logged, tombstone), written);
+    const lattice::Record recovered = *DecodeRecord(*JoinedWith(logged, ""));
+    EXPECT_EQ(recovered.siblings().size(), 1U);
+    EXPECT_EQ(types::ChunkLevels(recovered.context()), levels);
+  }
 }
 
 class PatchOfAHash : public testing::Test {
