@@ -240,6 +240,10 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
   view_ = cluster_->views();
   listeners_->Follow(cluster_->View());
   settings_version_ = cluster_->settings().version();
+  const Monitor::Start start{.at = started_at,
+                             .after_crash = claimed.crashed,
+                             .reopened = options_.reopened,
+                             .damaged = claimed.identity.damaged};
   shard_.emplace(Shard::Setting{.host = this,
                                 .loop = loop_.uv(),
                                 .engine = directory_.engine(),
@@ -251,22 +255,20 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                  self, cluster_->View(), BucketsOfCluster(context_, *cluster_, config_.buckets),
                  std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits,
                  random_.Fork());
-  monitor_.emplace(
-      context_,
-      MonitoredParts{.cluster = *cluster_,
-                     .shard = *shard_,
-                     .engine = *directory_.engine(),
-                     .loop = loop_,
-                     .listeners = *listeners_,
-                     .peers = *peers_,
-                     .tls = tls_,
-                     .authority = authority_,
-                     .exposure = exposure_,
-                     .shutdown = shutdown_,
-                     .faults = faults_.get(),
-                     .compactor = directory_.compactor()},
-      Monitor::Start{
-          .at = started_at, .after_crash = claimed.crashed, .reopened = options_.reopened});
+  monitor_.emplace(context_,
+                   MonitoredParts{.cluster = *cluster_,
+                                  .shard = *shard_,
+                                  .engine = *directory_.engine(),
+                                  .loop = loop_,
+                                  .listeners = *listeners_,
+                                  .peers = *peers_,
+                                  .tls = tls_,
+                                  .authority = authority_,
+                                  .exposure = exposure_,
+                                  .shutdown = shutdown_,
+                                  .faults = faults_.get(),
+                                  .compactor = directory_.compactor()},
+                   start);
   tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
                                             config_.deadline, random_.Fork());
   admin_.emplace(context_,

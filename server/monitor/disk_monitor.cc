@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "base/figures.h"
 #include "storage/damage.h"
 
 namespace eddy::server {
@@ -78,10 +79,43 @@ void DiskMonitor::NoteCorruptRecords(size_t ranges, size_t partitions) {
     if (before == 0) events_.Note("damaged", "has found corrupt records");
     context_.limited_log.Log(
         context_.monotonic(), "damage", LogLevel::kError,
-        fmt::format("records on the disk are corrupt: the other replicas serve {} of {} hash "
-                    "slots, in {} partitions, until this node has repaired them; check the disk",
+        fmt::format("records on the disk are corrupt: this node serves no reads for {} of {} hash "
+                    "slots, in {} partitions, until it has compared them with any other replicas; "
+                    "check the disk",
                     ranges, 1 << storage::kTokenRangeBits, partitions));
   } else if (ranges == 0 && before > 0) {
+    NoteEndOfRepair();
+  }
+}
+
+void DiskMonitor::NoteUnrepairable(const Unrepairable& unrepairable) {
+  unrepairable_ = unrepairable;
+  if (unrepairable.buckets.empty()) return;
+  const std::string text = fmt::format(
+      "has lost records to corruption, and no other replica has those of {}: restore them with "
+      "'eddyctl backup restore'",
+      Listed(unrepairable.buckets));
+  events_.Note("records_lost", text);
+  context_.limited_log.Log(context_.monotonic(), "lost records", LogLevel::kError,
+                           "this node " + text);
+  if (const Status added = AddLostRecords(context_.config.data_dir, unrepairable.buckets); !added) {
+    context_.log.Log(LogLevel::kError, fmt::format("'eddyctl doctor' will not report this loss: {}",
+                                                   added.error().text));
+  }
+}
+
+void DiskMonitor::NoteEndOfRepair() {
+  const Unrepairable left = std::exchange(unrepairable_, Unrepairable());
+  // What corrupt files have cost is known only after they have been rewritten.
+  if (reported_corrupt_files_) return;
+  if (!left.buckets.empty()) {
+    context_.log.Log(LogLevel::kWarning,
+                     "this node serves all hash slots again, without the records that it has lost");
+  } else if (left.needs_other_regions) {
+    context_.log.Log(LogLevel::kWarning,
+                     "this node serves all hash slots again, but lacks corrupt records until "
+                     "anti-entropy has copied them from another region");
+  } else {
     events_.Note("mended", "has repaired all corrupt records");
     context_.log.Log(LogLevel::kInfo,
                      "all corrupt records have been repaired from the other replicas");

@@ -10,6 +10,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "server/monitor/lost_records.h"
 #include "server/monitor/node_events.h"
 #include "server/process_context.h"
 #include "storage/engine.h"
@@ -38,11 +39,14 @@ class DiskMonitor {
   bool UpdateRefusal(const storage::EngineHealth& health);
   // How many token ranges, in how many partitions, have corrupt records that await repair.
   void NoteCorruptRecords(size_t ranges, size_t partitions);
+  // Reports a loss among those records. The end of their repair is then not called a success.
+  void NoteUnrepairable(const Unrepairable& unrepairable);
   // If the engine has found corrupt files, asks it to rewrite them when it is next opened. True, at
   // most once: the process must now reopen its data directory.
   bool RequestSalvage(storage::Engine* engine, MonotonicTime now);
 
   uint64_t free_percent() const { return free_percent_; }
+  bool has_corrupt_records() const { return corrupt_ranges_ > 0; }
   bool exhausted() const { return exhausted_; }
   bool out_of_space() const { return below_reserve_ || exhausted_; }
   // The error for writes other than deletes; nullopt: they are accepted.
@@ -52,6 +56,7 @@ class DiskMonitor {
 
  private:
   std::string DescribeShortage() const;
+  void NoteEndOfRepair();
 
   const ProcessContext context_;
   NodeEvents& events_;
@@ -63,6 +68,7 @@ class DiskMonitor {
   std::string refusal_reason_;  // empty: writes are accepted
   bool spares_caches_ = false;
   size_t corrupt_ranges_ = 0;
+  Unrepairable unrepairable_;  // of those ranges
   bool reported_corrupt_files_ = false;
 };
 

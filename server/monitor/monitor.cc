@@ -101,6 +101,8 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
       readiness_(&context.log),
       refusals_(&context.limited_log) {
   events_.NoteStart(start.after_crash);
+  // Not left to Tick, because a node without other replicas clears the damage at once.
+  CheckCorruptRecords(start.damaged);
   if (parts.compactor != nullptr) {
     reclaimer_.emplace(SpaceReclaimer::Parts{
         .compactor = *parts.compactor,
@@ -150,10 +152,20 @@ void Monitor::Sample(MonotonicTime now) {
   request_history_.Tick(now, parts_.shard.latencies(), resources);
 }
 
-void Monitor::Tick(MonotonicTime now) {
+void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped) {
   const node::Node& node = parts_.shard.node();
   const size_t ranges = node.damaged_ranges();
+  const bool is_new = ranges > 0 && !disk_.has_corrupt_records();
   disk_.NoteCorruptRecords(ranges, ranges == 0 ? 0 : node.damaged_partitions());
+  // Rewriting a corrupt file may yet save all its records.
+  if (!is_new || (dropped.empty() && parts_.engine.Health().damaged)) return;
+  const auto rules = BucketRulesOf(parts_.cluster.layouts(), node.layout().version(),
+                                   parts_.shard.buckets(), BucketNaming::kShown);
+  if (rules) disk_.NoteUnrepairable(FindUnrepairable(*rules, node.id(), dropped));
+}
+
+void Monitor::Tick(MonotonicTime now) {
+  CheckCorruptRecords({});
   // Not left to Sample, because writes use up the released ballast in less than a second.
   if (parts_.compactor != nullptr && parts_.compactor->NeedsRemainingSpace() != disk_.exhausted()) {
     MeasureDisk();

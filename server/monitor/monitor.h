@@ -20,6 +20,7 @@
 #include "server/net/refusals.h"
 #include "server/process_context.h"
 #include "server/watchdog.h"
+#include "storage/damage.h"
 #include "wire/hello.h"
 
 namespace eddy::server {
@@ -29,7 +30,8 @@ class Monitor {
   struct Start {
     MonotonicTime at;
     bool after_crash = false;
-    bool reopened = false;  // by the same system process
+    bool reopened = false;                          // by the same system process
+    std::vector<storage::TokenRange> damaged = {};  // when the store was opened
   };
 
   // Records the start, checks the disk and starts the watchdog. `parts` live until Close.
@@ -62,6 +64,8 @@ class Monitor {
  private:
   void StartWatchdog();
   void MeasureDisk();
+  // `dropped`: as for FindUnrepairable.
+  void CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped);
   void UpdateWriteRefusal();
   std::vector<wire::Counter> Counters() const;
 

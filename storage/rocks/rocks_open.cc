@@ -81,10 +81,8 @@ Status RunSalvage(const std::string& path, RocksOptions options, std::string* ne
     *news += "files were reported as corrupt, and all of them can be read now. ";
     return {};
   }
-  *news += fmt::format(
-      "{} corrupt files were rewritten; {} of {} hash slots lost records, which are repaired from "
-      "the other replicas. ",
-      report->bad_tables, report->damaged.size(), 1 << kTokenRangeBits);
+  *news += fmt::format("{} corrupt files were rewritten; {} of {} hash slots lost records. ",
+                       report->bad_tables, report->damaged.size(), 1 << kTokenRangeBits);
   return {};
 }
 

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <limits>
+#include <functional>
 #include <memory>
-#include <optional>
 #include <utility>
 
+#include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
 #include "storage/hint_key.h"
@@ -30,6 +31,44 @@ uint64_t TokenOf(Space space, std::string_view key) {
   return token;
 }
 
+rocksdb::ReadOptions ReclaimReadOptions() {
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  // Or an iterator that meets a bad first block of a table ends as if all were well (fixed in 8.7).
+  options.ignore_range_deletions = true;
+  return options;
+}
+
+// The first key from `position` on whose seek does not fail on the same block, or else the key that
+// follows `last`. Blocks are told apart by their errors, which name the file and the offset: a
+// search for any readable key could jump over the intact blocks between two bad ones.
+std::string KeyBehindBadBlock(const std::function<std::unique_ptr<rocksdb::Iterator>()>& make_rows,
+                              const std::string& position, const std::string& last) {
+  const auto error_at = [&](const std::string& key) {
+    const auto row = make_rows();
+    row->Seek(key);
+    const std::string text = row->status().ok() ? std::string() : row->status().ToString();
+    // The checksums before the file's name may differ from read to read.
+    const size_t place = text.find(" in ");
+    return place == std::string::npos ? text : text.substr(place);
+  };
+  const std::string error = error_at(position);
+  if (error.empty()) return position;
+  const auto is_skipped = [&](const std::string& key) {
+    return key <= position || (key <= last && error_at(key) == error);
+  };
+  // The greatest skipped key, by a binary search for each of its bytes.
+  std::string greatest;
+  while (is_skipped(greatest + '\0')) {
+    unsigned byte = 0;
+    for (unsigned bit = 0x80; bit != 0; bit >>= 1) {
+      if (is_skipped(greatest + static_cast<char>(byte | bit))) byte |= bit;
+    }
+    greatest += static_cast<char>(byte);
+  }
+  return greatest + '\0';
+}
+
 class Reclaimer {
  public:
   Reclaimer(rocksdb::DB* db, Space space, const KeyRange& keys, rocksdb::ColumnFamilyHandle* from,
@@ -42,27 +81,25 @@ class Reclaimer {
         lost_(lost),
         position_(keys.first) {}
 
-  Status Run() {
-    for (;;) {
+  Status Run(const std::vector<rocksdb::LiveFileMetaData>& bad_tables) {
+    while (position_ <= keys_.last) {
       bool readable = false;
       if (Status same = MakeSame(&readable); !same.has_value()) return same;
-      if (readable) return Write();
+      if (readable) break;
       const std::string bad_from = position_;
-      const bool more = Skip() && position_ <= keys_.last;
-      const std::string end = more ? position_ : keys_.last + '\0';
-      AddRanges(space_, {bad_from, more ? position_ : keys_.last}, lost_);
-      if (Status asked = AskForEach(bad_from, end); !asked.has_value()) return asked;
-      if (!more) return Write();
+      position_ = KeyBehindBadBlock([this] { return NewIterator(from_); }, bad_from, keys_.last);
+      AddRanges(space_, {bad_from, std::min(position_, keys_.last)}, lost_);
+      if (Status asked = AskForEach(bad_from, position_); !asked.has_value()) return asked;
+      for (const rocksdb::LiveFileMetaData& table : bad_tables) {
+        if (Status copied = CopyIntactRows(table, bad_from, position_); !copied) return copied;
+      }
     }
+    return Write();
   }
 
  private:
   std::unique_ptr<rocksdb::Iterator> NewIterator(rocksdb::ColumnFamilyHandle* family) const {
-    rocksdb::ReadOptions options;
-    options.fill_cache = false;
-    // Or one that meets a bad first block of a table ends as if all were well (fixed in 8.7).
-    options.ignore_range_deletions = true;
-    return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(options, family));
+    return std::unique_ptr<rocksdb::Iterator>(db_->NewIterator(ReclaimReadOptions(), family));
   }
 
   // From position_ on, as far as `from` can be read; `*readable`: to the end of the range.
@@ -93,11 +130,16 @@ class Reclaimer {
   // Where `from` cannot be read in order: each row of `to` by itself, which mostly concerns tables
   // that are sound.
   Status AskForEach(const std::string& first, const std::string& end) {
+    const auto tables = db_->GetOptions(from_).table_factory;
+    const bool has_filters =
+        tables->GetOptions<rocksdb::BlockBasedTableOptions>()->filter_policy != nullptr;
     const auto ours = NewIterator(to_);
     for (ours->Seek(first); ours->Valid() && ours->key().compare(end) < 0; ours->Next()) {
       std::string value;
       const rocksdb::Status found = db_->Get(rocksdb::ReadOptions(), from_, ours->key(), &value);
       if (!found.ok() && !found.IsNotFound() && !IsRot(found)) return ToStatus(found);
+      // Without filters every such read fails, whether or not the bad block had the row.
+      if (!has_filters && IsRot(found)) continue;
       Status done;
       if (!found.ok()) {
         done = Remove(ours->key());
@@ -107,6 +149,34 @@ class Reclaimer {
       if (!done.has_value()) return done;
     }
     return ToStatus(ours->status());
+  }
+
+  // A bad block also stops the iterator of `from` for the intact blocks of the other bad tables.
+  Status CopyIntactRows(const rocksdb::LiveFileMetaData& table, std::string next,
+                        const std::string& end) {
+    if (table.largestkey < next || table.smallestkey >= end) return {};
+    const rocksdb::Options options = db_->GetOptions(from_);
+    rocksdb::SstFileReader reader(options);
+    if (const auto opened = reader.Open(table.db_path + table.name); !opened.ok()) {
+      return IsRot(opened) ? Status() : ToStatus(opened);
+    }
+    const rocksdb::ReadOptions reading = ReclaimReadOptions();
+    const auto make_rows = [&] {
+      return std::unique_ptr<rocksdb::Iterator>(reader.NewIterator(reading));
+    };
+    for (; next < end; next = KeyBehindBadBlock(make_rows, next, end)) {
+      const auto row = make_rows();
+      for (row->Seek(next); row->Valid() && row->key().compare(end) < 0; row->Next()) {
+        next = row->key().ToString() + '\0';
+        std::string value;
+        const rocksdb::Status found = db_->Get(rocksdb::ReadOptions(), from_, row->key(), &value);
+        if (found.IsNotFound() || IsRot(found)) continue;
+        if (!found.ok()) return ToStatus(found);
+        if (Status put = Put(row->key(), value); !put.has_value()) return put;
+      }
+      if (!IsRot(row->status())) return ToStatus(row->status());
+    }
+    return {};
   }
 
   Status Put(const rocksdb::Slice& key, const rocksdb::Slice& value) {
@@ -124,53 +194,6 @@ class Reclaimer {
     const Status written = ToStatus(db_->Write(unlogged, &batch_));
     batch_.Clear();
     return written;
-  }
-
-  bool IsReadable(const std::string& key) const {
-    const auto row = NewIterator(from_);
-    row->Seek(key);
-    return row->status().ok();
-  }
-
-  // From a position that cannot be read to the next one that can, to within a token; false: there
-  // is none.
-  bool Skip() {
-    const size_t token_at = TokenAt(space_);
-    std::string head = position_.substr(0, token_at);
-    head.resize(token_at, '\0');
-    const auto key_at = [&](uint64_t token) {
-      std::string key = head;
-      for (size_t i = kTokenBytes; i-- > 0;) key += static_cast<char>(token >> (8 * i));
-      return key;
-    };
-    const uint64_t bad_from = TokenOf(space_, position_);
-    uint64_t bad = bad_from;
-    std::optional<uint64_t> good;
-    for (uint64_t step = 1; !good; step *= 2) {
-      const uint64_t left = std::numeric_limits<uint64_t>::max() - bad_from;
-      const uint64_t next = bad_from + std::min(step, left);
-      if (next > bad && IsReadable(key_at(next))) good = next;
-      if (!good) bad = next;
-      if (step > left / 2) break;
-    }
-    if (!good) return SkipHead(std::move(head));
-    while (*good - bad > 1) {
-      const uint64_t middle = bad + (*good - bad) / 2;
-      (IsReadable(key_at(middle)) ? *good : bad) = middle;
-    }
-    position_ = key_at(*good);
-    return true;
-  }
-
-  // Behind everything with this head.
-  bool SkipHead(std::string head) {
-    for (size_t i = head.size(); i-- > 0;) {
-      head[i] = static_cast<char>(static_cast<uint8_t>(head[i]) + 1);
-      if (head[i] == '\0') continue;
-      position_ = std::move(head);
-      return true;
-    }
-    return false;
   }
 
   rocksdb::DB* const db_;
@@ -210,9 +233,10 @@ void AddRanges(Space space, const KeyRange& keys, std::set<TokenRange>* ranges) 
 }
 
 Status Reclaim(rocksdb::DB* db, Space space, const KeyRange& keys,
+               const std::vector<rocksdb::LiveFileMetaData>& bad_tables,
                rocksdb::ColumnFamilyHandle* from, rocksdb::ColumnFamilyHandle* to,
                std::set<TokenRange>* lost) {
-  return Reclaimer(db, space, keys, from, to, lost).Run();
+  return Reclaimer(db, space, keys, from, to, lost).Run(bad_tables);
 }
 
 }  // namespace eddy::storage

@@ -14,6 +14,7 @@
 #include <fmt/core.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
@@ -66,6 +67,32 @@ struct Tables {
 
 std::string PathOf(const rocksdb::LiveFileMetaData& table) { return table.db_path + table.name; }
 
+bool TableOpens(const rocksdb::Options& options, const std::string& path) {
+  return rocksdb::SstFileReader(options).Open(path).ok();
+}
+
+// A bad block of a Bloom filter holds no rows, but keeps its whole table from opening. If the
+// directory has such a table, this returns options that read no filters.
+RocksOptions WithoutBadFilters(const std::string& directory, const RocksOptions& options) {
+  RocksOptions unfiltered = options;
+  for (rocksdb::ColumnFamilyOptions& space : unfiltered.spaces) {
+    auto table = *space.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    table.filter_policy = nullptr;
+    space.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  }
+  const rocksdb::Options with(options.database, options.spaces.front());
+  const rocksdb::Options without(options.database, unfiltered.spaces.front());
+  std::error_code failed;  // opening the database reports a directory that cannot be read
+  for (fs::directory_iterator entry(directory, failed), end; entry != end;
+       entry.increment(failed)) {
+    const std::string path = entry->path().string();
+    if (path.ends_with(".sst") && !TableOpens(with, path) && TableOpens(without, path)) {
+      return unfiltered;
+    }
+  }
+  return options;
+}
+
 Result<Tables> SortTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
                           const RocksOptions& options, Space space) {
   std::vector<rocksdb::LiveFileMetaData> all;
@@ -91,7 +118,7 @@ Result<Tables> SortTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
       continue;
     }
     if (!IsRot(verified)) return std::unexpected(ToError(verified));
-    tables.any_closed |= !opens;
+    tables.any_closed |= !opens && !TableOpens(db->GetOptions(family), path);
     tables.bad.push_back(std::move(table));
   }
   return tables;
@@ -150,7 +177,7 @@ Status SalvageSpace(const RocksOptions& options, Space space, Families* families
     if (tables.any_closed) {
       AddRanges(space, range, lost);
     } else if (reclaimed.has_value()) {
-      reclaimed = Reclaim(db, space, range, old, *fresh, lost);
+      reclaimed = Reclaim(db, space, range, tables.bad, old, *fresh, lost);
     }
   }
   if (reclaimed.has_value()) {
@@ -183,7 +210,7 @@ Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options
     space.disable_auto_compactions = true;
   }
   Result<std::unique_ptr<Families>> opened =
-      Families::Open(directory, options, Families::Access::kWrite);
+      Families::Open(directory, WithoutBadFilters(directory, options), Families::Access::kWrite);
   if (!opened.has_value()) return std::unexpected(opened.error());
   Families* families = opened->get();
   SalvageReport report;

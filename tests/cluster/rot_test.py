@@ -4,6 +4,7 @@ back from the others; and where a log was cut off, or files were written anew, l
 import glob
 import json
 import os
+import pathlib
 import unittest
 
 import harness
@@ -84,6 +85,37 @@ class RotTest(unittest.TestCase):
             self.assertIn("records have been repaired from the other replicas", n3.log())
             self.assertIsNone(n3.process.poll())
             self.assertEqual(self.alone(cluster, n3), KEYS)
+
+    def assert_reports_loss(self, node, bucket, named):
+        """Corrupts a block among keys of the bucket, of which the node has the only replica."""
+        with node.resp() as client:
+            for i in range(100):
+                client.ask("EDDY.PUT", bucket, "k%d" % i, "x" * 2000)
+        self.assertEqual(node.stop(), harness.STOPPED)
+        for table in pathlib.Path(node.directory).glob("*.sst"):
+            if (offset := table.read_bytes().find(b"x" * 2000)) >= 0:
+                flip(table, offset)
+        pathlib.Path(node.directory, "SALVAGE").touch()
+        node.restart()
+        harness.wait_until(lambda: self.mended(node), "the comparison", MEND_SECONDS)
+        self.assertEqual(node.stop(), harness.STOPPED)
+        self.assertNotIn("repaired", node.log())
+        loss = "no other replica has those of %s: restore them with 'eddyctl backup restore'" % named
+        self.assertIn(loss, node.log())
+        node.restart()
+        self.assertIn(loss, json.dumps(node.admin("cluster.events")))
+        self.assertIn(b"has lost records", node.ctl("doctor", "--json").stdout)
+        os.remove(os.path.join(node.directory, "LOST-RECORDS"))
+        self.assertNotIn(b"has lost records", node.ctl("doctor", "--json").stdout)
+
+    def test_a_single_node_reports_a_bad_block_as_a_loss(self):
+        with harness.Cluster(1) as cluster:
+            self.assert_reports_loss(cluster.nodes[0], "default", "any bucket")
+
+    def test_a_bad_block_in_a_bucket_with_one_replica_is_a_loss(self):
+        with harness.Cluster(2) as cluster:
+            self.assertEqual(cluster.nodes[0].ctl("bucket", "create", "single", "n=1").returncode, harness.OK)
+            self.assert_reports_loss(cluster.nodes[0], "single", "bucket single")
 
     def test_a_rotten_log_is_noticed_and_the_node_answers_for_nothing_until_it_is_filled(self):
         with harness.Cluster(3) as cluster:

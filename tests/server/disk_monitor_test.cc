@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/server/test_context.h"
+#include "tests/storage/temp_dir.h"
 
 namespace eddy::server {
 namespace {
@@ -100,6 +101,34 @@ TEST_F(DiskMonitorTest, AnErrorOfTheEngineComesBeforeAShortage) {
 TEST_F(DiskMonitorTest, CorruptRecordsMakeOneEventAndTheirRepairAnother) {
   for (const size_t ranges : {0U, 1U, 3U, 2U, 0U, 0U}) disk_.NoteCorruptRecords(ranges, ranges);
   EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 damaged", "n1 mended"));
+}
+
+TEST_F(DiskMonitorTest, LostRecordsAreRememberedAndNotCalledRepaired) {
+  const TempDir directory;
+  process_.config.data_dir = directory.path().string();
+  for (const char* bucket : {"bucket a", "bucket b"}) {
+    disk_.NoteCorruptRecords(1, 1);
+    disk_.NoteUnrepairable({.buckets = {bucket}});
+    disk_.NoteCorruptRecords(0, 0);
+  }
+  EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 damaged", "n1 records_lost",
+                                                          "n1 damaged", "n1 records_lost"));
+  EXPECT_THAT(ReadLostRecords(process_.config.data_dir),
+              testing::ElementsAre("bucket a", "bucket b"));
+}
+
+TEST_F(DiskMonitorTest, RecordsThatOnlyOtherRegionsHaveAreNeitherLostNorRepaired) {
+  disk_.NoteCorruptRecords(1, 1);
+  disk_.NoteUnrepairable({.needs_other_regions = true});
+  disk_.NoteCorruptRecords(0, 0);
+  EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 damaged"));
+}
+
+TEST_F(DiskMonitorTest, NothingIsCalledRepairedWhileFilesAreCorrupt) {
+  disk_.NoteCorruptRecords(1, 1);
+  EXPECT_TRUE(disk_.RequestSalvage(&engine_, {}));
+  disk_.NoteCorruptRecords(0, 0);
+  EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 damaged"));
 }
 
 TEST_F(DiskMonitorTest, AsksOnceToHaveCorruptFilesRewritten) {

@@ -46,7 +46,7 @@ eddy_unit(o1
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)[.]cc"
   "^server/store/cache_limits[.]cc"
   "^server/changes/change_(hub|question)[.]cc"
-  "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|metrics|monitor|node_events|node_metrics|space_reclaimer)[.]cc"
+  "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|lost_records|metrics|monitor|node_events|node_metrics|space_reclaimer)[.]cc"
   "^server/net/(announcement|gossip_door|peer_dialling|tcp_listener)[.]cc"
   "^server/resp/resp_size_limits[.]cc"
   "^server/resp/commands/(rdb_pager|resp_(acl|cluster|config|dump|eddy|geo|info|introspection|lcs|move))[.]cc"
