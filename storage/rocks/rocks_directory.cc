@@ -20,7 +20,8 @@ namespace fs = std::filesystem;
 
 // What RocksDB itself leaves in a directory whose first opening was interrupted.
 bool IsLeftover(std::string_view name) {
-  for (const std::string_view whole : {"LOCK", "LOG", "IDENTITY", "SYNCED", "lost+found"}) {
+  for (const std::string_view whole :
+       {"LOCK", "LOG", "IDENTITY", "SYNCED", "SYNCED-LOGS", "lost+found"}) {
     if (name == whole) return true;
   }
   for (const std::string_view prefix : {"LOG.old.", "MANIFEST-", "OPTIONS-"}) {

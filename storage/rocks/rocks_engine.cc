@@ -22,6 +22,7 @@
 #include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_table_format.h"
 #include "storage/rocks/wal/rocks_log_padding.h"
+#include "storage/rocks/wal/rocks_log_sizes.h"
 
 namespace eddy::storage {
 
@@ -104,7 +105,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                             "least {}",
                             options.memory_limit_bytes, kMemoryLimitBytesMin));
   }
-  std::unique_ptr<rocksdb::Env> env = MakeLogPaddingEnv();
+  std::unique_ptr<rocksdb::Env> env = MakeLogPaddingEnv(MakeLogSizesFileSystem(options.path));
   std::shared_ptr<Watch> watch;
   std::shared_ptr<RocksRecovery> recovery;
   const auto rewriter = std::make_shared<TableRewriter>();

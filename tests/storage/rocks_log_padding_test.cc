@@ -153,7 +153,7 @@ TEST_F(LogPaddingTest, RecoveryContinuesInTheNextLog) {
 
 // A checkpoint copies a log up to its size, or links it.
 TEST_F(LogPaddingTest, RocksDbDoesNotSeeThePadding) {
-  const auto env = MakeLogPaddingEnv();
+  const auto env = MakeLogPaddingEnv(rocksdb::FileSystem::Default());
   const Path log = directory_ / "000001.log";
   std::unique_ptr<rocksdb::WritableFile> file;
   ASSERT_TRUE(env->NewWritableFile(log, &file, {}).ok());

@@ -15,6 +15,7 @@
 #include "base/bytes.h"
 #include "storage/rocks/wal/rocks_log_format.h"
 #include "storage/rocks/wal/rocks_log_mend.h"
+#include "storage/rocks/wal/rocks_log_sizes.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {
@@ -37,7 +38,7 @@ struct Hole {
 // Finds the holes of all logs, told in their order.
 class HoleFinder {
  public:
-  [[nodiscard]] Status Read(const fs::path& log) {
+  [[nodiscard]] Status Read(const fs::path& log, bool is_newest) {
     begins_log_ = true;
     sound_up_to_ = 0;
     bad_ = false;
@@ -59,7 +60,8 @@ class HoleFinder {
       at += bytes;
     }
     if (!file.eof()) return Fail(Code::kIo, fmt::format("cannot read {}", log.string()));
-    if ((bad_ || batch_) && at > sound_up_to_) {
+    // A part of a header at the end would keep recovery from reading the later logs.
+    if ((bad_ || batch_ || !is_newest) && at > sound_up_to_) {
       holes_.push_back({.log = log_,
                         .begin = sound_up_to_,
                         .end = at,
@@ -223,10 +225,14 @@ Result<LogFindings> LookAtLogs(const std::string& directory) {
   if (!logs.has_value()) return std::unexpected(logs.error());
   HoleFinder finder;
   for (const fs::path& log : *logs) {
-    if (Status read = finder.Read(log); !read.has_value()) return std::unexpected(read.error());
+    if (Status read = finder.Read(log, log == logs->back()); !read.has_value())
+      return std::unexpected(read.error());
   }
   const std::optional<uint64_t> synced = SyncedMark::Read(directory);
+  const Result<bool> cut_short = IsOlderLogCutShort(directory);
+  if (!cut_short.has_value()) return std::unexpected(cut_short.error());
   LogFindings findings;
+  findings.rotted = findings.lost = *cut_short;
   for (const Hole& hole : finder.holes()) {
     const fs::path& log = (*logs)[hole.log];
     const uint64_t next = hole.last_before + 1;
@@ -260,6 +266,11 @@ Result<LogFindings> LookAtLogs(const std::string& directory) {
     std::optional<std::string> filler;
     if (!hole.to_the_end) filler = MakeFiller(hole.end - hole.begin, in_block, next);
     findings.changes.push_back({log, hole.begin, std::move(filler)});
+  }
+  // After an interrupted opening, the logs that these changes shorten must not look cut short.
+  const LogChange forget_sizes{LogSizesPath(directory), 0, std::nullopt};
+  if (std::error_code ignored; !findings.changes.empty() && fs::exists(forget_sizes.log, ignored)) {
+    findings.changes.insert(findings.changes.begin(), forget_sizes);
   }
   return findings;
 }

@@ -9,7 +9,8 @@
 //               was lost could be anywhere, so all is damaged (storage/damage.h).
 //
 // Zeros at the end of a log are a hole too, rather than padding (rocks_log_padding.h), if the next
-// row is in no log although it was synced or later rows follow.
+// row is in no log although it was synced or later rows follow. An older log that is shorter than
+// it was synced, or missing, has lost rows as well (rocks_log_sizes.h).
 #pragma once
 
 #include <cstdint>

@@ -116,7 +116,8 @@ class PaddedLog final : public rocksdb::FSWritableFileOwnerWrapper {
 
 class LogPaddingFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  LogPaddingFileSystem() : FileSystemWrapper(Default()) {}
+  explicit LogPaddingFileSystem(const std::shared_ptr<rocksdb::FileSystem>& base)
+      : FileSystemWrapper(base) {}
 
   const char* Name() const override { return "LogPaddingFileSystem"; }
 
@@ -171,8 +172,8 @@ class LogPaddingFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> MakeLogPaddingEnv() {
-  return rocksdb::NewCompositeEnv(std::make_shared<LogPaddingFileSystem>());
+std::unique_ptr<rocksdb::Env> MakeLogPaddingEnv(const std::shared_ptr<rocksdb::FileSystem>& base) {
+  return rocksdb::NewCompositeEnv(std::make_shared<LogPaddingFileSystem>(base));
 }
 
 }  // namespace eddy::storage

@@ -9,10 +9,11 @@
 #include <memory>
 
 #include <rocksdb/env.h>
+#include <rocksdb/file_system.h>
 
 namespace eddy::storage {
 
 // For DBOptions::env. It must outlive the database.
-std::unique_ptr<rocksdb::Env> MakeLogPaddingEnv();
+std::unique_ptr<rocksdb::Env> MakeLogPaddingEnv(const std::shared_ptr<rocksdb::FileSystem>& base);
 
 }  // namespace eddy::storage
