@@ -210,6 +210,32 @@ TEST_F(ChaosJudgeTest, OnlyWhereTheLastWriterWinsAPutMayGetALaterTimestamp) {
   EXPECT_THAT(Judge().broken, UnorderedElementsAre(Key("no value from nowhere")));
 }
 
+TEST_F(ChaosJudgeTest, FindsALoweredTimestampOnlyWhereQuorumsOverlap) {
+  key_ = 2;
+  const auto put = UnknownPut();
+  Read({{kA, 1}}, {{{kA, 1}, put}}).shown[0].timestamp.value += 1;
+  Read({{kA, 1}}, {{{kA, 1}, put}}, 1);
+  Read({{kA, 1}}, {{{kA, 1}, put}}).region = 1;
+  Read({{kA, 1}}, {{{kA, 1}, put}}).began = seconds(3);  // together with the first read
+  EXPECT_TRUE(Judge().kept());
+  Read({{kA, 1}}, {{{kA, 1}, put}});
+  EXPECT_THAT(Judge().broken, UnorderedElementsAre(Key("no value from nowhere")));
+  history_.disk_losses = {seconds(5)};
+  EXPECT_TRUE(Judge().kept());
+}
+
+TEST_F(ChaosJudgeTest, APutWithAContextIsRaisedOnlyTogetherWithOneWithout) {
+  key_ = 2;
+  Put({kA, 1});
+  while (history_.operations.back().ended < seconds(20)) Read({{kA, 1}}, {{{kA, 1}, 1}});
+  const auto put = Put({kA, 2}, {{kA, 1}});
+  Read({{kA, 1}, {kA, 2}}, {{{kA, 2}, put}});
+  Read({{kA, 1}, {kA, 2}}, {{{kA, 2}, put}}).shown[0].timestamp.value += 1;
+  EXPECT_THAT(Judge(false).broken, UnorderedElementsAre(Key("no value from nowhere")));
+  history_.operations.front().ended = history_.operations.back().ended;
+  EXPECT_TRUE(Judge(false).kept());
+}
+
 TEST_F(ChaosJudgeTest, FindsWhatWasDeletedAndIsBack) {
   const auto put = Put({kA, 1});
   Delete({{kA, 1}});

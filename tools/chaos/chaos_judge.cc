@@ -26,6 +26,8 @@ using Outcome = ChaosOperation::Outcome;
 constexpr size_t kReplicasMax = 7;  // more count as so many
 // Two clocks of one machine, and the milliseconds of a timestamp.
 constexpr Duration kClockMargin = std::chrono::milliseconds(50);
+// How long an abandoned attempt of a put may run after another attempt was acknowledged.
+constexpr Duration kAbandonedAttemptMax = std::chrono::seconds(10);
 
 constexpr const char* kInvented = "no value from nowhere";
 constexpr const char* kForgotten = "seen is shown or replaced";
@@ -109,7 +111,7 @@ class KeyJudge {
   struct Write {
     Dot dot;
     const ChaosOperation* by = nullptr;
-    std::optional<Timestamp> timestamp;
+    std::map<Timestamp, Operations> reads_by_timestamp = {};
     bool replaced = false;
     // By how many owners it was told to be gone since the last loss of a disk, and when first.
     std::array<std::optional<Duration>, kReplicasMax + 1> gone_at{};
@@ -202,13 +204,46 @@ class KeyJudge {
                           Describe(shown.dot), put.number));
       }
       Write* write = Add(shown.dot, put, operation);
-      // Where the last writer wins, a coordinator may raise the timestamp of a put that a reader
-      // has seen already (node/requests/overwrite.h).
-      if (!key_.last_writer && write->timestamp.value_or(shown.timestamp) != shown.timestamp) {
-        Break(kInvented, operation, fmt::format("shows {} with another time", Name(*write)));
-      }
-      write->timestamp = shown.timestamp;
+      JudgeTimestamp(operation, shown.timestamp, *write);
+      write->reads_by_timestamp[shown.timestamp].push_back(&operation);
     }
+  }
+
+  // A timestamp may only be raised. Replicas learn of that one by one, so a read may still show the
+  // lower one unless its quorum overlaps that of a finished read that showed the higher one.
+  void JudgeTimestamp(const ChaosOperation& read, Timestamp timestamp, const Write& write) {
+    const auto binds = [&](const ChaosOperation* earlier) { return MustFollow(*earlier, read); };
+    for (const auto& [other, reads] : write.reads_by_timestamp) {
+      if (other == timestamp) continue;
+      if (!MayBeRaised(*write.by)) {
+        return Break(kInvented, read, fmt::format("shows {} with another time", Name(write)));
+      }
+      if (other > timestamp && std::ranges::any_of(reads, binds)) {
+        return Break(kInvented, read, fmt::format("shows {} with an earlier time", Name(write)));
+      }
+    }
+  }
+
+  // A coordinator raises a put without a context, and with it the puts that it has applied while
+  // that one was running (node/requests/overwrite.h).
+  bool MayBeRaised(const ChaosOperation& put) const {
+    const auto ends_before = [](const ChaosOperation& first, const ChaosOperation& second) {
+      return first.outcome == Outcome::kDone && first.ended + kAbandonedAttemptMax < second.began;
+    };
+    return key_.last_writer && std::ranges::any_of(operations_, [&](const ChaosOperation* other) {
+             return other->kind == ChaosKind::kPut && other->outcome != Outcome::kNotDone &&
+                    other->seen.intervals().empty() && !ends_before(*other, put) &&
+                    !ends_before(put, *other);
+           });
+  }
+
+  // Whether the second read has to find all that the first one has shown.
+  bool MustFollow(const ChaosOperation& first, const ChaosOperation& second) const {
+    const int owners =
+        std::min(first.primaries, first.quorum) + std::min(second.primaries, second.quorum);
+    const auto is_between = [&](Duration at) { return first.began <= at && at <= second.ended; };
+    return first.ended < second.began && first.region == second.region && owners > second.n &&
+           std::ranges::none_of(history_.disk_losses, is_between);
   }
 
   // --- in the order of time
