@@ -1,7 +1,6 @@
 // A connection's commands take effect in order across keys, in a database with a replicated log.
 // Clients send pipelines that count on a few shared keys, so each reply tells where its command
-// stands among those of its key. These orders and those of the pipelines must form no cycle. A read
-// may take effect after later writes, because it runs again when the leader changes.
+// stands among those of its key. SequenceHistory looks for an order that explains them.
 //
 // Each pipeline begins with a write that changes nothing, as when Sidekiq adds its queue to a set
 // before each job. That write must not be refused because a later one has overtaken it.
@@ -9,9 +8,7 @@
 // Other clients give two keys the same value with MSET, and no MGET may find them different.
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +16,7 @@
 #include <fmt/core.h>
 
 #include "tests/simulator/checkers/redis_judge.h"
+#include "tests/simulator/checkers/sequence_history.h"
 
 namespace eddy::sim {
 
@@ -39,35 +37,18 @@ class SequenceJudge final : public RedisJudge {
         SendAsScripts(commands);
         continue;
       }
-      context_.Ask(commands, [this, commands](const RedisClients::Replies& replies) {
-        Note(commands, replies);
-      });
+      context_.Ask(commands,
+                   [this, commands, sent_at = context_.now()](
+                       const RedisClients::Replies& replies) { Note(sent_at, commands, replies); });
     }
   }
 
   void Check() override {
-    for (const auto& [key, places] : places_) {
-      const std::vector<size_t>* before = nullptr;
-      for (const auto& [place, commands] : places) {
-        for (const size_t earlier : before != nullptr ? *before : std::vector<size_t>()) {
-          for (const size_t later : commands) Order(earlier, later);
-        }
-        before = &commands;
-      }
-    }
-    if (const std::optional<size_t> stuck = FindCycle()) {
-      context_.Violated(Rule::kOrder, fmt::format("no order of all pipelines explains {}",
-                                                  commands_[*stuck].description));
-    }
+    if (const std::string wrong = history_.Check(); !wrong.empty())
+      context_.Violated(Rule::kOrder, wrong);
   }
 
  private:
-  struct Done {
-    std::string description;
-    std::vector<size_t> followers = {};
-    size_t predecessors = 0;
-  };
-
   void SetAndReadPair() {
     const std::string mark = fmt::format("m{}", ++marks_);
     context_.Ask({{"MSET", "left", mark, "right", mark}}, [](const RedisClients::Replies&) {});
@@ -99,62 +80,52 @@ class SequenceJudge final : public RedisJudge {
       scripts.back().insert(scripts.back().end(), command.begin(), command.end());
       scripts.push_back({"EVALSHA", std::string(40, '0'), "0"});
     }
-    context_.Ask(scripts, [this, commands](const RedisClients::Replies& all) {
-      RedisClients::Replies replies;
-      for (size_t i = 0; i < all.size(); i += 2) replies.push_back(all[i]);
-      Note(commands, replies);
-    });
+    context_.Ask(scripts,
+                 [this, commands, sent_at = context_.now()](const RedisClients::Replies& all) {
+                   RedisClients::Replies replies;
+                   for (size_t i = 0; i < all.size(); i += 2) replies.push_back(all[i]);
+                   Note(sent_at, commands, replies);
+                 });
   }
 
-  void Note(const std::vector<RedisCommand>& commands, const RedisClients::Replies& replies) {
-    std::optional<size_t> last_write;
-    std::optional<size_t> last_read;
+  void Note(VirtualTime sent_at, const std::vector<RedisCommand>& commands,
+            const RedisClients::Replies& replies) {
+    std::vector<SequenceHistory::Command> done;
     for (size_t i = 1; i < commands.size(); ++i) {
       if (!replies[i].done()) continue;
-      const RedisCommand& command = commands[i];
-      const bool reads = command[0] == "GET" || command[0] == "LLEN";
-      const int64_t count = replies[i].value.number();
-      const size_t done = commands_.size();
-      commands_.push_back({fmt::format("{} {} = {}", command[0], command[1], count)});
-      places_[command[1]][{count, reads}].push_back(done);
-      if (last_write) Order(*last_write, done);
-      if (last_read && reads) Order(*last_read, done);
-      (reads ? last_read : last_write) = done;
-    }
-    if (last_write && replies[0].value.text.contains("the key's leader is changing")) {
-      context_.Violated(Rule::kOrder,
-                        commands_[*last_write].description + " overtook the SADD before it");
-    }
-  }
-
-  void Order(size_t earlier, size_t later) {
-    commands_[earlier].followers.push_back(later);
-    ++commands_[later].predecessors;
-  }
-
-  // Returns the first command that is in a cycle or behind one.
-  std::optional<size_t> FindCycle() {
-    std::vector<size_t> free;
-    for (size_t i = 0; i < commands_.size(); ++i) {
-      if (commands_[i].predecessors == 0) free.push_back(i);
-    }
-    for (size_t next = 0; next < free.size(); ++next) {
-      for (const size_t follower : commands_[free[next]].followers) {
-        if (--commands_[follower].predecessors == 0) free.push_back(follower);
+      done.push_back({commands[i][0], commands[i][1], replies[i].value.number()});
+      if (!done.back().reads() && replies[0].value.text.contains("the key's leader is changing")) {
+        context_.Violated(Rule::kOrder, done.back().Text() + " overtook the SADD before it");
       }
     }
-    for (size_t i = 0; i < commands_.size(); ++i) {
-      if (commands_[i].predecessors > 0) return i;
+    history_.Add(done, MayHaveLostLeaderSince(sent_at));
+  }
+
+  bool MayHaveLostLeaderSince(VirtualTime sent_at) {
+    const Plan& plan = context_.plan();
+    // A node that loses its link to the leader resends commands even without an election.
+    if (!plan.AllConnected()) return true;
+    std::vector<uint64_t> elections;
+    for (NodeIndex index; index.value < plan.nodes; ++index.value) {
+      const SimNode& member = context_.node(index);
+      elections.push_back(member.life());
+      for (const wire::Counter& counter : member.Counters()) {
+        if (counter.name == "log_elections") elections.push_back(counter.value);
+      }
     }
-    return std::nullopt;
+    if (elections != elections_) {
+      elections_ = std::move(elections);
+      elections_end_by_ = context_.now() + plan.node.deadline_default;
+    }
+    return sent_at <= elections_end_by_;
   }
 
   RedisContext& context_;
   Random& random_;
   uint64_t marks_ = 0;
-  std::vector<Done> commands_;
-  // By key, then by the count in the reply; the reads of a count follow its write.
-  std::map<std::string, std::map<std::pair<int64_t, bool>, std::vector<size_t>>> places_;
+  SequenceHistory history_;
+  std::vector<uint64_t> elections_;  // each node's life, and the elections that it has begun in it
+  VirtualTime elections_end_by_;
 };
 
 }  // namespace
