@@ -1,5 +1,6 @@
 // A simulated machine's disk from outside its process: what faults do to it, and what judges find
 // on it.
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
@@ -243,10 +244,13 @@ bool SimNode::ChunksAreSummarized() {
 }
 
 bool SimNode::HoldsTombstones() {
-  // Such a tombstone has to stay for ten minutes, which is longer than a run.
-  const auto awaits_invocation = [](std::string_view record) {
+  // A tombstone with an SDK's outcome has to stay for ten minutes. In a shorter run none is that
+  // old, even if a slow clock has dated it.
+  const auto elapsed = std::chrono::floor<WallTime::duration>(world_->now.time_since_epoch());
+  const WallTime now = elapsed > storage::Outcomes::kKeptFor ? kWallAtStart + elapsed : WallTime();
+  const auto awaits_invocation = [now](std::string_view record) {
     const auto outcomes = storage::Outcomes::Decode(storage::DecodeVoted(record)->outcomes);
-    return outcomes && outcomes->AwaitsInvocation(WallTime());
+    return outcomes && outcomes->AwaitsInvocation(now);
   };
   bool any = false;
   ScanAll(
