@@ -400,8 +400,7 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kGroupUnrecorded,    PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited,
     PlantedBug::kReconnectionTrusted};
 
-// No seed is known to expose these, and scenarios have no steps for tables. `./dev mutants --plant`
-// searches for one.
+// No seed is known to expose these. tests/simulator/tests/backfill_races_test.cc does.
 inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kBackfillSkipsDeleted,
                                                 PlantedBug::kBackfillUnfenced};
 
