@@ -221,7 +221,7 @@ class TablesTest(TablesCase):
 
         with ThreadPoolExecutor(16) as threads:
             committed = sum(threads.map(add, range(160)))
-        self.assertGreater(committed, 0)
+        self.assertGreater(committed, 160 // 2)
         self.assertEqual([self.get(name, id=id)["n"] for id in "ab"], [committed] * 2)
 
     def test_doctor_names_a_table_whose_queries_mostly_skip_deleted_items(self):
@@ -312,6 +312,29 @@ class TablesTest(TablesCase):
         self.assertEqual((status, error["__type"].partition("#")[2]), (413, "ValidationException"))
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(support.endpoint(self.node) + "/metrics") as page:
             self.assertIn(b'eddy_dynamodb_requests_total{operation="PutItem",outcome="invalid"}', page.read())
+
+
+class ConflictTest(TablesCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.node, = cls.enterClassContext(harness.Cluster(1)).nodes
+        cls.db = cls.other = support.client(cls.node)
+
+    def addition(self, table, id):
+        return {"TableName": table, "Key": typed({"id": id}), "UpdateExpression": "ADD n :one",
+                "ExpressionAttributeValues": typed({":one": 1})}
+
+    def transact(self, actions):
+        return support.post(self.node.address, "TransactWriteItems", {"TransactItems": actions})
+
+    def test_transactions_that_have_read_the_same_versions_all_commit(self):
+        name = self.table("id")
+        transactions = [[{"Update": self.addition(name, id)} for id in ids] for ids in ("ab", "ba") * 4]
+        # When the pause ends they begin at the same moment, so all but one have to try again.
+        self.node.admin("backup.pause", ms=1000)
+        with ThreadPoolExecutor(8) as threads:
+            self.assertEqual(list(threads.map(self.transact, transactions)), [(200, {})] * 8)
+        self.assertEqual([self.get(name, id=id)["n"] for id in "ab"], [8, 8])
 
 
 class KilledNodeTest(TablesCase):
