@@ -244,8 +244,7 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
           fmt::format("{} has lost records to corruption, and holds data that has no other replica",
                       name),
           {"check its disk, and restore the buckets that its file {} lists with 'eddyctl backup "
-           "restore'; "
-           "then, or to accept the loss, delete that file",
+           "restore'; then, or to accept the loss, delete that file",
            file});
     }
     const bool out_of_space = IsOutOfSpace(node.view);

@@ -180,7 +180,7 @@ void ShowInspection(const Output& output, const DirectoryIdentity& identity, con
   if (!identity.damaged.empty()) {
     output.Line(
         fmt::format("{} token ranges are damaged: after it starts, the node repairs them from the "
-                    "other replicas",
+                    "other replicas, if there are any",
                     FormatCount(identity.damaged.size())));
   }
   for (const BadRow& row : found.first_bad) {
@@ -194,9 +194,10 @@ void ShowInspection(const Output& output, const DirectoryIdentity& identity, con
     output.Line(fmt::format("BAD: {} cannot be read to its end: {}", SpaceName(space), why));
   }
   if (log_rotted) output.Line("BAD: the write-ahead log is corrupt; later writes are not shown");
-  output.Line(found.sound() && !log_rotted ? "every checksum is right"
-                                           : "a node that starts with this directory repairs the "
-                                             "corrupt records from the other replicas");
+  output.Line(found.sound() && !log_rotted
+                  ? "every checksum is right"
+                  : "a node that starts with this directory repairs the "
+                    "corrupt records from the other replicas, if there are any");
 }
 
 ExitCode InspectAll(const GlobalOptions& global, storage::RocksEngine* engine,
