@@ -68,6 +68,15 @@ class Linters(unittest.TestCase):
         self.assertIn("a/b/new.h:1", found)
         self.assertNotIn("old.h", found)
 
+    def test_clang_tidy_checks_a_header_that_is_included_through_an_exempt_one(self):
+        files = {"a/new.h": "typedef int New;\n", "a/old.h": '#include "a/new.h"\n', "a/a.cc": '#include "a/old.h"\n'}
+        self.assertIn("a/new.h:1", self.findings("clang_tidy", files, exempt=["a/old.h"]))
+
+    def test_clang_tidy_checks_every_header_without_a_new_source(self):
+        found = self.findings("clang_tidy", {"a/a.h": "typedef int First;\n", "b/b.h": "typedef int Second;\n"})
+        self.assertIn("a/a.h:1", found)
+        self.assertIn("b/b.h:1", found)
+
     def test_clang_tidy_checks_every_source_of_a_unit(self):
         found = self.findings("clang_tidy", {"a/a.cc": "typedef int First;\n", "a/b.cc": "typedef int Second;\n"})
         self.assertIn("a/a.cc:1", found)

@@ -10,6 +10,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -48,27 +49,38 @@ def preprocessor_flags(build):
     return [*folders, *macros.values()]
 
 
-def compiled_together(build, sources):
-    """The sources in groups, as the build compiles them (tools/cmake/units.cmake); alone, where it has no units."""
-    left = set(sources)
+def sources_by_library(build, sources):
+    """The sources in groups, one for each library or program (tools/cmake/units.cmake); alone, where the build has no units."""
+    left, groups = set(sources), defaultdict(list)
     files = {Path(entry["file"]) for entry in compile_commands(build)}
     for unit in sorted(file for file in files if file.parent.name == "units"):
-        group = [path for path in re.findall(r'#include "(.*)"', unit.read_text(encoding="utf-8")) if path in left]
-        left -= set(group)
-        if group:
-            yield group
-    yield from ([path] for path in sorted(left))
+        for path in re.findall(r'#include "(.*)"', unit.read_text(encoding="utf-8")):
+            if path in left:
+                left.remove(path)
+                groups[re.sub(r"_o[g12](_[a-z]+)?$", "", unit.stem)].append(path)
+    return [*groups.values(), *([path] for path in sorted(left))]
+
+
+def reached_from(root, sources):
+    """The sources, and the files of the tree that they include, directly or not."""
+    reached, waiting = set(sources), list(sources)
+    while waiting:
+        for _, _, name in tree.Source(root, waiting.pop()).includes():
+            if name not in reached and (root / name).is_file():
+                reached.add(name)
+                waiting.append(name)
+    return reached
 
 
 def clang_tidy(root, build):
-    """Parsing library headers takes much of clang-tidy's time, so it reads the new sources of one unit together."""
+    """Parsing library headers takes much of clang-tidy's time, so it reads the new sources of one library together."""
     paths = new_files(root, "c++")
     sources = [path for path in paths if path.endswith(".cc")]
-    # A header is checked with a new source that includes it, and otherwise by itself.
-    included = {name for path in sources for _, _, name in tree.Source(root, path).includes()}
-    groups = [*compiled_together(build, sources), *([path] for path in paths if path.endswith(".h") and path not in included)]
-    # At low priority, because it keeps every core busy and would starve the tests that run beside it.
-    command = ["nice", "clang-tidy-22", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
+    groups = sources_by_library(build, sources)
+    # A header is checked with the new sources that include it, and otherwise with the other such headers.
+    if lone_headers := sorted(set(paths) - reached_from(root, sources)):
+        groups.append(lone_headers)
+    command = ["clang-tidy-22", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
                "--header-filter=(^|/)(" + "|".join(map(re.escape, paths)) + ")$"]
     flags = ["-std=c++23", "-xc++", "-w", *preprocessor_flags(build)]
 
