@@ -1,9 +1,9 @@
-# Five nodes in three zones. From the root of the tree (docker-compose 1.29 or Compose v2):
+# Five nodes in three zones. From the root of the tree (docker-compose 1.29 works too):
 #
-#   docker-compose -f docker/compose.yml up -d                     # all at once: they find each other
-#   docker-compose -f docker/compose.yml run --rm eddyctl status
-#   docker-compose -f docker/compose.yml --profile more up -d --scale more=2      # two more nodes, which join
-#   docker-compose -f docker/compose.yml down                      # with -v the data goes, too
+#   docker compose -f docker/compose.yml up -d                     # all at once: they find each other
+#   docker compose -f docker/compose.yml run --rm eddyctl status
+#   docker compose -f docker/compose.yml --profile more up -d --scale more=2      # two more nodes, which join
+#   docker compose -f docker/compose.yml down                      # with -v the data goes, too
 #
 # This cluster is open to everybody who reaches it. secure.yml adds TLS and a login: use it to publish beyond loopback.
 # `--profile monitoring` adds Prometheus on 127.0.0.1:19090 and Grafana on 127.0.0.1:13000.
@@ -32,11 +32,7 @@ x-environment: &environment
 
 x-image: &image
   image: eddy
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
-    target: eddy
-    args: {PRESET: release}  # quicker to build than the default, pgo
+  pull_policy: never
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -49,6 +45,12 @@ x-node: &node
 services:
   n1:
     <<: *node
+    # Only one service builds the image, because concurrent builds of one tag can fail.
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      target: eddy
+      args: {PRESET: release}  # quicker to build than the default, pgo
     environment:
       <<: *environment
       EDDY_NODE_NAME: n1

@@ -1,9 +1,9 @@
-# Two regions of three nodes each (docs/concepts/regions.md). From the root of the tree (docker-compose 1.29 or Compose v2):
+# Two regions of three nodes each (docs/concepts/regions.md). From the root of the tree (docker-compose 1.29 works too):
 #
-#   docker-compose -p eddy-regions -f docker/regions.yml up -d
-#   docker-compose -p eddy-regions -f docker/regions.yml run --rm eddyctl region list
-#   docker-compose -p eddy-regions -f docker/regions.yml kill us1 us2 us3      # `start` brings the region back
-#   docker-compose -p eddy-regions -f docker/regions.yml down                  # with -v the data goes, too
+#   docker compose -p eddy-regions -f docker/regions.yml up -d
+#   docker compose -p eddy-regions -f docker/regions.yml run --rm eddyctl region list
+#   docker compose -p eddy-regions -f docker/regions.yml kill us1 us2 us3      # `start` brings the region back
+#   docker compose -p eddy-regions -f docker/regions.yml down                  # with -v the data goes, too
 #
 # The cluster has no login, so its ports are published only on 127.0.0.1: native 1840k, Redis 1837k and HTTP 1848k, where k is
 # 1 to 3 for eu and 4 to 6 for us.
@@ -11,7 +11,8 @@
 x-environment: &environment
   EDDY_SEEDS: eu1@eu1:7401/z1,eu2@eu2:7401/z2,eu3@eu3:7401/z3,us1@us1:7401/z1,us2@us2:7401/z2,us3@us3:7401/z3
   EDDY_CLUSTER: eddy
-  # Counts only for a new cluster: in a cut, only eu serves the databases of the standalone port, until you promote us.
+  # Counts only for a new cluster: in a cut, only eu serves the Redis databases 1 to 15, until you promote us.
+  # Unlike in compose.yml they have no replicated log, so both regions store them.
   EDDY_BOOTSTRAP_FAILOVER: vote
   EDDY_STORAGE_MEMORY_LIMIT: 256MiB
   EDDY_ANNOUNCE_HOST: 127.0.0.1
@@ -20,10 +21,7 @@ x-environment: &environment
 
 x-image: &image
   image: eddy
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
-    target: eddy
+  pull_policy: never
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -36,6 +34,12 @@ x-node: &node
 services:
   eu1:
     <<: *node
+    # Only one service builds the image, because concurrent builds of one tag can fail.
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      target: eddy
+      args: {PRESET: release}  # quicker to build than the default, pgo
     environment: {<<: *environment, EDDY_NODE_NAME: eu1, EDDY_NODE_REGION: eu,
                   EDDY_ANNOUNCE_NATIVE: 18401, EDDY_ANNOUNCE_RESP: 18371, EDDY_ANNOUNCE_HTTP: 18481}
     ports: ["127.0.0.1:18401:7400", "127.0.0.1:18371:7379", "127.0.0.1:18481:7480"]

@@ -1,7 +1,7 @@
 # Goes over compose.yml: TLS between the nodes and for clients, and a login for everybody.
 #
-#   docker-compose -f docker/compose.yml -f docker/secure.yml up -d
-#   docker-compose -f docker/compose.yml -f docker/secure.yml logs setup     # how to connect
+#   docker compose -f docker/compose.yml -f docker/secure.yml up -d
+#   docker compose -f docker/compose.yml -f docker/secure.yml logs setup     # how to connect
 #
 # The user is EDDY_USER, or admin. Its password is EDDY_PASSWORD at the first start, or a generated one.
 # To serve other machines, set PUBLISH to the address to listen on and ANNOUNCE to the host that clients connect to.
@@ -27,6 +27,7 @@ services:
   # Keeps the CA and the password, and issues new node certificates at every start, so they follow ANNOUNCE and do not expire.
   setup:
     image: eddy
+    pull_policy: never
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -57,7 +58,7 @@ services:
         [ -s ../secrets/password ] ||
           printf '%s\n' "$${FIRST_PASSWORD:-$$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')}" >../secrets/password
         cat <<TEXT
-        To connect from the host, with 'compose' standing for docker-compose and both files:
+        To connect from the host, with 'compose' standing for docker compose and both files:
           compose exec -T n1 cat /etc/eddy/secrets/ca.crt >ca.crt
           export EDDY_CA=ca.crt EDDY_USER=$$FIRST_USER EDDY_PASSWORD="\$$(compose exec -T n1 cat /etc/eddy/secrets/password)"
           eddyctl status --node $$ANNOUNCE:17401

@@ -1,4 +1,5 @@
 eddy_python_test(alerts_test SCRIPT alerts_test.py)
+eddy_python_test(compose_files_test SCRIPT compose_files_test.py)
 eddy_python_test(monitoring_test SCRIPT monitoring_test.py TIMEOUT 900 LONG)
 # Alone, since building images and ten processes more would take the time that others wait for. A sanitizer's libraries
 # are not in the image.

@@ -1,0 +1,101 @@
+# Three nodes on this machine, for development (docs/operate/docker.md):
+#
+#   docker compose up -d                        # the first run compiles Eddy
+#   docker compose exec node1 eddyctl status
+#   docker compose down                         # -v also deletes the data
+#
+# node1 has Eddy's usual ports, node2 adds 100 to each, and node3 adds 200. STANDALONE_PORT replaces 6379, if Redis has taken it.
+# The cluster has no login, so its ports are published only on 127.0.0.1.
+#
+# Services and volumes are named differently from those of docker/compose.yml, because both projects may be called "eddy".
+
+x-environment: &environment
+  EDDY_SEEDS: n1@node1:7401/z1,n2@node2:7401/z2,n3@node3:7401/z3
+  EDDY_CLUSTER: local
+  EDDY_BOOTSTRAP_DATABASES: linearizable
+  EDDY_BOOTSTRAP_FAILOVER: vote
+  EDDY_STORAGE_MEMORY_LIMIT: 256MiB
+  EDDY_LISTENERS_STANDALONE: 6379
+  EDDY_LISTENERS_INSECURE: "true"
+  EDDY_LOG_FORMAT: text
+  # Clients on the host are told the published ports, because macOS and Windows cannot reach a container's address.
+  EDDY_ANNOUNCE_HOST: 127.0.0.1
+  EDDY_ANNOUNCE_TO: external
+
+x-node: &node
+  image: eddy
+  pull_policy: never
+  command: ${EDDYD_FLAGS:-}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  stop_grace_period: 20s
+
+services:
+  node1:
+    <<: *node
+    # Only one service builds the image, because concurrent builds of one tag can fail.
+    build:
+      context: .
+      dockerfile: docker/Dockerfile
+      target: eddy
+      args: {PRESET: release}  # quicker to build than the default, pgo
+    environment:
+      <<: *environment
+      EDDY_NODE_NAME: n1
+      EDDY_ANNOUNCE_NATIVE: 7400
+      EDDY_ANNOUNCE_RESP: 7379
+      EDDY_ANNOUNCE_STANDALONE: ${STANDALONE_PORT:-6379}
+      EDDY_ANNOUNCE_SHARD: 17379
+      EDDY_ANNOUNCE_HTTP: 7480
+    ports:
+      - 127.0.0.1:7400:7400
+      - 127.0.0.1:7379:7379
+      - 127.0.0.1:${STANDALONE_PORT:-6379}:6379
+      - 127.0.0.1:17379:17379
+      - 127.0.0.1:7480:7480
+    volumes:
+      - node1:/var/lib/eddy
+
+  node2:
+    <<: *node
+    environment:
+      <<: *environment
+      EDDY_NODE_NAME: n2
+      EDDY_ANNOUNCE_NATIVE: 7500
+      EDDY_ANNOUNCE_RESP: 7479
+      EDDY_ANNOUNCE_STANDALONE: 6479
+      EDDY_ANNOUNCE_SHARD: 17479
+      EDDY_ANNOUNCE_HTTP: 7580
+    ports:
+      - 127.0.0.1:7500:7400
+      - 127.0.0.1:7479:7379
+      - 127.0.0.1:6479:6379
+      - 127.0.0.1:17479:17379
+      - 127.0.0.1:7580:7480
+    volumes:
+      - node2:/var/lib/eddy
+
+  node3:
+    <<: *node
+    environment:
+      <<: *environment
+      EDDY_NODE_NAME: n3
+      EDDY_ANNOUNCE_NATIVE: 7600
+      EDDY_ANNOUNCE_RESP: 7579
+      EDDY_ANNOUNCE_STANDALONE: 6579
+      EDDY_ANNOUNCE_SHARD: 17579
+      EDDY_ANNOUNCE_HTTP: 7680
+    ports:
+      - 127.0.0.1:7600:7400
+      - 127.0.0.1:7579:7379
+      - 127.0.0.1:6579:6379
+      - 127.0.0.1:17579:17379
+      - 127.0.0.1:7680:7480
+    volumes:
+      - node3:/var/lib/eddy
+
+volumes:
+  node1:
+  node2:
+  node3:
