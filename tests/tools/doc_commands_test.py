@@ -50,7 +50,7 @@ def ours(command):
     """The part of it that one of our programs gets, with its name; None where none does."""
     while command and re.match(r"^(\w+=|\$$)", command[0]):
         command = command[1:]
-    if command and re.match(r"^(docker-compose|docker)$", command[0]) and "eddyctl" in command and "run" in command:
+    if command and re.match(r"^(docker-compose|docker)$", command[0]) and "eddyctl" in command and {"run", "exec"} & set(command):
         command = command[command.index("eddyctl"):]
     return command if command and COMMAND.match(command[0]) else None
 
