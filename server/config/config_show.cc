@@ -144,7 +144,7 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "For the bucket redis. The databases redis:0 to redis:15 have log = true, unless they set a "
      "consistency, a quorum, a durability or a home of their own."},
     {kBucketSection, "n",
-     "Replication factor: the number of replicas of each key. Must be the same on all nodes."},
+     "Replication factor: the number of replicas of each key. A change to it moves data."},
     {kBucketSection, "r", "Replicas that must answer a read. Defaults to a majority of n."},
     {kBucketSection, "w", "Replicas that must acknowledge a write. Defaults to a majority of n."},
     {kBucketSection, "pr",
