@@ -51,7 +51,7 @@ class Debian13Test(unittest.TestCase):
                            "./dev down --wipe; ldd build/release/bin/eddyd", "--net")
         for text in ("\nAda\n", "librocksdb.so.9", "libllhttp"):
             self.assertIn(text, said)
-        self.inside("ip link set lo up; ./dev test", "--net")
+        self.inside("ip link set lo up; .ci/run", "--net")
 
     def test_data_moves_both_ways(self):
         with harness.Cluster(1, start=False) as cluster:

@@ -1,9 +1,10 @@
 # What every target of Eddy has in common: warnings as errors, include paths from the root, hardening, sanitizers by
-# option; and the four functions by which a folder declares what it builds.
+# option; and the functions by which a folder declares what it builds.
 
 set(EDDY_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them (address,undefined or thread); empty for none")
 option(EDDY_JEMALLOC "Link the daemon with jemalloc (never under a sanitizer, which has an allocator of its own)" ON)
 
+include(${CMAKE_CURRENT_LIST_DIR}/precompile.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 
 add_library(eddy_options INTERFACE)
@@ -65,7 +66,7 @@ function(eddy_library name)
 
   # No exception passes through these, so they need no code to clean up after one. A library that uses JSON
   # must not be added: the linker could then choose a copy of the parser that aborts on bad input.
-  if(name MATCHES "^eddy_(cluster|node|storage|types)$")
+  if(name MATCHES "^eddy_(cluster|node|storage|types)$" AND NOT EDDY_PRECOMPILE)
     target_compile_options(${name} PRIVATE -fno-exceptions)
   endif()
   # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
@@ -91,51 +92,4 @@ function(eddy_allocator program)
   endif()
 endfunction()
 
-# eddy_test(NAME SOURCES ... LINKS ... [OPTIMISED] [APART suite ...]): the GoogleTest program of a folder, with rapidcheck.
-# Most tests take longer to optimise than to run, so only an OPTIMISED program is. Each suite after APART is a ctest entry
-# of its own, NAME.SUITE, so that long suites run side by side.
-function(eddy_test name)
-  cmake_parse_arguments(ARG "OPTIMISED" "" "SOURCES;LINKS;APART" ${ARGN})
-  eddy_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} rapidcheck rapidcheck_gtest GTest::gmock GTest::gtest_main)
-  # It would report the private names of other files in the unit.
-  set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_o2.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-shadow)
-  if(ARG_OPTIMISED)
-    target_compile_options(${name} PRIVATE -O1)
-  else()
-    target_compile_options(${name} PRIVATE -O0 -U_FORTIFY_SOURCE)
-  endif()
-
-  list(TRANSFORM ARG_APART APPEND ".*" OUTPUT_VARIABLE apart)
-  list(JOIN apart ":" apart)
-  add_test(NAME ${name} COMMAND ${name} --gtest_filter=*-${apart})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
-  foreach(suite ${ARG_APART})
-    add_test(NAME ${name}.${suite} COMMAND ${name} --gtest_filter=${suite}.*)
-    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 900 COST 300 ENVIRONMENT RC_PARAMS=seed=1 FAIL_REGULAR_EXPRESSION "Running 0 tests")
-  endforeach()
-endfunction()
-
-# eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [LONG]): a test in Python 3
-# (standard library, python3-redis). It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The
-# interpreter is Debian's, since another one in the PATH does not see Debian's python3-redis.
-# COST is the usual duration, by which ctest starts long tests first. PROCESSORS is the number of ctest's jobs that the test
-# takes. A LONG test runs only with `./dev test --long`, and finds EDDY_LONG set.
-function(eddy_python_test name)
-  cmake_parse_arguments(ARG "LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
-  endif()
-  add_test(NAME ${name} COMMAND /usr/bin/python3 ${PROJECT_SOURCE_DIR}/tests/python_runner.py
-                                ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGS})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
-    ENVIRONMENT "EDDY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};EDDY_ROOT=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
-  foreach(property COST PROCESSORS)
-    if(ARG_${property})
-      set_property(TEST ${name} PROPERTY ${property} ${ARG_${property}})
-    endif()
-  endforeach()
-  if(ARG_LONG)
-    set_property(TEST ${name} APPEND PROPERTY LABELS long)
-    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT EDDY_LONG=1)
-  endif()
-endfunction()
+include(${CMAKE_CURRENT_LIST_DIR}/tests.cmake)

@@ -4,14 +4,17 @@ eddy_test(simulator_test
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc sequence_history_test.cc
   LINKS eddy_sim eddy_wire
   OPTIMISED
-  APART Seeds ChosenSeeds TableSeeds SeedsBySize All/PlantedBugs)
+  APART Seeds ChosenSeeds LogSeeds TableSeeds SeedsBySize PlantedBugs All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_allocator(simulator_test)
 eddy_python_test(log_model_test SCRIPT log_model_test.py)
-# Both builds must be of the same sources: `./dev test` sees to it.
+# Both builds must be of the same sources: `./dev test --extended` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The simulator runs seeds on every core. Machines with several cores begin at seed 1601.
-  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..60 PROCESSORS 2)
-  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1660 PROCESSORS 2)
+  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..20 PROCESSORS 2)
+  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1620 PROCESSORS 2)
+  foreach(mode linearizable log regions tables)
+    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
+  endforeach()
 endif()

@@ -6,25 +6,25 @@ import subprocess
 import sys
 
 OURS = os.path.join(os.environ["EDDY_BIN"], "eddy-sim")
-THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "clang", "bin", "eddy-sim")
+THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "sanitized-sim", "bin", "eddy-sim")
 
 
-def run(program, seeds):
-    done = subprocess.run([program, "--seeds", seeds, "--json"], check=True, stdout=subprocess.PIPE, text=True)
+def run(program, seeds, modes):
+    done = subprocess.run([program, "--seeds", seeds, *modes, "--json"], check=True, stdout=subprocess.PIPE, text=True)
     return json.loads(done.stdout)
 
 
-def compare(seeds):
+def compare(seeds, *modes):
     if not os.path.exists(THEIRS):
-        sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test does")
-    ours, theirs = run(OURS, seeds), run(THEIRS, seeds)
-    assert ours["runs"] == 60 and ours["operations"] > 10_000, ours
+        sys.exit(f"{THEIRS} is missing: ./dev build --preset sanitized-sim eddy-sim makes it, as ./dev test --extended does")
+    ours, theirs = run(OURS, seeds, modes), run(THEIRS, seeds, modes)
+    assert ours["runs"] == 20 and ours["operations"] > 3_400, ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (
         f"{[(name, ours[name], theirs.get(name)) for name in different]} differ."
-        " Is build/clang of the same sources?"
+        " Is build/sanitized-sim of the same sources?"
     )
     print(f"{ours['runs']} seeds, {ours['events']} events, trace hash {ours['trace_hash']} with both")
 
 
-compare(sys.argv[1])
+compare(*sys.argv[1:])

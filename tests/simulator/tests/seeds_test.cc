@@ -17,6 +17,21 @@ Report RunSeed(uint64_t seed, std::optional<uint32_t> nodes = std::nullopt) {
   return RunWorld(options);
 }
 
+TEST(TenSeeds, OfEachModeKeepEveryPromise) {
+  for (const std::string_view mode : {"", "--linearizable", "--log", "--regions", "--tables"}) {
+    // The sweeps below do not repeat these.
+    for (uint64_t seed = 401; seed <= 410; ++seed) {
+      RunOptions options;
+      options.plan.seed = seed;
+      options.plan.linearizable = mode == "--linearizable";
+      options.plan.log = mode == "--log";
+      options.plan.regions = mode == "--regions";
+      options.plan.tables = mode == "--tables";
+      EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --seed " << seed << " " << mode;
+    }
+  }
+}
+
 TEST(Seeds, KeepEveryPromise) {
   Report sum;
   for (uint64_t seed = 1; seed <= 400; ++seed) {

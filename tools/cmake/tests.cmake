@@ -1,0 +1,64 @@
+# How a folder declares its tests. Each test has the label of one tier: quick (`./dev test`), extended (the rest of CI) or long.
+
+function(eddy_add_test name tier)
+  add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/record_cpu_time ${name} ${ARGN})
+  set_property(TEST ${name} PROPERTY LABELS ${tier})
+endfunction()
+
+# What the quick tier needs to be built.
+add_custom_target(eddy_quick_tier)
+
+# eddy_test(NAME SOURCES ... LINKS ... [OPTIMISED] [APART suite ...]): the GoogleTest program of a folder, with rapidcheck.
+# Most tests take longer to optimise than to run, so only an OPTIMISED program is. Each suite after APART is a ctest entry
+# of its own, NAME.SUITE, in the extended tier. The other suites are in the quick tier.
+function(eddy_test name)
+  cmake_parse_arguments(ARG "OPTIMISED" "" "SOURCES;LINKS;APART" ${ARGN})
+  eddy_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} rapidcheck rapidcheck_gtest GTest::gmock GTest::gtest_main)
+  # It would report the private names of other files in the unit.
+  set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_o2.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-shadow)
+  if(ARG_OPTIMISED AND NOT EDDY_PRECOMPILE)
+    target_compile_options(${name} PRIVATE -O1)
+  else()
+    target_compile_options(${name} PRIVATE -O0 -U_FORTIFY_SOURCE)
+  endif()
+
+  list(TRANSFORM ARG_APART APPEND ".*" OUTPUT_VARIABLE apart)
+  list(JOIN apart ":" apart)
+  add_dependencies(eddy_quick_tier ${name})
+  eddy_add_test(${name} quick $<TARGET_FILE:${name}> --gtest_filter=*-${apart})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
+  foreach(suite ${ARG_APART})
+    eddy_add_test(${name}.${suite} extended $<TARGET_FILE:${name}> --gtest_filter=${suite}.*)
+    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 900 COST 300 ENVIRONMENT RC_PARAMS=seed=1 FAIL_REGULAR_EXPRESSION "Running 0 tests")
+  endforeach()
+endfunction()
+
+# eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [QUICK | LONG]): a test in Python 3
+# (standard library, python3-redis). It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The
+# interpreter is Debian's, since another one in the PATH does not see Debian's python3-redis.
+# COST is the usual duration, by which ctest starts long tests first. PROCESSORS is the number of ctest's jobs that the test
+# takes. A test is in the extended tier unless it is QUICK or LONG. A LONG test finds EDDY_LONG set.
+function(eddy_python_test name)
+  cmake_parse_arguments(ARG "QUICK;LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT 300)
+  endif()
+  set(tier extended)
+  if(ARG_QUICK)
+    set(tier quick)
+  elseif(ARG_LONG)
+    set(tier long)
+  endif()
+  eddy_add_test(${name} ${tier} /usr/bin/python3 ${PROJECT_SOURCE_DIR}/tests/python_runner.py
+                ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGS})
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
+    ENVIRONMENT "EDDY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};EDDY_ROOT=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
+  foreach(property COST PROCESSORS)
+    if(ARG_${property})
+      set_property(TEST ${name} PROPERTY ${property} ${ARG_${property}})
+    endif()
+  endforeach()
+  if(ARG_LONG)
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT EDDY_LONG=1)
+  endif()
+endfunction()
