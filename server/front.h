@@ -37,6 +37,14 @@ class Front {
   virtual void Unblock(uint64_t ticket) = 0;
   // As node::Node::HasWaited.
   virtual bool HasWaited(uint64_t /*ticket*/) { return false; }
+  // The error for the request that is being handled, if it has outlived its deadline in this node
+  // (server/net/input_age.h). Submit and Admin check that themselves.
+  virtual std::optional<Error> RefuseIfLate() { return std::nullopt; }
+  // Whether the process has stalled for a whole deadline after that moment.
+  virtual bool HasStalledSince(MonotonicTime /*moment*/) { return false; }
+  // As SettingsSync::Begin (server/admin/settings_sync.h).
+  using Synced = std::move_only_function<void(Result<void>)>;
+  virtual void SyncSettings(Synced synced) { synced({}); }
   // A page of the keys that this node holds. `listed` is called at most once (not when the node
   // stops first), perhaps from inside.
   using Listed = std::move_only_function<void(wire::KeyListReply)>;

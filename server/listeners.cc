@@ -65,6 +65,11 @@ class Listeners::PortFront final : public Front {
   }
   void Unblock(uint64_t ticket) override { backend_.shard->Unblock(ticket); }
   bool HasWaited(uint64_t ticket) override { return backend_.shard->node().HasWaited(ticket); }
+  std::optional<Error> RefuseIfLate() override { return backend_.shard->RefuseIfLate(); }
+  bool HasStalledSince(MonotonicTime since) override {
+    return listeners_.options_.input_age->WaitedBy({since}) >= listeners_.context_.config.deadline;
+  }
+  void SyncSettings(Synced synced) override { backend_.admin->SyncSettings(std::move(synced)); }
   bool RunsInSeveralRegions(std::string_view bucket) override {
     return backend_.shard->node().RunsInSeveralRegions(bucket);
   }

@@ -360,21 +360,25 @@ void Shard::AnswerRefused() {
   }
 }
 
+std::optional<Error> Shard::RefuseIfLate(Duration deadline) {
+  const Duration waited = host_.InputWaited();
+  if (deadline == Duration::zero()) deadline = config_.deadline;
+  if (waited == Duration::zero() || waited < deadline) return std::nullopt;
+  ++too_late_;
+  log_.Log(clock(), "too late", LogLevel::kWarning,
+           "this process stalled, and refused the requests whose deadline had passed: check "
+           "whether it was paused or its machine is swapping");
+  return Error{Code::kUnavailable,
+               "not done: this node stalled for longer than the request could wait; try again"};
+}
+
 void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   const bool patient = request.deadline == Duration::zero();
   const Duration waited = host_.InputWaited();
-  if (waited >= (patient ? Duration(config_.deadline) : request.deadline) &&
-      waited > Duration::zero()) {
-    ++too_late_;
-    log_.Log(clock(), "too late", LogLevel::kWarning,
-             "this process stalled, and refused the requests whose deadline had passed: check "
-             "whether it was paused or its machine is swapping");
+  if (std::optional<Error> error = RefuseIfLate(request.deadline)) {
     // Frees the value, which would otherwise stay in the connection, where no budget counts it.
     const wire::ClientRequest late = std::move(request);
-    return Refuse(
-        late, std::move(done), door, host_.now().monotonic - waited,
-        Error{Code::kUnavailable,
-              "not done: this node stalled for longer than the request could wait; try again"});
+    return Refuse(late, std::move(done), door, clock() - waited, *std::move(error));
   }
   // The default deadline starts when the request does, as it does after a wait for admission.
   if (!patient) request.deadline -= waited;

@@ -91,6 +91,8 @@ class Shard {
   void Submit(wire::ClientRequest&& request, Front::Done done, Door door = Door::kNative);
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Front::Done done);
   void Unblock(uint64_t ticket) { node_.Unblock(host_.now(), ticket); }
+  // `deadline`: the request's own; zero: the default.
+  std::optional<Error> RefuseIfLate(Duration deadline = {});
   // From another node, for this shard's.
   void Receive(NodeId from, wire::PeerMessage&& message);
   void PeerDown(NodeId peer, bool closed);

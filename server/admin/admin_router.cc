@@ -53,6 +53,8 @@ AdminRouter::AdminRouter(const ProcessContext& context, const Parts& parts, Rand
     : context_(context),
       parts_(parts),
       random_(random),
+      settings_sync_(&parts.cluster, context.config.deadline,
+                     std::bind_front(&PeerTransport::Ask, &parts.transport)),
       change_desk_(&parts.shard.changes(), [this] { return parts_.shard.node().equal_since(); }),
       change_hub_(this, parts.change_feed_front),
       backups_(context.config.data_dir, parts.directory.checkpoint()),
@@ -64,6 +66,11 @@ void AdminRouter::Run(wire::AdminRequest request, Front::Answered answered) {
   const AdminCall* const call = FindAdminCall(request.call);
   if (call != nullptr && call->Has<ChangeFeedHandler>()) {
     return change_hub_.AnswerNext(request, std::move(answered));
+  }
+  if (call != nullptr && call->changes) {
+    if (auto late = parts_.shard.RefuseIfLate()) {
+      return answered(RefusedAdminCall(request.id, *std::move(late)));
+    }
   }
   if (IsForMembers(request)) return RunOnMembers(std::move(request), std::move(answered));
   RunHere(std::move(request), std::move(answered));
@@ -258,10 +265,12 @@ void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
 
 void AdminRouter::OnPeerAnswers(NodeId from, wire::AdminReply reply) {
   if (ChangeHub::IsMine(reply.id)) return change_hub_.Take(from, reply);
+  if (SettingsSync::IsMine(reply.id)) return settings_sync_.Take(context_.monotonic(), from, reply);
   rounds_.Take(from, std::move(reply), context_.clock.Read().wall);
 }
 
 void AdminRouter::Tick(Now now) {
+  settings_sync_.Tick(now.monotonic);
   rounds_.Look(now.monotonic);
   change_desk_.Look(now.monotonic);
   change_hub_.Tick(now);

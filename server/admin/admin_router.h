@@ -4,11 +4,13 @@
 // Loop thread only.
 #pragma once
 
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
 #include "node/cluster/cluster.h"
 #include "server/admin/member_rounds.h"
+#include "server/admin/settings_sync.h"
 #include "server/admin/settings_waits.h"
 #include "server/auth/authority.h"
 #include "server/changes/change_desk.h"
@@ -50,6 +52,9 @@ class AdminRouter final : private ChangeHost {
   // As Front::Admin and Front::ListKeys.
   void Run(wire::AdminRequest request, Front::Answered answered);
   void ListKeys(wire::KeyListRequest request, Front::Listed listed);
+  void SyncSettings(Front::Synced synced) {
+    settings_sync_.Begin(context_.monotonic(), std::move(synced));
+  }
 
   // Answers only members, and only calls that change nothing and return no files.
   void OnPeerAsks(NodeId from, wire::AdminRequest request);
@@ -87,6 +92,7 @@ class AdminRouter final : private ChangeHost {
   const Parts parts_;
   Random random_;
 
+  SettingsSync settings_sync_;
   SettingsWaits settings_waits_;
   MemberRounds rounds_;
   ChangeDesk change_desk_;  // answers the members

@@ -127,6 +127,16 @@ Checked<Json> ParseRequest(JsonParser* parser, std::string_view body, const Shap
   return *json;
 }
 
+// SDKs do not repeat a request for a missing table, so the node first makes sure of it.
+Task<Answer> ConfirmMissingTable(server::Catalogue* catalogue, ApiError error) {
+  const Task<Status> syncing = catalogue->Sync();
+  const Status synced = co_await syncing;
+  if (!synced) co_return Refusal(ErrorType::kServiceUnavailable, synced.error().text);
+  if (catalogue->Find(error.missing_table) == nullptr) co_return std::unexpected(std::move(error));
+  co_return Refusal(ErrorType::kServiceUnavailable,
+                    "This node has only just learned of the table; try again");
+}
+
 }  // namespace
 
 class Api::State {
@@ -141,6 +151,9 @@ class Api::State {
     const size_t row = RowOf(request.Header(kTargetHeader));
     Checked<Task<Answer>> task = Start(request, row);
     if (!task) return done(ReplyOf(row, std::unexpected(std::move(task.error()))));
+    if (task->done() && !task->result() && !task->result().error().missing_table.empty()) {
+      *task = ConfirmMissingTable(&parts_.tables->catalogue(), task->result().error());
+    }
     if (task->done()) return done(ReplyOf(row, std::move(task->result())));
     const auto place = running_.emplace(running_.end());
     place->emplace(Finish(row, *std::move(task), std::move(done), place));
@@ -167,6 +180,9 @@ class Api::State {
                      fmt::format("The operation {} is left out of Eddy: docs/develop/tables.md "
                                  "lists what it supports",
                                  Quoted(request.Header(kTargetHeader))));
+    }
+    if (const auto late = parts_.front->RefuseIfLate()) {
+      return Refusal(ErrorType::kServiceUnavailable, late->text);
     }
     const OperationRow& operation = kOperations[row];
     Call call{.service = parts_.tables,
@@ -205,12 +221,6 @@ class Api::State {
   }
 
   Reply ReplyOf(size_t row, Answer answer) {
-    // A node that is not ready may not have heard of the table yet.
-    if (!answer && answer.error().type == ErrorType::kResourceNotFound) {
-      if (const auto why = parts_.front->WhyNotReady()) {
-        answer = Refusal(ErrorType::kServiceUnavailable, "The node is not ready: " + *why);
-      }
-    }
     const auto* const outcome =
         answer ? kFailures.end()
                : std::ranges::lower_bound(kFailures, answer.error().type, {}, &OutcomeRow::last);

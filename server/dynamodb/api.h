@@ -25,7 +25,7 @@ class Api {
   // All outlive the API.
   struct Parts {
     server::TableService* tables = nullptr;
-    server::Front* front = nullptr;          // for the time, and whether the node is ready
+    server::Front* front = nullptr;          // for the time, and the age of requests
     server::Authority* authority = nullptr;  // null: everybody may do everything
   };
 

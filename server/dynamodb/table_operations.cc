@@ -30,8 +30,9 @@ std::string TableNameOf(Json request) {
 }
 
 ApiError NoSuchTable(std::string_view name) {
-  return {ErrorType::kResourceNotFound,
-          fmt::format("{}: Table: {} not found", kNoSuchResource, name)};
+  return {.type = ErrorType::kResourceNotFound,
+          .message = fmt::format("{}: Table: {} not found", kNoSuchResource, name),
+          .missing_table = std::string(name)};
 }
 
 Checked<TableRef> NamedTable(const Call& call, Json request) {
@@ -49,14 +50,16 @@ Checked<TableRef> TableOfArn(const Call& call, Json request, std::string_view op
                    fmt::format("Invalid TableArn: Invalid ResourceArn provided as input {}", text));
   }
   if (TableRef table = call.service->catalogue().Find(arn->table)) return table;
+  ApiError error = NoSuchTable(arn->table);
+  error.message = fmt::format("{}: ResourcArn: {} not found", kNoSuchResource, text);
   if (arn->account != kAccount) {
-    return Refusal(ErrorType::kAccessDenied,
-                   fmt::format("User: {} is not authorized to perform: dynamodb:{} on resource: {} "
-                               "because it is not in this cluster's account {}",
-                               call.user, operation, text, kAccount));
+    error.type = ErrorType::kAccessDenied;
+    error.message = fmt::format(
+        "User: {} is not authorized to perform: dynamodb:{} on resource: {} "
+        "because it is not in this cluster's account {}",
+        call.user, operation, text, kAccount);
   }
-  return Refusal(ErrorType::kResourceNotFound,
-                 fmt::format("{}: ResourcArn: {} not found", kNoSuchResource, text));
+  return std::unexpected(std::move(error));
 }
 
 // The caller keeps `call` until the task is done, here and below.
@@ -216,9 +219,13 @@ Task<Answer> DescribeTable(Call call, Json request) {
 }
 
 Task<Answer> ListTables(Call call, Json request) {
-  const TableMap& known = call.known_tables();
-  auto next = known.upper_bound(request["ExclusiveStartTableName"].text());
+  const std::string start(request["ExclusiveStartTableName"].text());
   int64_t room = request["Limit"] ? request["Limit"].integer() : kTablesListedMax;
+  const Task<Status> syncing = call.service->catalogue().Sync();
+  const Status synced = co_await syncing;
+  if (!synced) co_return std::unexpected(call.ErrorOf(synced.error()));
+  const TableMap& known = call.known_tables();
+  auto next = known.upper_bound(start);
   JsonWriter out;
   out.BeginObject().Name("TableNames").BeginArray();
   for (; next != known.end() && room > 0; ++next, --room) out.String(next->first);
@@ -289,8 +296,10 @@ Task<Answer> DescribeEndpoints(Call call, Json /*request*/) {
 }
 
 Task<Answer> DescribeContinuousBackups(Call call, Json request) {
-  if (!NamedTable(call, request)) {
-    co_return Refusal(ErrorType::kTableNotFound, "Table not found: " + TableNameOf(request));
+  if (Checked<TableRef> table = NamedTable(call, request); !table) {
+    table.error().type = ErrorType::kTableNotFound;
+    table.error().message = "Table not found: " + TableNameOf(request);
+    co_return std::unexpected(table.error());
   }
   co_return R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
             R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})";

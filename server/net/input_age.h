@@ -5,6 +5,7 @@
 // A stall is one gap between two calls of Look. Stalls do not add up, because the node serves its
 // clients between them. When a stall ends, each connection notes how much input had arrived by
 // then, and only that input counts as having waited. Time spent under backpressure never counts.
+// The input that a connection has when it is accepted counts as having waited in the listen queue.
 //
 // No clock: time is passed in. Loop thread only.
 #pragma once
@@ -26,12 +27,18 @@ class InputAge {
   // Even an idle loop wakes more often (Process::RunTurn).
   static constexpr Duration kStallMin = std::chrono::milliseconds(100);
 
-  // While it exists, Waited is about input that the stalls after `since` have delayed.
+  // Input has waited for `queued`, and through the stalls that have ended after `since`.
+  struct Arrival {
+    MonotonicTime since = {};
+    Duration queued = {};
+  };
+
+  // While it exists, Waited is about this input.
   class Scope {
    public:
     // `age` may be null.
-    Scope(InputAge* age, MonotonicTime since) : age_(age) {
-      if (age_ != nullptr) outer_ = std::exchange(age_->in_use_, since);
+    Scope(InputAge* age, Arrival arrival) : age_(age) {
+      if (age_ != nullptr) outer_ = std::exchange(age_->in_use_, arrival);
     }
     ~Scope() {
       if (age_ != nullptr) age_->in_use_ = outer_;
@@ -41,7 +48,7 @@ class InputAge {
 
    private:
     InputAge* const age_;
-    std::optional<MonotonicTime> outer_;
+    std::optional<Arrival> outer_;
   };
 
   // Input that has arrived and that no session has taken. The two are counted separately because
@@ -65,41 +72,69 @@ class InputAge {
     Source(const Source&) = delete;
     Source& operator=(const Source&) = delete;
 
+    // The connection has spent `queued` in the listen queue.
+    void Accepted(MonotonicTime now, Duration queued) {
+      if (age_ == nullptr) return;
+      age_->Look(now);
+      old_ = {};
+      unsent_bytes_ = 0;
+      if (queued >= kStallMin) NoteDelay({.since = now, .queued = queued}, queued);
+    }
     // Around the handling of `bytes` that were just read from the socket.
     void BeginRead(MonotonicTime now, size_t bytes) {
       if (age_ == nullptr) return;
       just_read_bytes_ = bytes;
       age_->Look(now);
       just_read_bytes_ = 0;
-      reads_old_ = old_.unread_bytes > 0;
-      old_.unread_bytes -= std::min(bytes, old_.unread_bytes);
+      size_t& old_bytes = old_.unread_bytes > 0 ? old_.unread_bytes : unsent_bytes_;
+      reads_old_ = old_bytes > 0;
+      old_bytes -= std::min(bytes, old_bytes);
     }
     void EndRead(size_t held_bytes) {
       if (std::exchange(reads_old_, false)) old_.held_bytes = held_bytes;
+      CheckCaughtUp();
     }
     // For the input that the session takes next.
     [[nodiscard]] Scope Use() const {
       const bool is_old = reads_old_ || old_.held_bytes > 0;
-      return {age_, is_old || age_ == nullptr ? old_since_ : age_->looked_at_};
+      return {age_, is_old || age_ == nullptr ? old_arrival_ : Arrival{age_->looked_at_}};
     }
-    void Consumed(size_t bytes) { old_.held_bytes -= std::min(bytes, old_.held_bytes); }
+    void Consumed(size_t bytes) {
+      old_.held_bytes -= std::min(bytes, old_.held_bytes);
+      if (!reads_old_) CheckCaughtUp();
+    }
 
    private:
     friend class InputAge;
 
-    void NoteStall(MonotonicTime began_at, Duration length) {
+    // In a long delay, so much input may have closed the receive window. The rest of a pipeline has
+    // then waited just as long in the client's kernel, whose buffer has up to 4 MiB on Linux.
+    static constexpr Duration kLongDelay = std::chrono::seconds(1);
+    static constexpr size_t kFullWindowBytesMin = 32 * 1024;
+    static constexpr size_t kUnsentBytesMax = 8 * 1024 * 1024;
+
+    void NoteDelay(Arrival arrival, Duration length) {
       // Otherwise later input would inherit the longer stall for as long as short ones follow.
-      const bool has_old = old_.unread_bytes + old_.held_bytes > 0;
-      if (has_old && age_->LongestSince(old_since_) > length) return;
+      const bool has_old = old_.unread_bytes + old_.held_bytes + unsent_bytes_ > 0;
+      if (has_old && age_->WaitedBy(old_arrival_) > length) return;
       old_ = backlog_();
       old_.unread_bytes += just_read_bytes_;
-      old_since_ = began_at;
+      old_arrival_ = arrival;
+      const bool was_full = length >= kLongDelay && old_.unread_bytes >= kFullWindowBytesMin;
+      unsent_bytes_ = was_full ? kUnsentBytesMax : 0;
+    }
+    // The client has nothing old left once the input ends with a whole request.
+    void CheckCaughtUp() {
+      if (unsent_bytes_ > 0 && old_.held_bytes == 0 && backlog_().unread_bytes == 0) {
+        unsent_bytes_ = 0;
+      }
     }
 
     InputAge* const age_;
     const std::function<Backlog()> backlog_;
-    Backlog old_;  // what is left of the input that a stall has delayed
-    MonotonicTime old_since_;
+    Backlog old_;              // what is left of the input that was delayed
+    size_t unsent_bytes_ = 0;  // how much more of it the client may have
+    Arrival old_arrival_;
     size_t just_read_bytes_ = 0;
     bool reads_old_ = false;
   };
@@ -110,7 +145,7 @@ class InputAge {
     const MonotonicTime before = std::exchange(looked_at_, now);
     if (!std::exchange(has_looked_, true) || now - before < kStallMin) return;
     const Duration length = now - before;
-    for (Source* source : sources_) source->NoteStall(before, length);
+    for (Source* source : sources_) source->NoteDelay({before}, length);
     while (!stalls_.empty() && (stalls_.back().length <= length || stalls_.size() >= kStallsMax)) {
       stalls_.pop_back();
     }
@@ -118,9 +153,12 @@ class InputAge {
   }
 
   // Of the input in use, for the Scope of a request that is queued and submitted later.
-  MonotonicTime since() const { return in_use_.value_or(looked_at_); }
-  // The longest stall that has delayed the input in use; zero outside a Scope.
-  Duration Waited() const { return LongestSince(since()); }
+  Arrival arrival() const { return in_use_.value_or(Arrival{looked_at_}); }
+  // The longest delay of the input in use; zero outside a Scope.
+  Duration Waited() const { return WaitedBy(arrival()); }
+  Duration WaitedBy(Arrival input) const {
+    return std::max(input.queued, LongestSince(input.since));
+  }
 
  private:
   static constexpr size_t kStallsMax = 16;
@@ -137,7 +175,7 @@ class InputAge {
 
   bool has_looked_ = false;
   MonotonicTime looked_at_;
-  std::optional<MonotonicTime> in_use_;
+  std::optional<Arrival> in_use_;
   std::vector<Stall> stalls_;  // each later and shorter than the one before
   std::unordered_set<Source*> sources_;
 };

@@ -55,6 +55,15 @@ size_t KernelUnreadBytes(uv_tcp_t* socket) {
   return ioctl(DescriptorOfSocket(socket), FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
+// Of a socket that has just been accepted. It has sent nothing, so the kernel counts from the
+// handshake.
+Duration TimeInListenQueue(int descriptor) {
+  tcp_info info{};
+  socklen_t size = sizeof(info);
+  if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return {};
+  return std::chrono::milliseconds(info.tcpi_last_data_sent);
+}
+
 }  // namespace
 
 void ConnectionQueue::Remove(TcpConnection* connection) {
@@ -136,7 +145,10 @@ TcpConnection::~TcpConnection() {
 
 bool TcpConnection::Accept(int descriptor) {
   const int failed = uv_tcp_open(&socket_, descriptor);
-  if (failed == 0) return true;
+  if (failed == 0) {
+    age_.Accepted(Moment(), TimeInListenQueue(descriptor));
+    return true;
+  }
   ::close(descriptor);
   Close(uv_strerror(failed));
   return false;

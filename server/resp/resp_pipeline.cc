@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "model/types/reply.h"
-#include "server/net/input_age.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
@@ -96,7 +95,7 @@ RespPipeline::Place& RespPipeline::PushPlace() {
   place.version = version_;
   place.silent = silent_;
   place.reply_of = command_;
-  if (input_age_ != nullptr) place.input_since = input_age_->since();
+  if (input_age_ != nullptr) place.arrival = input_age_->arrival();
   return place;
 }
 
@@ -158,7 +157,7 @@ void RespPipeline::EndGathering() {
 }
 
 void RespPipeline::BeginAlone() {
-  const InputAge::Scope scope(input_age_, PlaceAt(alone_place_).input_since);
+  const InputAge::Scope scope(input_age_, PlaceAt(alone_place_).arrival);
   auto run = std::exchange(alone_, nullptr);
   run([anchor = anchor_, number = alone_place_](const Write& write) {
     RespPipeline* const pipeline = *anchor;
@@ -182,7 +181,7 @@ void RespPipeline::BeginOverlapping(Overlap* overlap) {
     };
   }
   overlapping_.push_back({number, overlap->id});
-  const InputAge::Scope scope(input_age_, PlaceAt(number).input_since);
+  const InputAge::Scope scope(input_age_, PlaceAt(number).arrival);
   std::exchange(alone_, nullptr)([anchor = anchor_, number](const Write& write) {
     if (RespPipeline* const pipeline = *anchor) pipeline->EndOverlapping(number, write);
   });
@@ -396,7 +395,7 @@ void RespPipeline::Start(uint32_t index) {
 void RespPipeline::Submit(uint32_t index) {
   ++operations_submitted_;
   if (operations_[index].access == Access::kRead) ++reads_submitted_;
-  const InputAge::Scope scope(input_age_, PlaceAt(operations_[index].place).input_since);
+  const InputAge::Scope scope(input_age_, PlaceAt(operations_[index].place).arrival);
   front_->Submit(std::move(operations_[index].request),
                  [anchor = anchor_, index](wire::ClientReply&& reply) {
                    if (RespPipeline* pipeline = *anchor) pipeline->OnReply(index, std::move(reply));

@@ -25,6 +25,7 @@
 #include "base/limits.h"
 #include "base/time.h"
 #include "server/front.h"
+#include "server/net/input_age.h"
 #include "server/net/session.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_writer.h"
@@ -189,7 +190,7 @@ class RespPipeline {
     std::optional<size_t> streamed;
     std::optional<uint8_t> answered;  // the fewest replicas that acknowledged one of its writes
     size_t held_bytes = 0;
-    MonotonicTime input_since;  // as in InputAge::Scope
+    InputAge::Arrival arrival;
     const RespCommand* reply_of = nullptr;
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
     MonotonicTime since;

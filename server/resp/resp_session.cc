@@ -14,6 +14,7 @@
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_command.h"
+#include "server/resp/resp_error.h"
 
 namespace eddy::server {
 
@@ -39,6 +40,14 @@ bool IsForSentinel(const RespCommand& command) {
 bool IsOnSentinelPort(const RespCommand& command) {
   return IsForSentinel(command) || command.name.starts_with("CLIENT") ||
          command.name.starts_with("COMMAND");
+}
+
+// A command that concerns only its own connection does no harm when it is late, and the commands
+// after it may depend on it, as on SELECT.
+bool MayRunLate(const RespCommand& command) {
+  if ((command.flags & RespCommand::kDoor) != RespCommand::kDoor) return false;
+  if ((command.flags & RespCommand::kAdmin) != 0) return IsForSentinel(command);
+  return !command.name.ends_with("PUBLISH") && command.name != "SCRIPT|FLUSH";
 }
 
 class RespSession final : public Session {
@@ -162,8 +171,10 @@ class RespSession final : public Session {
     }
     // A client that has not logged in is `default` as soon as that needs no password.
     if (client_.user.empty()) client_.user = options_.authority->UserOf({});
-    const std::string denied =
-        RespDenial(options_.authority, RespAskerOf(client_), *command, words);
+    std::string denied = RespDenial(options_.authority, RespAskerOf(client_), *command, words);
+    if (denied.empty() && !MayRunLate(*command) && !RespIsQueued(client_, *command)) {
+      if (const auto late = front_->RefuseIfLate()) denied = RespErrorText({.error = late}, false);
+    }
     if (!denied.empty()) {
       // As in Redis, a refused EXEC ends the transaction.
       if (command->name == "EXEC") client_.transaction.reset();

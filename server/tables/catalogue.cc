@@ -128,13 +128,36 @@ Result<std::vector<cluster::SettingsChange>> Catalogue::ChangesFor(const std::st
   return changes;
 }
 
+Task<Status> Catalogue::Sync() {
+  const Future<Status> answered;
+  context_.host().front().SyncSettings(answered.Callback());
+  const Status synced = co_await answered;
+  if (synced) co_return synced;
+  co_return Fail(Code::kUnavailable,
+                 "Cannot tell which tables exist, because " + synced.error().text);
+}
+
 Task<Status> Catalogue::Change(std::string name, Edit edit, std::string by) {
   constexpr std::chrono::seconds kTriesFor{10};
+  const MonotonicTime until = context_.now().monotonic + kTriesFor;
+  const uint64_t stalls = context_.Stalls();
+  const Task<Status> syncing = Sync();
+  const Status synced = co_await syncing;
+  if (!synced) co_return synced;
+  const TableRef meant = Find(name);
   Future<Turnstiles::Turn> entered = changes_.Enter("");
   std::optional<Turnstiles::Turn> turn;
   turn.emplace(co_await entered);
-  const MonotonicTime until = context_.now().monotonic + kTriesFor;
   for (;;) {
+    if (Status ok = context_.CheckNoStallSince(stalls); !ok) co_return ok;
+    if (context_.now().monotonic >= until) {
+      co_return Fail(Code::kBusy, "nothing was changed: other clients kept changing tables");
+    }
+    if (const TableRef found = Find(name); meant && found && found->id != meant->id) {
+      co_return Fail(
+          Code::kUnavailable,
+          "nothing was changed: the table was deleted and created again during the request");
+    }
     const auto changes = ChangesFor(name, edit);
     if (!changes) co_return std::unexpected(changes.error());
     if (changes->empty()) co_return Status();
@@ -153,9 +176,6 @@ Task<Status> Catalogue::Change(std::string name, Edit edit, std::string by) {
     const bool has_lost = is_open ? std::ranges::any_of(*changes, is_overtaken)
                                   : changed.error().code == Code::kConflict;
     if (!has_lost) co_return changed;
-    if (context_.now().monotonic >= until) {
-      co_return Fail(Code::kBusy, "nothing was changed: other clients kept changing tables");
-    }
     const Future<bool> pause = context_.Pause(Duration(context_.random().Below(20'000)));
     co_await pause;
   }

@@ -40,6 +40,10 @@ class Catalogue {
   // Whether it is linearizable; otherwise it is a global table.
   bool IsLinearizable(const insight::Table& table) const;
 
+  // Ends when this node knows of every change that was answered before the call, so that it may say
+  // that a table does not exist. kUnavailable without a majority.
+  Task<Status> Sync();
+
   // Ends when every reachable member knows the result. Returns the edit's error as it is; kTooLarge
   // beyond insight::kTablesMax; kInvalidArgument for a parent that cannot have tables;
   // kUnavailable or kUnknownOutcome without a majority. `by`: for the history of the settings.

@@ -98,8 +98,13 @@ Status ItemWriter::Complete(Part* part) const {
 Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
   if (Status ok = Complete(&part); !ok) co_return std::unexpected(ok.error());
   const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
+  const uint64_t stalls = context_.Stalls();
   std::optional<Turnstiles::Turn> turn;
   for (;;) {
+    if (Status ok = context_.CheckNoStallSince(stalls); !ok) {
+      Tidy(&part, {});
+      co_return std::unexpected(ok.error());
+    }
     const auto sent =
         context_.Submit(EditRequest(part.table->Bucket(), part.key, WordsOf(part.command)));
     const wire::ClientReply answer = co_await sent;
@@ -195,7 +200,12 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   if (parts.empty()) co_return TransactionResult();
   const std::optional<types::KeyStep> step = TokenStep(*parts.front().table, token, invocation);
   const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
+  const uint64_t stalls = context_.Stalls();
   for (;;) {
+    if (Status ok = context_.CheckNoStallSince(stalls); !ok) {
+      for (Part& part : parts) Tidy(&part, {});
+      co_return std::unexpected(ok.error());
+    }
     const auto attempt = TryTransaction(&parts, step);
     Result<std::optional<TransactionResult>> result = co_await attempt;
     if (result && !*result && context_.now().monotonic >= until) result = KeptChanging();

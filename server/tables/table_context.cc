@@ -28,6 +28,7 @@ void TableContext::NoteStall(Now time) {
   const Duration gap =
       time.monotonic - std::exchange(awake_at_, time.monotonic).value_or(time.monotonic);
   if (gap < deadline_) return;
+  ++stalls_;
   stalled_since_ = time.wall - std::chrono::ceil<std::chrono::milliseconds>(gap);
   resumed_at_ = time.monotonic;
 }
@@ -36,6 +37,16 @@ WallTime TableContext::EarliestArrival() {
   const Now time = now();
   NoteStall(time);
   return resumed_at_ && time.monotonic < *resumed_at_ + deadline_ ? stalled_since_ : time.wall;
+}
+
+uint64_t TableContext::Stalls() {
+  NoteStall(now());
+  return stalls_;
+}
+
+Status TableContext::CheckNoStallSince(uint64_t stalls) {
+  if (Stalls() == stalls) return {};
+  return Fail(Code::kUnavailable, "not done: this node stalled during the request; try again");
 }
 
 void TableContext::Tick() {

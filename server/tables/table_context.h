@@ -48,6 +48,11 @@ class TableContext {
   // Now, unless the process has just been stalled: then when that began, because a request that is
   // read now may have waited in its socket since.
   WallTime EarliestArrival();
+  // How often the process has stalled for a whole deadline. A request must not begin to write after
+  // this has changed, because its client may have written something newer through another node.
+  uint64_t Stalls();
+  // kUnavailable if Stalls no longer returns `stalls`.
+  [[nodiscard]] Status CheckNoStallSince(uint64_t stalls);
 
   TableHost& host() { return host_; }
   Now now() { return host_.front().now(); }
@@ -67,6 +72,7 @@ class TableContext {
   std::vector<Task<Status>> detached_;
   bool is_closed_ = false;
   std::optional<MonotonicTime> awake_at_;
+  uint64_t stalls_ = 0;
   // Of the last stall.
   WallTime stalled_since_;
   std::optional<MonotonicTime> resumed_at_;

@@ -20,7 +20,7 @@ class TableHost {
  public:
   virtual ~TableHost() = default;
 
-  // Only for Submit, layout and now.
+  // Only for Submit, SyncSettings, layout and now.
   virtual Front& front() = 0;
   virtual const node::BucketTable& buckets() = 0;
 

@@ -93,11 +93,29 @@ TEST_F(InputAgeTest, ASteadyStreamDoesNotInheritALongStall) {
 
 TEST_F(InputAgeTest, AQueuedRequestWaitsThroughLaterStallsOnly) {
   Pass(seconds(5));
-  const MonotonicTime queued = age_.since();
+  const InputAge::Arrival queued = age_.arrival();
   Pass(seconds(3));
   Pass(seconds(1));
   const InputAge::Scope scope(&age_, queued);
   EXPECT_EQ(age_.Waited(), seconds(3));
+}
+
+TEST_F(InputAgeTest, ANewConnectionHasWaitedOnlyForItsTimeInTheListenQueue) {
+  now_ += seconds(8);
+  Send(10);
+  source_.Accepted(now_, seconds(3));
+  Send(10);
+  EXPECT_EQ(Read(10), seconds(3));
+  EXPECT_EQ(Read(10), Duration::zero());
+}
+
+TEST_F(InputAgeTest, InputBehindAFullWindowIsOldUntilTheConnectionHasCaughtUp) {
+  Send(100'000);
+  Pass(seconds(8));
+  Send(500'000);
+  for (int i = 0; i < 6; ++i) EXPECT_EQ(Read(100'000), seconds(8));
+  Send(10);
+  EXPECT_EQ(Read(10), Duration::zero());
 }
 
 }  // namespace

@@ -43,7 +43,8 @@ struct ApiError {
 
   ErrorType type = ErrorType::kValidation;
   std::string message;
-  std::string members = {};  // more of the body, as JSON without braces
+  std::string members = {};        // more of the body, as JSON without braces
+  std::string missing_table = {};  // the name of the table, if this node does not know it
 };
 
 template <class T>

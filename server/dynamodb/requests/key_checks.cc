@@ -49,7 +49,9 @@ server::TableRef FindTable(const TableMap& known, std::string_view name_or_arn,
                            Validation* validation) {
   const auto found = known.find(TableNameIn(name_or_arn));
   if (found == known.end()) {
-    validation->Refuse({ErrorType::kResourceNotFound, std::string(kNoSuchResource)});
+    validation->Refuse({.type = ErrorType::kResourceNotFound,
+                        .message = std::string(kNoSuchResource),
+                        .missing_table = std::string(TableNameIn(name_or_arn))});
   }
   return validation->ok() ? found->second : nullptr;
 }

@@ -121,6 +121,7 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
 
 RespSteps Flush(Way way, uint32_t first, uint32_t last) {
   bool has_deleted = false;
+  const MonotonicTime begun_at = way.front().moment();
   for (uint32_t database = first; database <= last; ++database) {
     KeyWalk walk(
         {.bucket = node::BucketTable::RedisBucket(database), .read = KeyWalk::Read::kUnlessDeleted},
@@ -131,6 +132,13 @@ RespSteps Flush(Way way, uint32_t first, uint32_t last) {
       if (has_deleted ? way.FailedMidway(pages) : way.Failed(pages)) co_return;
       walk.Take(std::move(pages));
       for (std::vector<KeyWalk::Found> found = walk.TakeFound(); !found.empty();) {
+        // Its client has given up, and may have written these keys since.
+        if (way.front().HasStalledSince(begun_at)) {
+          way.Error(
+              "ERR this node stalled, so the flush has stopped; repeat it to delete the remaining "
+              "keys");
+          co_return;
+        }
         std::vector<wire::ClientRequest> deletes;
         for (; !found.empty() && deletes.size() < KeyWalk::kReadsMax; found.pop_back()) {
           deletes.push_back(Way::Command(database, found.back().key.key, {"DEL"}));

@@ -53,7 +53,10 @@ RespWait::RespWait(RespClient* client, Front* front, RespProgram program,
       finish_(std::move(finish)) {}
 
 void RespWait::Begin() {
-  client_->waits = shared_from_this();
+  const std::shared_ptr<RespWait> self = shared_from_this();
+  client_->waits = self;
+  // It may have waited behind earlier commands.
+  if (auto late = front_.RefuseIfLate()) return End({.error = std::move(late)});
   if (!RespLieTogether(program_.database, keys_)) return GoApart();
   sources_.push_back({.wait = RespRequestOf(program_, keys_)});
   Proceed();

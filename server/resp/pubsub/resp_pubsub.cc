@@ -13,6 +13,7 @@
 #include "server/resp/pubsub/resp_channels.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
+#include "server/resp/resp_error.h"
 #include "server/resp/resp_handlers.h"
 
 namespace eddy::server {
@@ -123,6 +124,10 @@ void RespRunPublish(const RespCall& call) {
          publication = wire::Publication{.channel = channel,
                                          .message = std::string(message),
                                          .sharded = sharded}](RespPipeline::Finish finish) {
+          if (const auto late = front->RefuseIfLate()) {
+            return finish(
+                [&](RespWriter* writer) { writer->Error(RespErrorText({.error = late}, false)); });
+          }
           front->Publish(publication);
           const auto receivers =
               channels->Deliver(publication.channel, publication.message, publication.sharded);
