@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "model/tables/attempt.h"
 #include "model/tables/item_edit.h"
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
@@ -341,6 +342,13 @@ Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
   const Result<Outcomes> list =
       before.outcomes.empty() ? Outcomes() : Outcomes::Decode(before.outcomes);
   if (!list.has_value()) return std::unexpected(list.error());
+  if (const Outcome* const recorded = list->Find(header.invocation)) {
+    const tables::AttemptKind kind = tables::KindOfAttempt(header.attempt, recorded->attempt);
+    if (kind == tables::AttemptKind::kNewRequest) return false;
+    if (kind == tables::AttemptKind::kOvertaken) {
+      return Fail(Code::kUnknownOutcome, tables::kOvertakenAttempt);
+    }
+  }
   const auto known = list->ReplyTo(header.invocation, false, now);
   if (!known.has_value()) return std::unexpected(known.error());
   if (known->has_value()) *reply = **known;
@@ -358,16 +366,25 @@ std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header
   const WallTime now = edit.terms.now;
   const bool has_changed = record != before.record;
   std::string outcomes(before.outcomes);
-  // What was resent is recorded even if it changes nothing, or its first try could still do so.
-  if (edit.request && (has_changed || (edit.request->is_command && edit.request->repeated))) {
+  // What was resent is recorded even if it changes nothing, or its first try could still do so. The
+  // same goes for an SDK's retry, because a second copy of it would pass for a new request.
+  const bool is_retry = !header.invocation.IsNone() && header.attempt != 1;
+  if (edit.request &&
+      (has_changed || is_retry || (edit.request->is_command && edit.request->repeated))) {
     before.outcomes = outcomes = NoteOutcome(*edit.request, before, record, reply, now);
   }
-  if (header.invocation.IsNone() || !(has_changed || header.is_repeated)) return outcomes;
-  const auto answer = types::ReplyReader(reply).Next();
-  if (!answer || tables::AsksForEntries(answer->text)) return outcomes;
+  if (header.invocation.IsNone()) return outcomes;
   const Outcomes none = FirstOutcomes(before, now);
   Outcomes noted = outcomes.empty() ? none : Outcomes::Decode(outcomes).value_or(none);
-  noted.AddInvocation(header.invocation, now, reply);
+  const auto answer = types::ReplyReader(reply).Next();
+  if ((has_changed || is_retry) && answer && !tables::AsksForEntries(answer->text)) {
+    noted.AddInvocation(header.invocation, header.attempt, now, reply);
+  } else if (noted.Find(header.invocation) != nullptr) {
+    // A retry of this request must not get the reply of an earlier one with the same id.
+    noted.ForgetInvocation(header.invocation);
+  } else {
+    return outcomes;
+  }
   return noted.Encode();
 }
 

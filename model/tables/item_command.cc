@@ -49,12 +49,17 @@ bool ReadOptional(ByteReader* reader, std::optional<Expression>* expression) {
 
 }  // namespace
 
+// Converts between an attempt and its byte, which older nodes read as "is a retry".
+static uint8_t SwapZeroAndOne(uint8_t number) {
+  return number < 2 ? static_cast<uint8_t>(1 - number) : number;
+}
+
 std::string ItemHeader::Encode() const {
   std::string out;
   AppendVarint(&out, known_id);
   AppendU64(&out, invocation.client);
   AppendU64(&out, invocation.sequence);
-  AppendU8(&out, is_repeated ? 1 : 0);
+  AppendU8(&out, SwapZeroAndOne(attempt));
   AppendVarint(&out, static_cast<uint64_t>(sent_at.time_since_epoch().count()));
   return out;
 }
@@ -65,7 +70,7 @@ ItemHeader HeaderIn(std::string_view words) {
   reader = ByteReader(reader.Bytes());
   const ItemHeader header{reader.Varint(),
                           {reader.U64(), reader.U64()},
-                          reader.U8() != 0,
+                          SwapZeroAndOne(reader.U8()),
                           WallTime(std::chrono::milliseconds(reader.Varint()))};
   return reader.AtEnd() ? header : ItemHeader();
 }

@@ -2,7 +2,9 @@
 // the types of values and expressions. Pure.
 //
 //   words  = name header body
-//   header = known_id(varint) invocation(two u64) is_repeated(1 byte) sent_at(varint)
+//   header = known_id(varint) invocation(two u64) attempt(1 byte) sent_at(varint)
+//
+// `attempt` is 0 for the first, 1 for a retry without a number, and otherwise the number.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +26,7 @@ inline constexpr std::string_view kTokenCommand = "EDDY.TOKEN";  // model/types/
 struct ItemHeader {
   uint64_t known_id = UINT64_MAX;  // the newest id of the table's definition at the sender
   RequestId invocation = {};       // of an SDK, which takes effect once; none: there is none
-  bool is_repeated = false;        // an earlier attempt of it may still arrive
+  uint8_t attempt = 1;             // as in model/tables/attempt.h
   WallTime sent_at = {};           // of this attempt, at the earliest
 
   std::string Encode() const;

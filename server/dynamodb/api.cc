@@ -97,17 +97,27 @@ size_t RowOf(std::string_view target) {
                              kOperations.begin());
 }
 
-// The SDKs send "amz-sdk-request: attempt=2; max=10", and one invocation id with every attempt.
-server::Invocation InvocationOf(const Request& request, std::string_view access_key) {
+// Most SDKs send "amz-sdk-request: attempt=2; max=10". The one for PHP and older ones for Java count
+// retries instead, as in "aws-sdk-retry: 1/25". A request that says neither is no retry.
+uint32_t AttemptOf(const Request& request) {
+  const auto leading_number = [](std::string_view text) {
+    uint16_t number = 0;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    return uint32_t{number};
+  };
   constexpr std::string_view kAttempt = "attempt=";
-  server::Invocation invocation;
   const std::string_view about = request.Header("amz-sdk-request");
   if (const size_t at = about.find(kAttempt); at != std::string_view::npos) {
-    std::from_chars(about.data() + at + kAttempt.size(), about.data() + about.size(),
-                    invocation.attempt);
-    invocation.attempt = std::max<uint32_t>(invocation.attempt, 1);
+    return std::max<uint32_t>(leading_number(about.substr(at + kAttempt.size())), 1);
   }
-  const std::string_view id = request.Header("amz-sdk-invocation-id");
+  return 1 + std::max(leading_number(request.Header("aws-sdk-retry")),
+                      leading_number(request.Header("amz-sdk-retry")));
+}
+
+server::Invocation InvocationOf(const Request& request, std::string_view access_key) {
+  server::Invocation invocation{.id = {}, .attempt = AttemptOf(request)};
+  std::string_view id = request.Header("amz-sdk-invocation-id");
+  if (id.empty()) id = request.Header("aws-sdk-invocation-id");
   if (id.empty()) return invocation;
   const uint64_t seed = Hash64(request.Header(kTargetHeader), Hash64(access_key));
   const Digest of_body = Hash128(request.body);

@@ -72,8 +72,8 @@ Task<Checked<void>> EditTable(const Call* call, std::string name, TableEdit edit
     edit(table, &validation);
     return validation.ok() ? Status() : Fail(Code::kInvalidArgument, "the change was refused");
   };
-  auto changing = call->service->catalogue().Change(name, std::move(checked),
-                                                    server::NameForAudit({call->user, call->from}));
+  auto changing = call->service->catalogue().Change(
+      name, std::move(checked), server::NameForAudit({call->user, call->from}), call->invocation);
   const Status changed = co_await changing;
   if (changed) co_return Checked<void>();
   if (!validation.ok()) co_return validation.error();
@@ -153,14 +153,10 @@ Task<Answer> ChangeTags(Call call, Checked<TableRef> table, Checked<TableChange>
 Task<Answer> CreateTable(Call call, Json request) {
   Checked<Table> wanted = DecodeCreateTable(request, call.service->context().now().wall);
   if (!wanted) co_return std::unexpected(wanted.error());
-  Details details = Details::Decode(wanted->details);
-  details.created_by = static_cast<int64_t>(call.invocation.id.client >> 1);
-  wanted->details = details.Encode();
   TableEdit edit = [&](std::optional<Table>* table, Validation* validation) {
     if (!*table) {
       *table = *wanted;
-    } else if (details.created_by == 0 ||
-               details.created_by != Details::Decode((*table)->details).created_by) {
+    } else {
       validation->Refuse({ErrorType::kResourceInUse, "Table already exists: " + wanted->name});
     }
   };
@@ -204,6 +200,11 @@ Task<Answer> DeleteTable(Call call, Json request) {
   const Checked<void> changed = co_await deleting;
   if (!changed) co_return std::unexpected(changed.error());
   JsonWriter out;
+  if (deleted == nullptr) {
+    // An earlier attempt has deleted it, and only the name is left.
+    out.BeginObject().Name("TableDescription").BeginObject().Name("TableName").String(name);
+    co_return out.Name("TableStatus").String("DELETING").EndObject().EndObject().Take();
+  }
   const TableState state{.region = call.region,
                          .status = "DELETING",
                          .is_linearizable = call.service->catalogue().IsLinearizable(*deleted)};

@@ -1,7 +1,9 @@
 #include "server/tables/catalogue.h"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 #include <fmt/core.h>
@@ -17,6 +19,12 @@ static_assert(insight::kTableIdsSetting == cluster::Settings::kTableIdsName);
 
 std::string SettingOfTable(std::string_view name) {
   return fmt::format("{}{}", insight::kTableSettingPrefix, name);
+}
+
+// The history of the settings records an invocation with its author, followed by the attempt. That
+// takes no other vote, and outlasts the table.
+std::string LabelOfInvocation(const Invocation& invocation) {
+  return fmt::format(", request {:016x}, attempt ", invocation.id.client);
 }
 
 void GiveIds(insight::Table* table, uint64_t* next_id) {
@@ -53,6 +61,8 @@ void Catalogue::Follow(const cluster::Settings& settings) {
   }
   tables_ = std::move(tables);
   versions_ = std::move(versions);
+  authors_.clear();
+  for (const cluster::Settings::Made& made : settings.made()) authors_.push_back(made.order.by);
   version_ = settings.version();
   next_id_ = context_.host().buckets().dropped_tables().next_id;
 }
@@ -137,7 +147,21 @@ Task<Status> Catalogue::Sync() {
                  "Cannot tell which tables exist, because " + synced.error().text);
 }
 
-Task<Status> Catalogue::Change(std::string name, Edit edit, std::string by) {
+tables::AttemptKind Catalogue::KindOf(const Invocation& invocation) const {
+  const std::string label = LabelOfInvocation(invocation);
+  for (const std::string& author : std::views::reverse(authors_)) {
+    const size_t at = author.find(label);
+    if (at == std::string::npos || invocation.id.IsNone()) continue;
+    uint32_t recorded = 1;
+    std::from_chars(author.data() + at + label.size(), author.data() + author.size(), recorded);
+    return tables::KindOfAttempt(invocation.attempt, recorded);
+  }
+  return tables::AttemptKind::kNewRequest;
+}
+
+Task<Status> Catalogue::Change(std::string name, Edit edit, std::string by, Invocation invocation) {
+  if (!invocation.id.IsNone())
+    by += LabelOfInvocation(invocation) + std::to_string(invocation.attempt);
   constexpr std::chrono::seconds kTriesFor{10};
   const MonotonicTime until = context_.now().monotonic + kTriesFor;
   const uint64_t stalls = context_.Stalls();
@@ -149,6 +173,10 @@ Task<Status> Catalogue::Change(std::string name, Edit edit, std::string by) {
   std::optional<Turnstiles::Turn> turn;
   turn.emplace(co_await entered);
   for (;;) {
+    const tables::AttemptKind kind = KindOf(invocation);
+    if (kind == tables::AttemptKind::kRetry) break;
+    if (kind == tables::AttemptKind::kOvertaken)
+      co_return Fail(Code::kUnknownOutcome, tables::kOvertakenAttempt);
     if (Status ok = context_.CheckNoStallSince(stalls); !ok) co_return ok;
     if (context_.now().monotonic >= until) {
       co_return Fail(Code::kBusy, "nothing was changed: other clients kept changing tables");

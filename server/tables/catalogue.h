@@ -11,8 +11,10 @@
 #include <vector>
 
 #include "base/status.h"
+#include "model/tables/attempt.h"
 #include "node/cluster/settings.h"
 #include "server/insight/table_definition.h"
+#include "server/tables/invocation.h"
 #include "server/tables/table_context.h"
 #include "server/tables/turnstiles.h"
 
@@ -47,7 +49,8 @@ class Catalogue {
   // Ends when every reachable member knows the result. Returns the edit's error as it is; kTooLarge
   // beyond insight::kTablesMax; kInvalidArgument for a parent that cannot have tables;
   // kUnavailable or kUnknownOutcome without a majority. `by`: for the history of the settings.
-  Task<Status> Change(std::string name, Edit edit, std::string by);
+  // The retry of an invocation that has made its change succeeds without running the edit.
+  Task<Status> Change(std::string name, Edit edit, std::string by, Invocation invocation = {});
 
   // After a request failed with Reason::kTableChanged: waits a moment for this node or the other
   // one to catch up, and returns the table as it is then. kConflict: it has been deleted.
@@ -63,12 +66,14 @@ class Catalogue {
   Result<std::vector<cluster::SettingsChange>> ChangesFor(const std::string& name,
                                                           const Edit& edit) const;
   uint64_t VersionOfSetting(std::string_view setting) const;
+  tables::AttemptKind KindOf(const Invocation& invocation) const;
   Task<bool> AwaitMembers();
 
   TableContext& context_;
   uint64_t version_ = 0;  // of the settings
   std::map<std::string, TableRef, std::less<>> tables_;
   std::map<std::string, uint64_t, std::less<>> versions_;  // in which each setting last changed
+  std::vector<std::string> authors_;  // of the changes in the history of the settings, oldest first
   uint64_t next_id_ = 1;
   Turnstiles changes_{&context_};  // take turns, because they would all conflict on the next id
 };

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/words.h"
+#include "model/tables/attempt.h"
 #include "model/types/reply.h"
 #include "server/tables/item_requests.h"
 
@@ -47,13 +48,17 @@ std::optional<types::KeyStep> TokenStep(const insight::Table& table, const Idemp
                 std::to_string(invocation.attempt)}};
 }
 
+std::string_view TextOfToken(std::string_view reply) {
+  return types::ReplyReader(reply).Next().value_or(types::ReplyValue()).text;
+}
+
 // What the reply of a token's step means for its transaction; nullopt: nothing.
 Result<std::optional<TransactionResult>> ResultOfToken(std::string_view reply) {
-  const std::string_view text = types::ReplyReader(reply).Next().value_or(types::ReplyValue()).text;
+  const std::string_view text = TextOfToken(reply);
   if (text == "same") return TransactionResult{Outcome::kCommittedBefore};
   if (text == "other") return TransactionResult{Outcome::kTokenMismatch};
-  if (text == "OK") return std::nullopt;
-  return Fail(Code::kUnknownOutcome, "a later attempt of this request has been answered");
+  if (text == "OK" || text == "reused") return std::nullopt;
+  return Fail(Code::kUnknownOutcome, tables::kOvertakenAttempt);
 }
 
 }  // namespace
@@ -63,7 +68,9 @@ Task<Result<tables::ItemResult>> ItemWriter::Write(TableWrite write, Invocation 
   const bool is_repeated = invocation.attempt > 1;
   // Only a first attempt is dated back, so that a client that still waits succeeds with its next.
   part.command.header = {.invocation = invocation.id,
-                         .is_repeated = is_repeated,
+                         .attempt = invocation.attempt > tables::kAttemptMax
+                                        ? tables::kUnnumberedRetry
+                                        : static_cast<uint8_t>(invocation.attempt),
                          .sent_at = is_repeated ? context_.now().wall : context_.EarliestArrival()};
   if (is_repeated && !catalogue_.IsLinearizable(*part.table)) {
     ++context_.counters().unrecognized_retries;
@@ -214,8 +221,9 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
       const Status recovered = co_await recovery;
       if (!recovered) co_return std::unexpected(recovered.error());
     } else if (*result) {
-      const bool may_be_overtaken = invocation.attempt > 1 && !invocation.id.IsNone();
-      if ((*result)->outcome != Outcome::kCanceled || !may_be_overtaken) co_return **result;
+      const bool must_record =
+          (invocation.attempt > 1 && !invocation.id.IsNone()) || (*result)->reuses_invocation;
+      if ((*result)->outcome != Outcome::kCanceled || !must_record) co_return **result;
       const auto canceled = Cancel(*step, **std::move(result));
       co_return co_await canceled;
     }
@@ -250,6 +258,7 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
   }
   Result<std::optional<TransactionResult>> by_token = std::nullopt;
   if (token) by_token = ResultOfToken(words->back());
+  result.reuses_invocation = token && TextOfToken(words->back()) == "reused";
   const bool has_ended = !by_token || *by_token || result.outcome == Outcome::kCanceled;
   if (is_committed || has_ended) {
     for (size_t place = 0; place < parts->size(); ++place) {
@@ -271,7 +280,8 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
   co_return std::nullopt;
 }
 
-// The client is about to hear that nothing was written, so no earlier attempt may commit later.
+// The client is about to hear that nothing was written, so no earlier attempt may commit later,
+// and no later attempt may find the commit of another transaction.
 Task<Result<TransactionResult>> ItemWriter::Cancel(types::KeyStep token,
                                                    TransactionResult canceled) {
   token.words[1] = "cancel";

@@ -19,15 +19,10 @@
 #include "model/types/key_steps.h"
 #include "server/tables/catalogue.h"
 #include "server/tables/index_entries.h"
+#include "server/tables/invocation.h"
 #include "server/tables/turnstiles.h"
 
 namespace eddy::server {
-
-// Names a request of an SDK through all its attempts, so that it takes effect once.
-struct Invocation {
-  RequestId id;  // none: the client does not say
-  uint32_t attempt = 1;
-};
 
 // Requires that `write.item` has the attributes of the table's key.
 struct TableWrite {
@@ -49,6 +44,7 @@ struct TransactionResult {
   };
   Outcome outcome = Outcome::kCommitted;
   std::vector<tables::ItemResult> results = {};  // one for each write
+  bool reuses_invocation = false;                // of an earlier transaction, which has committed
 };
 
 class ItemWriter {

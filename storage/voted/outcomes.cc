@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "model/tables/attempt.h"
 
 namespace eddy::storage {
 
@@ -12,6 +13,8 @@ namespace {
 // Whoever did a request and whoever is sent it again may have clocks that differ by so much.
 constexpr auto kClocksApartMax = Outcomes::kKeptFor / 2;
 constexpr uint8_t kTentativeBit = 0x80;
+// The state is kInvocation, and the lower bits hold an attempt other than the first.
+constexpr uint8_t kRetryBit = tables::kAttemptMax + 1;
 
 bool IsEarlier(RequestId request, RequestId other) {
   return request.client == other.client && request.sequence < other.sequence;
@@ -39,6 +42,10 @@ Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
     Outcome& outcome = outcomes.kept_.emplace_back();
     const uint8_t state = has_commands ? reader.U8() : uint8_t{0};
     outcome.state = static_cast<Outcome::State>(state & ~kTentativeBit);
+    if ((state & kRetryBit) != 0) {
+      outcome.state = Outcome::State::kInvocation;
+      outcome.attempt = state & tables::kAttemptMax;
+    }
     outcome.tentative = (state & kTentativeBit) != 0;
     outcome.request.client = reader.BigEndian64();
     outcome.request.sequence = reader.BigEndian64();
@@ -57,7 +64,9 @@ std::string Outcomes::Encode() const {
   AppendOutcomeTime(&encoded, forgotten_);
   if (evicted_) AppendOutcomeTime(&encoded, *evicted_);
   for (const Outcome& outcome : kept_) {
-    const int state = static_cast<int>(outcome.state) | (outcome.tentative ? kTentativeBit : 0);
+    const int kind = outcome.attempt == 1 ? static_cast<int>(outcome.state)
+                                          : kRetryBit | (outcome.attempt & tables::kAttemptMax);
+    const int state = kind | (outcome.tentative ? kTentativeBit : 0);
     if (evicted_) encoded.push_back(static_cast<char>(state));
     AppendBigEndian64(&encoded, outcome.request.client);
     AppendBigEndian64(&encoded, outcome.request.sequence);
@@ -163,7 +172,11 @@ bool Outcomes::AwaitsInvocation(WallTime now) const {
   });
 }
 
-void Outcomes::AddInvocation(RequestId id, WallTime now, std::string reply) {
+void Outcomes::ForgetInvocation(RequestId id) {
+  std::erase_if(kept_, [&](const Outcome& each) { return each.request == id; });
+}
+
+void Outcomes::AddInvocation(RequestId id, uint8_t attempt, WallTime now, std::string reply) {
   constexpr size_t kOlderBytesMax = 2048;
   size_t newer = 1;
   size_t bytes = 0;
@@ -176,7 +189,11 @@ void Outcomes::AddInvocation(RequestId id, WallTime now, std::string reply) {
     if (++newer > kOlderInvocationsMax && !is_recent)
       kept_.erase(kept_.begin() + std::ptrdiff_t(place));
   }
-  Add({.request = id, .at = now, .reply = std::move(reply), .state = Outcome::State::kInvocation},
+  Add({.request = id,
+       .at = now,
+       .reply = std::move(reply),
+       .state = Outcome::State::kInvocation,
+       .attempt = attempt},
       0);
 }
 

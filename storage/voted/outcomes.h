@@ -52,6 +52,7 @@ struct Outcome {
   std::string reply;  // empty: was too long to be kept
   State state = State::kOfClient;
   bool tentative = false;  // the transaction that holds the key has not ended
+  uint8_t attempt = 1;     // of an invocation: the one that has run (model/tables/attempt.h)
 };
 
 class Outcomes {
@@ -86,7 +87,8 @@ class Outcomes {
   // `done_below`: the same client has the answers of all requests with a lesser sequence.
   void Add(Outcome outcome, uint64_t done_below);
   // Every vote carries the list, so it keeps only the latest invocations, and few long replies.
-  void AddInvocation(RequestId id, WallTime now, std::string reply);
+  void AddInvocation(RequestId id, uint8_t attempt, WallTime now, std::string reply);
+  void ForgetInvocation(RequestId id);
   // Whether an attempt comes so late that a later one may have been done and dropped meanwhile.
   bool IsTooLateForInvocation(WallTime sent_at, WallTime now) const;
   // Whether an attempt of some invocation in the list may still arrive.

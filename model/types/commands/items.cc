@@ -7,11 +7,15 @@
 // "cancel" records that an attempt was canceled, so that no earlier one of its invocation commits
 // afterwards. The errors are "same" and "other", for a token that has committed this request or
 // another one, and "over" for such an earlier attempt.
+//
+// A transaction without a token of its own uses its invocation as one, with a request of zeros. The
+// status is "reused" if an earlier transaction has committed with the same invocation.
 #include <array>
 #include <chrono>
 #include <utility>
 
 #include "base/words.h"
+#include "model/tables/attempt.h"
 #include "model/tables/item_edit.h"
 #include "model/types/number.h"
 #include "model/types/run.h"
@@ -47,14 +51,20 @@ void RunToken(const Call& call) {
   constexpr std::chrono::minutes kKeptFor{10};
   if (!call.Is(Type::kString)) return;
   const auto asked = call.arguments().first(4);
+  bool is_reused = false;
   if (const auto stored = UnpackWords(call.key.text()); stored && stored->size() == asked.size()) {
-    if ((*stored)[0] == "use") return call.reply.Error((*stored)[1] == asked[1] ? "same" : "other");
-    if ((*stored)[2] == asked[2] && ParseInteger(asked[3]) <= ParseInteger((*stored)[3])) {
-      return call.reply.Error("over");
+    using enum tables::AttemptKind;
+    const tables::AttemptKind kind = tables::KindOfAttempt(ParseInteger(asked[3]).value_or(1),
+                                                           ParseInteger((*stored)[3]).value_or(1));
+    const bool has_token = asked[1].find_first_not_of('\0') != std::string_view::npos;
+    is_reused = (*stored)[0] == "use";
+    if (is_reused && (has_token || kind == kRetry)) {
+      return call.reply.Error((*stored)[1] == asked[1] ? "same" : "other");
     }
+    if ((*stored)[2] == asked[2] && kind == kOvertaken) return call.reply.Error("over");
   }
   call.key.SetString(PackWords(asked), call.key.now() + kKeptFor);
-  call.reply.Status("OK");
+  call.reply.Status(is_reused ? "reused" : "OK");
 }
 
 }  // namespace

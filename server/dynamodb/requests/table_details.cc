@@ -19,7 +19,6 @@ void ForEachNumber(Self& details, Visit visit) {
   visit("decreased_at_ms", details.decreased_at_ms);
   visit("decreases", details.decreases);
   visit("on_demand_since_ms", details.on_demand_since_ms);
-  visit("created_by", details.created_by);
 }
 
 }  // namespace

@@ -32,8 +32,6 @@ struct Details {
 
   // Of a table.
   int64_t on_demand_since_ms = 0;
-  int64_t created_by =
-      0;  // a hash of the SDK's invocation, which tells its retry from another call
   bool is_protected = false;
   std::string table_class = {};
   std::string kms_key = {};  // empty: there is no SSEDescription

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "model/tables/attempt.h"
 #include "model/tables/item_command.h"
 #include "model/tables/stored_item.h"
 #include "model/types/reply.h"
@@ -43,7 +44,7 @@ class ItemEditTest : public testing::Test {
   static ItemCommand Delete() {
     return Command(ItemCommand::Kind::kWrite, {.kind = ItemWrite::Kind::kDelete});
   }
-  ItemCommand Increment(uint64_t invocation) const {
+  ItemCommand Increment(uint64_t invocation, uint8_t attempt = 1) const {
     ItemCommand command =
         Command(ItemCommand::Kind::kWrite,
                 {.kind = ItemWrite::Kind::kUpdate,
@@ -51,6 +52,7 @@ class ItemEditTest : public testing::Test {
                  .update = notation::Parsed(ExpressionKind::kUpdate, "ADD n :one").value(),
                  .returns = ItemWrite::Returns::kUpdatedNew});
     command.header.invocation = {1, invocation};
+    command.header.attempt = attempt;
     command.header.sent_at = now_;
     return command;
   }
@@ -162,10 +164,22 @@ TEST_F(ItemEditTest, AWrongIndexKeyIsRefusedUnlessTheItemHasItAlready) {
 
 TEST_F(ItemEditTest, AnInvocationTakesEffectOnceAndGetsItsFirstReply) {
   for (uint64_t invocation = 1; invocation <= 100; ++invocation) Run(Increment(invocation));
-  EXPECT_EQ(Run(Increment(1)).result.attributes, Encoded("{n:1}"));
+  EXPECT_EQ(Run(Increment(1, 2)).result.attributes, Encoded("{n:1}"));
   Run(Delete());
-  EXPECT_EQ(Run(Increment(100)).result.attributes, Encoded("{n:100}"));
+  EXPECT_EQ(Run(Increment(100, 2)).result.attributes, Encoded("{n:100}"));
   EXPECT_EQ(Shown(), "");
+}
+
+TEST_F(ItemEditTest, AnAttemptWithTheRecordedNumberIsANewRequest) {
+  Run(Increment(1, 2));
+  EXPECT_EQ(Run(Increment(1, 2)).result.attributes, Encoded("{n:2}"));
+  EXPECT_EQ(Run(Increment(1, 3)).result.attributes, Encoded("{n:2}"));
+}
+
+TEST_F(ItemEditTest, RetriesThroughAnOlderNodeTakeEffectOnce) {
+  Run(Increment(1, kUnnumberedRetry));
+  EXPECT_EQ(Run(Increment(1, kUnnumberedRetry)).result.attributes, Encoded("{n:1}"));
+  EXPECT_EQ(Run(Increment(1, 2)).result.attributes, Encoded("{n:1}"));
 }
 
 TEST_F(ItemEditTest, AnAttemptThatHasWaitedIsRefusedOnceItsOutcomeMayBeGone) {
@@ -196,10 +210,10 @@ TEST_F(ItemEditTest, AFirstAttemptThatArrivesAfterAFailedRetryDoesNothing) {
   first.write.condition =
       notation::Parsed(ExpressionKind::kCondition, "attribute_exists(id)").value();
   ItemCommand retry = first;
-  retry.header.is_repeated = true;
+  retry.header.attempt = 2;
   EXPECT_EQ(Run(retry).result.outcome, ItemResult::Outcome::kConditionFailed);
   Run(Put("{id:1}"));
-  EXPECT_EQ(Run(first).result.outcome, ItemResult::Outcome::kConditionFailed);
+  EXPECT_EQ(TryRun(first).error().code, Code::kUnknownOutcome);
   EXPECT_EQ(Shown(), "{id:1}");
 }
 
@@ -208,6 +222,7 @@ TEST_F(ItemEditTest, ARetryWhoseReplyWasTooLongToKeepIsUnknownAndNotRepeated) {
   ItemCommand command = Increment(1);
   command.write.returns = ItemWrite::Returns::kAllNew;
   Run(command);
+  command.header.attempt = 2;
   EXPECT_EQ(TryRun(command).error().code, Code::kUnknownOutcome);
   EXPECT_EQ(Run(Increment(2)).result.attributes, Encoded("{n:2}"));
 }

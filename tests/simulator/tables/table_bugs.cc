@@ -205,7 +205,7 @@ bool TableBugs::PlantInCommand(tables::ItemCommand* command, Done* done) {
   }
   if (bug_ == PlantedBug::kExpiryUnconditional && expires) condition.reset();
   if (bug_ == PlantedBug::kRetryRunsAgain) command->header.invocation = {};
-  if (bug_ == PlantedBug::kRefusalUnrecorded) command->header.is_repeated = false;
+  if (bug_ == PlantedBug::kRefusalUnrecorded) command->header.attempt = 1;
   if (bug_ == PlantedBug::kOldDefinitionAccepted) command->header.known_id = UINT64_MAX;
   if (bug_ == PlantedBug::kInheritEventual) command->is_global = false;
   if (bug_ == PlantedBug::kCleanByRead && command->kind == Kind::kFence &&
