@@ -29,9 +29,7 @@ constexpr std::string_view kDefaultRegion = "us-east-1";
 // A longer request gets a parser of its own, so that its memory is not kept.
 constexpr size_t kSharedParserBytesMax = 128 * 1024;
 
-constexpr uint32_t kReadsItem = access::kRead | access::kFast;
 constexpr uint32_t kReadsItems = access::kRead | access::kSlow;
-constexpr uint32_t kWritesItem = access::kWrite | access::kFast;
 constexpr uint32_t kWritesItems = access::kWrite | access::kSlow;
 constexpr uint32_t kDescribes = access::kRead | access::kKeyspace | access::kSlow;
 constexpr uint32_t kChangesTable =
@@ -203,9 +201,7 @@ class Api::State {
               .region = std::string(HasOnlyNameCharacters(identity->region) ? identity->region
                                                                             : kDefaultRegion),
               .host = request.Header("host")};
-    if (Checked<void> may = call.Authorize(std::span<const Call::Use>()); !may) {
-      return std::unexpected(may.error());
-    }
+    if (!call.MayBegin()) return std::unexpected(call.Deny(FirstTableIn(request.body)));
     if ((operation.categories & access::kWrite) != 0) {
       call.invocation =
           InvocationOf(request, identity->access_key.empty() ? call.user : identity->access_key);
@@ -216,6 +212,17 @@ class Api::State {
                      request.body, *ShapeOfRequest(operation.name));
     if (!json) return std::unexpected(json.error());
     return operation.run(std::move(call), *json);
+  }
+
+  // For a refusal, which is not worth parsing a large request for. Empty: none was found.
+  std::string_view FirstTableIn(std::string_view body) {
+    if (body.size() > kSharedParserBytesMax) return {};
+    const Json json = parser_.Parse(body).value_or(Json());
+    for (const auto [table, parts] : json["RequestItems"].members()) return table;
+    for (const Json item : json["TransactItems"].elements()) {
+      for (const auto [kind, action] : item.members()) return action["TableName"].text();
+    }
+    return TableNameIn(json[json["TableName"] ? "TableName" : "ResourceArn"].text());
   }
 
   // A coroutine cannot destroy itself, so it stays in `finished_` until the next one has ended.

@@ -31,14 +31,13 @@ constexpr std::string_view kConditionFailed = "The conditional request failed";
 
 Checked<ReadRequest> Authorized(const Call& call, Checked<ReadRequest> request) {
   if (!request || call.is_unlimited()) return request;
-  std::vector<Call::Use> uses;
   for (const TableRead& read : request->reads) {
     for (const std::string& key : read.keys) {
-      uses.push_back({read.table->name, access::Touch::kReads,
-                      Value(key).Find(read.table->keys.partition.name)});
+      const Call::Use use{read.table->name, access::Touch::kReads,
+                          Value(key).Find(read.table->keys.partition.name), &kGetAction};
+      if (Checked<void> may = call.Authorize(use); !may) return std::unexpected(may.error());
     }
   }
-  if (Checked<void> may = call.Authorize(uses); !may) return std::unexpected(may.error());
   return request;
 }
 
@@ -49,14 +48,20 @@ access::Touch TouchOf(const ItemWrite& write) {
   return reads ? access::Touch::kBoth : access::Touch::kWrites;
 }
 
+// A ConditionCheck only reads its item, and can return it.
+const access::Command* ActionOf(const ItemWrite& write) {
+  if (write.kind == ItemWrite::Kind::kCheck) return &kGetAction;
+  if (write.kind == ItemWrite::Kind::kPut) return &kPutAction;
+  return write.kind == ItemWrite::Kind::kUpdate ? &kUpdateAction : &kDeleteAction;
+}
+
 Checked<WriteRequest> Authorized(const Call& call, Checked<WriteRequest> request) {
   if (!request || call.is_unlimited()) return request;
-  std::vector<Call::Use> uses;
   for (const auto& [table, write] : request->writes) {
-    uses.push_back(
-        {table->name, TouchOf(write), Value(write.item).Find(table->keys.partition.name)});
+    const Call::Use use{table->name, TouchOf(write),
+                        Value(write.item).Find(table->keys.partition.name), ActionOf(write)};
+    if (Checked<void> may = call.Authorize(use); !may) return std::unexpected(may.error());
   }
-  if (Checked<void> may = call.Authorize(uses); !may) return std::unexpected(may.error());
   return request;
 }
 

@@ -1,26 +1,60 @@
 #include "server/dynamodb/operations.h"
 
-#include <vector>
-
 #include "model/tables/number.h"
 
 namespace eddy::dynamodb {
 
-Checked<void> Call::Authorize(std::span<const Use> uses) const {
+namespace {
+
+ApiError AccessDenied(std::string_view user, std::string_view command, std::string_view table,
+                      std::string_view rule) {
+  return {ErrorType::kAccessDenied,
+          fmt::format("User {} has no permissions to run '{}'{}{}: that needs the ACL rule {}",
+                      user, command, table.empty() ? "" : " on table ", table, rule)};
+}
+
+std::string RuleForKey(const access::KeyUse& use) {
+  const std::string_view limit = use.touch == access::Touch::kReads ? "%R" : "%W";
+  return fmt::format("{}~@{}/{}", use.touch == access::Touch::kBoth ? "" : limit, use.bucket,
+                     use.every_key ? "*" : use.key);
+}
+
+}  // namespace
+
+bool Call::MayBegin() const {
+  if (is_unlimited() || authority->Allows({user, from}, {.command = command})) return true;
+  if ((command.categories & access::kTransaction) == 0) return false;
+  const auto allows = [this](const access::Command& action) {
+    return authority->Allows({user, from}, {.command = action, .within = &command});
+  };
+  if ((command.categories & access::kWrite) == 0) return allows(kGetAction);
+  return allows(kPutAction) || allows(kUpdateAction) || allows(kDeleteAction);
+}
+
+ApiError Call::Deny(std::string_view table) const {
+  const Status may = authority->Check({user, from}, {.command = command});
+  if (!may && may.error().reason == Reason::kMustLogIn)
+    return {ErrorType::kAccessDenied, may.error().text};
+  return AccessDenied(user, command.name, table, fmt::format("+{}", command.name));
+}
+
+Checked<void> Call::Authorize(const Use& use) const {
   if (is_unlimited()) return {};
-  std::vector<std::string> names;
-  names.reserve(2 * uses.size());
-  std::vector<access::KeyUse> keys;
-  for (const auto& [table, touch, partition] : uses) {
-    const std::string& bucket = names.emplace_back(fmt::format("table:{}", table));
-    std::string_view key = partition.payload();
-    if (partition.type() == tables::Type::kNumber)
-      key = names.emplace_back(tables::FormatNumber(key));
-    keys.push_back({.bucket = bucket, .key = key, .touch = touch, .every_key = !partition});
-  }
-  const Status may = authority->Check({user, from}, {.command = command, .keys = keys});
-  if (may) return {};
-  return Refusal(ErrorType::kAccessDenied, may.error().text);
+  const std::string bucket = fmt::format("table:{}", use.table);
+  const std::string key = use.partition.type() == tables::Type::kNumber
+                              ? tables::FormatNumber(use.partition.payload())
+                              : std::string(use.partition.payload());
+  const access::KeyUse key_use{
+      .bucket = bucket, .key = key, .touch = use.touch, .every_key = !use.partition};
+  access::Request request{.command = use.action != nullptr ? *use.action : command,
+                          .keys = {&key_use, 1},
+                          .within = &command};
+  if (authority->Check({user, from}, request)) return {};
+  request.keys = {};
+  const std::string_view name = request.command.name;
+  const std::string rule =
+      authority->Allows({user, from}, request) ? RuleForKey(key_use) : fmt::format("+{}", name);
+  return std::unexpected(AccessDenied(user, name, use.table, rule));
 }
 
 ApiError Call::ErrorOf(const Error& error) const {

@@ -19,6 +19,14 @@ namespace eddy::dynamodb {
 
 using Answer = Checked<std::string>;
 
+// The operations on one item, as ACL rules know them. Batches and transactions consist of these.
+inline constexpr uint32_t kReadsItem = access::kRead | access::kFast;
+inline constexpr uint32_t kWritesItem = access::kWrite | access::kFast;
+inline constexpr access::Command kGetAction{"dynamodb|getitem", kReadsItem};
+inline constexpr access::Command kPutAction{"dynamodb|putitem", kWritesItem};
+inline constexpr access::Command kUpdateAction{"dynamodb|updateitem", kWritesItem};
+inline constexpr access::Command kDeleteAction{"dynamodb|deleteitem", kWritesItem};
+
 // Who asks, and what serves the request.
 struct Call {
   // For ACL rules a table is the bucket "table:NAME", and its keys are the partition keys. Without
@@ -27,11 +35,15 @@ struct Call {
     std::string_view table;
     access::Touch touch = access::Touch::kReads;
     tables::Value partition = {};
+    const access::Command* action = nullptr;  // on one item; null: only the operation counts
   };
   bool is_unlimited() const { return authority == nullptr || authority->IsUnlimited({user, from}); }
-  // One selector of the user must allow all of them.
-  Checked<void> Authorize(std::span<const Use> uses) const;
-  Checked<void> Authorize(const Use& use) const { return Authorize({&use, 1}); }
+  // Whether the user may run the operation on anything. As with IAM, the right to an action is
+  // enough for a transaction, whereas a batch needs its own.
+  bool MayBegin() const;
+  // The error for a user who may not. `table`: empty if it is not known.
+  ApiError Deny(std::string_view table) const;
+  Checked<void> Authorize(const Use& use) const;
 
   // The reply for an error of the node.
   ApiError ErrorOf(const Error& error) const;

@@ -129,6 +129,37 @@ class AccessTest(unittest.TestCase):
         with self.assertRaisesRegex(harness.RespError, "no command"):
             self.redis.ask("ACL", "SETUSER", "typo", "+dynamodb|getitems")
 
+    def test_rights_hold_for_each_action_of_a_transaction_or_batch(self):
+        key = typed({"customer": "each", "number": 1})
+        item = {"TableName": "orders", "Key": key}
+        requests = {
+            "put": ("TransactWriteItems", {"TransactItems": [{"Put": {"TableName": "orders", "Item": key}}]}),
+            "update": ("TransactWriteItems", {"TransactItems": [{"Update": {**item, "UpdateExpression": "REMOVE n"}}]}),
+            "delete": ("TransactWriteItems", {"TransactItems": [{"Delete": item}]}),
+            "check": ("TransactWriteItems", {"TransactItems": [{"ConditionCheck": {**item, "ConditionExpression": "NOT a = b"}}]}),
+            "get": ("TransactGetItems", {"TransactItems": [{"Get": item}]}),
+            "batch put": ("BatchWriteItem", {"RequestItems": {"orders": [{"PutRequest": {"Item": key}}]}}),
+            "batch delete": ("BatchWriteItem", {"RequestItems": {"orders": [{"DeleteRequest": {"Key": key}}]}}),
+            "batch get": ("BatchGetItem", {"RequestItems": {"orders": {"Keys": [key]}}})}
+        in_transaction = {"put", "update", "delete", "check"}
+        for rules, allowed in {"+@all -dynamodb|deleteitem": requests.keys() - {"delete", "batch delete"},
+                               "+@all -dynamodb|putitem -dynamodb|updateitem": requests.keys() - {"put", "update", "batch put"},
+                               "+@all -dynamodb|getitem": requests.keys() - {"get", "check", "batch get"},
+                               "+@all -dynamodb|transactwriteitems": requests.keys() - in_transaction,
+                               "-dynamodb|deleteitem +dynamodb|batchwriteitem": {"batch put"},
+                               "+dynamodb|transactwriteitems": in_transaction,
+                               "+dynamodb|putitem": {"put"}}.items():
+            user = self.user("allkeys", *rules.split())
+            for name, (operation, request) in requests.items():
+                with self.subTest(rules=rules, request=name):
+                    body = json.dumps(request).encode()
+                    status, reply = support.post(self.node.address, operation, body, self.signed(user, body, target=operation))
+                    self.assertEqual(status, 200 if name in allowed else 400, reply)
+                    if status == 400:
+                        self.assertRegex(reply["Message"], r"User %s .* table orders: .* \+dynamodb\|" % user)
+        refusal = error_of(self.client("+@all").get_item, **item)["Error"]["Message"]
+        self.assertIn("on table orders: that needs the ACL rule %R~@table:orders/each", refusal)
+
     def test_secrets_are_never_shown_and_keys_go_with_their_user(self):
         name = self.user("allkeys", "allcommands")
         db = support.client(self.node, name, SECRET)

@@ -63,6 +63,9 @@ struct Request {
   std::span<const KeyUse> keys = {};
   std::span<const std::string_view> channels = {};
   bool channels_are_patterns = false;
+  // The batch or transaction of which `command` is one action. The rules must then allow one of the
+  // two, and deny neither. The -@all with which a user begins does not count as denying.
+  const Command* within = nullptr;
 };
 
 // The first part of a request that is not allowed. A greater refusal got further.

@@ -184,7 +184,9 @@ bool Selector::allows_no_command() const {
 }
 
 std::optional<Refusal> Selector::Check(const Request& request) const {
-  if (!MayRun(request.command)) return Refusal{.part = Refusal::Part::kCommand};
+  const bool may_run = request.within == nullptr ? MayRun(request.command)
+                                                 : MayRunWithin(request.command, *request.within);
+  if (!may_run) return Refusal{.part = Refusal::Part::kCommand};
   for (size_t i = 0; i < request.keys.size(); ++i) {
     if (!MayUse(request.keys[i])) return Refusal{.part = Refusal::Part::kKey, .index = i};
   }
@@ -195,12 +197,27 @@ std::optional<Refusal> Selector::Check(const Request& request) const {
   return std::nullopt;
 }
 
+const Selector::CommandRule* Selector::RuleFor(const Command& command) const {
+  for (const CommandRule& rule : std::views::reverse(commands_)) {
+    if (rule.Matches(command)) return &rule;
+  }
+  return nullptr;
+}
+
 bool Selector::MayRun(const Command& command) const {
   if (all_commands_) return true;
-  for (const CommandRule& rule : std::views::reverse(commands_)) {
-    if (rule.Matches(command)) return rule.allows;
+  const CommandRule* const rule = RuleFor(command);
+  return rule == nullptr ? begins_with_all_ : rule->allows;
+}
+
+bool Selector::MayRunWithin(const Command& action, const Command& whole) const {
+  bool is_allowed = begins_with_all_;
+  for (const CommandRule* const rule : {RuleFor(action), RuleFor(whole)}) {
+    if (rule == nullptr) continue;
+    if (!rule->allows) return false;
+    is_allowed = true;
   }
-  return begins_with_all_;
+  return is_allowed;
 }
 
 bool Selector::MayUse(const KeyUse& use) const {

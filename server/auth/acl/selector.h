@@ -65,6 +65,9 @@ class Selector {
   Status ApplyCommands(bool allows, std::string_view what);
   Status ApplyKeys(Touch touch, std::string_view pattern);
   Status ApplyChannels(std::string_view pattern);
+  // The last rule that matches; null: there is none.
+  const CommandRule* RuleFor(const Command& command) const;
+  bool MayRunWithin(const Command& action, const Command& whole) const;
   bool MayUseChannel(std::string_view channel, bool is_pattern) const;
 
   bool begins_with_all_ = false;  // +@all comes before `commands_`
