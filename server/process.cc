@@ -411,6 +411,10 @@ void Process::Tick() {
 
 Duration Process::InputWaited() { return input_age_.Waited(); }
 
+void Process::TableRowChanged(std::string_view key, std::string_view record) {
+  tables_->service().RowChanged(key, record);
+}
+
 bool Process::HasRoomForReply(NodeId forwarder) {
   constexpr size_t kUnsentBytesMax = 1024 * 1024;
   return forwarder.IsNone() ? listeners_->tcp().HasRoomForReply()

@@ -101,6 +101,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   // ShardHost
   Now now() override { return clock_.Read(); }
   Duration InputWaited() override;
+  void TableRowChanged(std::string_view key, std::string_view record) override;
   void Send(const wire::Send& send) override {
     peers_->transport().Send(send.to, send.message, send.also_to);
   }

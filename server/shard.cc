@@ -43,6 +43,7 @@ std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage
       setting.engine, identity.lease, trees, record_bytes,
       storage::HintLedger(config.hint_bytes_max, identity.hints), identity.damaged, changes);
   store->ReportSizesTo(sizes);
+  store->ReportTableRowsTo(std::bind_front(&ShardHost::TableRowChanged, setting.host));
   return store;
 }
 

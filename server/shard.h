@@ -65,6 +65,8 @@ class ShardHost {
   virtual void Tell(wire::Publication publication) = 0;
   // The key was deleted to keep its bucket within its size limit.
   virtual void Evicted(std::string_view bucket, std::string_view key) = 0;
+  // As storage::Store::ReportTableRowsTo.
+  virtual void TableRowChanged(std::string_view key, std::string_view record) = 0;
   // A verb of the cluster's has ended.
   virtual void ClusterStored(const storage::StoreResult& result) = 0;
 };

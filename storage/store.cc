@@ -402,6 +402,7 @@ void Store::StageWrite(const Call& call, Found* found) {
   const bool is_change =
       place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
   if (changes_ != nullptr && is_change) changes_->Note(place.key);
+  if (table_rows_ && is_change && IsOrderedKey(place.key)) table_rows_(place.key, record);
   if (is_change && IsForeignJoin(verb) && !ChunkIn(place.key).empty() && record != stored.record) {
     staged_.back().chunk_changed = place.key;
   }

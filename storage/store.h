@@ -18,12 +18,14 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -128,6 +130,10 @@ class Store {
 
   // Keeps `sizes` current from now on, which must outlive the store.
   void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
+  // Calls `observer` with each row of a table that is about to change, whoever has brought the
+  // change. It must not call the store.
+  using RowObserver = std::function<void(std::string_view key, std::string_view record)>;
+  void ReportTableRowsTo(RowObserver observer) { table_rows_ = std::move(observer); }
 
   // Verbs executed and not yet known durable: what a bound on memory is set on.
   size_t waiting() const { return staged_.size() + unsynced_.size(); }
@@ -306,6 +312,7 @@ class Store {
   bool spares_caches_ = false;
   bool stores_patches_ = false;
   RecordSizes* sizes_ = nullptr;  // null: nobody asks
+  RowObserver table_rows_;        // likewise
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs
   // that follow on the same key; and the verbs that wait for it.

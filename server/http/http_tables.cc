@@ -69,6 +69,9 @@ std::string HttpTables::Metrics() const {
   page.Counter("eddy_table_items_expired_total",
                "Items of tables that this node has deleted because their TTL had passed.",
                counters.items_expired);
+  page.Counter("eddy_table_rows_walked_total",
+               "Rows that this node has read in search of expired items and stale index entries.",
+               counters.rows_walked);
   page.Counter("eddy_table_items_backfilled_total",
                "Items that this node has visited to build an index.", counters.items_backfilled);
   page.Counter(

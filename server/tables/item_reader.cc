@@ -310,6 +310,7 @@ Task<Result<ItemPage>> ItemReader::Walk(PageRequest request, RowRange* range) {
   const Task<Status> taking = TakeRows(&filling, range, list);
   const Status taken = co_await taking;
   if (!taken) co_return std::unexpected(taken.error());
+  filling.page.skipped = filling.skipped;
   co_return std::move(filling.page);
 }
 

@@ -37,6 +37,7 @@ struct ItemPage {
 
   std::vector<std::string> items;
   std::string last_key = {};  // the `start` of the next page; empty: the end was reached
+  size_t skipped = 0;         // rows without an item; only Walk sets it
 };
 
 struct ScanSegment {

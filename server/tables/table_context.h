@@ -24,6 +24,7 @@ class TableContext {
     uint64_t entries_removed = 0;
     uint64_t stale_entries = 0;  // that a read of an index has skipped
     uint64_t items_expired = 0;
+    uint64_t rows_walked = 0;
     uint64_t items_backfilled = 0;
     uint64_t unrecognized_retries = 0;  // of writes to global tables, which run again
   };

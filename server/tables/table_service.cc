@@ -7,7 +7,10 @@ namespace eddy::server {
 TableService::TableService(TableHost* host, Duration deadline, Random random)
     : context_(host, deadline, random) {}
 
-void TableService::Follow(const cluster::Settings& settings) { catalogue_.Follow(settings); }
+void TableService::Follow(const cluster::Settings& settings) {
+  catalogue_.Follow(settings);
+  if (!is_stopping_) walk_.Follow();
+}
 
 void TableService::Tick() {
   context_.Tick();

@@ -24,6 +24,8 @@ class TableService {
 
   // Requires that the node has the buckets of these settings.
   void Follow(const cluster::Settings& settings);
+  // As storage::Store::ReportTableRowsTo.
+  void RowChanged(std::string_view key, std::string_view record) { walk_.RowChanged(key, record); }
   void Tick();
   // Ends the background work.
   void BeginStop();

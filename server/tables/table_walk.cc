@@ -2,115 +2,267 @@
 
 #include <algorithm>
 #include <chrono>
-#include <utility>
-#include <vector>
+#include <cstdint>
 
 #include "model/tables/number.h"
+#include "model/tables/stored_item.h"
+#include "ring/token.h"
+#include "storage/key.h"
+#include "storage/record_codec.h"
 
 namespace eddy::server {
 
 namespace {
 
-constexpr int kPausePerReading = 99;
-constexpr std::chrono::seconds kWalkPauseMin{1};
+constexpr size_t kSchedulesBytesMax = 4 * 1024 * 1024;
+constexpr size_t kRunningJobsMax = 4;
+constexpr std::chrono::milliseconds kJobTurn{200};
+constexpr std::chrono::seconds kWalkRetryPause{2};
+// The other replicas leave an item to the first one for so long, which may not know of it.
+constexpr std::chrono::seconds kFirstReplicaLead{10};
+// Items are read again only as a precaution. Stale entries are rare, and harmless while they stay.
+constexpr std::chrono::hours kItemsReadEvery{24};
+constexpr std::chrono::hours kEntriesReadEvery{1};
 
-// As in DynamoDB, a time more than five years ago is taken for something else, such as a counter.
-bool HasExpired(tables::Value expiry, WallTime now) {
-  if (expiry.type() != tables::Type::kNumber) return false;
+// For each second, and for all tables together.
+constexpr Duration kItemsBudget = std::chrono::milliseconds(4);
+constexpr Duration kEntriesBudget = std::chrono::milliseconds(1);
+// With this, a small table is read at once.
+constexpr Duration kFirstBudget = std::chrono::milliseconds(40);
+// Items have to go as fast as they come, so each delete pays for finding the next ones.
+constexpr Duration kBudgetPerDelete = std::chrono::milliseconds(2);
+constexpr Duration kSavedBudgetMax = std::chrono::seconds(30);
+
+// An estimate of the CPU time of all replicas. The time that a page takes would also count waits
+// for the network, the disk and other clients.
+Duration CostOfPage(const ItemPage& page, bool is_index) {
+  constexpr size_t kPageMicroseconds = 300;
+  constexpr size_t kBytesPerMicrosecond = 50;
+  const size_t row_microseconds = is_index ? 150 : 25;
+  size_t bytes = 0;
+  for (const std::string& item : page.items) bytes += item.size();
+  return std::chrono::microseconds(kPageMicroseconds + bytes / kBytesPerMicrosecond +
+                                   (page.items.size() + page.skipped) * row_microseconds);
+}
+
+// From when the item counts as expired. As in DynamoDB, a time more than five years ago is taken for
+// something else, such as a counter.
+std::optional<WallTime> ExpiryOfItem(const insight::Table& table, tables::Value item,
+                                     WallTime now) {
+  const tables::Value expiry = item.Find(table.ttl_attribute);
+  if (expiry.type() != tables::Type::kNumber) return std::nullopt;
   const auto seconds = [](WallTime time) {
     return time.time_since_epoch() / std::chrono::seconds(1);
   };
   const std::optional<int64_t> at = tables::WholePartOf(expiry.payload());
-  return at && *at < seconds(now) && *at > seconds(now - std::chrono::years(5));
+  if (!at || *at <= seconds(now - std::chrono::years(5)) || *at >= seconds(WallTime::max())) {
+    return std::nullopt;
+  }
+  return WallTime(std::chrono::seconds(*at + 1));
 }
 
 }  // namespace
 
-void TableWalk::Tick() {
-  const MonotonicTime now = context_.now().monotonic;
-  for (Pass* const pass : {&expiry_, &tidying_}) {
-    if (pass->task && pass->task->done()) {
-      pass->task.reset();
-      // Stale entries are rare, and harmless while they stay.
-      const Duration least = pass->expires ? kWalkPauseMin : 30 * context_.deadline();
-      pass->due_at = now + std::max(std::exchange(pass->owed, {}), least);
+void TableWalk::Follow() {
+  const WallTime now = context_.now().wall;
+  auto before = std::exchange(jobs_, {});
+  const auto keep = [&](const std::string& bucket, PageRequest request, WallTime first_read) {
+    const auto known = before.find(bucket);
+    if (known != before.end() &&
+        known->second.request.table->ttl_attribute == request.table->ttl_attribute) {
+      jobs_.insert(before.extract(known));
     }
-    if (!pass->task && now >= pass->due_at) pass->task.emplace(Run(pass));
+    const auto [job, is_new] = jobs_.try_emplace(bucket, bucket, first_read);
+    job->second.request = std::move(request);
+    if (is_new && job->second.expires()) job->second.budget = kFirstBudget;
+  };
+  size_t expiring = 0;
+  for (const auto& [name, table] : catalogue_.tables()) {
+    if (!table->ttl_attribute.empty()) {
+      ++expiring;
+      keep(table->Bucket(), {.table = table}, WallTime());
+    }
+    if (!catalogue_.IsLinearizable(*table)) continue;
+    for (const insight::TableIndex& index : table->indexes) {
+      // Each entry takes a read of its item, so a whole page would be a burst of work.
+      constexpr uint32_t kEntries = 32;
+      if (index.id == 0) continue;
+      keep(table->BucketOfIndex(index.id), {.table = table, .index = &index, .limit = kEntries},
+           now + std::chrono::ceil<std::chrono::seconds>(30 * context_.deadline()));
+    }
   }
+  for (auto& [bucket, job] : jobs_) {
+    if (job.expires()) job.schedule.SetBytesMax(kSchedulesBytesMax / expiring);
+  }
+  std::erase_if(waiting_, [&](const Job* job) { return before.contains(job->bucket); });
+  std::erase_if(running_, [&](const auto& run) { return before.contains(run.first->bucket); });
 }
 
 void TableWalk::Stop() {
-  expiry_.task.reset();
-  tidying_.task.reset();
+  running_.clear();
+  waiting_.clear();
+  jobs_.clear();
 }
 
-Task<Status> TableWalk::Run(Pass* pass) {
-  std::vector<PageRequest> requests;
-  for (const auto& [name, table] : catalogue_.tables()) {
-    if (pass->expires && !table->ttl_attribute.empty()) requests.push_back({.table = table});
-    if (pass->expires || !catalogue_.IsLinearizable(*table)) continue;
-    for (const insight::TableIndex& index : table->indexes) {
-      if (index.id != 0) requests.push_back({.table = table, .index = &index});
+void TableWalk::RowChanged(std::string_view key, std::string_view record) {
+  const auto found = jobs_.find(storage::BucketIn(key));
+  if (found == jobs_.end() || !found->second.expires()) return;
+  const Result<storage::RecordKey> row = storage::DecodeKey(key);
+  if (!row) return;
+  Job& job = found->second;
+  job.schedule.Remove(row->key);
+  const auto note = [&](std::string_view value) {
+    const tables::Value item = tables::StoredItem(value).item();
+    if (const auto at = ExpiryOfItem(*job.request.table, item, context_.now().wall)) {
+      Schedule(&job, row->key, *at);
     }
+  };
+  if (const auto value = storage::OnlyValueIn(record)) return note(*value);
+  if (const Result<lattice::Record> decoded = storage::DecodeRecord(record)) {
+    for (const lattice::Sibling& sibling : decoded->siblings()) note(sibling.value);
   }
-  for (const PageRequest& request : requests) {
-    const Task<Status> visit = Visit(pass, request);
-    static_cast<void>(co_await visit);
-  }
-  co_return Status();
 }
 
-Task<Status> TableWalk::Visit(Pass* pass, PageRequest request) {
-  const insight::Table& table = *request.table;
-  const std::string bucket =
-      pass->expires ? table.Bucket() : table.BucketOfIndex(request.index->id);
-  const unsigned partition_bits = context_.host().front().layout().partition_bits();
-  for (ring::PartitionId partition; partition.value < ring::PartitionCount(partition_bits);
-       ++partition.value) {
-    RowRange range = RowRange::OfTokens(bucket, ring::TokensOf(partition, partition_bits));
-    while (!range.empty() && context_.host().Tends(bucket, partition)) {
-      const MonotonicTime begun_at = context_.now().monotonic;
-      const auto walked = reader_.Walk(request, &range);
-      Result<ItemPage> page = co_await walked;
-      // A page that has waited for a failed node has kept nobody busy.
-      const Duration took =
-          std::min<Duration>(context_.now().monotonic - begun_at, kWalkPauseMin / 10);
-      const TableRef current = catalogue_.Find(table.name);
-      if (current == nullptr || current->id != table.id ||
-          (pass->expires && current->ttl_attribute != table.ttl_attribute)) {
-        co_return Status();
-      }
-      // The next pass comes back to the partition.
-      if (!page) break;
-      size_t expired = 0;
-      if (pass->expires) {
-        const Task<size_t> expiry = Expire(current, *std::move(page));
-        expired = co_await expiry;
-      }
-      // Items have to go as fast as they come, so only reading in vain earns a pause.
-      if (expired == 0) pass->owed += kPausePerReading * took;
-      if (pass->owed < kWalkPauseMin) continue;
-      const Future<bool> pause = context_.Pause(std::exchange(pass->owed, {}));
-      co_await pause;
+void TableWalk::Schedule(Job* job, std::string_view key, WallTime due_at, bool is_overdue) {
+  const ring::PartitionId partition =
+      context_.host().front().layout().PartitionOf(ring::TokenOf(job->bucket, key));
+  job->schedule.Add(key, {.due_at = due_at, .partition = partition, .is_overdue = is_overdue});
+}
+
+void TableWalk::Tick() {
+  std::erase_if(running_, [this](const auto& run) {
+    if (!run.second.done()) return false;
+    run.first->is_active = HasWork(*run.first);
+    if (run.first->is_active) waiting_.push_back(run.first);
+    return true;
+  });
+  if (context_.now().monotonic >= review_at_) Review();
+  for (; !waiting_.empty() && running_.size() < kRunningJobsMax; waiting_.pop_front()) {
+    running_.emplace_back(waiting_.front(), RunTurn(waiting_.front()));
+  }
+}
+
+void TableWalk::Review() {
+  review_at_ = context_.now().monotonic + std::chrono::seconds(1);
+  tended_.clear();
+  for (const bool expires : {true, false}) {
+    std::vector<Job*> needy;
+    for (auto& [bucket, job] : jobs_) {
+      if (job.expires() == expires && job.budget <= Duration::zero() && WantsToRead(job))
+        needy.push_back(&job);
     }
+    const Duration budget = expires ? kItemsBudget : kEntriesBudget;
+    for (Job* const job : needy) job->budget += std::max(budget / std::ssize(needy), Duration(1));
   }
-  co_return Status();
+  for (auto& [bucket, job] : jobs_) {
+    if (job.is_active || !HasWork(job)) continue;
+    job.is_active = true;
+    waiting_.push_back(&job);
+  }
 }
 
-Task<size_t> TableWalk::Expire(TableRef table, ItemPage page) {
+const std::vector<bool>& TableWalk::TendedBy(const Job& job) {
+  std::vector<bool>& tended = tended_[job.request.table->parent];
+  const uint32_t partitions = context_.host().front().layout().partition_count();
+  for (auto number = static_cast<uint32_t>(tended.size()); number < partitions; ++number) {
+    tended.push_back(context_.host().Tends(job.bucket, {number}));
+  }
+  return tended;
+}
+
+bool TableWalk::WantsToRead(const Job& job) {
+  return !job.rest.empty() || job.schedule.DuePartition(context_.now().wall, TendedBy(job));
+}
+
+bool TableWalk::HasWork(const Job& job) {
+  return job.schedule.HasDueItem(context_.now().wall) ||
+         (job.budget > Duration::zero() && WantsToRead(job));
+}
+
+Task<bool> TableWalk::RunTurn(Job* job) {
+  const MonotonicTime until = context_.now().monotonic + kJobTurn;
+  while (context_.now().monotonic < until && HasWork(*job)) {
+    const Task<bool> expiry = ExpireDueItems(job);
+    co_await expiry;
+    if (job->budget <= Duration::zero()) continue;
+    const Task<bool> reading = ReadPage(job);
+    co_await reading;
+  }
+  co_return true;
+}
+
+Task<bool> TableWalk::ExpireDueItems(Job* job) {
+  // Items may have 400 KB each.
+  constexpr size_t kAtOnce = 32;
   const WallTime now = context_.now().wall;
-  std::vector<Task<Result<tables::ItemResult>>> deletes;
-  for (std::string& item : page.items) {
-    if (!HasExpired(tables::Value(item).Find(table->ttl_attribute), now)) continue;
-    deletes.push_back(writer_.Expire(table, std::move(item)));
+  std::vector<Task<bool>> deletes;
+  while (deletes.size() < kAtOnce && job->schedule.HasDueItem(now)) {
+    auto [key, item] = job->schedule.TakeItem();
+    if (item.is_overdue || context_.host().Tends(job->bucket, item.partition)) {
+      deletes.push_back(ReadAndExpire(job, std::move(key)));
+    } else {
+      Schedule(job, key, now + kFirstReplicaLead, /*is_overdue=*/true);
+    }
   }
-  size_t deleted = 0;
-  for (const Task<Result<tables::ItemResult>>& each : deletes) {
-    const Result<tables::ItemResult> result = co_await each;
-    if (result && result->outcome == tables::ItemResult::Outcome::kDone) ++deleted;
+  for (const Task<bool>& each : deletes) co_await each;
+  co_return true;
+}
+
+Task<bool> TableWalk::ReadPage(Job* job) {
+  if (job->rest.empty()) {
+    const WallTime now = context_.now().wall;
+    const auto due = job->schedule.DuePartition(now, TendedBy(*job));
+    if (!due) co_return true;
+    const unsigned partition_bits = context_.host().front().layout().partition_bits();
+    job->partition = *due;
+    job->rest = RowRange::OfTokens(job->bucket, ring::TokensOf(*due, partition_bits));
+    job->schedule.BeginRead(*due, now + (job->expires() ? kItemsReadEvery : kEntriesReadEvery));
   }
-  context_.counters().items_expired += deleted;
-  co_return deleted;
+  const auto walked = reader_.Walk(job->request, &job->rest);
+  Result<ItemPage> page = co_await walked;
+  if (!page) {
+    job->rest = RowRange();
+    job->schedule.ReadBy(job->partition, context_.now().wall + kWalkRetryPause);
+    page = ItemPage();
+  }
+  job->budget -= CostOfPage(*page, !job->expires());
+  context_.counters().rows_walked += page->items.size() + page->skipped;
+  if (!job->expires()) co_return true;
+  std::vector<Task<bool>> deletes;
+  for (std::string& item : page->items) deletes.push_back(Expire(job, std::move(item)));
+  for (const Task<bool>& each : deletes) co_await each;
+  co_return true;
+}
+
+Task<bool> TableWalk::ReadAndExpire(Job* job, std::string key) {
+  const auto reading = reader_.Get({job->request.table, key});
+  Result<std::string> item = co_await reading;
+  if (!item) {
+    Schedule(job, key, context_.now().wall + kWalkRetryPause);
+    co_return true;
+  }
+  const Task<bool> expiry = Expire(job, *std::move(item));
+  co_return co_await expiry;
+}
+
+Task<bool> TableWalk::Expire(Job* job, std::string item) {
+  const TableRef table = job->request.table;
+  const auto at = ExpiryOfItem(*table, tables::Value(item), context_.now().wall);
+  const auto key = at ? tables::KeyOf(table->keys, tables::Value(item)) : std::nullopt;
+  if (!key) co_return true;
+  if (*at > context_.now().wall) {
+    Schedule(job, *key, *at);
+    co_return true;
+  }
+  const auto deleting = writer_.Expire(table, std::move(item));
+  const Result<tables::ItemResult> result = co_await deleting;
+  if (result && result->outcome == tables::ItemResult::Outcome::kDone) {
+    ++context_.counters().items_expired;
+    job->budget = std::min(job->budget + kBudgetPerDelete, kSavedBudgetMax);
+  } else {
+    Schedule(job, *key, context_.now().wall + kWalkRetryPause);
+  }
+  co_return true;
 }
 
 }  // namespace eddy::server

@@ -111,10 +111,14 @@ bool SimNode::Start() {
   const bool loses_bases = setting_.bug == PlantedBug::kPatchBaseLost;
   const bool has_cache = setting_.bug == PlantedBug::kNone || loses_bases;
   if (loses_bases) engine_.LoseBasesOfPatches();
-  turns_.emplace(this, std::make_unique<storage::Store>(
-                           &engine_, identity->lease, &*trees_, has_cache ? kRecordCacheBytes : 0,
-                           storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints),
-                           identity->damaged, &*changes_));
+  auto store = std::make_unique<storage::Store>(
+      &engine_, identity->lease, &*trees_, has_cache ? kRecordCacheBytes : 0,
+      storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints), identity->damaged,
+      &*changes_);
+  store->ReportTableRowsTo([this](std::string_view key, std::string_view record) {
+    if (tables_) tables_->service().RowChanged(key, record);
+  });
+  turns_.emplace(this, std::move(store));
   turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
   turns_->UseFormat(cluster_->View().common_format);
   node::NodeOptions options = setting_.plan->node;
