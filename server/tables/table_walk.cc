@@ -9,6 +9,7 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::server {
 
@@ -28,7 +29,7 @@ constexpr std::chrono::hours kEntriesReadEvery{1};
 constexpr Duration kItemsBudget = std::chrono::milliseconds(4);
 constexpr Duration kEntriesBudget = std::chrono::milliseconds(1);
 // With this, a small table is read at once.
-constexpr Duration kFirstBudget = std::chrono::milliseconds(40);
+constexpr Duration kFirstBudget = std::chrono::milliseconds(55);
 // Items have to go as fast as they come, so each delete pays for finding the next ones.
 constexpr Duration kBudgetPerDelete = std::chrono::milliseconds(2);
 constexpr Duration kSavedBudgetMax = std::chrono::seconds(30);
@@ -36,7 +37,7 @@ constexpr Duration kSavedBudgetMax = std::chrono::seconds(30);
 // An estimate of the CPU time of all replicas. The time that a page takes would also count waits
 // for the network, the disk and other clients.
 Duration CostOfPage(const ItemPage& page, bool is_index) {
-  constexpr size_t kPageMicroseconds = 300;
+  constexpr size_t kPageMicroseconds = 200;
   constexpr size_t kBytesPerMicrosecond = 50;
   const size_t row_microseconds = is_index ? 150 : 25;
   size_t bytes = 0;
@@ -108,7 +109,8 @@ void TableWalk::RowChanged(std::string_view key, std::string_view record) {
   const auto found = jobs_.find(storage::BucketIn(key));
   if (found == jobs_.end() || !found->second.expires()) return;
   const Result<storage::RecordKey> row = storage::DecodeKey(key);
-  if (!row) return;
+  const Result<storage::Voted> voted = storage::DecodeVoted(record);
+  if (!row || !voted) return;
   Job& job = found->second;
   job.schedule.Remove(row->key);
   const auto note = [&](std::string_view value) {
@@ -117,8 +119,8 @@ void TableWalk::RowChanged(std::string_view key, std::string_view record) {
       Schedule(&job, row->key, *at);
     }
   };
-  if (const auto value = storage::OnlyValueIn(record)) return note(*value);
-  if (const Result<lattice::Record> decoded = storage::DecodeRecord(record)) {
+  if (const auto value = storage::OnlyValueIn(voted->record)) return note(*value);
+  if (const Result<lattice::Record> decoded = storage::DecodeRecord(voted->record)) {
     for (const lattice::Sibling& sibling : decoded->siblings()) note(sibling.value);
   }
 }

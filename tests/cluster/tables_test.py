@@ -48,6 +48,19 @@ class TablesCase(unittest.TestCase):
         return all_items(self.other.query, TableName=table, KeyConditionExpression=condition,
                          ExpressionAttributeValues=typed(values), **more)
 
+    def attempts(self, operation, request, *numbers):
+        """The statuses of these attempts, through changing nodes. All have the same invocation id."""
+        return [support.post(self.cluster.nodes[next(NUMBERS) % 3].address, operation, request,
+                             {"amz-sdk-invocation-id": "pinned", "amz-sdk-request": "attempt=%d" % number})[0] for number in numbers]
+
+    def metric(self, name):
+        """The sum over all nodes."""
+        total = 0
+        for node in self.cluster.nodes:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(support.endpoint(node) + "/metrics") as page:
+                total += sum(int(line.split()[1]) for line in page if line.startswith(name.encode()))
+        return total
+
     def assert_fails(self, code, call, **request):
         reply = error_of(call, **request)
         self.assertEqual(reply["Error"]["Code"], code, reply)
@@ -253,6 +266,44 @@ class TablesTest(TablesCase):
             self.assertEqual(support.post(node.address, "CreateTable", creation, headers)[0], 200)
         self.assertEqual(support.post(self.node.address, "UpdateItem", request, {"amz-sdk-invocation-id": str(uuid.uuid4())})[0], 400)
 
+    def test_a_repeated_invocation_id_drops_no_write_and_grants_no_lock_twice(self):
+        for more in ({}, {"index_keys": ("holder",), "GlobalSecondaryIndexes": [index("held", "holder")]}):
+            name, item = self.table("id", **more), {"id": "lock", "holder": "worker"}
+            put = {"TableName": name, "Item": typed(item), "ConditionExpression": "attribute_not_exists(id)"}
+            for operation, request in (("PutItem", put), ("TransactWriteItems", {"TransactItems": [{"Put": put}]}),
+                                       ("BatchWriteItem", {"RequestItems": {name: [{"PutRequest": {"Item": typed(item)}}]}})):
+                with self.subTest(operation=operation, has_index=bool(more)):
+                    for _ in range(2):
+                        self.db.delete_item(TableName=name, Key=typed({"id": "lock"}))
+                        self.assertEqual(self.attempts(operation, request, 1, 2), [200, 200])
+                        self.assertEqual(self.get(name, id="lock"), item)
+                    if operation != "BatchWriteItem":
+                        self.assertEqual(self.attempts(operation, request, 1, 2), [400, 400])
+
+    def test_an_attempt_that_a_later_one_has_overtaken_neither_runs_nor_succeeds(self):
+        name = self.table("id")
+        add = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}
+        self.assertEqual(self.attempts("UpdateItem", add, 2, 1, 3), [200, 500, 200])
+        self.assertEqual(self.attempts("TransactWriteItems", {"TransactItems": [{"Update": add}]}, 2, 1, 3), [200, 500, 200])
+        self.assertEqual(self.get(name, id="a")["n"], 2)
+
+    def test_retries_of_the_sdks_for_php_and_java_take_effect_once(self):
+        name = self.table("id")
+        add = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}
+        for sdk, retry in itertools.product(("aws-sdk", "amz-sdk"), ("0/0", "1/25", "2/50")):
+            support.post(self.node.address, "UpdateItem", add, {sdk + "-invocation-id": sdk, sdk + "-retry": retry})
+        self.assertEqual(self.get(name, id="a")["n"], 2)
+
+    def test_a_change_of_a_table_tells_its_retry_from_a_new_request(self):
+        table = {"TableName": "retried"}
+        creation = {**table, "KeySchema": support.key_schema("id"), "AttributeDefinitions": support.definitions("id"),
+                    "BillingMode": "PAY_PER_REQUEST"}
+        expiry = {**table, "TimeToLiveSpecification": {"Enabled": True, "AttributeName": "ends"}}
+        for operation, request in (("CreateTable", creation), ("UpdateTimeToLive", expiry), ("DeleteTable", table)):
+            self.assertEqual(self.attempts(operation, request, 1, 2, 1), [200, 200, 400], operation)
+        self.assertEqual(self.attempts("CreateTable", creation, 1) + self.attempts("DeleteTable", table, 3), [200, 200])
+        self.assertIn("retried", self.db.list_tables()["TableNames"])
+
     def test_items_expire_and_leave_their_indexes(self):
         name, now = self.table("id", index_keys=("kind",), GlobalSecondaryIndexes=[index("kinds", "kind")]), int(time.time())
         times = {"expired": now - 5, "later": now + 3600, "ancient": 1, "text": str(now - 5)}
@@ -335,6 +386,21 @@ class ConflictTest(TablesCase):
         with ThreadPoolExecutor(8) as threads:
             self.assertEqual(list(threads.map(self.transact, transactions)), [(200, {})] * 8)
         self.assertEqual([self.get(name, id=id)["n"] for id in "ab"], [8, 8])
+
+
+class ExpiryTest(TablesCase):
+    def test_a_table_is_read_once_and_later_items_expire_without_reading_it(self):
+        name, later = self.table("id:N"), int(time.time()) + 3600
+        self.load(name, [{"id": id, "ends": later} for id in range(100)])
+        self.db.update_time_to_live(TableName=name, TimeToLiveSpecification={"Enabled": True, "AttributeName": "ends"})
+        harness.wait_until(lambda: self.metric("eddy_table_rows_walked_total") >= 100, "the table to be read")
+        walked, soon = self.metric("eddy_table_rows_walked_total"), int(time.time()) + 1
+        self.load(name, [{"id": id, "ends": soon} for id in range(3)])
+        self.db.transact_write_items(TransactItems=[{"Put": {"TableName": name, "Item": typed({"id": id, "ends": ends})}}
+                                                    for id, ends in ((0, later), (3, soon))])
+        harness.wait_until(lambda: not any(self.get(name, id=id) for id in (1, 2, 3)), "the items to expire")
+        self.assertEqual(self.metric("eddy_table_rows_walked_total"), walked)
+        self.assertEqual(len(all_items(self.db.scan, TableName=name)), 97)
 
 
 class KilledNodeTest(TablesCase):
@@ -421,7 +487,11 @@ class NoQuorumTest(TablesCase):
         for node in self.cluster.nodes[1:]:
             node.kill()
         reads = {"GetItem": item, "Scan": {"TableName": name}, "BatchGetItem": {"RequestItems": {name: {"Keys": [key]}}},
-                 "TransactGetItems": {"TransactItems": [{"Get": item}]}}
+                 "TransactGetItems": {"TransactItems": [{"Get": item}]}, "ListTables": {}}
+        # The others may have created it.
+        unknown = {"TableName": "unknown"}
+        reads |= {"DescribeTable": unknown, "DescribeContinuousBackups": unknown, "DeleteTable": unknown,
+                  "PutItem": {**unknown, "Item": key}}
         writes = {"DeleteItem": item, "BatchWriteItem": {"RequestItems": {name: [{"DeleteRequest": {"Key": key}}]}},
                   "TransactWriteItems": {"TransactItems": [{"Delete": item}]}}
         with ThreadPoolExecutor(len(reads) + len(writes)) as pool:

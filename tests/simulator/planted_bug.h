@@ -178,7 +178,8 @@ enum class PlantedBug : uint8_t {
   kExpiryUnconditional,      // TTL deletes an item that has been renewed since it was read
   kExpiryNever,              // TTL deletes nothing
   kRetryRunsAgain,           // an item does not remember invocations
-  kRefusalUnrecorded,        // a retry whose condition fails lets an earlier attempt succeed
+  kRefusalUnrecorded,        // a retry passes for a first attempt, whose refusal is not recorded
+  kRepeatedIdIsRetry,        // a new request gets the reply of an earlier one with its id
   kTokenForgotten,           // a transaction does not find its idempotency token
   kTokenOutsideTransaction,  // a token is recorded before its transaction runs
   kTransactionTorn,          // a transaction leaves out its second write
@@ -365,6 +366,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "expiry-never",
                         "retry-runs-again",
                         "refusal-unrecorded",
+                        "repeated-id-is-retry",
                         "token-forgotten",
                         "token-outside-transaction",
                         "transaction-torn",

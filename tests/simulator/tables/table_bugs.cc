@@ -6,6 +6,7 @@
 
 #include "base/ordered_bucket.h"
 #include "base/words.h"
+#include "model/tables/attempt.h"
 #include "model/types/key_steps.h"
 #include "model/types/reply.h"
 #include "node/requests/item_list.h"
@@ -206,6 +207,7 @@ bool TableBugs::PlantInCommand(tables::ItemCommand* command, Done* done) {
   if (bug_ == PlantedBug::kExpiryUnconditional && expires) condition.reset();
   if (bug_ == PlantedBug::kRetryRunsAgain) command->header.invocation = {};
   if (bug_ == PlantedBug::kRefusalUnrecorded) command->header.attempt = 1;
+  if (bug_ == PlantedBug::kRepeatedIdIsRetry) command->header.attempt = tables::kUnnumberedRetry;
   if (bug_ == PlantedBug::kOldDefinitionAccepted) command->header.known_id = UINT64_MAX;
   if (bug_ == PlantedBug::kInheritEventual) command->is_global = false;
   if (bug_ == PlantedBug::kCleanByRead && command->kind == Kind::kFence &&

@@ -63,8 +63,9 @@ class TableClients {
 
   struct Item {
     std::vector<ItemOperation> history = {};
-    uint64_t last_seen = 0;  // its writer
-    size_t writes = 0;       // that have begun
+    RequestId spent_invocation = {};  // of a write that was answered at its first attempt
+    uint64_t last_seen = 0;           // its writer
+    size_t writes = 0;                // that have begun
     size_t unknown_writes = 0;
     // By number, `writes` when it began; some may have ended.
     std::map<uint64_t, size_t> open_writes = {};

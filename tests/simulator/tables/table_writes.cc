@@ -133,13 +133,20 @@ server::Task<bool> TableClients::Retry(std::vector<Part> parts) {
   if (parts.size() > 1 && random_.Chance(1, 2)) token = {std::to_string(number), {number, 0}};
   const bool is_named = !invocation.id.IsNone();
 
+  // Ids can repeat. Such a write has one attempt, because after a lost first attempt nobody could
+  // tell its retry from one of the earlier write.
+  RequestId& spent = items_[parts.front().item].spent_invocation;
+  const bool repeats_id = number % 4 == 0 && !spent.IsNone();
+  if (repeats_id) invocation.id = std::exchange(spent, {});
+
   bool may_be_done = false;
-  for (; invocation.attempt <= kAttemptsMax; ++invocation.attempt) {
+  for (; invocation.attempt <= (repeats_id ? 1 : kAttemptsMax); ++invocation.attempt) {
     const auto sent = Attempt(parts, invocation, token);
     const Result<server::TransactionResult> result = co_await sent;
     // A token alone does not keep an earlier attempt from committing after a cancellation.
     if (result && (is_named || !may_be_done || result->outcome != TransactionOutcome::kCanceled)) {
       if (may_be_done) ++counters_["table_writes_repeated"];
+      if (invocation.attempt == 1) spent = invocation.id;
       NoteResult(std::move(parts), *result);
       co_return true;
     }
