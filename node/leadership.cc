@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.h"
+
 namespace eddy::node {
 
 namespace {
@@ -73,9 +75,19 @@ bool Leadership::MayLead(const Placement& placement) const {
   });
 }
 
-uint64_t Leadership::Begin(MonotonicTime deadline) {
-  commands_.push_back({deadline});
+uint64_t Leadership::Begin(MonotonicTime deadline, std::string_view database) {
+  commands_.push_back(
+      {.deadline = deadline, .database_hash = database.empty() ? 0 : Hash64(database)});
   return next_ticket() - 1;
+}
+
+bool Leadership::HaveEndedBefore(uint64_t ticket, std::string_view database) const {
+  const uint64_t hash = Hash64(database);
+  for (uint64_t earlier = first_ticket_; earlier < ticket; ++earlier) {
+    const Command& command = commands_[earlier - first_ticket_];
+    if (!command.ended && command.database_hash == hash) return false;
+  }
+  return true;
 }
 
 void Leadership::End(uint64_t ticket) {

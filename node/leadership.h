@@ -17,6 +17,7 @@
 #include <deque>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/time.h"
@@ -56,11 +57,13 @@ class Leadership {
   bool MayLead(const Placement& placement) const;
   bool resigning() const { return wanted_.fitness < announced_.fitness; }
   // A handover waits for a command from Begin until End or its deadline. End ignores 0, and a
-  // ticket that has ended.
-  uint64_t Begin(MonotonicTime deadline);
+  // ticket that has ended. `database`: its bucket, if that is a colocated one.
+  uint64_t Begin(MonotonicTime deadline, std::string_view database = {});
   void End(uint64_t ticket);
   uint64_t next_ticket() const { return first_ticket_ + commands_.size(); }
   bool HaveEndedBefore(uint64_t ticket) const { return first_ticket_ >= ticket; }
+  // Likewise, for the commands of one colocated database.
+  bool HaveEndedBefore(uint64_t ticket, std::string_view database) const;
 
   // These take effect on the others with the next Advance.
   void Want(const Standing& standing) { wanted_ = standing; }
@@ -92,6 +95,7 @@ class Leadership {
   };
   struct Command {
     MonotonicTime deadline;
+    uint64_t database_hash = 0;
     bool ended = false;
   };
 

@@ -164,7 +164,14 @@ const Staleness& Node::staleness() const { return core_->staleness; }
 
 std::string_view Node::WhyApart() const {
   for (const PeerIndex member : core_->topology.others()) {
-    if (!core_->peers.Reachable(member) || core_->peers.Silent(member)) return "a member is away";
+    if (core_->peers.Silent(member)) return "a member is away";
+  }
+  return WhyUnhealthy();
+}
+
+std::string_view Node::WhyUnhealthy() const {
+  for (const PeerIndex member : core_->topology.others()) {
+    if (!core_->peers.Reachable(member) || core_->peers.Suspect(member)) return "a member is away";
   }
   if (!core_->hints.empty()) return "hints wait";
   return core_->topology.settled() ? "" : "data moves";

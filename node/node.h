@@ -351,6 +351,9 @@ class Node {
   const Staleness& staleness() const;
   // Why replicas may be further apart than that says, for people; empty: no reason is known.
   std::string_view WhyApart() const;
+  // Likewise, but a member that has only answered late is no reason. That mark steers reads away
+  // from the member, and can therefore outlast the delay for long.
+  std::string_view WhyUnhealthy() const;
   // Totals since the start, by stable name.
   std::vector<wire::Counter> Counters() const;
 

@@ -87,12 +87,13 @@ void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRe
 
 void DatabaseLogs::BeginConversion(std::string database, const Leadership& leadership) {
   const uint64_t ticket = leadership.next_ticket();
-  if (!leadership.HaveEndedBefore(ticket)) conversions_[std::move(database)] = ticket;
+  if (!leadership.HaveEndedBefore(ticket, database)) conversions_[std::move(database)] = ticket;
 }
 
 void DatabaseLogs::EndConversions(const Leadership& leadership) {
-  std::erase_if(conversions_,
-                [&](const auto& each) { return leadership.HaveEndedBefore(each.second); });
+  std::erase_if(conversions_, [&](const auto& each) {
+    return leadership.HaveEndedBefore(each.second, each.first);
+  });
 }
 
 void DatabaseLogs::NotePromise(std::string_view key) {

@@ -149,7 +149,8 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
   // A handover does not wait for a vote in several regions, which is safe with two leaders.
   if ((needs_leader || target.has_home) && *to == kSelf && !target.placement.votes_across_regions) {
     leadership_.End(origin->ticket);
-    origin->ticket = leadership_.Begin(deadline);
+    origin->ticket =
+        leadership_.Begin(deadline, target.colocated ? request->bucket : std::string_view());
   }
   return to;
 }

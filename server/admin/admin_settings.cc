@@ -220,7 +220,7 @@ Status CheckConversion(const ProcessSubject& process, std::string_view database)
                   "create another database with log=true, and copy the keys with 'eddyctl export' "
                   "and 'eddyctl import'");
   }
-  const std::string_view apart = process.node.WhyApart();
+  const std::string_view apart = process.node.WhyUnhealthy();
   if (apart.empty()) return {};
   return refuse(Code::kUnavailable,
                 fmt::format("can get a replicated log only while its replicas agree, but {}: run "
@@ -260,10 +260,11 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
       return Fail(
           Code::kInvalidArgument,
           fmt::format("database '{0}' is linearizable {1} a replicated log, and this "
-                      "change would {2} one, which is not possible while it has keys: "
+                      "change would {2} one, which is not possible while it has keys: {3}"
                       "create another database with the new properties, and copy the keys: "
                       "'eddyctl export --bucket {0} | eddyctl import --into OTHER -'",
-                      name, is.log ? "with" : "without", is.log ? "leave it without" : "give it"));
+                      name, is.log ? "with" : "without", is.log ? "leave it without" : "give it",
+                      is.log ? "set log=true to keep the log, or " : ""));
     }
     return Fail(Code::kInvalidArgument,
                 fmt::format("the consistency of bucket '{0}' cannot be changed from {1} to {2} "

@@ -343,6 +343,17 @@ class OlderClusterTest(unittest.TestCase):
         self.assertEqual(client.lrange("queue", 0, -1), [str(number) for number in range(2, 500)])
         self.assertNotIn("job", node.ctl("doctor").stdout.decode())
 
+    def test_a_member_that_once_answered_late_does_not_prevent_a_conversion(self):
+        node, *others = self.enterContext(harness.Cluster(flags=FLAGS)).nodes
+        self.assertEqual(node.ctl("bucket", "set", "redis:1", "log=true").returncode, OK)
+        client = self.enterContext(node.resp())
+        keys = [f"key{number}" for number in range(50)]
+        for late in others:
+            node.admin("fault.set", rules=[{"peer": late.name, "way": "out", "delay_ms": 150}])
+            client.ask("MGET", *keys)
+            node.admin("fault.set", rules=[])
+            node.admin("settings.change", changes=[{"name": "bucket/redis:0", "value": {"log": True}}], plan=True)
+
     def test_pipelines_through_every_node_notice_nothing_of_a_conversion(self):
         cluster = self.enterContext(harness.Cluster(flags=FLAGS))
 
@@ -363,7 +374,8 @@ class OlderClusterTest(unittest.TestCase):
                 clients = [pool.submit(work, node, database, counts, stopping) for node in cluster.nodes * 2]
                 try:
                     wait_for_more(counts, clients)
-                    self.assertEqual(cluster.nodes[0].ctl("bucket", "set", f"redis:{database}", "log=true").returncode, OK)
+                    ended = cluster.nodes[0].ctl("bucket", "set", f"redis:{database}", "log=true")
+                    self.assertEqual(ended.returncode, OK, ended)
                     wait_for_more(counts, clients)
                 finally:
                     stopping.set()

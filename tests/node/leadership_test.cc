@@ -142,6 +142,17 @@ TEST_F(LeadershipOfAKey, WaitsForCommandsOfTheOlderLayout) {
   EXPECT_EQ(Acting(), Only(0));
 }
 
+TEST_F(LeadershipOfAKey, ADatabaseWaitsOnlyForItsOwnEarlierCommands) {
+  const MonotonicTime deadline = now_ + std::chrono::minutes(1);
+  At(0).Begin(deadline);
+  At(0).Begin(deadline, "redis:2");
+  const uint64_t own = At(0).Begin(deadline, "redis:1");
+  const uint64_t later = At(0).Begin(deadline, "redis:1");
+  EXPECT_FALSE(At(0).HaveEndedBefore(later, "redis:1"));
+  At(0).End(own);
+  EXPECT_TRUE(At(0).HaveEndedBefore(later, "redis:1"));
+}
+
 TEST_F(LeadershipOfAKey, DoesNotWaitForEverForAHungReplica) {
   Become(0, Fitness::kFit, 2);
   now_ += Leadership::kHandoverMax - milliseconds(1);
