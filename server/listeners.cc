@@ -44,6 +44,10 @@ bool IsReferral(const wire::Publication& publication) {
   return publication.sharded && publication.channel == RespSentinel::kReferralChannel;
 }
 
+bool HasSentinelNames(const wire::Publication& publication) {
+  return publication.sharded && publication.channel == SentinelNames::kChannel;
+}
+
 }  // namespace
 
 // Labels each request with the port on which it arrived, for the slow log and for traces.
@@ -86,6 +90,9 @@ class Listeners::PortFront final : public Front {
     if (IsReferral(publication)) {
       return backend_.peers->Publish(
           layout(), publication, [&](NodeId peer) { return peer.ToHex() == publication.message; });
+    }
+    if (HasSentinelNames(publication)) {
+      return backend_.peers->Publish(layout(), std::move(publication), [](NodeId) { return true; });
     }
     const ShardInterest& interest = listeners_.shard_interest();
     // Loaded scripts travel like sharded messages, but every node needs them.
@@ -155,7 +162,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
   resp_clients_.warn = [this](const std::string& text) {
     context_.log.Log(LogLevel::kWarning, text);
   };
-  resp_clients_.sentinel().names = SplitNames(context.config.sentinel_names);
+  resp_clients_.sentinel().names.Configure(SplitNames(context.config.sentinel_names));
   resp_clients_.sentinel().port = context.config.sentinel;
   resp_clients_.clients_max =
       std::min<size_t>(options_.clients_max, context.config.connections_max);
@@ -346,6 +353,9 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
     return shard_interest().Receive(from, publication, context_.monotonic());
   }
   if (IsReferral(publication)) return resp_clients_.sentinel().NoteReferral(context_.monotonic());
+  if (HasSentinelNames(publication)) {
+    return resp_clients_.sentinel().names.Receive(publication.message);
+  }
   Deliver(publication);
   if (publication.sharded && publication.channel != RespScripts::kLoadChannel) {
     shard_interest().NoteMessage(from, publication.channel, context_.monotonic());

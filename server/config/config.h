@@ -67,7 +67,7 @@ struct Config {
   // configuration written for 0.1 opens no new port.
   static constexpr uint16_t kShardPortOffset = 10'000;
   std::optional<uint16_t> shard;
-  std::string sentinel_names = "mymaster";
+  std::string sentinel_names;  // empty: any
   // Who connects from this machine may do everything, whatever the users are: for a while.
   bool trust_local = false;
   // Where other machines could do everything without logging in: true, it is meant so; false, the

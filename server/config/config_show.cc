@@ -63,7 +63,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Port that is only a Redis Sentinel, usually 26379. The standalone port is one as well. 0 "
      "disables it."},
     {"listeners", "sentinel_names",
-     "Master names, separated by commas, that Sentinel clients may ask for."},
+     "Master names, separated by commas, that Sentinel clients may ask for. If it is empty, they "
+     "may ask for any name."},
     {"listeners", "trust_local",
      "Give local clients full access without a login, to recover from lost passwords."},
     {"listeners", "insecure",
@@ -142,7 +143,7 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "orders all its commands."},
     {kBucketSection, "log_databases",
      "For the bucket redis. The databases redis:0 to redis:15 have log = true, unless they set a "
-     "consistency, a quorum, a durability or a home of their own."},
+     "consistency, a home, or a weaker quorum or durability."},
     {kBucketSection, "n",
      "Replication factor: the number of replicas of each key. A change to it moves data."},
     {kBucketSection, "r", "Replicas that must answer a read. Defaults to a majority of n."},

@@ -15,6 +15,7 @@
 #include "server/resp/commands/replica_waits.h"
 #include "server/resp/commands/resp_keyspace.h"
 #include "server/resp/commands/resp_sentinel.h"
+#include "server/resp/commands/stream_failures.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/programs/resp_scripts.h"
 #include "server/resp/pubsub/resp_channels.h"
@@ -115,6 +116,7 @@ class RespClients {
   const RespSizeLimits& size_limits() const { return size_limits_; }
   RespStatistics& statistics() { return statistics_; }
   const RespStatistics& statistics() const { return statistics_; }
+  StreamFailures& stream_failures() { return stream_failures_; }
   RespTimes& times() { return times_; }
   const RespTimes& times() const { return times_; }
   RespTracking& tracking() { return tracking_; }
@@ -153,6 +155,7 @@ class RespClients {
   RespSentinel sentinel_;
   RespSizeLimits size_limits_;
   RespStatistics statistics_;
+  StreamFailures stream_failures_;
   RespTimes times_;
   RespTracking tracking_{&clients_, &channels_};
   RespEvents events_;

@@ -235,8 +235,11 @@ class OversizedReplyTest(unittest.TestCase):
             for value in values:
                 ask("XADD", stream, "*", "field", value)
         read = ("XREADGROUP", "GROUP", "group", "worker", "NOACK", "STREAMS", "small", "large", ">", ">")
-        self.assertEqual(ask(*read)[0][0], b"small")
-        self.assertRegex(outline(ask(*read)), "smaller COUNT")
+        for words in (read, (*read[:4], "BLOCK", 0, *read[4:])):
+            self.assertEqual(ask(*words)[0][0], b"small")
+            # The next call reports the refusal, although the other stream has more to give.
+            ask("XADD", "small", "*", "field", "value")
+            self.assertRegex(outline(ask(*words)), "smaller COUNT|64 MiB")
 
 
 if __name__ == "__main__":

@@ -53,10 +53,21 @@ class SentinelTest(unittest.TestCase):
             with node.resp(STANDALONE) as client:
                 return client.ask("PUBSUB", "NUMSUB", "news")[1] == 1
 
+        # Only the node that is about to be cut off is asked for this name.
+        with first.resp(SENTINEL) as client:
+            self.assertEqual(client.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "jobs"), [first.address.encode(), b"6379"])
+        with others[0].resp(SENTINEL) as client:
+            wait_until(lambda: b"jobs" in client.ask("ROLE")[1], "the name to be shared")
+        events = self.enterContext(redis.Redis(others[0].address, SENTINEL, socket_timeout=30).pubsub())
+        events.subscribe("+switch-master")
+        announcements = events.listen()
+        next(announcements)
+
         rules = [{"peer": node.name, "drop": True} for node in others]
         self.assertEqual(first.ctl("faults", "set", json.dumps(rules)).returncode, harness.OK)
         self.assert_fails_checks(first, "^CLUSTERDOWN")
         second = agreed_master(others)
+        self.assertEqual([next(announcements)["data"].split()[0] for _ in range(2)], [b"mymaster", b"jobs"])
         wait_until(lambda: subscriber_is_at(second), "the subscriber to fail over", READY_SECONDS)
         self.assertEqual(first.ctl("faults", "set", "[]").returncode, harness.OK)
         wait_until(lambda: subscriber_is_at(first), "the subscriber to fail back", READY_SECONDS)

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/database_properties.h"
 #include "base/size_text.h"
 #include "server/resp/commands/resp_settings.h"
 #include "server/resp/resp_call.h"
@@ -20,9 +21,6 @@
 namespace eddy::server {
 
 namespace {
-
-// A smaller limit is most likely a size without its unit, which would evict every key.
-constexpr uint64_t kEvictingLimitBytesMin = 16 * 1024;
 
 struct ClientSettings {
   RespEvents events;

@@ -59,11 +59,11 @@ class SentinelView {
   // The client is about to learn the master's address. Requires a master.
   void Refer() const { call_.clients.sentinel().Refer(&call_.front, status_, master_->id); }
 
-  bool KnowsName() const {
-    return std::ranges::count(call_.clients.sentinel().names, call_.arguments[2]) > 0;
+  bool AcceptName() const {
+    return call_.clients.sentinel().names.Accept(&call_.front, call_.arguments[2]);
   }
   // These three answer the call if they return false.
-  bool CheckName() const { return Check(KnowsName(), kNoSuchMaster); }
+  bool CheckName() const { return Check(AcceptName(), kNoSuchMaster); }
   bool CheckPorts() const {
     const bool has_port = std::ranges::any_of(status_.members, OffersStandalonePort);
     return Check(has_port || !status_.ready || !call_.front.HasQuorum(BucketOfSentinel()),
@@ -208,6 +208,7 @@ void RespSentinel::Tick(Front* front, const std::map<uint64_t, RespClient*>& cli
   const MonotonicTime now = front->now().monotonic;
   if (now < next_check_) return;
   next_check_ = now + kCheckEvery;
+  names.Tick(front);
   const bool has_subscribers = channels->Receivers(kSwitchMasterChannel, false) > 0;
   if (!has_subscribers) announced_.reset();
   if (!has_subscribers && refers_to_.IsNone() && !referred_since_) return;
@@ -273,7 +274,7 @@ void RespSentinel::Announce(Front* front, const wire::MemberStatus& before,
     const auto on_same_host = [host = HostOfClient(*client)](const RespClient& other) {
       return HostOfClient(other) == host;
     };
-    for (const std::string& name : names) {
+    for (const std::string& name : names.List()) {
       channels->DeliverTo(on_same_host, kSwitchMasterChannel,
                           fmt::format("{} {} {}", name, SentinelAddress(before, seen),
                                       SentinelAddress(*reachable, seen)),
@@ -287,7 +288,7 @@ namespace {
 void RespRunRole(const RespCall& call) {
   RespWriter writer = call.pipeline.Answer();
   if (call.client.port == RespPort::kSentinel) {
-    const std::vector<std::string>& names = call.clients.sentinel().names;
+    const std::vector<std::string> names = call.clients.sentinel().names.List();
     writer.Array(2);
     writer.Bulk("sentinel");
     writer.Array(names.size());
@@ -312,7 +313,7 @@ void RespRunSentinelAddress(const RespCall& call) {
   const SentinelView view(call);
   if (!view.CheckPorts()) return;
   RespWriter writer = call.pipeline.Answer();
-  if (!view.KnowsName() || view.master() == nullptr) return writer.NoArray();
+  if (!view.AcceptName() || view.master() == nullptr) return writer.NoArray();
   view.Refer();
   writer.Array(2);
   writer.Bulk(view.master()->doors.host);
@@ -334,7 +335,7 @@ void RespRunSentinelMasters(const RespCall& call) {
   // Not an error, on which redis-py would not ask the next Sentinel.
   if (view.master() == nullptr) return writer.Array(0);
   view.Refer();
-  const std::vector<std::string>& names = call.clients.sentinel().names;
+  const std::vector<std::string> names = call.clients.sentinel().names.List();
   writer.Array(names.size());
   for (const std::string& name : names) WriteSentinelFields(view.FieldsOfMaster(name), &writer);
 }
@@ -380,7 +381,7 @@ std::span<const RespCommand> RespSentinelCommands() {
       {"SENTINEL|MASTER", 3, kDoor, kNoKeys, RespRunSentinelMaster, "server", "2.8.4",
        "Describes the node to connect to."},
       {"SENTINEL|MASTERS", 2, kDoor, kNoKeys, RespRunSentinelMasters, "server", "2.8.4",
-       "Describes the node to connect to, under each configured name."},
+       "Describes the node to connect to, under each known name."},
       {"SENTINEL|REPLICAS", 3, kDoor, kNoKeys, RespRunSentinelReplicas, "server", "5.0.0",
        "Returns an empty list, because every node is a master."},
       {"SENTINEL|SENTINELS", 3, kDoor, kNoKeys, RespRunSentinelSentinels, "server", "2.8.4",

@@ -20,6 +20,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "server/front.h"
+#include "server/resp/commands/sentinel_names.h"
 #include "server/resp/pubsub/resp_channels.h"
 #include "wire/hello.h"
 
@@ -38,7 +39,7 @@ class RespSentinel {
   // Whether Sentinel clients take a message on this channel for an event of their Sentinel.
   static bool IsEventChannel(std::string_view channel);
 
-  std::vector<std::string> names = {"mymaster"};
+  SentinelNames names;
   uint16_t port = 0;  // of RespPort::kSentinel
 
   // Points into `status`; null if this node can name no master.

@@ -12,8 +12,10 @@
 
 #include "base/hash.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "server/resp/commands/stream_failures.h"
 #include "server/resp/programs/resp_atomic.h"
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_steps.h"
@@ -32,6 +34,7 @@ struct StreamRead {
   std::optional<Duration> wait_max = {};
   std::vector<std::string> keys = {};
   std::vector<std::string> ids = {};
+  StreamFollowUp follow_up = {};
 };
 
 // BLOCK ms; answers the error, and returns nothing.
@@ -158,13 +161,18 @@ bool ShowsStream(const wire::ClientReply& reply) {
 void ShowStreams(RespSteps::Way* way, const StreamRead& read,
                  const std::vector<wire::ClientReply>& found) {
   bool has_taken = false;
-  for (size_t i = 0; i < found.size(); ++i) {
-    const std::optional<Error>& error = found[i].error;
-    if (error && error->code == Code::kUnknownOutcome) return way->Answer(found[i]);
+  for (size_t i = 0; i < found.size(); ++i)
     has_taken |= read.ids[i] == ">" && ShowsStream(found[i]);
-  }
   // An error in place of the entries that a group has taken would lose them.
-  if (!has_taken && way->Failed(found)) return;
+  if (!has_taken) {
+    for (const wire::ClientReply& reply : found) {
+      if (reply.error && reply.error->code == Code::kUnknownOutcome) return way->Answer(reply);
+    }
+    if (way->Failed(found)) return;
+  }
+  for (size_t i = 0; i < found.size() && read.follow_up.on_unreported; ++i) {
+    if (HasFailed(found[i])) read.follow_up.on_unreported(i, found[i]);
+  }
   const auto streams = static_cast<size_t>(std::ranges::count_if(found, ShowsStream));
   way->Finish([&](RespWriter* writer) {
     if (streams == 0) return writer->NoArray();
@@ -217,6 +225,7 @@ RespSteps ReadInGroup(RespSteps::Way way, StreamRead read) {
     if (HasFailed(reply)) suspect = checks.taken() - 1;
   }
   std::vector<wire::ClientReply> found(count);
+  if (!suspect) suspect = read.follow_up.first;
   if (suspect) {
     // The check may have read a stale replica, so the key's leader decides.
     wire::ClientRequest request = *RequestOfStream(way.database(), read, *suspect);
@@ -240,6 +249,30 @@ RespSteps ReadInGroup(RespSteps::Way way, StreamRead read) {
   ShowStreams(&way, read, found);
 }
 
+// Applies what the consumer's last call could not report. False: an error was answered.
+bool FollowUpOnFailures(const RespCall& call, StreamRead* read) {
+  StreamFailures* const failures = &call.clients.stream_failures();
+  const uint32_t database = call.client.database;
+  for (size_t i = 0; i < read->keys.size(); ++i) {
+    const auto failure = failures->Take({database, read->keys[i], read->group, read->consumer});
+    if (failure == StreamFailures::Kind::kUnknownOutcome) {
+      call.Error(fmt::format(
+          "EDDYUNKNOWN this call read nothing, but an earlier one may have taken entries of stream "
+          "{} without returning them: read them with the ID 0, or with XRANGE after NOACK",
+          Quoted(read->keys[i])));
+      return false;
+    }
+    if (failure) read->follow_up.first = i;
+  }
+  if (read->keys.size() == 1) return true;
+  read->follow_up.on_unreported = [failures, database, keys = read->keys, group = read->group,
+                                   consumer = read->consumer](size_t stream,
+                                                              const wire::ClientReply& reply) {
+    failures->Add({database, keys[stream], group, consumer}, reply);
+  };
+  return true;
+}
+
 auto StepsFor(const StreamRead& read) { return read.group.empty() ? ReadAlone : ReadInGroup; }
 
 }  // namespace
@@ -249,9 +282,12 @@ void RespTryXRead(const RespCall& call) {
 }
 
 static void RespRunXRead(const RespCall& call) {
-  const auto read = ReadStreamRead(call);
+  auto read = ReadStreamRead(call);
   if (!read) return;
-  if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max);
+  // A program has one outcome for all its streams.
+  if (!read->group.empty() && !call.client.is_forwarded && !FollowUpOnFailures(call, &*read))
+    return;
+  if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max, read->follow_up);
   RunAtomicallyByLog(call, StepsFor(*read), *read);
 }
 

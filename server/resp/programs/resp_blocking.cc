@@ -155,8 +155,9 @@ std::string RespDenialOfWait(Authority* authority, const RespClient& client,
   return RespDenial(authority, RespAskerOf(client), *FindRespCommand(words), words);
 }
 
-void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Duration wait_max) {
-  call.pipeline.RunAlone([client = &call.client, front = &call.front, keys, wait_max,
+void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Duration wait_max,
+                 const StreamFollowUp& follow_up) {
+  call.pipeline.RunAlone([client = &call.client, front = &call.front, keys, wait_max, follow_up,
                           authority = call.options.authority,
                           program = RespProgramOf(call, {.commands = {PackWords(call.arguments)}})](
                              RespPipeline::Finish finish) mutable {
@@ -165,7 +166,7 @@ void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Dur
       return finish([&](RespWriter* writer) { writer->Error(denied); });
     }
     std::make_shared<RespWait>(client, front, std::move(program), keys, wait_max, std::move(finish))
-        ->Begin();
+        ->Begin(follow_up);
   });
 }
 

@@ -12,6 +12,7 @@
 
 #include "model/types/overlay.h"
 #include "server/front.h"
+#include "server/resp/commands/stream_failures.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_call.h"
 
@@ -24,7 +25,8 @@ void RespGiveUpWait(RespClient* client);
 void RespTry(const RespCall& call);
 void RespTryXRead(const RespCall& call);  // resp_streams.cc
 // Waits for these keys, until the command as a program finds something there.
-void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Duration wait_max);
+void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Duration wait_max,
+                 const StreamFollowUp& follow_up = {});
 
 bool RespMovesAnElement(const RespCommand& command);
 bool RespIsNull(std::string_view reply);

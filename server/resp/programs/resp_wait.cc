@@ -33,9 +33,9 @@ std::string ForOneKey(std::span<const std::string_view> words, size_t count, siz
 }
 
 // Each is an array or a map of one stream.
-std::string JoinedStreams(const std::vector<std::string>& streams) {
-  std::string joined = fmt::format("{}{}\r\n", streams[0][0], streams.size());
-  for (const std::string& stream : streams) joined.append(stream, stream.find('\n') + 1);
+std::string JoinedStreams(const std::multimap<size_t, std::string>& streams) {
+  std::string joined = fmt::format("{}{}\r\n", streams.begin()->second[0], streams.size());
+  for (const auto& [source, stream] : streams) joined.append(stream, stream.find('\n') + 1);
   return joined;
 }
 
@@ -52,7 +52,8 @@ RespWait::RespWait(RespClient* client, Front* front, RespProgram program,
                  : std::optional<MonotonicTime>(front->now().monotonic + wait_max)),
       finish_(std::move(finish)) {}
 
-void RespWait::Begin() {
+void RespWait::Begin(StreamFollowUp follow_up) {
+  follow_up_ = std::move(follow_up);
   const std::shared_ptr<RespWait> self = shared_from_this();
   client_->waits = self;
   // It may have waited behind earlier commands.
@@ -100,13 +101,16 @@ void RespWait::GoApart() {
 
 void RespWait::Proceed() {
   if (client_ == nullptr || takes_) return;
-  const auto due = std::ranges::find_if(sources_, &Source::is_due);
-  if (due != sources_.end() && !ending_ && !is_unblocked_) {
-    due->is_due = false;
+  auto due =
+      static_cast<size_t>(std::ranges::find_if(sources_, &Source::is_due) - sources_.begin());
+  if (is_apart_) due = std::exchange(follow_up_.first, std::nullopt).value_or(due);
+  if (due < sources_.size() && !ending_ && !is_unblocked_) {
+    sources_[due].is_due = false;
     takes_ = true;
-    return front_.Submit(
-        wire::ClientRequest(due->take),
-        [self = shared_from_this()](wire::ClientReply reply) { self->Taken(std::move(reply)); });
+    return front_.Submit(wire::ClientRequest(sources_[due].take),
+                         [self = shared_from_this(), due](wire::ClientReply reply) {
+                           self->Taken(due, std::move(reply));
+                         });
   }
   if (!streams_.empty()) return End({.result = JoinedStreams(streams_)});
   if (ending_) return End(*ending_);
@@ -138,12 +142,13 @@ void RespWait::Woken(size_t source, wire::ClientReply reply) {
   Proceed();
 }
 
-void RespWait::Taken(wire::ClientReply reply) {
+void RespWait::Taken(size_t source, wire::ClientReply reply) {
   takes_ = false;
   if (!reply.error && RespIsNull(reply.result)) return Proceed();
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
-    streams_.push_back(std::move(reply.result));
+    streams_.emplace(source, std::move(reply.result));
   } else {
+    if (!streams_.empty() && follow_up_.on_unreported) follow_up_.on_unreported(source, reply);
     ending_ = std::move(reply);
   }
   Proceed();

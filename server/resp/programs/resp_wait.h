@@ -11,12 +11,14 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "server/front.h"
+#include "server/resp/commands/stream_failures.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_pipeline.h"
@@ -29,7 +31,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   RespWait(RespClient* client, Front* front, RespProgram program, std::vector<std::string> keys,
            Duration wait_max, RespPipeline::Finish finish);
 
-  void Begin();
+  void Begin(StreamFollowUp follow_up);
   // Whether the leaders of all its keys have found nothing. Only then is the client shown as
   // blocked: before that, a write can still come first, and XREAD with "$" would skip it.
   bool IsBlocked() const;
@@ -52,7 +54,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   void GoApart();
   void Proceed();
   void Woken(size_t source, wire::ClientReply reply);
-  void Taken(wire::ClientReply reply);
+  void Taken(size_t source, wire::ClientReply reply);
   void End(const wire::ClientReply& reply);
   void CancelWaits();
 
@@ -68,8 +70,9 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   bool of_streams_ = false;
   bool takes_ = false;
   bool is_unblocked_ = false;
-  std::string error_;                 // of Unblock
-  std::vector<std::string> streams_;  // what each has given: they all are in the answer
+  std::string error_;                           // of Unblock
+  std::multimap<size_t, std::string> streams_;  // by source; they all are in the answer
+  StreamFollowUp follow_up_;
   std::optional<wire::ClientReply> ending_;
 };
 

@@ -138,7 +138,8 @@ int64_t RespChannels::Receivers(std::string_view channel, bool sharded) const {
 
 bool RespChannels::IsReserved(std::string_view channel, bool sharded) {
   if (!sharded) return RespSentinel::IsEventChannel(channel);
-  return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel;
+  return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel ||
+         channel == SentinelNames::kChannel;
 }
 
 std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {

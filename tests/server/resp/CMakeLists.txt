@@ -3,5 +3,5 @@ eddy_test(resp_test
           resp_script_batch_test.cc
           resp_pipeline_test.cc resp_session_test.cc
           resp_ports_test.cc resp_sentinel_test.cc
-          resp_moves_test.cc
+          resp_moves_test.cc resp_streams_test.cc
   LINKS eddy_resp)

@@ -46,7 +46,8 @@ class RespSentinelTest : public testing::Test {
   FakeConnection cluster_{&front_, OptionsAt(RespPort::kCluster)};
 };
 
-TEST_F(RespSentinelTest, AnUnknownNameIsRefused) {
+TEST_F(RespSentinelTest, ANameOutsideTheConfiguredOnesIsRefused) {
+  clients_.sentinel().names.Configure({"mymaster"});
   EXPECT_THAT(Ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), HasSubstr("127.0.0.1"));
   EXPECT_EQ(Ask("SENTINEL GET-MASTER-ADDR-BY-NAME other"), "*-1\r\n");
   for (const std::string command : {"MASTER", "REPLICAS", "SLAVES", "SENTINELS", "CKQUORUM"}) {
