@@ -181,6 +181,10 @@ void BucketTable::SetSpread(BucketProperties* properties) const {
 
 void BucketTable::Complete(std::string_view name, BucketProperties* properties) {
   SetSpread(properties);
+  if (name == kRedisBucket) {
+    database_ = *properties;
+    database_.closed = false;
+  }
   if (!name.empty())
     tables_of_.insert_or_assign(std::string(name), PropertiesOfTables(*properties));
   const std::string suffix = storage::TransactionSuffixOf(name);
@@ -233,9 +237,8 @@ std::map<uint64_t, Spread> BucketTable::Spreads() const {
 }
 
 BucketTable::BucketTable() {
-  BucketProperties redis;
-  redis.conflict = Conflict::kLastWriter;
-  named_.emplace(kRedisBucket, redis);
+  database_.conflict = Conflict::kLastWriter;
+  named_.emplace(kRedisBucket, database_);
 }
 
 Status BucketTable::Set(const std::string& bucket, const BucketProperties& properties) {
@@ -251,7 +254,7 @@ Status BucketTable::Set(const std::string& bucket, const BucketProperties& prope
     return Fail(Code::kTooLarge, fmt::format("more than {} buckets with properties", kBucketsMax));
   }
   Complete(bucket, &named_.insert_or_assign(bucket, properties).first->second);
-  if (properties.log_databases) GiveDatabasesLogs(properties);
+  if (properties.log_databases) GiveDatabasesLogs(database_);
   return {};
 }
 
@@ -291,7 +294,9 @@ Status BucketTable::ResolveLog(std::string_view bucket,
   if (!properties->log) return {};
   if (!properties->one_order() ||
       (is_given("home") && properties->home != BucketProperties::kNoHome)) {
-    return refuse("a database with log = true is linearizable: leave consistency and home out");
+    return refuse(
+        "a database with log = true is linearizable: leave consistency and home out, or set log = "
+        "false");
   }
   for (uint32_t database = 1; database <= kStandaloneDatabase; ++database) {
     if (bucket == RedisBucket(database)) return {};
@@ -333,7 +338,7 @@ const BucketProperties& BucketTable::Find(std::string_view bucket) const {
   const bool is_database = bucket.size() > kRedisBucket.size() + 1 &&
                            bucket.size() <= kRedisBucket.size() + 3 &&
                            bucket.starts_with(kRedisBucket) && bucket[kRedisBucket.size()] == ':';
-  return is_database ? named_.find(kRedisBucket)->second : default_;
+  return is_database ? database_ : default_;
 }
 
 void BucketTable::SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before,

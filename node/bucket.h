@@ -74,7 +74,7 @@ struct BucketProperties {
   std::chrono::minutes reap_age{0};
   // How many siblings a key may have: at that number a write that replaces none is refused.
   uint32_t siblings_max = 100;
-  // It takes nothing but deletes, as before it is dropped.
+  // It takes nothing but deletes, as before it is dropped. Redis databases do not inherit this.
   bool closed = false;
   // Reads ask fewer than r where that meets it (node/read_choice.h).
   std::optional<StalenessTarget> staleness = {};
@@ -232,6 +232,7 @@ class BucketTable {
 
   bool uses_regions_ = false;
   BucketProperties default_;
+  BucketProperties database_;  // what the other Redis databases inherit from kRedisBucket
   std::map<std::string, BucketProperties, std::less<>> named_;
   // By suffix, one for each linearizable bucket, with its replicas.
   std::map<std::string, BucketProperties, std::less<>> transactions_of_;

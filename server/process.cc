@@ -171,9 +171,9 @@ std::optional<Process::Problem> Process::Start() {
   if (Status ok = exposure_.CheckStart(directory_.engine()); !ok) {
     return Problem{ExitCode::kConfig, ok.error().text};
   }
-  if (Status ok = CheckCacheLimits(directory_.engine(), config_.buckets, now().wall); !ok) {
-    return Problem{ExitCode::kConfig, ok.error().text};
-  }
+  const auto evictions = CheckCacheLimits(directory_.engine(), config_.buckets, now().wall);
+  if (!evictions) return Problem{ExitCode::kConfig, evictions.error().text};
+  for (const std::string& warning : *evictions) log_.Log(LogLevel::kWarning, warning);
   if (Status ok = OpenPorts(files_max, files.clients); !ok) {
     return Problem{ExitCode::kDoor, ok.error().text};
   }

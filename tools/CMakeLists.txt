@@ -30,7 +30,7 @@ eddy_library(eddy_tools
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
           migrate/content_encoding.cc migrate/name_spool.cc migrate/redis_cluster.cc migrate/redis_scan.cc migrate/redis_servers.cc
           migrate/source_file.cc
-          backup/export/collection_pager.cc ctl/data/bucket_losses.cc
+          backup/export/collection_pager.cc ctl/data/bucket_drop.cc ctl/data/bucket_losses.cc ctl/data/database_guards.cc
           backup/export/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc

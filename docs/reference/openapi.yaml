@@ -6,7 +6,7 @@ info:
   description: |
     The data and admin APIs of the Eddy key-value store. Any node accepts any key.
 
-    Encode a space in a query as `%20`, because `+` is a plus sign. In JSON, a name or value that is not text is in a field that ends
+    In a query, encode a space as `%20` and a plus sign as `%2B`. In JSON, a name or value that is not text is in a field that ends
     in `_base64`. Later versions may add fields to any response. Every `GET` of a key, a probe or an admin call also accepts `HEAD`.
 servers:
   - url: "{scheme}://{host}:{port}"

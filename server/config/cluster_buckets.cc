@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/database_properties.h"
 #include "base/nearest.h"
 #include "server/config/config_fields.h"
 #include "server/insight/regions.h"
@@ -106,6 +107,23 @@ Json Shown(node::BucketProperties properties) {
   return shown;
 }
 
+// Keeps a section such as [bucket."redis:0"] with durability = "sync" from removing the log.
+void KeepConfiguredLogs(const Config& config, std::map<std::string, std::string>* values) {
+  for (uint32_t number = 1; number <= node::BucketTable::kStandaloneDatabase; ++number) {
+    const std::string database = node::BucketTable::RedisBucket(number);
+    const auto setting = values->find(std::string(kBucketPrefixName) + database);
+    const node::BucketProperties& configured = config.buckets.Find(database);
+    // A log cannot have w_regions, and the node must still start with this file.
+    if (setting == values->end() || configured.w_regions > 1) continue;
+    Json properties = Json::parse(setting->second);
+    std::map<std::string, std::string> texts;
+    for (const auto& [key, value] : properties.items()) texts[key] = value.dump();
+    if (!ShouldKeepLog(texts, configured.n)) continue;
+    properties["log"] = true;
+    setting->second = properties.dump();
+  }
+}
+
 }  // namespace
 
 std::map<std::string, std::string> BucketSettingsOf(const Config& config) {
@@ -189,6 +207,7 @@ Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& confi
   if (has_logs) properties.emplace("log_databases", true);
   if (needs_vote) properties.emplace("failover", "vote");
   redis = properties.dump();
+  if (has_logs) KeepConfiguredLogs(config, &values);
   for (auto& [name, value] : values) changes.push_back({.name = name, .value = std::move(value)});
   const auto settings = cluster::Settings().With({.changes = changes});
   if (!settings) return std::unexpected(settings.error());

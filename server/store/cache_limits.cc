@@ -13,6 +13,7 @@
 
 #include "base/base64.h"
 #include "base/bytes.h"
+#include "base/database_properties.h"
 #include "base/figures.h"
 #include "node/cluster/settings_book.h"
 #include "server/admin/admin_buckets.h"
@@ -62,8 +63,9 @@ bool UsesConfiguredBuckets(storage::Engine* engine) {
 
 }  // namespace
 
-Status CheckCacheLimits(storage::Engine* engine, const node::BucketTable& configured,
-                        WallTime now) {
+Result<std::vector<std::string>> CheckCacheLimits(storage::Engine* engine,
+                                                  const node::BucketTable& configured,
+                                                  WallTime now) {
   const auto before = RecordedCacheLimits(engine);
   if (!before || !UsesConfiguredBuckets(engine)) return {};
   LimitByCache lowered = CacheLimitsOf(configured);
@@ -85,17 +87,22 @@ Status CheckCacheLimits(storage::Engine* engine, const node::BucketTable& config
     if (!page->contains("cursor")) break;
     arguments["cursor"] = page->at("cursor");
   }
+  std::vector<std::string> warnings;
   for (const auto& [name, limit] : lowered) {
     const auto [keys, bytes] = held[name];
     if (bytes <= limit) continue;
-    return Fail(Code::kConflict,
-                fmt::format("the new bytes_max of {} would delete keys of bucket {}, of which this "
-                            "node holds {} keys ({}). Start with the former value. To delete them, "
-                            "then run 'eddyctl bucket set {} bytes_max={}', which asks first",
-                            FormatBytes(limit), Quoted(name), FormatCount(keys), FormatBytes(bytes),
-                            name, limit));
+    warnings.push_back(fmt::format(
+        "the new bytes_max of {} deletes keys of bucket {}, of which this node holds {} keys ({})",
+        FormatBytes(limit), Quoted(name), FormatCount(keys), FormatBytes(bytes)));
+    if (limit >= kEvictingLimitBytesMin) continue;
+    return Fail(
+        Code::kConflict,
+        fmt::format(
+            "not starting, because {}. Add the unit if it is missing. Otherwise start with the "
+            "former value, and run 'eddyctl bucket set {} bytes_max={}', which asks first",
+            warnings.back(), name, limit));
   }
-  return {};
+  return warnings;
 }
 
 void RecordCacheLimits(storage::Engine* engine, const node::BucketTable& configured) {

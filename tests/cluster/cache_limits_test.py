@@ -9,7 +9,15 @@ VALUES = {f"key{i}": "x" * 100 for i in range(20)}
 
 
 class CacheLimitsTest(unittest.TestCase):
-    def test_a_limit_below_the_size_of_a_bucket_is_refused(self):
+    def test_a_lower_limit_is_applied_with_a_warning(self):
+        (node,) = self.enterContext(harness.Cluster(1)).nodes
+        node.put_new({"large": "x" * 50_000})
+        node.stop()
+        node.environment = {"EDDY_BUCKET_default_BYTES_MAX": "20KiB"}
+        node.restart()
+        self.assertIn("deletes keys of bucket 'default'", node.log())
+
+    def test_a_limit_that_seems_to_lack_its_unit_is_refused(self):
         cluster = self.enterContext(harness.Cluster(1))
         node = cluster.nodes[0]
         node.put_new(VALUES)

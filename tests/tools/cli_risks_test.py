@@ -88,24 +88,43 @@ class RiskCase(CliTest):
             self.assertRegex(ended.stderr.decode(), text)
         self.assertEqual(self.ctl_json("settings", "show", **options)["version"], before)
 
+    def answer(self, answer, *words, environment=None):
+        """Runs eddyctl on a terminal."""
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        self.addCleanup(os.close, theirs)
+        os.write(ours, answer)
+        return subprocess.run([EDDYCTL, "--node", self.node.address, *words], stdin=theirs, capture_output=True, timeout=60,
+                              env={**os.environ, **(environment or {})})
+
+    def assert_warns(self, words, loss, **options):
+        """It shows the loss. A terminal can decline the change, and a script makes it."""
+        before = self.ctl_json("settings", "show", **options)["version"]
+        declined = self.answer(b"n\n", *words, **options)
+        self.assertEqual(self.ctl_json("settings", "show", **options)["version"], before)
+        for ended, code in ((declined, REFUSED), (self.run_ctl(*words, **options), OK)):
+            self.assertEqual(ended.returncode, code, ended)
+            self.assertRegex(ended.stderr.decode(), loss)
+        self.assertGreater(self.ctl_json("settings", "show", **options)["version"], before)
+
     def properties(self, bucket):
         return next((each["properties"] for each in self.ctl_json("bucket", "list")["buckets"] if each["name"] == bucket), None)
 
 
 class BucketTest(RiskCase):
-    def test_a_size_limit_asks_for_each_database_that_would_lose_keys(self):
+    def test_a_size_limit_warns_and_needs_a_confirmation_without_its_unit(self):
         with self.node.resp() as redis:
             redis.ask("SELECT", 3)
             redis.ask("MSET", *(word for i in range(200) for word in (f"order:{i}", "paid")))
             loss = r"'redis:3' holds 200 keys \([\d.]+ KiB\): a limit of 10 B deletes about 200 keys"
-            self.assertRegex(self.ctl("bucket", "create", "redis", "bytes_max=10", "--plan").decode(), loss)
-            self.assert_asks(("bucket", "create", "redis", "bytes_max=10"), loss)
+            self.assertRegex(self.ctl("bucket", "create", "redis:3", "bytes_max=10", "--plan").decode(), loss)
+            self.assert_asks(("bucket", "create", "redis:3", "bytes_max=10"), loss)
             self.ctl("bucket", "set", "redis:3", "bytes_max=1.5GiB")
             self.assertEqual(self.properties("redis:3"), {"bytes_max": "1536MiB"})
-            self.ctl("bucket", "create", "redis", "bytes_max=10")
-            self.assert_asks(("bucket", "set", "redis:3", "bytes_max="), loss)
+            self.assert_asks(("bucket", "create", "redis", "bytes_max=10"), "add a unit")
+            self.ctl("bucket", "create", "redis", "bytes_max=10B")
             self.assertEqual(redis.ask("DBSIZE"), 200)
-            self.ctl("bucket", "set", "redis:3", "bytes_max=", "--yes")
+            self.assert_warns(("bucket", "set", "redis:3", "bytes_max="), loss)
             wait_until(lambda: redis.ask("DBSIZE") == 0, "the keys to be evicted")
 
     def test_last_writer_wins_asks_only_if_there_are_siblings(self):
@@ -114,18 +133,14 @@ class BucketTest(RiskCase):
                 redis.ask("EDDY.PUT", bucket, "ann", value)
         self.ctl("bucket", "set", "single", "conflict=lww")
         for words in (("set", "carts"), ("defaults",)):
-            self.assert_asks(("bucket", *words, "conflict=lww"), r"'carts' holds 1 key \(3 B\), 1 of them with siblings")
+            self.assert_warns(("bucket", *words, "conflict=lww"), r"'carts' holds 1 key \(3 B\), 1 of them with siblings")
+            self.ctl("bucket", *words, "conflict=")
 
     def test_drop_shows_the_keys_and_an_answer_of_no_is_a_failure(self):
         self.ctl("put", "ann", "apples", "--bucket", "dropped")
         self.assert_asks(("bucket", "drop", "dropped"), r"1 key \(6 B\)")
         for answer, code, keys in ((b"n\n", REFUSED, b"ann\n"), (b"y\n", OK, b"")):
-            ours, theirs = pty.openpty()
-            self.addCleanup(os.close, ours)
-            self.addCleanup(os.close, theirs)
-            os.write(ours, answer)
-            ended = subprocess.run([EDDYCTL, "--node", self.node.address, "bucket", "drop", "dropped"], stdin=theirs,
-                                   capture_output=True, timeout=60)
+            ended = self.answer(answer, "bucket", "drop", "dropped")
             self.assertEqual((ended.returncode, self.ctl("keys", "--bucket", "dropped")), (code, keys), ended)
 
 
@@ -152,15 +167,16 @@ class UserTest(RiskCase):
         password = self.ctl_json("user", "set", "admin", "on", "allkeys", "allcommands", "--new-password")["password"]
         admin = {"environment": {"EDDY_USER": "admin", "EDDY_PASSWORD": password}}
         self.ctl("user", "set", "default", "off", **admin)
-        for rules in (("default", "on"), ("guest", "allkeys"), ("admin", "nopass")):
-            self.assert_asks(("user", "set", *rules), r"without a password.* holds 1 key \(4 B\)", **admin)
+        for rules in (("guest", "allkeys"), ("admin", "nopass"), ("default", "on")):
+            self.assert_warns(("user", "set", *rules), r"without a password.* holds 1 key \(4 B\)", **admin)
+        self.ctl("user", "set", "default", "off", **admin)
         self.ctl("user", "set", "guest", "-get", **admin)
         self.ctl("user", "set", "app", "on", "allkeys", "+@all", "--new-password", **admin)
 
         backups = os.path.join(self.folder, "backups")
         self.ctl("backup", "create", backups, **admin)
         self.ctl("user", "drop", "app", **admin)
-        self.assert_asks(("backup", "restore", backups, "--add-settings"), "gives access to user 'app'", **admin)
+        self.assert_warns(("backup", "restore", backups, "--add-settings"), "gives access to user 'app'", **admin)
         self.ctl("backup", "restore", backups, "--add-settings", "--yes", **admin)
 
         login = ("--user", "admin", "--password-file", self.folder_file("password", password.encode()))

@@ -125,12 +125,14 @@ BucketSettings::BucketSettings(const Own& own) : defaults_(BuiltInProperties()) 
       return properties.contains(std::string(name));
     };
     if (bucket != kRedisBucket) values["log_databases"] = "false";
+    if (IsRedisDatabase(bucket) && !is_given("closed")) values["closed"] = "false";
     if (!is_given("log") && std::ranges::any_of(kPropertiesWithoutLog, is_given)) {
       values["log"] = "false";
     }
     (bucket.empty() ? defaults_ : named_[bucket]) = std::move(values);
     if (bucket != kRedisBucket || Find(Of(bucket), "log_databases") != "true") continue;
-    logged_ = Overlaid(Of(bucket), {{"log", "true"}, {"log_databases", "false"}});
+    logged_ =
+        Overlaid(Of(bucket), {{"log", "true"}, {"log_databases", "false"}, {"closed", "false"}});
   }
 }
 
@@ -202,6 +204,7 @@ size_t BucketSettings::WriteQuorumMin(size_t machines) const {
 }
 
 bool BucketSettings::Closed(std::string_view bucket) const {
+  if (IsRedisDatabase(bucket) && !named_.contains(bucket)) return false;
   return Find(Of(bucket), "closed") == "true";
 }
 

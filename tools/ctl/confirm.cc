@@ -30,16 +30,18 @@ Status AskOperator(const Output& output, const std::vector<std::string>& losses,
 
 }  // namespace
 
-Status AskAboutLosses(const Output& output, bool yes, const std::vector<std::string>& losses,
-                      const std::string& alternative) {
+Status WarnOfLosses(const Output& output, bool yes, const std::vector<std::string>& losses) {
   if (yes || losses.empty()) return {};
-  return AskOperator(output, losses, "Continue?", alternative);
+  if (isatty(STDIN_FILENO) != 0) return AskOperator(output, losses, "Continue?", "");
+  for (const std::string& loss : losses) output.Aside("Warning: " + loss);
+  return {};
 }
 
 std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
                                       const std::vector<std::string>& losses,
                                       const std::string& alternative) {
-  const Status confirmed = AskAboutLosses(output, yes, losses, alternative);
+  if (yes || losses.empty()) return std::nullopt;
+  const Status confirmed = AskOperator(output, losses, "Continue?", alternative);
   if (confirmed) return std::nullopt;
   return output.Fail(confirmed.error());
 }

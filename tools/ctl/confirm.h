@@ -1,7 +1,7 @@
 // Asks the operator before a change that is hard to take back.
 //
-// A command that can delete data or open it to more readers calls ConfirmLosses with what it has
-// counted. tests/tools/cli_risks_test.py lists these commands.
+// A command that can delete data or open it to more readers passes what it has counted to one of
+// these functions. tests/tools/cli_risks_test.py lists these commands.
 #pragma once
 
 #include <optional>
@@ -14,14 +14,14 @@
 
 namespace eddy::tools {
 
-// Shows `losses`, one sentence each, and asks at the terminal. Succeeds without a question if there
-// are none, or with `yes`. kInvalidArgument without a terminal, and kConflict if the answer is no.
-// `alternative` completes "pass --yes to confirm, or".
-[[nodiscard]] Status AskAboutLosses(const Output& output, bool yes,
-                                    const std::vector<std::string>& losses,
-                                    const std::string& alternative);
+// For a command line that states its intent, such as `import --delete`. Shows `losses`, one sentence
+// each, and asks at the terminal: kConflict if the answer is no. Without a terminal it only warns, so
+// that scripts continue. Does nothing if there are no losses, or with `yes`.
+[[nodiscard]] Status WarnOfLosses(const Output& output, bool yes,
+                                  const std::vector<std::string>& losses);
 
-// The same, and reports the failure. nullopt: the command may continue.
+// The same for a command that needs `yes` without a terminal, and reports the failure. `alternative`
+// completes "pass --yes to confirm, or". nullopt: the command may continue.
 std::optional<ExitCode> ConfirmLosses(const Output& output, bool yes,
                                       const std::vector<std::string>& losses,
                                       const std::string& alternative);

@@ -399,8 +399,7 @@ class RestoreWork {
           "This gives access to {}, with the passwords of the backup, although that access may "
           "have been revoked on purpose.",
           Listed(plan.readmitted));
-      if (const auto ended = ConfirmLosses(output_, run_.yes, {loss}, "--plan to preview"))
-        return ended;
+      if (Status ok = WarnOfLosses(output_, run_.yes, {loss}); !ok) return output_.Fail(ok.error());
     }
     if (Status applied = cluster_restore_->ApplyBeforeKeys(); !applied) {
       return output_.Fail(

@@ -1,11 +1,13 @@
 // bucket create, set, drop: the properties of buckets, for all nodes at once, and the end of
 // a bucket with all its keys.
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -18,7 +20,6 @@
 #include "base/text.h"
 #include "ring/region.h"
 #include "tools/backup/export/key_source.h"
-#include "tools/backup/restore_settings.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/compact_command.h"
 #include "tools/ctl/cluster/member_calls.h"
@@ -26,27 +27,21 @@
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_drop.h"
 #include "tools/ctl/data/bucket_list_command.h"
 #include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
-#include "tools/ctl/data/occupied_buckets.h"
+#include "tools/ctl/data/database_guards.h"
 #include "tools/ctl/each_member.h"
-#include "tools/ctl/interrupt.h"
-#include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
-#include "tools/tables/table_settings.h"
+#include "tools/ctl/wait.h"
 
 namespace eddy::tools {
 
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-// The name as a positional argument of a proposed command.
-std::string BucketArgument(const std::string& bucket) {
-  return (bucket.starts_with('-') ? "-- " : "") + ShellQuoted(bucket);
-}
 
 ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t version,
                      const Json& properties) {
@@ -68,18 +63,8 @@ struct BucketOptions {
   bool creates = false;
 };
 
-// The properties of all buckets, before and after `setting` gets `value`; null removes it.
-BucketChange ChangeOf(const wire::NodeStatus& status, const Json& settings,
-                      const std::string& setting, const Json& value) {
-  SettingValues values;
-  const Json stored = settings.value("values", Json::object());
-  for (const auto& [name, each] : stored.items()) {
-    if (IsBucketSetting(name)) values[name] = each.value("value", Json::object()).dump();
-  }
-  BucketChange change{.before = BucketPropertiesIn(values), .after = {}};
-  values.erase(setting);
-  if (!value.is_null()) values[setting] = ToText(value);
-  change.after = BucketPropertiesIn(values);
+BucketChange ChangeOf(const wire::NodeStatus& status, const Json& settings, const Json& changes) {
+  BucketChange change{.before = BucketsAfter(settings), .after = BucketsAfter(settings, changes)};
   const auto members = DataMembersByRegion(status);
   for (const std::string& region : status.regions) {
     const std::string name = ring::ShownRegionName(region);
@@ -88,15 +73,11 @@ BucketChange ChangeOf(const wire::NodeStatus& status, const Json& settings,
   return change;
 }
 
-std::string SayUncounted(const Error& error) {
-  return fmt::format("This may delete keys, which could not be counted: {}.", error.text);
-}
-
 Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
-                                             const std::string& setting, const Json& value) {
+                                             const Json& changes) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
-  const BucketChange change = ChangeOf(*status, settings, setting, value);
+  const BucketChange change = ChangeOf(*status, settings, changes);
   if (!MayLoseData(change)) return std::vector<std::string>();
   const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
   if (!usage) return std::vector{SayUncounted(usage.error())};
@@ -148,10 +129,49 @@ ExitCode FinishMove(const GlobalOptions& global, const std::set<std::string>& re
   return code;
 }
 
+// A script needs --yes only to move keys, or for a size that seems to lack its unit.
+std::optional<ExitCode> ConfirmBucketChange(const Output& output, const BucketOptions& options,
+                                            bool moves_keys, std::vector<std::string> losses) {
+  const Json limit = WithProperties(Json::object(), options.properties)->value("bytes_max", Json());
+  if (limit.is_number() && limit > 0 && limit < kEvictingLimitBytesMin) {
+    losses.push_back(fmt::format("Without a unit, bytes_max={0} means {0} bytes.", limit.dump()));
+    return ConfirmLosses(output, options.yes, losses,
+                         fmt::format("add a unit, as in bytes_max={}MiB", limit.dump()));
+  }
+  if (moves_keys) {
+    return losses.empty()
+               ? AskToContinue(output, options.yes, "Make this change?", "--plan to preview")
+               : ConfirmLosses(output, options.yes, losses, "--plan to preview");
+  }
+  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
+  return std::nullopt;
+}
+
+Result<uint64_t> CommitBuckets(const GlobalOptions& global, const Json& settings,
+                               const Json& values, const std::vector<std::string>& unused) {
+  Json changes = Json::array();
+  for (const auto& [name, value] : values.items()) {
+    changes.push_back(
+        {{"name", name}, {"value", value}, {"seen", FindSetting(settings, name).version}});
+  }
+  // A node refuses a conversion while it holds hints or suspects a member, which soon passes.
+  const BucketSettings before(BucketsAfter(settings));
+  const BucketSettings after(BucketsAfter(settings, values));
+  const bool converts = std::ranges::any_of(ColocatedDatabases(), [&](const std::string& database) {
+    return after.HasLog(database) && !before.HasLog(database);
+  });
+  const auto end = std::chrono::steady_clock::now() + global.timeout;
+  for (;; std::this_thread::sleep_for(kLookEvery)) {
+    auto version = ChangeSettings(global, changes, unused, Somebody());
+    const bool may_pass = converts && !version && version.error().code == Code::kUnavailable;
+    if (!may_pass || std::chrono::steady_clock::now() >= end) return version;
+  }
+}
+
 // Shows what is lost and what moves, and asks before it has the setting changed. `is_meant`: the
 // buckets whose keys move.
 ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options,
-                       const Json& settings, const std::string& setting, const Json& properties,
+                       const Json& settings, const std::string& setting, const Json& wanted,
                        const std::function<bool(const std::string&)>& is_meant,
                        const std::vector<std::string>& unused = {}) {
   const Output& output = global.output;
@@ -159,9 +179,15 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   if (Status known = CheckRemovedProperties(global, seen.value, options.properties); !known) {
     return output.Fail(known.error());
   }
+  Json values = {{setting, wanted}};
+  std::vector<std::string> notes =
+      options.bucket == "redis" ? ProtectDatabases(global, settings, &values)
+                                : KeepLog(settings, options.bucket, options.creates, &values);
+  for (std::string& lost : SayLostLogs(settings, values)) notes.push_back(std::move(lost));
+  const Json& properties = values.at(setting);
   std::vector<std::string> losses;
   if (options.plan || !options.yes) {
-    auto counted = CountLosses(global, settings, setting, properties);
+    auto counted = CountLosses(global, settings, values);
     if (!counted) return output.Fail(counted.error());
     losses = *std::move(counted);
   }
@@ -194,18 +220,15 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     for (const std::string& loss : losses) {
       if (!output.json()) output.Line(loss);
     }
+    for (const std::string& note : notes) output.Aside(note);
     NoteLaterLosses(output, seen.value, properties);
     return ExitCode::kOk;
   }
-  if (const auto ended = ConfirmLosses(output, options.yes, losses, "--plan to preview")) {
-    return *ended;
-  }
-  if (moves && has_keys && losses.empty()) {
-    const auto ended = AskToContinue(output, options.yes, "Make this change?", "--plan to preview");
-    if (ended) return *ended;
-  }
-  const auto version = ChangeSetting(global, setting, seen, properties, unused);
+  const bool moves_keys = moves && (has_keys || !losses.empty());
+  if (const auto ended = ConfirmBucketChange(output, options, moves_keys, losses)) return *ended;
+  const auto version = CommitBuckets(global, settings, values, unused);
   if (!version) return output.Fail(version.error());
+  for (const std::string& note : notes) output.Aside(note);
   NoteLaterLosses(output, seen.value, properties);
   // Until all members go by the new regions, a write could reach a disk in one of the old ones.
   if (changes("regions") && !moves) {
@@ -236,23 +259,6 @@ Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket) {
   return !used;
 }
 
-// The bucket and the Redis databases that inherit its consistency, if none of them has keys.
-Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, const Json& settings,
-                                               const std::string& bucket) {
-  constexpr int kDatabases = 16;
-  std::set<std::string> buckets = {bucket};
-  for (int i = 0; bucket == "redis" && i < kDatabases; ++i) {
-    const std::string database = fmt::format("redis:{}", i);
-    if (!FindSetting(settings, SettingOf(database)).value.contains("consistency")) {
-      buckets.insert(database);
-    }
-  }
-  const auto occupied = OccupiedBuckets(global, buckets);
-  if (!occupied) return std::unexpected(occupied.error());
-  if (!occupied->empty()) buckets.clear();
-  return std::vector(buckets.begin(), buckets.end());
-}
-
 // Whether these properties, as typed, may change how the bucket keeps its keys.
 bool MayChangeConsistency(const Json& settings, const BucketOptions& options) {
   const bool has_default_log =
@@ -273,13 +279,23 @@ std::string ArgumentsOf(const BucketOptions& options) {
   return words;
 }
 
+// A Redis database can have properties that nobody has created it with, such as those of [bootstrap].
+bool OnlyAddsToDatabase(const std::string& bucket, const Json& before, const Json& after) {
+  for (const auto& [name, value] : before.items()) {
+    if (InWords({{name, after.value(name, Json())}}) != InWords({{name, value}})) return false;
+  }
+  return bucket == "redis" || !BucketSettings::ParentOf(bucket).empty();
+}
+
 ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
   options.creates = true;
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
   const SettingSeen seen = FindSetting(*settings, SettingOf(options.bucket));
-  if (seen.there) {
+  const auto properties = WithProperties(seen.value, options.properties);
+  if (!properties) return output.Fail(properties.error());
+  if (seen.there && !OnlyAddsToDatabase(options.bucket, seen.value, *properties)) {
     return output.Fail(
         {Code::kConflict,
          fmt::format("bucket {} already exists{}", Quoted(options.bucket),
@@ -287,8 +303,6 @@ ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
                          ? ""
                          : "; to change it: eddyctl bucket set " + ArgumentsOf(options))});
   }
-  const auto properties = WithProperties(Json::object(), options.properties);
-  if (!properties) return output.Fail(properties.error());
   std::vector<std::string> unused;
   if (MayChangeConsistency(*settings, options)) {
     auto vacant = VacantBuckets(global, *settings, options.bucket);
@@ -349,127 +363,6 @@ ExitCode SetDefaults(const GlobalOptions& global, const BucketOptions& options) 
       });
 }
 
-std::string SayDrop(const GlobalOptions& global, const Json& settings, const std::string& bucket) {
-  const auto status = AskStatus(global);
-  if (!status) return SayUncounted(status.error());
-  const BucketSettings buckets(ChangeOf(*status, settings, SettingOf(bucket), Json()).before);
-  auto usage = EstimateUsage(global, *status, buckets);
-  const std::string held = usage ? SayKeys((*usage)[bucket].keys, (*usage)[bucket].bytes)
-                                 : fmt::format("not counted ({})", usage.error().text);
-  return fmt::format("This permanently deletes every key of bucket {} on all nodes: {}.",
-                     Quoted(bucket), held);
-}
-
-// The properties that a dropped bucket keeps: none, unless the other Redis databases inherit them
-// and would lose data without them.
-Json PropertiesAfterDrop(const GlobalOptions& global, const Json& settings,
-                         const std::string& bucket) {
-  if (bucket != "redis") return {};
-  const auto losses = CountLosses(global, settings, SettingOf(bucket), Json());
-  if (losses && losses->empty()) return {};
-  global.output.Note("The properties of redis stay, because other databases inherit them.");
-  Json kept = FindSetting(settings, SettingOf(bucket)).value;
-  kept.erase("closed");
-  return kept;
-}
-
-Status CheckHasNoTables(const GlobalOptions& global, const std::string& bucket) {
-  const auto status = AskStatus(global);
-  const auto defined = status ? AskTables(global, *status) : std::unexpected(status.error());
-  if (!defined) return std::unexpected(defined.error());
-  std::vector<std::string> names;
-  for (const auto& [name, table] : *defined) {
-    if (table.parent == bucket) names.push_back(name);
-  }
-  if (names.empty()) return {};
-  return Fail(
-      Code::kConflict,
-      fmt::format(
-          "nothing was deleted: bucket {} has tables. Delete {} first, with DynamoDB's DeleteTable",
-          Quoted(bucket), Listed(names)));
-}
-
-ExitCode DropBucket(const GlobalOptions& global, const BucketOptions& options) {
-  const Output& output = global.output;
-  const auto settings = AskSettings(global);
-  if (!settings) return output.Fail(settings.error());
-  if (Status none = CheckHasNoTables(global, options.bucket); !none)
-    return output.Fail(none.error());
-  if (!options.yes) {
-    const std::string loss = SayDrop(global, *settings, options.bucket);
-    if (const auto ended = ConfirmLosses(output, false, {loss}, "keep the bucket")) return *ended;
-  }
-  SettingSeen seen = FindSetting(*settings, SettingOf(options.bucket));
-  // First nobody may write to it any more.
-  Json closed = seen.value;
-  closed["closed"] = true;
-  const auto version = ChangeSetting(global, SettingOf(options.bucket), seen, closed);
-  if (!version) return output.Fail(version.error());
-  if (Status all = WaitForSettings(global, *version); !all) return output.Fail(all.error());
-
-  auto client = OpenClient(global, Routing::kReplicas, 512);
-  if (!client) return output.Fail(client.error());
-  CatchInterrupt();
-  Progress progress("keys", output.err_is_terminal() && !output.quiet() && !output.json());
-  uint64_t keys = 0;
-  // Until a pass finds none: a write may have been under way when the bucket was closed.
-  std::optional<Error> failed;
-  for (LivePass pass{.live = 1}; pass.live > 0;) {
-    const auto status = AskStatus(global);
-    if (!status) return output.Fail(status.error());
-    KeysOfCluster listed(global, CurrentMembers(*status), options.bucket);
-    pass = listed.ReadLive(client->get(), {}, [&](const ListedKey& key, wire::ClientReply found) {
-      (*client)->Submit({.bucket = key.bucket,
-                         .key = key.key,
-                         .deadline = global.timeout,
-                         .action = wire::DeleteAction{.context = std::move(found.context)}},
-                        [&](wire::ClientReply done) {
-                          if (done.error) {
-                            failed = std::move(done.error);
-                          } else {
-                            progress.Update(0, std::nullopt, ++keys);
-                          }
-                        });
-    });
-    if (failed) pass.error = failed;
-    if (Interrupted()) {
-      output.Note(
-          fmt::format("{} keys were deleted, and the bucket accepts no writes. Run the same "
-                      "command again to finish",
-                      FormatCount(keys)));
-      return ExitCode::kInterrupted;
-    }
-    if (pass.error) return output.Fail(*pass.error, ExitCode::kPartial);
-  }
-  progress.Hide();
-  if (Status rest = DeleteStoredValues(global, options.bucket); !rest) {
-    return output.Fail(rest.error(), ExitCode::kPartial);
-  }
-  // Without properties of its own, an eventual bucket may be a linearizable one.
-  std::vector<std::string> unused = {options.bucket};
-  if (seen.value.value("consistency", "") == "eventual") {
-    const std::string parent =
-        options.bucket.starts_with("redis:") ? SettingOf("redis") : kBucketDefaults;
-    if (FindSetting(*settings, parent).value.value("consistency", "") == "linearizable") {
-      auto vacant = VacantBuckets(global, *settings, options.bucket);
-      if (!vacant) return output.Fail(vacant.error(), ExitCode::kPartial);
-      unused = *std::move(vacant);
-    }
-  }
-  // Keys have as many replicas as before, also when they are written again.
-  seen = {.value = closed, .version = *version, .there = true};
-  const auto dropped =
-      ChangeSetting(global, SettingOf(options.bucket), seen,
-                    PropertiesAfterDrop(global, *settings, options.bucket), unused);
-  if (!dropped) return output.Fail(dropped.error());
-  if (output.json()) {
-    output.Json({{"bucket", options.bucket}, {"version", *dropped}, {"keys_deleted", keys}});
-  } else {
-    output.Line(fmt::format("{} is gone; {} keys were deleted", options.bucket, FormatCount(keys)));
-  }
-  return ExitCode::kOk;
-}
-
 }  // namespace
 
 void AddBucketCommands(Verb app) {
@@ -500,7 +393,9 @@ void AddBucketCommands(Verb app) {
   add("set", "Change properties of a bucket", SetBucket);
   add("defaults", "Change the default properties of all buckets", SetDefaults);
   add("drop", "Delete a bucket and all its keys; run it again to resume after an interruption",
-      DropBucket);
+      [](const GlobalOptions& global, const BucketOptions& options) {
+        return DropBucket(global, options.bucket, options.yes);
+      });
 }
 
 }  // namespace eddy::tools

@@ -12,6 +12,18 @@ namespace eddy::tools {
 
 namespace {
 
+// Which keys a limit may evict.
+enum class EvictionReach : uint8_t { kNoKeys, kExpiringKeys, kAllKeys };
+EvictionReach EvictionReachOf(const BucketSettings& settings, const std::string& bucket) {
+  const std::string policy = settings.TextOf(bucket, "eviction");
+  if (policy == "noeviction") return EvictionReach::kNoKeys;
+  return policy.starts_with("volatile") ? EvictionReach::kExpiringKeys : EvictionReach::kAllKeys;
+}
+
+uint64_t SizeLimitOf(const BucketSettings& settings, const std::string& bucket) {
+  return ParseTypedSize(settings.TextOf(bucket, "bytes_max")).value_or(0);
+}
+
 // The losses of one bucket that has keys.
 class BucketLosses {
  public:
@@ -43,19 +55,12 @@ class BucketLosses {
   }
 
  private:
-  // Which keys a limit may evict.
-  enum class Reach : uint8_t { kNoKeys, kExpiringKeys, kAllKeys };
-  static Reach ReachOf(const BucketSettings& settings, const std::string& bucket) {
-    const std::string policy = settings.TextOf(bucket, "eviction");
-    if (policy == "noeviction") return Reach::kNoKeys;
-    return policy.starts_with("volatile") ? Reach::kExpiringKeys : Reach::kAllKeys;
-  }
-
   void AddEviction(const std::string& bucket, const BucketUsage& usage) {
-    const uint64_t was = ParseTypedSize(before_.TextOf(bucket, "bytes_max")).value_or(0);
-    const uint64_t limit = ParseTypedSize(after_.TextOf(bucket, "bytes_max")).value_or(0);
-    if (limit == 0 || ReachOf(after_, bucket) == Reach::kNoKeys) return;
-    const bool reaches_further = was != 0 && ReachOf(after_, bucket) > ReachOf(before_, bucket);
+    const uint64_t was = SizeLimitOf(before_, bucket);
+    const uint64_t limit = SizeLimitOf(after_, bucket);
+    if (limit == 0 || EvictionReachOf(after_, bucket) == EvictionReach::kNoKeys) return;
+    const bool reaches_further =
+        was != 0 && EvictionReachOf(after_, bucket) > EvictionReachOf(before_, bucket);
     if (usage.stored_bytes <= limit || (was != 0 && limit >= was && !reaches_further)) return;
     const uint64_t excess = usage.stored_bytes - limit;
     const double share = static_cast<double>(excess) / static_cast<double>(usage.stored_bytes);
@@ -69,7 +74,8 @@ class BucketLosses {
                       const std::string& region) const {
     const auto shares = settings.RegionsOf(bucket);
     if (shares.empty()) {
-      const bool is_stored = !settings.Linearizable(bucket) || region == regions_.front();
+      const bool is_eventual = !settings.Linearizable(bucket) && !settings.HasLog(bucket);
+      const bool is_stored = is_eventual || region == regions_.front();
       return is_stored ? settings.NumberOf(bucket, "n") : 0;
     }
     const auto share = std::ranges::find(shares, region, &BucketSettings::RegionShare::region);
@@ -97,6 +103,26 @@ std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucke
   return losses;
 }
 
+std::vector<std::string> PropertiesThatDeleteMore(const BucketSettings& before,
+                                                  const BucketSettings& after,
+                                                  const std::string& bucket) {
+  const auto is_tighter = [](uint64_t was, uint64_t is) {
+    return is != 0 && (was == 0 || is < was);
+  };
+  std::vector<std::string> names;
+  const uint64_t limit = SizeLimitOf(before, bucket);
+  if (is_tighter(limit, SizeLimitOf(after, bucket))) names.emplace_back("bytes_max");
+  if (limit != 0 && EvictionReachOf(after, bucket) > EvictionReachOf(before, bucket)) {
+    names.emplace_back("eviction");
+  }
+  if (is_tighter(before.NumberOf(bucket, "ttl_ms"), after.NumberOf(bucket, "ttl_ms"))) {
+    names.emplace_back("ttl_ms");
+  }
+  if (!before.LastWriterWins(bucket) && after.LastWriterWins(bucket))
+    names.emplace_back("conflict");
+  return names;
+}
+
 bool MayLoseData(const BucketChange& change) {
   constexpr BucketUsage kWorst{.keys = 1, .bytes = 1, .stored_bytes = UINT64_MAX, .siblings = 1};
   UsageByBucket usage = {{"", kWorst}, {"redis", kWorst}};
@@ -104,6 +130,10 @@ bool MayLoseData(const BucketChange& change) {
     for (const auto& [bucket, properties] : *buckets) usage.emplace(bucket, kWorst);
   }
   return !LossesOf(change, usage).empty();
+}
+
+std::string SayUncounted(const Error& error) {
+  return fmt::format("This may delete keys, which could not be counted: {}.", error.text);
 }
 
 }  // namespace eddy::tools

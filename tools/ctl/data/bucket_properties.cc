@@ -5,9 +5,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/figures.h"
 #include "base/nearest.h"
 #include "base/size_text.h"
 #include "base/text.h"
+#include "tools/backup/export/json_lines.h"
+#include "tools/backup/restore_settings.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/each_member.h"
@@ -21,6 +24,19 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 }  // namespace
+
+BucketSettings::Own BucketsAfter(const Json& settings, const Json& changes) {
+  SettingValues values;
+  const Json stored = settings.value("values", Json::object());
+  for (const auto& [name, each] : stored.items()) {
+    if (IsBucketSetting(name)) values[name] = each.value("value", Json::object()).dump();
+  }
+  for (const auto& [name, value] : changes.items()) {
+    values.erase(name);
+    if (!value.is_null()) values[name] = ToText(value);
+  }
+  return BucketPropertiesIn(values);
+}
 
 std::string InWords(const Json& properties) {
   std::vector<std::string> words;
@@ -75,6 +91,10 @@ Status CheckRemovedProperties(const GlobalOptions& global, const Json& propertie
                                     : fmt::format("it has {}", fmt::join(known, ", "))));
   }
   return {};
+}
+
+std::string BucketArgument(const std::string& bucket) {
+  return (bucket.starts_with('-') ? "-- " : "") + ShellQuoted(bucket);
 }
 
 }  // namespace eddy::tools

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
+#include "tools/backup/bucket_settings.h"
 #include "tools/ctl/command.h"
 
 namespace eddy::tools {
@@ -15,6 +16,11 @@ inline constexpr const char* kBucketDefaults = "bucket_defaults";
 
 // The name of the cluster setting that holds the bucket's properties.
 inline std::string SettingOf(const std::string& bucket) { return "bucket/" + bucket; }
+
+// The properties of all buckets by an answer of settings.show, after `changes`: an object with the
+// new values by setting, in which null removes one.
+BucketSettings::Own BucketsAfter(const nlohmann::ordered_json& settings,
+                                 const nlohmann::ordered_json& changes = {});
 
 // For example "n=5 conflict=lww".
 std::string InWords(const nlohmann::ordered_json& properties);
@@ -27,5 +33,8 @@ Result<nlohmann::ordered_json> WithProperties(nlohmann::ordered_json properties,
 // The nodes never see the name of a property that is only removed, so they cannot refuse a typo.
 Status CheckRemovedProperties(const GlobalOptions& global, const nlohmann::ordered_json& properties,
                               const std::vector<std::string>& words);
+
+// The name as a positional argument of a proposed command.
+std::string BucketArgument(const std::string& bucket);
 
 }  // namespace eddy::tools

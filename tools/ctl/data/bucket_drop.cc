@@ -1,0 +1,154 @@
+#include "tools/ctl/data/bucket_drop.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "base/text.h"
+#include "tools/backup/export/key_source.h"
+#include "tools/ctl/cluster/settings_calls.h"
+#include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_losses.h"
+#include "tools/ctl/data/bucket_properties.h"
+#include "tools/ctl/data/bucket_usage.h"
+#include "tools/ctl/data/database_guards.h"
+#include "tools/ctl/data/occupied_buckets.h"
+#include "tools/ctl/interrupt.h"
+#include "tools/ctl/progress.h"
+#include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
+
+namespace eddy::tools {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+std::string SayDrop(const GlobalOptions& global, const Json& settings, const std::string& bucket) {
+  const auto status = AskStatus(global);
+  if (!status) return SayUncounted(status.error());
+  const BucketSettings buckets(BucketsAfter(settings));
+  auto usage = EstimateUsage(global, *status, buckets);
+  const std::string held = usage ? SayKeys((*usage)[bucket].keys, (*usage)[bucket].bytes)
+                                 : fmt::format("not counted ({})", usage.error().text);
+  return fmt::format("This permanently deletes every key of bucket {} on all nodes: {}.",
+                     Quoted(bucket), held);
+}
+
+// The properties that a dropped bucket keeps: none, unless the other Redis databases need them.
+Json PropertiesAfterDrop(const GlobalOptions& global, const Json& settings,
+                         const std::string& bucket) {
+  Json kept = FindSetting(settings, SettingOf(bucket)).value;
+  kept.erase("closed");
+  if (bucket != "redis" || kept.empty() || !DatabasesDependOnRedis(global, settings)) return {};
+  global.output.Note("The properties of redis stay, because other databases inherit them.");
+  return kept;
+}
+
+Status CheckHasNoTables(const GlobalOptions& global, const std::string& bucket) {
+  const auto status = AskStatus(global);
+  const auto defined = status ? AskTables(global, *status) : std::unexpected(status.error());
+  if (!defined) return std::unexpected(defined.error());
+  std::vector<std::string> names;
+  for (const auto& [name, table] : *defined) {
+    if (table.parent == bucket) names.push_back(name);
+  }
+  if (names.empty()) return {};
+  return Fail(
+      Code::kConflict,
+      fmt::format(
+          "nothing was deleted: bucket {} has tables. Delete {} first, with DynamoDB's DeleteTable",
+          Quoted(bucket), Listed(names)));
+}
+
+}  // namespace
+
+ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool yes) {
+  const Output& output = global.output;
+  const auto settings = AskSettings(global);
+  if (!settings) return output.Fail(settings.error());
+  if (Status none = CheckHasNoTables(global, bucket); !none) return output.Fail(none.error());
+  if (!yes) {
+    const std::string loss = SayDrop(global, *settings, bucket);
+    if (const auto ended = ConfirmLosses(output, false, {loss}, "keep the bucket")) return *ended;
+  }
+  SettingSeen seen = FindSetting(*settings, SettingOf(bucket));
+  // First nobody may write to it any more.
+  Json closed = seen.value;
+  closed["closed"] = true;
+  const auto version = ChangeSetting(global, SettingOf(bucket), seen, closed);
+  if (!version) return output.Fail(version.error());
+  const auto unfinished = [&](const Error& error, std::optional<ExitCode> code = {}) {
+    return output.Fail(error, code.value_or(ExitCodeOf(error.code)),
+                       {fmt::format("The bucket accepts no writes. Run the same command again to "
+                                    "finish, or reopen it: eddyctl bucket set {} closed=",
+                                    BucketArgument(bucket))});
+  };
+  if (Status all = WaitForSettings(global, *version); !all) return unfinished(all.error());
+
+  auto client = OpenClient(global, Routing::kReplicas, 512);
+  if (!client) return unfinished(client.error());
+  CatchInterrupt();
+  Progress progress("keys", output.err_is_terminal() && !output.quiet() && !output.json());
+  uint64_t keys = 0;
+  // Until a pass finds none: a write may have been under way when the bucket was closed.
+  std::optional<Error> failed;
+  for (LivePass pass{.live = 1}; pass.live > 0;) {
+    const auto status = AskStatus(global);
+    if (!status) return unfinished(status.error());
+    KeysOfCluster listed(global, CurrentMembers(*status), bucket);
+    pass = listed.ReadLive(client->get(), {}, [&](const ListedKey& key, wire::ClientReply found) {
+      (*client)->Submit({.bucket = key.bucket,
+                         .key = key.key,
+                         .deadline = global.timeout,
+                         .action = wire::DeleteAction{.context = std::move(found.context)}},
+                        [&](wire::ClientReply done) {
+                          if (done.error) {
+                            failed = std::move(done.error);
+                          } else {
+                            progress.Update(0, std::nullopt, ++keys);
+                          }
+                        });
+    });
+    if (failed) pass.error = failed;
+    if (Interrupted()) {
+      output.Note(
+          fmt::format("{} keys were deleted, and the bucket accepts no writes. Run the same "
+                      "command again to finish",
+                      FormatCount(keys)));
+      return ExitCode::kInterrupted;
+    }
+    if (pass.error) return unfinished(*pass.error, ExitCode::kPartial);
+  }
+  progress.Hide();
+  if (Status rest = DeleteStoredValues(global, bucket); !rest) {
+    return unfinished(rest.error(), ExitCode::kPartial);
+  }
+  // Without properties of its own, an eventual bucket may be a linearizable one.
+  std::vector<std::string> unused = {bucket};
+  if (seen.value.value("consistency", "") == "eventual") {
+    const std::string parent = bucket.starts_with("redis:") ? SettingOf("redis") : kBucketDefaults;
+    if (FindSetting(*settings, parent).value.value("consistency", "") == "linearizable") {
+      auto vacant = VacantBuckets(global, *settings, bucket);
+      if (!vacant) return unfinished(vacant.error(), ExitCode::kPartial);
+      unused = *std::move(vacant);
+    }
+  }
+  // Keys have as many replicas as before, also when they are written again.
+  seen = {.value = closed, .version = *version, .there = true};
+  const auto dropped = ChangeSetting(global, SettingOf(bucket), seen,
+                                     PropertiesAfterDrop(global, *settings, bucket), unused);
+  if (!dropped) return unfinished(dropped.error());
+  if (output.json()) {
+    output.Json({{"bucket", bucket}, {"version", *dropped}, {"keys_deleted", keys}});
+  } else {
+    output.Line(fmt::format("{} is gone; {} keys were deleted", bucket, FormatCount(keys)));
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace eddy::tools
