@@ -241,6 +241,14 @@ class OversizedReplyTest(unittest.TestCase):
             ask("XADD", "small", "*", "field", "value")
             self.assertRegex(outline(ask(*words)), "smaller COUNT|64 MiB")
 
+        # Streams of one hash slot are read by a program, which begins with any of them.
+        def is_refused():
+            ask("XADD", "{large}small", "*", "field", "value")
+            return "smaller COUNT" in str(outline(ask(*read[:5], "BLOCK", 0, "STREAMS", "{large}small", "large", ">", ">")))
+
+        ask("XGROUP", "CREATE", "{large}small", "group", 0, "MKSTREAM")
+        self.assertTrue(any(is_refused() for _ in range(60)))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -225,7 +225,11 @@ RespSteps ReadInGroup(RespSteps::Way way, StreamRead read) {
     if (HasFailed(reply)) suspect = checks.taken() - 1;
   }
   std::vector<wire::ClientReply> found(count);
+  const size_t first = FirstStreamOf(read, way.front().now().monotonic);
   if (!suspect) suspect = read.follow_up.first;
+  // A program may run several times, so it remembers no failure. It reports a stream that keeps
+  // failing whenever that one comes first.
+  if (!suspect && count > 1 && !read.follow_up.on_unreported) suspect = first;
   if (suspect) {
     // The check may have read a stale replica, so the key's leader decides.
     wire::ClientRequest request = *RequestOfStream(way.database(), read, *suspect);
@@ -233,7 +237,6 @@ RespSteps ReadInGroup(RespSteps::Way way, StreamRead read) {
     if (way.Failed(replies)) co_return;
     found[*suspect] = std::move(replies[0]);
   }
-  const size_t first = FirstStreamOf(read, way.front().now().monotonic);
   const auto request_at = [&](size_t turn) {
     const size_t index = (first + turn) % count;
     return index == suspect ? std::nullopt : RequestOfStream(way.database(), read, index);
@@ -284,7 +287,6 @@ void RespTryXRead(const RespCall& call) {
 static void RespRunXRead(const RespCall& call) {
   auto read = ReadStreamRead(call);
   if (!read) return;
-  // A program has one outcome for all its streams.
   if (!read->group.empty() && !call.client.is_forwarded && !FollowUpOnFailures(call, &*read))
     return;
   if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max, read->follow_up);
