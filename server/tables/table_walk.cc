@@ -26,10 +26,10 @@ constexpr std::chrono::hours kItemsReadEvery{24};
 constexpr std::chrono::hours kEntriesReadEvery{1};
 
 // For each second, and for all tables together.
-constexpr Duration kItemsBudget = std::chrono::milliseconds(4);
+constexpr Duration kItemsBudget = std::chrono::microseconds(3500);
 constexpr Duration kEntriesBudget = std::chrono::milliseconds(1);
 // With this, a small table is read at once.
-constexpr Duration kFirstBudget = std::chrono::milliseconds(55);
+constexpr Duration kFirstBudget = std::chrono::milliseconds(20);
 // Items have to go as fast as they come, so each delete pays for finding the next ones.
 constexpr Duration kBudgetPerDelete = std::chrono::milliseconds(2);
 constexpr Duration kSavedBudgetMax = std::chrono::seconds(30);
@@ -37,7 +37,7 @@ constexpr Duration kSavedBudgetMax = std::chrono::seconds(30);
 // An estimate of the CPU time of all replicas. The time that a page takes would also count waits
 // for the network, the disk and other clients.
 Duration CostOfPage(const ItemPage& page, bool is_index) {
-  constexpr size_t kPageMicroseconds = 200;
+  constexpr size_t kPageMicroseconds = 100;
   constexpr size_t kBytesPerMicrosecond = 50;
   const size_t row_microseconds = is_index ? 150 : 25;
   size_t bytes = 0;

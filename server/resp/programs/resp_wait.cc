@@ -54,8 +54,7 @@ RespWait::RespWait(RespClient* client, Front* front, RespProgram program,
 
 void RespWait::Begin(StreamFollowUp follow_up) {
   follow_up_ = std::move(follow_up);
-  const std::shared_ptr<RespWait> self = shared_from_this();
-  client_->waits = self;
+  client_->waits = shared_from_this();
   // It may have waited behind earlier commands.
   if (auto late = front_.RefuseIfLate()) return End({.error = std::move(late)});
   if (!RespLieTogether(program_.database, keys_)) return GoApart();
