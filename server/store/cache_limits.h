@@ -1,6 +1,7 @@
-// Warns when a bytes_max in the configuration is about to delete stored keys, and stops a node whose
-// limit seems to lack its unit. The data directory records the limits of the last start, so that the
-// records are counted only when a limit is new or lower. Blocks; for the start of the process only.
+// Warns when a bytes_max in the configuration is about to delete stored keys, and stops a node
+// whose limit seems to lack its unit. The data directory records the limits of the last start, so
+// that the records are counted only when a limit is new or lower. Blocks; for the start of the
+// process only.
 #pragma once
 
 #include <string>

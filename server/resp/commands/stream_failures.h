@@ -1,6 +1,6 @@
 // The failures that XREADGROUP could not report. If one stream fails after others have given
-// entries, the reply must hold those entries, and has no room for an error. The consumer's next call
-// through this node makes up for that, on whichever connection of its pool. Loop thread only.
+// entries, the reply must hold those entries, and has no room for an error. The consumer's next
+// call through this node makes up for that, on whichever connection of its pool. Loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -39,7 +39,8 @@ class StreamFailures {
 
 // How one XREADGROUP deals with such failures. Streams are given by their index in the command.
 struct StreamFollowUp {
-  // It was refused in the last call. It is read before the others, so that its error can be the reply.
+  // It was refused in the last call. It is read before the others, so that its error can be the
+  // reply.
   std::optional<size_t> first = {};
   // Gets each failure that the reply leaves out. May be null.
   std::function<void(size_t stream, const wire::ClientReply& failure)> on_unreported = nullptr;

@@ -279,7 +279,8 @@ std::string ArgumentsOf(const BucketOptions& options) {
   return words;
 }
 
-// A Redis database can have properties that nobody has created it with, such as those of [bootstrap].
+// A Redis database can have properties that nobody has created it with, such as those of
+// [bootstrap].
 bool OnlyAddsToDatabase(const std::string& bucket, const Json& before, const Json& after) {
   for (const auto& [name, value] : before.items()) {
     if (InWords({{name, after.value(name, Json())}}) != InWords({{name, value}})) return false;

@@ -18,15 +18,15 @@ namespace eddy::tools {
 // redis:0 to redis:15.
 std::vector<std::string> ColocatedDatabases();
 
-// Adds to a change of the bucket redis, so that no database in use deletes more of its keys. Returns
-// a sentence for each such database.
+// Adds to a change of the bucket redis, so that no database in use deletes more of its keys.
+// Returns a sentence for each such database.
 std::vector<std::string> ProtectDatabases(const GlobalOptions& global,
                                           const nlohmann::ordered_json& settings,
                                           nlohmann::ordered_json* changes);
 
 // Adds log=true to a change that asks for more safety, and would remove the bucket's log by that.
-// Returns a sentence if so. With `creates`, consistency=linearizable still means a vote on each key,
-// because the transactions of earlier scripts need that.
+// Returns a sentence if so. With `creates`, consistency=linearizable still means a vote on each
+// key, because the transactions of earlier scripts need that.
 std::vector<std::string> KeepLog(const nlohmann::ordered_json& settings, const std::string& bucket,
                                  bool creates, nlohmann::ordered_json* changes);
 
