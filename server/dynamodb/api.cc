@@ -95,8 +95,8 @@ size_t RowOf(std::string_view target) {
                              kOperations.begin());
 }
 
-// Most SDKs send "amz-sdk-request: attempt=2; max=10". The one for PHP and older ones for Java count
-// retries instead, as in "aws-sdk-retry: 1/25". A request that says neither is no retry.
+// Most SDKs send "amz-sdk-request: attempt=2; max=10". The one for PHP and older ones for Java
+// count retries instead, as in "aws-sdk-retry: 1/25". A request that says neither is no retry.
 uint32_t AttemptOf(const Request& request) {
   const auto leading_number = [](std::string_view text) {
     uint16_t number = 0;

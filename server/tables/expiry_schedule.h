@@ -1,6 +1,7 @@
-// When a node has to look at a table again. It keeps the keys of the items that expire first, as far
-// as its memory allows. Of all other items it keeps one time for each partition, at which that has to
-// be read. So every item that it was told of is due in one of the two ways when it expires. Pure.
+// When a node has to look at a table again. It keeps the keys of the items that expire first, as
+// far as its memory allows. Of all other items it keeps one time for each partition, at which that
+// has to be read. So every item that it was told of is due in one of the two ways when it expires.
+// Pure.
 #pragma once
 
 #include <cstddef>

@@ -46,8 +46,8 @@ Duration CostOfPage(const ItemPage& page, bool is_index) {
                                    (page.items.size() + page.skipped) * row_microseconds);
 }
 
-// From when the item counts as expired. As in DynamoDB, a time more than five years ago is taken for
-// something else, such as a counter.
+// From when the item counts as expired. As in DynamoDB, a time more than five years ago is taken
+// for something else, such as a counter.
 std::optional<WallTime> ExpiryOfItem(const insight::Table& table, tables::Value item,
                                      WallTime now) {
   const tables::Value expiry = item.Find(table.ttl_attribute);

@@ -2,8 +2,8 @@
 // writes (docs/internals/decisions/tables.md#expiry).
 //
 // The node learns when an item expires as its store takes the write. It reads a partition only for
-// the items that it has not seen or has had no memory for, and only as its first replica. Reading has
-// a budget of CPU time, and tables take turns. Loop thread only.
+// the items that it has not seen or has had no memory for, and only as its first replica. Reading
+// has a budget of CPU time, and tables take turns. Loop thread only.
 #pragma once
 
 #include <deque>
