@@ -52,6 +52,21 @@ class BackupS3Test(S3BackupCase):
         self.check_life_cycle()
         self.assertEqual((len(self.names("manifests")), self.names("leases"), self.s3.uploads), (1, [], {}))
 
+    def test_object_lock_covers_every_object_of_the_newest_backup(self):
+        self.s3.lock_days = 30
+        self.backup("create")
+        for denied in (None, "retention", "object-lock"):
+            self.s3.fault = lambda request, denied=denied: error(403, "AccessDenied") if denied in request.query else None
+            self.s3.locked_until = dict.fromkeys(self.s3.objects, 0)
+            made = self.backup("create")
+            for name in [name for name, until in self.s3.locked_until.items() if not until]:
+                self.s3.delete(name)
+            self.assertEqual([each["path"] for each in self.backup("verify")], [made["path"]])
+        for name in list(self.s3.objects):
+            self.s3.delete(name)
+        self.backup("list", code=harness.NOT_FOUND)
+        self.backup("restore", "--s3-deleted")
+
     def test_encrypted_backups_on_s3_need_their_key(self):
         key, other = self.new_key(), self.new_key("other")
         self.check_life_cycle(*key)

@@ -1,6 +1,7 @@
 """A small S3 server on loopback that checks signatures, lists three keys a page, and injects the faults that a test asks for."""
 
 import base64
+import calendar
 import hashlib
 import hmac
 import http.server
@@ -59,6 +60,9 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.endpoint = "%s://127.0.0.1:%d" % ("https" if tls else "http", self.server_port)
         self.objects: dict[str, bytes] = {}
         self.modified: dict[str, float] = {}
+        self.lock_days = 0  # the default retention of Object Lock
+        self.locked_until: dict[str, float] = {}
+        self.deleted: dict[str, bytes] = {}  # locked objects behind delete markers
         self.uploads: dict[str, tuple[str, dict[int, bytes]]] = {}
         self.fault: Callable[[Request], Optional[str | Response]] = lambda request: None
         self.lock = threading.Lock()
@@ -75,8 +79,35 @@ class S3Mock(http.server.ThreadingHTTPServer):
 
     def store(self, key: str, data: bytes) -> None:
         self.objects[key], self.modified[key] = data, time.time()
+        self.locked_until[key] = time.time() + self.lock_days * 86400
+
+    def delete(self, key: str) -> None:
+        data = self.objects.pop(key, None)
+        if data is not None and self.locked_until.get(key, 0) > time.time():
+            self.deleted[key] = data
+
+    def object_lock(self, request: Request) -> Response:
+        if not self.lock_days:
+            return error(404, "ObjectLockConfigurationNotFoundError")
+        if request.method == "GET":
+            return document("ObjectLockConfiguration",
+                            f"<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>{self.lock_days}</Days></DefaultRetention></Rule>")
+        until = ElementTree.fromstring(request.body).findtext("{*}RetainUntilDate", "")
+        self.locked_until[request.key] = calendar.timegm(time.strptime(until, "%Y-%m-%dT%H:%M:%SZ"))
+        return 200, b""
+
+    def list_versions(self, request: Request) -> Response:
+        return document("ListVersionsResult", "".join(
+            f"<Version><Key>{escape(key)}</Key><VersionId>{version}</VersionId><LastModified>2026-01-01T00:00:00.000Z</LastModified>"
+            f"<Size>{len(data)}</Size></Version>"
+            for key, data in sorted((self.deleted | self.objects).items()) if key.startswith(request.query["prefix"])
+            for version in ("last", "earlier")))
 
     def run(self, request: Request, byte_range: str) -> Response:
+        if "object-lock" in request.query or "retention" in request.query:
+            return self.object_lock(request)
+        if "versions" in request.query:
+            return self.list_versions(request)
         if not request.key:
             return self.list_uploads(request) if "uploads" in request.query else self.list_objects(request)
         if "uploads" in request.query:
@@ -89,12 +120,13 @@ class S3Mock(http.server.ThreadingHTTPServer):
             self.store(request.key, request.body)
             return 200, b""
         if request.method == "DELETE":
-            self.objects.pop(request.key, None)
+            self.delete(request.key)
             return 204, b""
-        if request.key not in self.objects:
+        objects = self.deleted | self.objects if request.query.get("versionId") == "last" else self.objects
+        if request.key not in objects:
             return error(404, "NoSuchKey")
         first, last = map(int, byte_range.removeprefix("bytes=").split("-"))
-        data = self.objects[request.key][first:last + 1]
+        data = objects[request.key][first:last + 1]
         return (206, data) if data else error(416, "InvalidRange")
 
     def list_objects(self, request: Request) -> Response:
@@ -186,6 +218,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return
         self.send_response(status)
         self.send_header("ETag", etag(request.body))
+        if self.server.lock_days:
+            self.send_header("x-amz-version-id", "last")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body[:len(body) // 2] if fault == CUT_RESPONSE else body)

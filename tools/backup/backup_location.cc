@@ -75,6 +75,7 @@ Result<std::unique_ptr<BackupPlace>> OpenS3Place(const BackupLocation& location,
   auto config = MakeS3Config(url, location.s3_endpoint, VariableOrEmpty);
   if (!config) return std::unexpected(config.error());
   config->stall_timeout = location.s3_timeout;
+  config->reads_deleted = location.s3_deleted;
   return OpenRepositoryPlace(OpenS3Store(std::move(*config), Interrupted), std::move(options));
 }
 
@@ -99,6 +100,7 @@ std::string BackupLocation::Words() const {
   std::string words = ShellQuoted(path);
   if (!s3_endpoint.empty()) words += " --s3-endpoint " + ShellQuoted(s3_endpoint);
   if (!key_file.empty()) words += " --key-file " + ShellQuoted(key_file);
+  if (s3_deleted) words += " --s3-deleted";
   return words;
 }
 
@@ -129,6 +131,11 @@ void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* loc
           },
           "Abandon an S3 request that stalls for this long [30s]")
       .Value("TIME");
+}
+
+void AddDeletedObjectsOption(Verb verb, BackupLocation* location) {
+  verb.Flag("--s3-deleted", &location->s3_deleted,
+            "Also use deleted objects that S3's Object Lock or versioning has kept");
 }
 
 void AddWorkDirectoryOption(Verb verb, BackupLocation* location) {

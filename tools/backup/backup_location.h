@@ -16,6 +16,7 @@ struct BackupLocation {
   std::string key_file;
   std::string s3_endpoint;
   std::chrono::seconds s3_timeout{30};
+  bool s3_deleted = false;
   std::string work_directory;  // empty: $TMPDIR or /var/tmp
 
   // The words that name the same place in another command, quoted for a shell.
@@ -24,6 +25,8 @@ struct BackupLocation {
 
 // Adds the argument DIR, described by `about`, and the options for S3 and encryption.
 void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* location);
+// For commands that change nothing in the place.
+void AddDeletedObjectsOption(Verb verb, BackupLocation* location);
 // For commands that read the files of a backup.
 void AddWorkDirectoryOption(Verb verb, BackupLocation* location);
 

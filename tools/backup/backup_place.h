@@ -45,6 +45,8 @@ class BackupWriter {
   // `documents` does not include the manifest.
   [[nodiscard]] virtual Status Commit(const BackupManifest& manifest,
                                       BackupDocuments documents) = 0;
+  // What the operator should know although the backup has succeeded; usually empty.
+  virtual std::string warning() const { return {}; }
 };
 
 // One backup as a local directory in the folder layout: the backup itself, or a temporary copy that

@@ -37,14 +37,22 @@ std::optional<std::string> FirstMissingObject(const Repository& repository,
 
 class RepositorySink final : public BackupSink {
  public:
-  RepositorySink(Repository* repository, const ObjectIndex* reusable, std::string node)
-      : repository_(*repository), reusable_(*reusable), node_(std::move(node)) {}
+  RepositorySink(Repository* repository, const ObjectIndex* reusable, std::string node,
+                 std::string* warning)
+      : repository_(*repository),
+        reusable_(*reusable),
+        node_(std::move(node)),
+        warning_(*warning) {}
 
   // The checksum is a part of the object's name.
   bool NeedsChecksum(const BackupFile&) const override { return true; }
 
   Result<bool> Reuse(const BackupFile& file) override {
     if (!repository_.Has(reusable_, node_, file)) return false;
+    const auto renewal = repository_.store().RenewRetention(repository_.NameOf(node_, file));
+    if (!renewal) return std::unexpected(renewal.error());
+    if (warning_.empty()) warning_ = renewal->warning;
+    if (renewal->needs_upload) return false;
     if (!repository_.store().local()) return true;
     return repository_.ReadFile(node_, file, [](std::string_view) { return Status(); }).has_value();
   }
@@ -57,6 +65,7 @@ class RepositorySink final : public BackupSink {
   Repository& repository_;
   const ObjectIndex& reusable_;
   const std::string node_;
+  std::string& warning_;
 };
 
 class RepositoryWriter final : public BackupWriter {
@@ -65,8 +74,10 @@ class RepositoryWriter final : public BackupWriter {
       : repository_(*repository), lease_(*lease), reusable_(std::move(reusable)) {}
 
   Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) override {
-    return std::make_unique<RepositorySink>(&repository_, &reusable_, node);
+    return std::make_unique<RepositorySink>(&repository_, &reusable_, node, &warning_);
   }
+
+  std::string warning() const override { return warning_; }
 
   std::optional<std::string> DirectoryOf(const std::string&) const override { return std::nullopt; }
 
@@ -97,6 +108,7 @@ class RepositoryWriter final : public BackupWriter {
   Repository& repository_;
   StoreLease& lease_;
   const ObjectIndex reusable_;
+  std::string warning_;
 };
 
 class RepositoryPlace final : public BackupPlace {

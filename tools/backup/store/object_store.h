@@ -34,6 +34,11 @@ class ObjectWriter {
   [[nodiscard]] virtual Status Commit() = 0;
 };
 
+struct RetentionRenewal {
+  bool needs_upload = false;  // only writing the object again can protect it
+  std::string warning = {};
+};
+
 class ObjectStore {
  public:
   virtual ~ObjectStore() = default;
@@ -51,6 +56,11 @@ class ObjectStore {
   // `bytes` is the size that the object will have.
   [[nodiscard]] virtual Result<std::unique_ptr<ObjectWriter>> Write(const std::string& name,
                                                                     uint64_t bytes) = 0;
+  // Protects an object from deletion for as long as one that is written now, if the store does
+  // that at all. Requires that this store has written some object before.
+  [[nodiscard]] virtual Result<RetentionRenewal> RenewRetention(const std::string& /*name*/) {
+    return RetentionRenewal();
+  }
   // Succeeds if the object is already missing.
   [[nodiscard]] virtual Status Remove(const std::string& name) = 0;
   // For cleaning up after a failure: one quick attempt, even if the user has interrupted.

@@ -136,7 +136,8 @@ Result<S3Response> S3Client::Send(const S3Request& request) {
       return std::move(attempt.response);
     }
     if (attempt.transport == CURLE_ABORTED_BY_CALLBACK) break;
-    if (request.cleanup || attempts >= AttemptsFor(attempt)) {
+    if (request.cleanup || attempts >= AttemptsFor(attempt) ||
+        (request.optional && attempts >= kS3FewAttempts)) {
       return std::unexpected(Explain(request, attempt, attempts));
     }
     BackOff(attempts, attempt);
@@ -189,6 +190,8 @@ S3Client::Attempt S3Client::Perform(const S3Request& request) {
     curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after);
     attempt.retry_after = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, 3600));
     attempt.response.etag = ResponseHeader(curl, "etag");
+    const std::string version = ResponseHeader(curl, "x-amz-version-id");
+    has_seen_versions_ |= !version.empty() && version != "null";
     attempt.bucket_region = ResponseHeader(curl, "x-amz-bucket-region");
     attempt.ReadErrorDocument(request);
   } else if (attempt.transport == CURLE_WRITE_ERROR) {

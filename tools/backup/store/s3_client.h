@@ -27,6 +27,8 @@ struct S3Request {
   std::vector<std::string> expected_errors = {};
   // One short attempt, even if the user has interrupted.
   bool cleanup = false;
+  // The caller can do without the answer, so it gets only a few attempts.
+  bool optional = false;
 };
 
 struct S3Response {
@@ -45,6 +47,8 @@ class S3Client {
   S3Client& operator=(const S3Client&) = delete;
 
   const S3Config& config() const { return config_; }
+  // Whether a response has shown that the bucket keeps versions of its objects.
+  bool has_seen_versions() const { return has_seen_versions_; }
 
   // Fails with the codes of tools/backup/store/object_store.h.
   [[nodiscard]] Result<S3Response> Send(const S3Request& request);
@@ -62,6 +66,7 @@ class S3Client {
   const std::function<bool()> cancelled_;
   const std::unique_ptr<void, void (*)(void*)> curl_;
   bool answered_ = false;  // the server has sent a response before
+  bool has_seen_versions_ = false;
 };
 
 }  // namespace eddy::tools

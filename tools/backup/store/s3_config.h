@@ -23,6 +23,8 @@ struct S3Config {
   int attempts_max = 10;      // for one request
   // An attempt is abandoned when it has moved almost no bytes for this long.
   std::chrono::seconds stall_timeout{30};
+  // Lists and reads the last version of each object, even if a delete marker hides it.
+  bool reads_deleted = false;
 };
 
 // Returns the value of an environment variable, or nothing if it is unset.

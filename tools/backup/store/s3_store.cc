@@ -13,6 +13,7 @@
 #include <pugixml.hpp>
 
 #include "tools/backup/store/s3_client.h"
+#include "tools/backup/store/s3_object_lock.h"
 
 namespace eddy::tools {
 
@@ -178,21 +179,31 @@ class S3Store final : public ObjectStore {
 
   Result<std::vector<StoredObject>> List(const std::string& folder) override {
     std::vector<StoredObject> objects;
-    const Status listed = ForEachPage(
-        {{"list-type", "2"}, {"prefix", KeyOf(folder)}}, "ListBucketResult",
-        {{"continuation-token", "NextContinuationToken"}}, [&](pugi::xml_node page) -> Status {
-          for (const pugi::xml_node entry : page.children("Contents")) {
-            const std::string_view key = entry.child_value("Key");
-            const auto modified = ParseS3Time(entry.child_value("LastModified"));
-            if (!key.starts_with(KeyOf(folder)) || !modified) {
-              return NotAnS3Response(client_.config(), "listing");
-            }
-            objects.push_back({.name = std::string(key.substr(client_.config().prefix.size())),
-                               .bytes = entry.child("Size").text().as_ullong(),
-                               .modified = *modified});
-          }
-          return {};
-        });
+    const bool by_version = client_.config().reads_deleted;
+    const auto take = [&](pugi::xml_node page) -> Status {
+      for (const pugi::xml_node entry : page.children(by_version ? "Version" : "Contents")) {
+        const std::string_view key = entry.child_value("Key");
+        const auto modified = ParseS3Time(entry.child_value("LastModified"));
+        if (!key.starts_with(KeyOf(folder)) || !modified) {
+          return NotAnS3Response(client_.config(), "listing");
+        }
+        const std::string name(key.substr(client_.config().prefix.size()));
+        // The versions of a key are listed from the newest.
+        if (!objects.empty() && objects.back().name == name) continue;
+        if (by_version) versions_[name] = entry.child_value("VersionId");
+        objects.push_back(
+            {.name = name, .bytes = entry.child("Size").text().as_ullong(), .modified = *modified});
+      }
+      return {};
+    };
+    const Status listed =
+        by_version
+            ? ForEachPage(
+                  {{"prefix", KeyOf(folder)}, {"versions", ""}}, "ListVersionsResult",
+                  {{"key-marker", "NextKeyMarker"}, {"version-id-marker", "NextVersionIdMarker"}},
+                  take)
+            : ForEachPage({{"list-type", "2"}, {"prefix", KeyOf(folder)}}, "ListBucketResult",
+                          {{"continuation-token", "NextContinuationToken"}}, take);
     if (!listed) return std::unexpected(listed.error());
     std::ranges::sort(objects, {}, &StoredObject::name);
     return objects;
@@ -203,6 +214,7 @@ class S3Store final : public ObjectStore {
                       .key = KeyOf(name),
                       .range = fmt::format("{}-{}", offset, offset + bytes - 1),
                       .expected_errors = {"NoSuchKey", "InvalidRange"}};
+    if (versions_.contains(name)) request.query["versionId"] = versions_.at(name);
     request.response_bytes_max += bytes;
     auto response = client_.Send(request);
     if (!response) return std::unexpected(response.error());
@@ -217,6 +229,10 @@ class S3Store final : public ObjectStore {
 
   Result<std::unique_ptr<ObjectWriter>> Write(const std::string& name, uint64_t bytes) override {
     return std::make_unique<S3ObjectWriter>(&client_, KeyOf(name), bytes);
+  }
+
+  Result<RetentionRenewal> RenewRetention(const std::string& name) override {
+    return lock_.Renew(KeyOf(name));
   }
 
   Status Remove(const std::string& name) override {
@@ -271,6 +287,8 @@ class S3Store final : public ObjectStore {
   }
 
   S3Client client_;
+  S3ObjectLock lock_{&client_};
+  std::map<std::string, std::string> versions_;  // by name, with S3Config::reads_deleted
 };
 
 }  // namespace

@@ -272,6 +272,7 @@ class Creation {
   Status Finish() {
     Status committed = writer_->Commit(manifest_, {{kBucketsFileName, buckets_.Encode()}});
     if (!committed) return committed;
+    if (!writer_->warning().empty()) global_.output.Aside("WARNING: " + writer_->warning());
     if (Status removed = place_->RemovePartials(earlier_.partials); !removed) {
       global_.output.Note(removed.error().text);
     }
@@ -702,6 +703,7 @@ void AddBackupCommands(Verb app) {
   const Verb list = backup.Add("list", "List the backups in a directory or on S3");
   const auto listed = std::make_shared<BackupLocation>();
   AddLocationOptions(list, "Backup directory or s3://BUCKET/PREFIX", listed.get());
+  AddDeletedObjectsOption(list, listed.get());
   list.Does([listed](const GlobalOptions& global) { return RunList(global, *listed); });
 
   const Verb verify =
@@ -709,6 +711,7 @@ void AddBackupCommands(Verb app) {
   const auto verified = std::make_shared<VerifyRun>();
   AddLocationOptions(verify, "Backup directory or s3://BUCKET/PREFIX, or one backup in it",
                      &verified->location);
+  AddDeletedObjectsOption(verify, &verified->location);
   AddWorkDirectoryOption(verify, &verified->location);
   const Option id =
       verify.Take("--backup", &verified->id, "Backup to use [the newest]").Value("ID");
