@@ -225,6 +225,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     coordination.seen = *std::move(seen);
   }
   if (auto* get = std::get_if<wire::GetAction>(&request.action)) {
+    if (wire::IsRestoreRead(request)) wire::MakeOrdinaryRead(get);
     if (bucket.log) return commands_.Begin(context, std::move(coordination), std::move(*get));
     auto& made = operations_.Make<GetOp>(std::move(coordination), std::move(*get));
     return operations_.Settle(op, made, made.Begin(context));

@@ -129,7 +129,12 @@ Result<std::string> RunEdit(EditVerb* edit, std::span<const std::string_view> wo
   if (words.front() == kJoinCommand) {
     const Result<Record> joined = DecodeRecord(words.back());
     if (!joined.has_value()) return Fail(Code::kInvalidArgument, joined.error().text);
-    key->ReadAll().Join(*joined);
+    Record& record = key->ReadAll();
+    // An expired value, such as the mark of an absent item, would hide the restored one.
+    if (!HasFields(stored) && types::Elements(record, terms.now).type() == types::Type::kNone) {
+      record.Delete(record.context());
+    }
+    record.Join(*joined);
   } else {
     *reply = types::EditExcerpt(words, terms, &*key);
   }

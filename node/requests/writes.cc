@@ -68,7 +68,14 @@ Result<Writes::Command> Writes::AsCommand(const Coordination& coordination,
             ? PackWords(std::vector<std::string_view>{"SET", put->value})
             : PackWords(std::vector<std::string_view>{"EDDY.LOAD", "string", expires, put->value});
   } else if (const auto* restore = std::get_if<wire::RestoreAction>(&request.action)) {
-    return RestoreAsCommand(*restore);
+    Result<Command> command = RestoreAsCommand(*restore);
+    if (command && coordination.seen && restore->chunk.empty()) {
+      // wire::RestoreCondition. What nodes write in the course of a restore is no change.
+      command->seen =
+          storage::WithReadMark(coordination.seen->context, storage::ReadMark::kNoValue);
+      command->seen->Add({storage::kRestoreActor, 0, INT64_MAX});
+    }
+    return command;
   } else {
     seen = std::get<wire::DeleteAction>(request.action).context;
     words = PackWords(std::vector<std::string_view>{"DEL"});

@@ -21,6 +21,7 @@
 #include "server/json_input.h"
 #include "server/resp/resp_access.h"
 #include "storage/record_codec.h"
+#include "wire/restore_request.h"
 
 namespace eddy::server {
 
@@ -64,6 +65,7 @@ Asked OfWords(std::string_view packed, std::string_view key) {
 }
 
 Asked AskedBy(const wire::ClientRequest& request) {
+  if (wire::IsRestoreRead(request)) return {kRestore, access::Touch::kBoth};
   if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
     return get->words.empty() ? Asked{kGet} : OfWords(get->words, request.key);
   }
@@ -83,10 +85,10 @@ Asked AskedBy(const wire::ClientRequest& request) {
 Status MayAsk(const wire::ClientRequest& request) {
   // A backup brings items back as they were stored: plain values, without fields or chunks.
   const auto* const restore = std::get_if<wire::RestoreAction>(&request.action);
-  if (restore != nullptr && IsOrderedBucket(request.bucket) && !IsIndexBucket(request.bucket) &&
-      restore->chunk.empty() && !storage::HasFields(restore->record)) {
-    return {};
-  }
+  const bool restores_item = restore != nullptr
+                                 ? restore->chunk.empty() && !storage::HasFields(restore->record)
+                                 : wire::IsRestoreRead(request);
+  if (restores_item && IsOrderedBucket(request.bucket) && !IsIndexBucket(request.bucket)) return {};
   if (Status ok = BucketTable::IsForClients(request.bucket); !ok) return ok;
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   if (edit == nullptr) return {};

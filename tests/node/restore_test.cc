@@ -1,6 +1,8 @@
 // Promises of a record that is restored from a backup: it is joined everywhere, as one from another
 // replica is.
+#include "base/words.h"
 #include "tests/node/bench.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 namespace {
@@ -57,6 +59,34 @@ TEST(Restore, ChangesNothingThatIsNewerAndKeepsWhatIsConcurrent) {
   restore("concurrent", old);
   restore("concurrent", RecordOf(2, 1, "other"));
   EXPECT_EQ(bench.Stored(RecordKeyOf("concurrent")).siblings().size(), 2u);
+}
+
+TEST(Restore, WithAConditionLeavesALiveLinearizableKeyAloneAndReplacesAnExpiredOne) {
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable, .n = 1}));
+  Bench bench(1, {}, buckets);
+  bench.Sync();
+  const auto run = [&](wire::ClientRequest request) {
+    request.id = {};
+    const uint64_t ticket = bench.Submit(std::move(request));
+    for (int step = 0; step < 10; ++step) bench.Sync();
+    return bench.Reply(ticket)->error;
+  };
+  const lattice::Record saved = RecordOf(1, 5, "old");
+  const auto restore_after = [&](const std::string& key,
+                                 const std::vector<std::string_view>& words) {
+    EXPECT_FALSE(run({.bucket = "b", .key = key, .action = wire::EditAction{PackWords(words)}}));
+    bench.Advance(std::chrono::milliseconds(5));
+    wire::ClientRequest restore = RestoreOf(key, saved);
+    restore.seen = wire::RestoreCondition(saved.context());
+    return run(restore);
+  };
+  std::vector<std::string_view> push(1000, "an element of the list");
+  push[0] = "RPUSH";
+  EXPECT_EQ(restore_after("large", push).value().code, Code::kConflict);
+  EXPECT_EQ(restore_after("small", {"INCR"}).value().code, Code::kConflict);
+  EXPECT_FALSE(restore_after("expired", {"SET", "new", "PX", "1"}));
+  EXPECT_EQ(bench.Stored(RecordKeyOf("expired")).siblings(), saved.siblings());
 }
 
 TEST(Restore, OfOurOwnOldDotsLeavesOursFreshAndUnclaimed) {

@@ -251,7 +251,14 @@ Result<std::string> VotedChunks::LogRestored(OpContext& context, Run& run) {
   if (const auto log = storage::ChunkLog::TakeFrom(&root); !log)
     return std::unexpected(log.error());
   bool is_large = !large.version.empty() || !large.log.empty();
-  for (const Run::Request& request : run.requests) {
+  for (Run::Request& request : run.requests) {
+    if (const auto& seen = request.edit.seen;
+        seen &&
+        !storage::IsAsRead(*seen, storage::EncodeRecord(root), context.now.wall).value_or(false)) {
+      request.reply = {.error =
+                           Error{Code::kConflict, "nothing restored: the key has another value"}};
+      continue;
+    }
     const auto words = request.edit.words.unpacked();
     const std::string chunk(words[1]);
     lattice::Record restored = *storage::DecodeRecord(words.back());
