@@ -12,6 +12,7 @@ eddy_test(tools_test
 eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py COST 10)
 eddy_python_test(cert_test SCRIPT cert_test.py)
 eddy_python_test(cli_export_test SCRIPT cli_export_test.py)
+eddy_python_test(cli_restore_test SCRIPT cli_restore_test.py COST 15)
 eddy_python_test(cli_risks_test SCRIPT cli_risks_test.py)
 eddy_python_test(cli_databases_test SCRIPT cli_databases_test.py)
 eddy_python_test(released_scripts_test SCRIPT released_scripts_test.py)

@@ -31,6 +31,10 @@ def lines_of(items):
     return "".join(json.dumps({"Item": item}, ensure_ascii=False) + "\n" for item in items).encode()
 
 
+def counts_in(report):
+    return {name: outcome["count"] for name, outcome in report["outcomes"].items() if outcome["count"]}
+
+
 class TableCase(CliTest):
     def create(self, name, items=(), node=None, sort_type="N", **more):
         node = node or self.node
@@ -143,8 +147,20 @@ class ExportTest(TableCase):
         copy = self.create("copy", [order(1, "newer")])
         self.assertEqual(self.imported(copy, folder), (39, 1, 0))
         self.assertEqual(self.numbers(copy, "newer", "--index", "by-state"), [1])
-        self.assertEqual(self.imported(copy, folder, "--overwrite"), (40, 0, 0))
+        again = self.fails(("table", "import", copy, folder), OK, '{"customer":"ann","number":1}')
+        self.assertIn(b"0 items imported, 39 already present, 1 kept because", again.stdout)
+        self.assertEqual(self.paste(again.stderr), OK)
         self.assertEqual(self.items(copy), self.ITEMS)
+        self.assertEqual(self.imported(copy, folder, "--overwrite"), (40, 0, 0))
+
+    def test_different_items_with_one_key_are_an_error(self):
+        first = order(1) | {"tags": {"SS": ["b", "a"]}}
+        respelled = {"tags": {"SS": ["a", "b"]}} | order(1) | {"number": {"N": "1.0"}}
+        path = self.folder_file("twice.json", lines_of([first, respelled, respelled | {"state": {"S": "other"}}]))
+        table = self.create("twice")
+        self.assertEqual(counts_in(self.ctl_json("table", "import", table, path, code=PARTIAL)), {"restored": 1, "equal": 1, "failed": 1})
+        self.fails(("table", "import", table, path, "--overwrite"), PARTIAL, "line 3", "sort key of the original")
+        self.assertEqual([item["state"] for item in self.items(table)], [first["state"]])
 
     def test_s3_takes_an_export_and_gives_one_in_amazons_layout(self):
         s3 = s3_mock.S3Mock()
@@ -243,6 +259,34 @@ class RestoreTest(TableCase):
         self.assert_holds("earlier", list(map(order, range(4))))
         self.fails(("backup", "restore", folder, "--table", table, "--as", "a b"), USAGE, "3 to 255 letters")
         self.fails(("backup", "restore", folder, "--table", "unknown"), USAGE, "no table 'unknown'", "live")
+
+    def test_every_item_is_accounted_for_and_the_proposed_commands_bring_it_back(self):
+        items = list(map(order, range(4)))
+        self.ctl("bucket", "create", "everywhere", "n=3")
+        tables = self.create("counted", items), self.create("counted-global", items, Tags=[{"Key": "eddy:bucket", "Value": "everywhere"}])
+        folder = self.backup()
+        for table in tables:
+            for item in (order(0), order(1, "newer")):
+                call(self.node, "PutItem", TableName=table, Item=item)
+            call(self.node, "DeleteItem", TableName=table, Key={name: order(3)[name] for name in ("customer", "number")})
+            report = self.ctl_json("backup", "restore", folder, "--table", table)
+            self.assertEqual((report["items"], counts_in(report)), (2, {"equal": 2, "newer": 1, "deleted": 1}))
+            self.assertEqual(report["outcomes"]["deleted"]["examples"], [f"'ann', 3 in table {table}"])
+            self.assertEqual(self.type(report["outcomes"]["deleted"]["command"]), OK)
+            self.assert_holds(table, [order(0), order(1, "newer"), order(2), order(3)])
+            self.assertEqual(self.type(report["outcomes"]["newer"]["command"]), OK)
+            self.assert_holds(table, items)
+            call(self.node, "DeleteTable", TableName=table)
+
+    def test_a_copy_has_ttl_off_and_a_missing_index_is_reported(self):
+        table = self.create("expiring", [order(1)])
+        call(self.node, "UpdateTimeToLive", TableName=table, TimeToLiveSpecification={"Enabled": True, "AttributeName": "ends"})
+        words = ("backup", "restore", self.backup(), "--table", table)
+        self.fails((*words, "--as", "lasting"), OK, "Table lasting has TTL off")
+        _, described = dynamodb_support.post(self.node.address, "DescribeTimeToLive", {"TableName": "lasting"})
+        self.assertEqual(described["TimeToLiveDescription"]["TimeToLiveStatus"], "DISABLED")
+        call(self.node, "UpdateTable", TableName=table, GlobalSecondaryIndexUpdates=[{"Delete": {"IndexName": "by-state"}}])
+        self.fails(words, OK, "lacks the backup's index by-state")
 
     def test_a_table_that_was_created_again_keeps_its_own_items(self):
         table = self.create("again", map(order, range(3)))

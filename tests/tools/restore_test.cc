@@ -1,6 +1,7 @@
 // How records of a backup are sent to be joined.
 #include "tools/backup/restore.h"
 
+#include <chrono>
 #include <deque>
 #include <string>
 #include <utility>
@@ -168,6 +169,19 @@ TEST_F(RestoreTest, ALargeCollectionCountsOnceAndOnlyWithAllItsChunks) {
   EXPECT_EQ(restore.counts().back, 1u);
   EXPECT_EQ(restore.counts().failed, 1u);
   EXPECT_EQ(restore.first_failed(), PartOfLargeSet(2, "", true).key);
+}
+
+TEST(Restore, ReplacesTheMarkThatAnIndexQueryHasLeftForAnAbsentItem) {
+  const WallTime now(std::chrono::seconds(1));
+  Record marked;
+  marked.Put({}, {.dot = {{2, 2}, 1}, .timestamp = {9}, .expires_at = WallTime()}, {});
+  const Record shown = *Record::FromParts(marked.context(), {});
+  const RestoreDecision decision =
+      DecideRestore(Numbered(1).record, shown,
+                    {.linearizable = true, .last_writer_wins = true, .is_item = true}, now);
+  EXPECT_EQ(decision.outcome, KeyOutcome::kRestored);
+  marked.Join(decision.record.value());
+  EXPECT_NE(marked.LastWriter(now), nullptr);
 }
 
 RC_GTEST_PROP(Restore, AnUndeletedRecordSurvivesTheOldDeleteAndNotALaterOne, ()) {

@@ -15,10 +15,11 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/chunk_log.h"
-#include "tools/backup/export/shown_values.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
+#include "tools/backup/unfinished_restore.h"
 #include "wire/context_token.h"
+#include "wire/restore_request.h"
 
 namespace eddy::tools {
 
@@ -36,38 +37,27 @@ uint64_t BytesInWindow(const Record& record) {
   return bytes;
 }
 
-bool HasSeenAllOf(const lattice::CausalContext& context, const Record& record) {
-  return std::ranges::all_of(record.siblings(),
-                             [&](const Sibling& sibling) { return context.Covers(sibling.dot); });
-}
-
 // Whether anything but a restore has written to a key of a linearizable bucket since the backup.
 bool IsChangedSince(lattice::CausalContext backup, const lattice::CausalContext& there) {
   backup.Add({storage::kRestoreActor, 0, UINT64_MAX});
   return !backup.Covers(there);
 }
 
-Type TypeShown(const Record& record, WallTime now) {
-  if (types::HasParts(record)) return types::Elements(record, now).type();
-  return types::WinningString(record) == nullptr ? Type::kNone : Type::kString;
+// The number of the undelete that has brought `saved` back; 0: none has.
+uint64_t UndeleteOf(const Record& saved, const lattice::CausalContext& there) {
+  const uint64_t undelete = UndeletesIn(there);
+  const bool is_of_saved = undelete > UndeletesIn(saved.context()) &&
+                           HasSeenAllOf(there, UndeletedRecord(saved, undelete));
+  return is_of_saved ? undelete : 0;
 }
 
-// Whether the cluster has a string that was written after the backup's, and independently of it. A
-// join would not always keep it, because a value from SET NX or a script ranks below a plain SET.
-bool IsLaterString(const Record& there, const Record& backup) {
-  const Sibling* const present = types::WinningString(there);
-  const Sibling* const saved = types::WinningString(backup);
-  return present != nullptr && saved != nullptr && present->timestamp > saved->timestamp &&
-         !there.context().Covers(saved->dot) && !backup.context().Covers(present->dot);
+Error WrittenDuringRestore() {
+  return {Code::kConflict,
+          "a client wrote to the key while it was being restored: stop that client, and restore "
+          "again with --overwrite"};
 }
 
-// What the record shows, as siblings that do not refer to each other's dots and so can be renamed.
-std::vector<Sibling> StandaloneSiblings(const Record& record, bool last_writer_wins, WallTime now) {
-  return types::HasParts(record) ? SettledSiblings(record, now)
-                                 : types::WithNotesApplied(record, last_writer_wins).siblings();
-}
-
-// What the cluster holds of a key that is not large, as far as the reply shows it.
+// What the cluster holds of a key, as far as the reply shows it.
 Result<Record> RecordInReply(const wire::ClientReply& reply, lattice::CausalContext context) {
   if (!reply.result.empty()) return storage::DecodeRecord(reply.result);
   std::vector<Sibling> shown;
@@ -105,14 +95,14 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
                        (work.chunks_follow && types::ChunkedKey::ShowsChunks(record, now));
     return lives ? std::optional(record) : std::nullopt;
   }
-  const bool one_won = options_.buckets_then.LastWriterWins(work.bucket);
+  const bool one_won = work.rules.is_item || options_.buckets_then.LastWriterWins(work.bucket);
   const Record values = types::WithNotesApplied(record, one_won);
   std::vector<Sibling> live;
   if (one_won) {
     // What it won over is not seen again, not even when the winner has expired.
     const Sibling* const winner = values.LastWriter(now);
     if (winner == nullptr) return std::nullopt;
-    if (options_.buckets_now.LastWriterWins(work.bucket)) return record;
+    if (work.rules.last_writer_wins) return record;
     live.push_back(*winner);
   } else {
     std::ranges::copy_if(values.siblings(), std::back_inserter(live),
@@ -133,8 +123,13 @@ void Restore::Take(BackupRecord record) {
     work = std::make_shared<Work>(Work{.key = storage::KeyWithoutChunk(record.key),
                                        .bucket = std::string(named->bucket),
                                        .client_key = std::string(named->key)});
+    if (options_.bucket_for) work->bucket = options_.bucket_for(named->bucket);
+    work->rules = RulesOf(work->bucket);
     // A chunk whose key's own record is in no copy is kept, in case the cluster has that record.
-    if (is_chunk) work->chunks = Chunks::kSent;
+    // A linearizable key could be another one by now.
+    if (is_chunk)
+      work->chunks =
+          work->rules.linearizable || options_.dry_run ? Chunks::kSkipped : Chunks::kSent;
   }
   work->chunks_follow = record.chunks_follow;
   current_ = record.chunks_follow ? work : nullptr;
@@ -153,128 +148,164 @@ uint64_t Restore::Open(Work* work, const Record& record) {
 void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   work->bytes = Open(work.get(), record);
   work->record = std::move(record);
-  if (work->record.IsTombstone()) return Write(work, &RestoreCounts::tombstones);
-  if (IsOrderedBucket(work->bucket)) return Write(work, &RestoreCounts::items);
+  work->is_tombstone = work->record.IsTombstone();
+  if (work->is_tombstone) return Write(work, std::nullopt);
   auto live = LivePartOf(*work);
-  if (!live) return Skip(work, &RestoreCounts::expired);
+  // In a table, only the marks of absent items expire.
+  work->is_expired = !live && !work->rules.is_item;
+  if (!live) return Skip(work, std::nullopt);
   work->record = *std::move(live);
   const Type type = TypeShown(work->record, Now());
   work->has_elements = type != Type::kNone;
   work->large = work->chunks_follow && type != Type::kString;
-  if (options_.lost.Refuses(work->bucket, work->client_key))
-    return Write(work, &RestoreCounts::back);
-  Look(work, work->large);
+  work->saved.Add(work->record.siblings(), Now());
+  Look(work);
 }
 
 void Restore::TakeChunk(const WorkPointer& work, BackupRecord chunk) {
   Open(work.get(), chunk.record);
   const types::Contents contents = types::ContentsOf(chunk.record.siblings(), Now());
   work->has_elements = work->has_elements || contents.counts.any();
-  work->chunks_written_at = std::max(work->chunks_written_at, contents.written_at);
+  work->saved.Add(chunk.record.siblings(), Now());
   if (work->chunks == Chunks::kUndecided) return work->waiting.push_back(std::move(chunk));
   SendChunk(work, std::move(chunk));
 }
 
-void Restore::Look(const WorkPointer& work, bool outline) {
-  const wire::GetAction get{.values = !outline, .record = !outline};
-  Ask(*work, get, [this, work, outline](const wire::ClientReply& reply) {
-    if (reply.error && reply.error->code == Code::kTooLarge && !outline) return Look(work, true);
-    if (reply.error) return Refuse(work, *reply.error);
-    auto context = wire::DecodeContextToken(reply.context, work->bucket, work->client_key);
-    if (!context) return Refuse(work, context.error());
-    const bool shows_text = !reply.siblings.empty() && !reply.siblings.front().left_out_bytes;
-    const bool is_large = types::ChunkLevels(*context) > 0 && !shows_text &&
-                          !options_.buckets_now.Linearizable(work->bucket);
-    if (!outline && !is_large) {
-      const auto there = RecordInReply(reply, *std::move(context));
-      return there ? Compare(work, *there) : Refuse(work, there.error());
+KeyRules Restore::RulesOf(std::string_view bucket) const {
+  const BucketSettings& buckets = options_.buckets_now;
+  const auto table = OrderedBucket::Parse(bucket);
+  if (table) bucket = table->parent;
+  return {.linearizable = bucket.empty() || buckets.Linearizable(bucket) || buckets.HasLog(bucket),
+          .last_writer_wins = table || buckets.LastWriterWins(bucket),
+          .is_item = table.has_value()};
+}
+
+bool Restore::RefusesClients(const Work& work) const {
+  return work.rules.is_item || options_.lost.Contains(work.bucket);
+}
+
+std::string Restore::WordsOfRead(const Work& work, std::string_view command) const {
+  std::vector<std::string_view> words;
+  if (RefusesClients(work)) words.push_back(wire::kRestoreRead);
+  if (!command.empty()) words.push_back(command);
+  return words.empty() ? "" : PackWords(words);
+}
+
+void Restore::Read(const WorkPointer& work, Detail detail, TakeFound take) {
+  // More would hold up the clients of the key leader.
+  constexpr uint32_t kCheapBytesMax = 8 << 20;
+  const bool outline = detail != Detail::kWhole;
+  const wire::GetAction get{
+      .values = !outline, .words = WordsOfRead(*work, ""), .record = !outline};
+  Ask(*work, get,
+      [this, work, detail, outline,
+       then = std::move(take)](const wire::ClientReply& reply) mutable {
+        if (reply.error && reply.error->code == Code::kTooLarge && !outline) {
+          return Read(work, Detail::kOutline, std::move(then));
+        }
+        if (reply.error) return then(std::unexpected(*reply.error));
+        if (detail == Detail::kWholeIfCheap && !reply.siblings.empty() &&
+            reply.siblings.front().left_out_bytes.value_or(0) <= kCheapBytesMax) {
+          return Read(work, Detail::kWhole, std::move(then));
+        }
+        const auto context =
+            wire::DecodeContextToken(reply.context, work->bucket, work->client_key);
+        if (!context) return then(std::unexpected(context.error()));
+        const bool shows_text = !reply.siblings.empty() && !reply.siblings.front().left_out_bytes;
+        Found found{.context = *context,
+                    .is_large = types::ChunkLevels(*context) > 0 && !shows_text};
+        if (!outline) {
+          auto record = RecordInReply(reply, *context);
+          if (!record) return then(std::unexpected(record.error()));
+          found.record = *std::move(record);
+        }
+        if (!reply.siblings.empty()) {
+          found.written_at = reply.siblings.front().timestamp;
+          found.value = outline ? ValueSummary(reply.siblings.front())
+                                : ValueSummary(found.record->siblings(), Now());
+        }
+        then(std::move(found));
+      });
+}
+
+void Restore::Look(const WorkPointer& work) {
+  const Detail detail = work->large ? Detail::kWholeIfCheap : Detail::kWhole;
+  Read(work, detail, [this, work](const Result<Found>& found) {
+    if (!found) {
+      // Older nodes let nobody read these, and a user may have the right only to write.
+      const Code code = found.error().code;
+      const bool is_unreadable =
+          RefusesClients(*work) &&
+          (code == Code::kDenied || code == Code::kUnsupported || code == Code::kInvalidArgument);
+      if (!is_unreadable || options_.overwrite) return Refuse(work, found.error());
+      return Write(work, work->rules.is_item ? KeyOutcome::kUnchecked : KeyOutcome::kRestored);
     }
-    if (reply.siblings.empty()) return CompareAbsent(work, *context);
-    if (!work->record.context().Covers(*context)) {
-      work->written_there = reply.siblings.front().timestamp;
-    }
-    ComparePresent(work, *context);
+    const bool is_large = work->large || found->is_large;
+    if (!is_large && found->record) return Compare(work, *found->record);
+    work->before = found->value;
+    work->read_back = work->rules.linearizable;
+    if (Resume(work, *found)) return;
+    if (!found->value) return CompareAbsent(work, found->context);
+    if (!is_large && found->context == work->record.context())
+      return Skip(work, KeyOutcome::kEqual);
+    if (options_.overwrite) return Clear(work);
+    ComparePresent(work, found->context);
   });
 }
 
 void Restore::Compare(const WorkPointer& work, const Record& there) {
   const WallTime now = Now();
-  const Type type_there = TypeShown(there, now);
-  const bool merges = type_there == TypeShown(work->record, now) &&
-                      !options_.buckets_now.Linearizable(work->bucket);
-  const auto holds = [&](const Sibling& sibling) {
-    return std::ranges::binary_search(there.siblings(), sibling.dot, {}, &Sibling::dot);
+  const auto rewrite = [&] {
+    work->record = RewrittenRecord(work->record, there.context(), work->rules, now);
+    Write(work, KeyOutcome::kRestored);
   };
-  const bool same =
-      type_there != Type::kNone && std::ranges::any_of(work->record.siblings(), holds);
-  if (type_there != Type::kNone && !merges && !HasSeenAllOf(work->record.context(), there)) {
-    return Skip(work, same ? &RestoreCounts::there : &RestoreCounts::newer);
+  if (options_.overwrite && TypeShown(there, now) != Type::kNone) {
+    if (ShowSameValue(work->record, there, work->rules, now)) return Skip(work, KeyOutcome::kEqual);
+    return options_.dry_run ? Skip(work, KeyOutcome::kNewer) : rewrite();
   }
-  if (options_.buckets_now.LastWriterWins(work->bucket) && IsLaterString(there, work->record)) {
-    return Skip(work, &RestoreCounts::newer);
-  }
-  Record joined = there;
-  joined.Join(work->record);
-  // Each part counts for itself.
-  const bool one_wins =
-      options_.buckets_now.LastWriterWins(work->bucket) && !types::HasParts(joined);
-  const Sibling* const winner = one_wins ? types::WinningString(joined) : nullptr;
-  const bool more = std::ranges::any_of(joined.siblings(), [&](const Sibling& sibling) {
-    return !holds(sibling) && (!one_wins || &sibling == winner);
-  });
-  Outcome outcome = more   ? &RestoreCounts::back
-                    : same ? &RestoreCounts::there
-                           : &RestoreCounts::newer;
-  if (TypeShown(joined, now) == Type::kNone) {
-    outcome = options_.over_deletes ? &RestoreCounts::back : &RestoreCounts::deleted;
-    if (options_.over_deletes) {
-      // As writes that have seen the delete.
-      work->record =
-          ReturnedRecord(joined.context(), StandaloneSiblings(work->record, one_wins, now), now);
-    }
-  }
-  there.Includes(work->record) ? Skip(work, outcome) : Write(work, outcome);
+  RestoreDecision decision = DecideRestore(work->record, there, work->rules, now);
+  if (decision.outcome == KeyOutcome::kDeleted && options_.over_deletes) return rewrite();
+  if (!decision.record) return Skip(work, decision.outcome);
+  work->record = *std::move(decision.record);
+  Write(work, decision.outcome);
 }
 
 void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there) {
-  if (there.empty()) return Write(work, &RestoreCounts::back);
-  if (options_.over_deletes) return Undelete(work, there);
-  if (HasSeenAllOf(there, work->record) && TypeShown(work->record, Now()) != Type::kNone) {
-    return Skip(work, &RestoreCounts::deleted);
+  if (there.empty()) return Write(work, KeyOutcome::kRestored);
+  // What has ended there is another value, which must not show again as a part of this one.
+  const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
+  if (options_.over_deletes || is_unrelated) return Undelete(work, there);
+  const bool is_deleted = work->rules.linearizable || HasSeenAllOf(there, work->record);
+  if (is_deleted && TypeShown(work->record, Now()) != Type::kNone) {
+    return Skip(work, KeyOutcome::kDeleted);
   }
   // Some of it may have been deleted; or an interrupted restore stored none of its chunks yet.
   work->read_back = true;
-  Write(work, &RestoreCounts::back);
+  Write(work, KeyOutcome::kRestored);
 }
 
+// Count turns kNewer into kEqual, because that needs all chunks of the backup.
 void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalContext& there) {
-  const uint64_t undelete = UndeletesIn(there);
-  const bool was_undeleted = undelete > UndeletesIn(work->record.context()) &&
-                             HasSeenAllOf(there, UndeletedRecord(work->record, undelete));
-  const Outcome outcome =
-      HasSeenAllOf(there, work->record) ? &RestoreCounts::there : &RestoreCounts::back;
+  const KeyOutcome outcome =
+      HasSeenAllOf(there, work->record) ? KeyOutcome::kNewer : KeyOutcome::kRestored;
   // Its chunks are sent in case some were lost, which a closed bucket would refuse.
-  if (outcome == &RestoreCounts::there && options_.buckets_now.Closed(work->bucket)) {
-    work->written_there.reset();
+  if (outcome == KeyOutcome::kNewer && options_.buckets_now.Closed(work->bucket)) {
     return Skip(work, outcome);
   }
-  if (options_.buckets_now.Linearizable(work->bucket) &&
-      !(was_undeleted && options_.over_deletes)) {
-    // Two states of a linearizable key are never merged.
-    work->written_there.reset();
-    if (IsChangedSince(work->record.context(), there)) return Skip(work, &RestoreCounts::newer);
-  }
-  if (!work->written_there) return Write(work, outcome);
-  const wire::GetAction type{.words = PackWords(std::vector<std::string_view>{"TYPE"})};
+  work->read_back = true;
+  if (work->rules.linearizable) return CompareLinearizable(work, there);
+  if (work->record.context().Covers(there)) return Write(work, outcome);
+  const uint64_t undelete = options_.over_deletes ? UndeleteOf(work->record, there) : 0;
+  const wire::GetAction type{.words = WordsOfRead(*work, "TYPE")};
   Ask(*work, type, [=, this](const wire::ClientReply& reply) {
     if (reply.error) return Refuse(work, *reply.error);
     const auto name = types::ReplyReader(reply.result).Next();
     const Type ours = TypeShown(work->record, Now());
     const Type theirs = name ? types::TypeNamed(name->text) : Type::kNone;
     if (ours == Type::kNone ? theirs == Type::kString : theirs != ours) {
-      return Skip(work, &RestoreCounts::newer);
+      return Skip(work, KeyOutcome::kNewer);
     }
-    if (!was_undeleted || !options_.over_deletes) return Write(work, outcome);
+    if (undelete == 0) return Write(work, outcome);
     // That may have been interrupted.
     work->outcome = outcome;
     work->undelete = undelete;
@@ -282,40 +313,98 @@ void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalConte
   });
 }
 
+// Writes only to an earlier state of the backup's value, or to what an interrupted restore left.
+void Restore::CompareLinearizable(const WorkPointer& work, const lattice::CausalContext& there) {
+  const lattice::CausalContext& saved = work->record.context();
+  if (options_.buckets_now.HasLog(work->bucket) && there.Covers(saved)) {
+    return Skip(work, KeyOutcome::kNewer);
+  }
+  work->undelete = UndeleteOf(work->record, there);
+  if (work->undelete > 0) {
+    // The condition of the write fails if a client has changed the key since.
+    work->record = UndeletedRecord(work->record, work->undelete);
+    return Write(work, KeyOutcome::kNewer);
+  }
+  IsChangedSince(saved, there) ? Skip(work, KeyOutcome::kNewer) : Write(work, KeyOutcome::kNewer);
+}
+
+bool Restore::Resume(const WorkPointer& work, const Found& there) {
+  const std::optional<WallTime> began = UnfinishedRestoreIn(there.context);
+  if (!began || !work->large || !options_.buckets_now.HasLog(work->bucket) || options_.overwrite ||
+      options_.dry_run || !there.context.Covers(work->record.context())) {
+    return false;
+  }
+  const bool is_as_left =
+      there.value ? there.written_at != Timestamp() && there.written_at.wall() < *began
+                  : !options_.over_deletes && TypeShown(work->record, Now()) == Type::kNone;
+  if (!is_as_left) return false;
+  work->outcome = KeyOutcome::kNewer;
+  work->undelete = UndeleteOf(work->record, there.context);
+  work->written = there.context;
+  work->is_unfinished = true;
+  Decide(work, Chunks::kSent);
+  return true;
+}
+
+void Restore::Clear(const WorkPointer& work) {
+  if (options_.dry_run || options_.equal_collections.contains(work->key)) {
+    return Skip(work, KeyOutcome::kNewer);
+  }
+  if (std::exchange(work->is_cleared, true)) return Refuse(work, WrittenDuringRestore());
+  // It would take the delete, and refuse the value.
+  if (options_.buckets_now.Closed(work->bucket)) {
+    return Refuse(work, {Code::kInvalidArgument, "its bucket is closed: set closed=false first"});
+  }
+  Ask(*work, wire::EditAction{PackWords(std::vector<std::string_view>{"DEL"})},
+      [this, work](const wire::ClientReply& reply) {
+        reply.error ? Refuse(work, *reply.error) : Look(work);
+      });
+}
+
 void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& there) {
+  if (options_.dry_run) return Skip(work, KeyOutcome::kRestored);
   work->undelete = std::max(UndeletesIn(there), UndeletesIn(work->record.context())) + 1;
-  const WallTime now = Now();
-  if (TypeShown(work->record, now) == Type::kString) {
+  if (TypeShown(work->record, Now()) == Type::kString) {
     // It has replaced a large collection.
-    lattice::CausalContext seen = work->record.context();
-    seen.Join(there);
-    const bool one_wins = options_.buckets_now.LastWriterWins(work->bucket);
-    work->record = ReturnedRecord(seen, StandaloneSiblings(work->record, one_wins, now), now);
+    work->record = RewrittenRecord(work->record, there, work->rules, Now());
   }
   work->record = UndeletedRecord(work->record, work->undelete);
   work->record.Delete(there);
-  Ask(*work, wire::GetAction{.record = true}, [this, work](const wire::ClientReply& reply) {
+  const wire::GetAction get{.words = WordsOfRead(*work, ""), .record = true};
+  Ask(*work, get, [this, work](const wire::ClientReply& reply) {
     if (reply.error && reply.error->code != Code::kTooLarge) return Refuse(work, *reply.error);
-    if (!reply.siblings.empty()) return Skip(work, &RestoreCounts::newer);
+    if (!reply.siblings.empty()) return Skip(work, KeyOutcome::kNewer);
     if (!reply.error && storage::SiblingsIn(reply.result) == 0) {
-      return Write(work, &RestoreCounts::back);
+      return Write(work, KeyOutcome::kRestored);
     }
     // The key has expired. Its chunks keep their elements, which must not show again.
     Ask(*work, wire::DeleteAction{.context = reply.context},
         [this, work](const wire::ClientReply& deleted) {
-          deleted.error ? Refuse(work, *deleted.error) : Write(work, &RestoreCounts::back);
+          deleted.error ? Refuse(work, *deleted.error) : Write(work, KeyOutcome::kRestored);
         });
   });
 }
 
-void Restore::Write(const WorkPointer& work, Outcome outcome) {
+void Restore::Write(const WorkPointer& work, std::optional<KeyOutcome> outcome) {
+  if (options_.dry_run) return Skip(work, outcome);
   work->outcome = outcome;
-  SendParts(work, {}, PartsToSend(work->record, options_.part_bytes_max),
-            [this, work] { Decide(work, Chunks::kSent); });
+  work->is_unfinished = work->large && options_.buckets_now.HasLog(work->bucket);
+  if (work->is_unfinished) work->record.Delete(BeginOfRestore(work->record.context(), Now()));
+  work->written = work->record.context();
+  std::vector<std::string> parts = PartsToSend(work->record, options_.part_bytes_max);
+  const bool is_atomic = parts.size() == 1;
+  SendParts(work, {}, std::move(parts), [this, work, is_atomic] {
+    if (!work->error || work->error->code != Code::kConflict) return Decide(work, Chunks::kSent);
+    work->error.reset();
+    if (work->is_tombstone) return Skip(work, std::nullopt);
+    is_atomic && !options_.overwrite ? Skip(work, KeyOutcome::kNewer)
+                                     : Refuse(work, WrittenDuringRestore());
+  });
 }
 
-void Restore::Skip(const WorkPointer& work, Outcome outcome) {
+void Restore::Skip(const WorkPointer& work, std::optional<KeyOutcome> outcome) {
   work->outcome = outcome;
+  work->read_back = work->is_unfinished = false;
   Decide(work, Chunks::kSkipped);
 }
 
@@ -355,13 +444,21 @@ void Restore::SendParts(const WorkPointer& work, std::string chunk, std::vector<
 
 void Restore::Close(const WorkPointer& work, uint64_t bytes) {
   const bool is_last = work->open == 1 && !work->chunks_follow;
-  if (is_last && !work->error && std::exchange(work->read_back, false)) {
-    return Ask(*work, wire::GetAction{.values = false},
-               [this, work, bytes](const wire::ClientReply& reply) {
-                 work->error = reply.error;
-                 if (reply.siblings.empty()) work->outcome = &RestoreCounts::deleted;
-                 Close(work, bytes);
-               });
+  if (is_last && !work->error && std::exchange(work->is_unfinished, false)) {
+    const std::string end =
+        storage::EncodeRecord(*Record::FromParts(EndOfRestore(work->written), {}));
+    return SendParts(work, {}, {end}, [this, work, bytes] { Close(work, bytes); });
+  }
+  if (is_last && !work->error && std::exchange(work->read_back, false) && !work->WasEqual()) {
+    const Detail detail = work->before ? Detail::kWholeIfCheap : Detail::kOutline;
+    return Read(work, detail, [this, work, bytes](const Result<Found>& after) {
+      if (after) {
+        JudgeWritten(work.get(), *after);
+      } else {
+        work->error = after.error();
+      }
+      Close(work, bytes);
+    });
   }
   --work->open;
   --records_under_way_;
@@ -371,29 +468,47 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
   if (is_last) Count(*work);
 }
 
+void Restore::JudgeWritten(Work* work, const Found& after) {
+  if (!after.value) {
+    work->outcome = KeyOutcome::kDeleted;
+  } else if (after.value->Matches(work->saved)) {
+    work->outcome = KeyOutcome::kRestored;
+  } else if (work->rules.linearizable && work->large && !work->before &&
+             IsChangedSince(work->written, after.context)) {
+    work->error = WrittenDuringRestore();
+  }
+}
+
 void Restore::Count(const Work& work) {
+  const auto name = [&] { return options_.name_of ? options_.name_of(work.key) : work.client_key; };
   if (work.error) {
+    account_.Add(KeyOutcome::kFailed, name);
     ++counts_.failed;
     // A record that is wrong in itself says nothing about the cluster.
     const Code code = work.error->code;
-    const bool refused = code == Code::kInvalidArgument || code == Code::kTooLarge;
+    const bool refused =
+        code == Code::kInvalidArgument || code == Code::kTooLarge || code == Code::kConflict;
     counts_.refused += refused ? 1 : 0;
     failures_in_row_ = refused ? 0 : failures_in_row_ + 1;
     return failed_(work.key, *work.error);
   }
-  if (work.outcome == &RestoreCounts::expired || (work.large && !work.has_elements)) {
+  if (work.is_expired || (work.large && !work.has_elements)) {
     ++counts_.expired;
     return;
   }
   failures_in_row_ = 0;
-  if (work.outcome == nullptr) return;
-  // A collection that replaced the backup's has newer chunks, or none.
-  const bool replaced =
-      work.outcome == &RestoreCounts::there && work.written_there &&
-      (*work.written_there > work.chunks_written_at ||
-       (*work.written_there == Timestamp() && work.chunks_written_at != Timestamp()));
-  ++counts_.restored;
-  ++(counts_.*(replaced ? &RestoreCounts::newer : work.outcome));
+  if (work.is_tombstone || work.outcome) ++counts_.restored;
+  if (work.is_tombstone) ++counts_.tombstones;
+  if (!work.outcome) return;
+  const bool is_equal = work.outcome == KeyOutcome::kNewer && work.WasEqual();
+  if (is_equal && options_.dry_run) equal_collections_.insert(work.key);
+  const KeyOutcome outcome = is_equal ? KeyOutcome::kEqual : *work.outcome;
+  account_.Add(outcome, name);
+  ++(outcome == KeyOutcome::kNewer     ? counts_.newer
+     : outcome == KeyOutcome::kDeleted ? counts_.deleted
+     : work.rules.is_item              ? counts_.items
+     : outcome == KeyOutcome::kEqual   ? counts_.there
+                                       : counts_.back);
 }
 
 void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action, Done done) {
@@ -402,6 +517,11 @@ void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action
   request.key = work.client_key;
   request.quorum = options_.quorum;
   request.deadline = options_.deadline;
+  const bool is_own_record =
+      work.chunks == Chunks::kUndecided && std::holds_alternative<wire::RestoreAction>(action);
+  if (is_own_record && work.rules.linearizable) {
+    request.seen = wire::RestoreCondition(work.written);
+  }
   request.action = std::move(action);
   submit_(std::move(request), std::move(done));
 }

@@ -1,22 +1,12 @@
 // A restore: takes records of a backup in the order of the ring, many at a time, looks what the
 // cluster shows under each key, and sends what that lacks to be joined with it. So nothing newer is
-// overwritten, and restoring the same again changes nothing:
+// overwritten unless the options say so, and restoring the same again changes nothing
+// (tools/backup/restore_decision.h). Expired values are left out, and deletes are joined.
 //
-//   the backup has     the cluster has              what becomes of it
-//   a value            nothing, or less             it comes back
-//   a value            the same                     it is there
-//   a value            one written over it          the newer one stays
-//   a value            the delete of it             it stays deleted; over_deletes: is written anew
-//   a value            another type; or, in a       the cluster's value stays, because the two
-//                      linearizable bucket, any     cannot be merged
-//                      value it has not seen
-//   an expired value   anything                     it is left out
-//   a delete           anything                     joined: what it deleted goes
+// A linearizable key is written only if no client has given it a value since the read.
 //
 // A large collection is one key: its own record decides, and its chunks follow that decision. It
 // counts when the last of them is stored.
-//
-// An item of a table cannot be read here, so it is joined unseen.
 //
 // Knows no socket, file or clock: requests go out through a function, and what failed is told to
 // another. One thread.
@@ -26,7 +16,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -35,6 +27,9 @@
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/byte_window.h"
+#include "tools/backup/key_account.h"
+#include "tools/backup/restore_decision.h"
+#include "tools/backup/value_summary.h"
 #include "wire/client_message.h"
 
 namespace eddy::tools {
@@ -46,8 +41,16 @@ struct RestoreOptions {
   BucketSettings buckets_then = {};    // by which values were read when they were backed up
   BucketSettings buckets_now = {};     // of the cluster
   std::function<WallTime()> now = {};  // of the cluster; none: nothing has expired
-  insight::LostBuckets lost = {};  // they refuse reads, and hold only what a restore has written
+  insight::LostBuckets lost = {};      // they refuse ordinary reads
   bool over_deletes = false;
+  // Replaces every value that differs from the backup's. A large collection is deleted before its
+  // chunks are known, unless it is among the `equal_collections` that a dry run has found.
+  bool overwrite = false;
+  std::set<std::string> equal_collections = {};
+  bool dry_run = false;  // writes nothing; the keys to overwrite count as newer
+  // The cluster's bucket for one of the backup's; none: the same.
+  std::function<std::string(std::string_view bucket)> bucket_for = {};
+  std::function<std::string(const std::string& key)> name_of = {};  // for examples
   size_t part_bytes_max = wire::kRestoreRecordBytesMax;
   // After so many records in a row that could not be stored for want of a cluster, no more are
   // taken.
@@ -62,7 +65,7 @@ struct RestoreCounts {
   uint64_t there = 0;       // ... the same as in the backup
   uint64_t newer = 0;       // ... something newer
   uint64_t deleted = 0;     // ... nothing, since they were deleted after the backup
-  uint64_t items = 0;       // of them, items of tables, of which none of that is known
+  uint64_t items = 0;       // of them, items of tables that are neither newer nor deleted
   uint64_t expired = 0;     // left out
   uint64_t failed = 0;      // not stored for sure, or not all of it; again is no harm
   uint64_t refused = 0;     // of those, keys for which another attempt would fail as well
@@ -87,35 +90,55 @@ class Restore {
   // The cluster does not answer, and no more records are taken.
   bool gave_up() const { return failures_in_row_ >= options_.failures_in_row_max; }
   const RestoreCounts& counts() const { return counts_; }
+  const KeyAccount& account() const { return account_; }
+  // Of a dry run, by encoded key.
+  const std::set<std::string>& equal_collections() const { return equal_collections_; }
   // The least key that failed.
   const std::optional<std::string>& first_failed() const { return first_failed_; }
 
  private:
-  using Outcome = uint64_t RestoreCounts::*;
   using Then = std::move_only_function<void()>;
+  // How much of a value to read. Of one that is too large, an outline is read.
+  enum class Detail : uint8_t { kWhole, kWholeIfCheap, kOutline };
+  // What a read has found.
+  struct Found {
+    lattice::CausalContext context;
+    std::optional<lattice::Record> record = {};  // none: only an outline was read
+    std::optional<ValueSummary> value = {};      // none: the key is absent
+    Timestamp written_at = {};                   // of its newest element
+    bool is_large = false;                       // it may have chunks
+  };
+  using TakeFound = std::move_only_function<void(const Result<Found>&)>;
   enum class Chunks : uint8_t { kUndecided, kSkipped, kSent };
 
   // A key on its way.
   struct Work {
-    std::string key;  // encoded
-    std::string bucket;
+    std::string key;     // encoded
+    std::string bucket;  // in the cluster
     std::string client_key;
+    KeyRules rules = {};
     lattice::Record record = {};  // the key's own
     uint64_t bytes = 0;           // of that record, in the window
-    Outcome outcome = nullptr;    // what it counts as when it is done; null: nothing
+    bool is_tombstone = false;
+    bool is_expired = false;
+    std::optional<KeyOutcome> outcome = {};  // none: the backup has no value
     std::optional<Error> error = {};
     size_t open = 0;  // records that are taken and not done
 
     bool large = false;  // a collection with chunks
     bool chunks_follow = false;
     Chunks chunks = Chunks::kUndecided;
-    std::vector<BackupRecord> waiting = {};  // chunks, while undecided
-    uint64_t undelete = 0;                   // not 0: chunks are sent as UndeletedRecord
-    bool has_elements = false;               // that have not expired, in any record so far
-    Timestamp chunks_written_at = {};        // the newest in the backup
-    // The same in the cluster, if it shows the collection and has written to the key since.
-    std::optional<Timestamp> written_there = {};
-    bool read_back = false;  // only a read can tell whether the key came back
+    std::vector<BackupRecord> waiting = {};   // chunks, while undecided
+    uint64_t undelete = 0;                    // not 0: chunks are sent as UndeletedRecord
+    bool has_elements = false;                // that have not expired, in any record so far
+    ValueSummary saved = {};                  // of those records
+    std::optional<ValueSummary> before = {};  // in the cluster, if either side is large
+    lattice::CausalContext written = {};      // of the key's own record as it was sent
+    bool is_unfinished = false;  // it has the mark of tools/backup/unfinished_restore.h
+    bool is_cleared = false;     // this restore has deleted the cluster's value
+    bool read_back = false;      // only a read can tell whether the key came back
+
+    bool WasEqual() const { return before && before->Matches(saved); }
   };
   using WorkPointer = std::shared_ptr<Work>;
 
@@ -127,17 +150,26 @@ class Restore {
   void TakeChunk(const WorkPointer& work, BackupRecord chunk);
   uint64_t Open(Work* work, const lattice::Record& record);
 
-  // Reads the key, without its values if `outline`, and decides.
-  void Look(const WorkPointer& work, bool outline);
+  KeyRules RulesOf(std::string_view bucket) const;
+  bool RefusesClients(const Work& work) const;
+  // For GetAction::words; `command` may be empty.
+  std::string WordsOfRead(const Work& work, std::string_view command) const;
+  void Read(const WorkPointer& work, Detail detail, TakeFound take);
+  // Reads the key, and decides.
+  void Look(const WorkPointer& work);
   void Compare(const WorkPointer& work, const lattice::Record& there);
   // The same where either side is large, and only the context of the cluster's record is known.
   void CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there);
   void ComparePresent(const WorkPointer& work, const lattice::CausalContext& there);
+  void CompareLinearizable(const WorkPointer& work, const lattice::CausalContext& there);
+  // Whether it has taken up an interrupted restore into a database with a log.
+  bool Resume(const WorkPointer& work, const Found& there);
+  void Clear(const WorkPointer& work);
   void Undelete(const WorkPointer& work, const lattice::CausalContext& there);
 
   // The decisions: the key's own record and its chunks are sent, or nothing is.
-  void Write(const WorkPointer& work, Outcome outcome);
-  void Skip(const WorkPointer& work, Outcome outcome);
+  void Write(const WorkPointer& work, std::optional<KeyOutcome> outcome);
+  void Skip(const WorkPointer& work, std::optional<KeyOutcome> outcome);
   void Refuse(const WorkPointer& work, Error error);
   // The key's own record is done.
   void Decide(const WorkPointer& work, Chunks chunks);
@@ -146,6 +178,7 @@ class Restore {
   void SendParts(const WorkPointer& work, std::string chunk, std::vector<std::string> parts,
                  Then then);
   void Close(const WorkPointer& work, uint64_t bytes);
+  static void JudgeWritten(Work* work, const Found& after);
   void Count(const Work& work);
   void Ask(const Work& work, decltype(wire::ClientRequest::action) action, Done done);
 
@@ -157,6 +190,8 @@ class Restore {
   size_t records_under_way_ = 0;
   ByteWindow window_;
   RestoreCounts counts_;
+  KeyAccount account_;
+  std::set<std::string> equal_collections_;
   uint64_t failures_in_row_ = 0;
   std::optional<std::string> first_failed_;
 };

@@ -1,5 +1,6 @@
 // table import: the items of a DynamoDB export (tools/tables/export_files.h) into a table. Each
 // item is a PutItem of its own, so that the node's verdict on it belongs to one line.
+#include <algorithm>
 #include <charconv>
 #include <memory>
 #include <optional>
@@ -8,9 +9,13 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "model/tables/number.h"
+#include "tools/backup/export/key_claims.h"
+#include "tools/backup/key_account.h"
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
@@ -63,6 +68,26 @@ Result<std::string_view> ItemOfLine(std::string_view line) {
               R"(expected an item in DynamoDB's JSON, such as {"Item":{"id":{"S":"ann"}}})");
 }
 
+// The same text for all ways to write a value in DynamoDB's JSON. `name`: its member's.
+std::string CanonicalValue(std::string_view json, std::string_view name = {}, int depth = 0) {
+  constexpr int kDepthMax = 80;  // more than a valid item has
+  if (json.starts_with('"')) {
+    const Json text = Json::parse(json, nullptr, false);
+    if (!text.is_string() || (name != R"("N")" && name != R"("NS")")) return text.dump();
+    const auto number = tables::ParseNumber(text.get<std::string>());
+    return number ? Json(tables::FormatNumber(*number)).dump() : text.dump();
+  }
+  const bool is_object = json.starts_with('{');
+  if ((!is_object && !json.starts_with('[')) || depth > kDepthMax) return std::string(json);
+  std::vector<std::string> parts;
+  for (const JsonPart& part : JsonPartsOf(json)) {
+    const std::string value = CanonicalValue(part.value, is_object ? part.name : name, depth + 1);
+    parts.push_back(is_object ? CanonicalValue(part.name) + ":" + value : value);
+  }
+  if (is_object || name != R"("L")") std::ranges::sort(parts);
+  return fmt::format("{}{}{}", json.front(), fmt::join(parts, ","), is_object ? '}' : ']');
+}
+
 class TableImport {
  public:
   TableImport(const GlobalOptions& global, const TableImportOptions& options)
@@ -98,6 +123,8 @@ class TableImport {
   struct Slot {
     TableApi api;
     std::optional<ImportPosition> sent = {};
+    std::string item = {};  // canonical
+    bool compares = false;  // the table has the key, and a GetItem is under way
   };
 
   Status ReachTable() {
@@ -113,6 +140,8 @@ class TableImport {
                       options_.table));
     }
     if (!table) return std::unexpected(table.error());
+    for (const Json& key : table->at("KeySchema"))
+      key_names_.push_back(key.at("AttributeName").dump());
     Json request = {{"TableName", options_.table}};
     if (!options_.overwrite) {
       request["ConditionExpression"] = "attribute_not_exists(#k)";
@@ -136,9 +165,10 @@ class TableImport {
       at.line = line.number;
       Put(at, line.text);
       progress_.Update(export_.bytes_read(), bytes_ > 0 ? std::optional(bytes_) : std::nullopt,
-                       imported_ + present_);
+                       imported() + present());
     }
-    for (size_t i = 0; i < slots_.size(); ++i) Settle(&slots_[(next_ + i) % slots_.size()]);
+    // Twice round, because a PutItem may be followed by a GetItem.
+    for (size_t i = 0; i < 2 * slots_.size(); ++i) Settle(&slots_[(next_ + i) % slots_.size()]);
     if (!stopped_at_ && (Interrupted() || !read)) {
       stopped_at_ = at;
       if (!Interrupted()) error_ = read.error();
@@ -154,22 +184,57 @@ class TableImport {
   void Put(ImportPosition at, std::string_view line) {
     const auto item = ItemOfLine(line);
     if (!item) return Reject(at, item.error());
-    Slot& slot = slots_[next_++ % slots_.size()];
-    Settle(&slot);
+    std::string canonical = CanonicalValue(*item);
+    if (const std::string key = KeyOfItem(canonical);
+        !key.empty() && !claims_.Claim(key, canonical)) {
+      ++collisions_;
+      return Reject(at,
+                    {Code::kInvalidArgument, "an earlier, different item has the same key " + key});
+    }
+    Slot* slot = nullptr;
+    do {
+      slot = &slots_[next_++ % slots_.size()];
+      Settle(slot);
+    } while (slot->sent);
     if (stopped_at_) return;
-    slot.sent = at;
-    slot.api.Send("PutItem", fmt::format(R"({},"Item":{}}})", request_head_, *item));
+    slot->sent = at;
+    slot->item = std::move(canonical);
+    slot->api.Send("PutItem", fmt::format(R"({},"Item":{}}})", request_head_, *item));
+  }
+
+  // Empty if the item lacks a key attribute.
+  std::string KeyOfItem(std::string_view canonical) const {
+    std::vector<std::string> members;
+    for (const JsonPart& part : JsonPartsOf(canonical)) {
+      if (std::ranges::count(key_names_, part.name) == 0) continue;
+      members.push_back(fmt::format("{}:{}", part.name, part.value));
+    }
+    return members.size() == key_names_.size() ? fmt::format("{{{}}}", fmt::join(members, ","))
+                                               : "";
+  }
+
+  void Compare(const Slot& slot, const Result<std::string>& found) {
+    if (!found) return account_.Add(KeyOutcome::kUnchecked);
+    const bool is_equal = CanonicalValue(JsonMember(*found, "Item")) == slot.item;
+    account_.Add(is_equal ? KeyOutcome::kEqual : KeyOutcome::kNewer,
+                 [&] { return PlainItem(KeyOfItem(slot.item)); });
   }
 
   // In the order of sending, so that the first failure is at the earliest position.
   void Settle(Slot* slot) {
     const auto at = std::exchange(slot->sent, std::nullopt);
+    if (std::exchange(slot->compares, false)) {
+      return stopped_at_ ? account_.Add(KeyOutcome::kUnchecked) : Compare(*slot, slot->api.Take());
+    }
     if (!at || stopped_at_) return;
     const auto answer = slot->api.Take();
     if (answer) {
-      ++imported_;
+      account_.Add(KeyOutcome::kRestored);
     } else if (answer.error().code == Code::kConflict) {
-      ++present_;
+      slot->sent = at;
+      slot->compares = true;
+      slot->api.Send("GetItem", fmt::format(R"({{"TableName":{},"ConsistentRead":true,"Key":{}}})",
+                                            Json(options_.table).dump(), KeyOfItem(slot->item)));
     } else if (answer.error().code == Code::kInvalidArgument) {
       Reject(*at, answer.error());
     } else {
@@ -180,34 +245,69 @@ class TableImport {
 
   void Reject(ImportPosition at, const Error& error) {
     constexpr uint64_t kShownMax = 100;
-    if (++rejected_ > kShownMax) return;
+    const std::string place =
+        fmt::format("{}, line {}", export_.PathOf(export_.files()[at.file - 1]), at.line);
+    account_.Add(KeyOutcome::kFailed, [&] { return place; });
+    if (rejected() > kShownMax) return;
     progress_.Hide();
-    output_.Aside(fmt::format("{}, line {}: {}", export_.PathOf(export_.files()[at.file - 1]),
-                              at.line, error.text));
-    if (rejected_ == kShownMax) output_.Aside("Further rejected lines are only counted.");
+    output_.Aside(fmt::format("{}: {}", place, error.text));
+    if (rejected() == kShownMax) output_.Aside("Further rejected lines are only counted.");
   }
 
-  ExitCode Report() const {
-    if (error_ && imported_ + present_ + rejected_ == 0) {
+  uint64_t imported() const { return account_.count(KeyOutcome::kRestored); }
+  uint64_t rejected() const { return account_.count(KeyOutcome::kFailed); }
+  uint64_t present() const {
+    return account_.count(KeyOutcome::kEqual) + account_.count(KeyOutcome::kNewer) +
+           account_.count(KeyOutcome::kUnchecked);
+  }
+
+  CommandAgain FromTheStart() const {
+    return CommandAgain(options_.verb).Without("--continue-from");
+  }
+
+  void SayOutcomes() const {
+    const auto if_any = [&](KeyOutcome outcome, std::string_view what) {
+      const uint64_t count = account_.count(outcome);
+      return count > 0 ? fmt::format(", {} {}", FormatCount(count), what) : "";
+    };
+    output_.Line(fmt::format(
+        "{} item{} imported, {} already present{}{}, {} rejected", FormatCount(imported()),
+        imported() == 1 ? "" : "s", FormatCount(account_.count(KeyOutcome::kEqual)),
+        if_any(KeyOutcome::kNewer, "kept because they are newer"),
+        if_any(KeyOutcome::kUnchecked, "kept without a comparison"), FormatCount(rejected())));
+    for (const std::string& line : account_.Advice()) output_.Aside(line);
+    if (collisions_ > 0) {
+      output_.Aside(fmt::format(
+          "The key of table {} ({}) does not tell the items of this export apart. Create the table "
+          "again with the partition key and sort key of the original, and run: {}",
+          options_.table, fmt::join(key_names_, ", "), FromTheStart().Text()));
+    } else if (rejected() > 0 && !stopped_at_) {
+      output_.Aside("Correct the rejected lines, and run: " + FromTheStart().Text());
+    }
+  }
+
+  ExitCode Report() {
+    account_.SetCommand(KeyOutcome::kNewer, FromTheStart().With("--overwrite").Text());
+    account_.SetCommand(KeyOutcome::kFailed, FromTheStart().Text());
+    if (error_ && imported() + present() + rejected() == 0) {
       return output_.FailOutsideCluster(*error_);
     }
     ExitCode code =
-        stopped_at_ || rejected_ > 0 || is_incomplete_ ? ExitCode::kPartial : ExitCode::kOk;
+        stopped_at_ || rejected() > 0 || is_incomplete_ ? ExitCode::kPartial : ExitCode::kOk;
     if (stopped_at_ && Interrupted()) code = ExitCode::kInterrupted;
     const std::string from =
         stopped_at_ ? fmt::format("{}:{}", stopped_at_->file, stopped_at_->line) : "";
     if (output_.json()) {
-      Json report = {{"table", options_.table},  {"imported", imported_},
-                     {"there", present_},        {"rejected", rejected_},
+      Json report = {{"table", options_.table},  {"imported", imported()},
+                     {"there", present()},       {"rejected", rejected()},
                      {"complete", !stopped_at_}, {"exit_code", static_cast<int>(code)}};
+      report["outcomes"] = account_.ToJson();
       if (stopped_at_) report["continue_from"] = from;
       if (error_) report["error"] = error_->text;
       output_.Json(report);
       return code;
     }
-    output_.Line(fmt::format("{} item{} imported, {} already present, {} rejected",
-                             FormatCount(imported_), imported_ == 1 ? "" : "s",
-                             FormatCount(present_), FormatCount(rejected_)));
+    SayOutcomes();
     if (error_) output_.Aside("The import has stopped: " + error_->text);
     if (stopped_at_) {
       output_.Aside("To continue: " +
@@ -224,10 +324,11 @@ class TableImport {
   uint64_t bytes_ = 0;        // of the files to read
   std::string request_head_;  // a PutItem without its item and its closing brace
   std::vector<Slot> slots_;
-  size_t next_ = 0;  // counts round the slots
-  uint64_t imported_ = 0;
-  uint64_t present_ = 0;
-  uint64_t rejected_ = 0;
+  size_t next_ = 0;                     // counts round the slots
+  std::vector<std::string> key_names_;  // as JSON strings
+  KeyClaims claims_;
+  KeyAccount account_;
+  uint64_t collisions_ = 0;  // rejected because another item has their key
   bool is_incomplete_ = false;
   std::optional<ImportPosition> stopped_at_;  // all before it is done
   std::optional<Error> error_;

@@ -62,6 +62,7 @@ Result<TableRestore> TableRestore::Choose(const GlobalOptions& global, const Set
     names.push_back(name);
     if (!scope.table.empty() && name != scope.table) continue;
     if (!scope.bucket.empty() && table.parent != scope.bucket) continue;
+    restore.chosen_.insert(table.Bucket());
     restore.tables_.emplace(scope.as.empty() ? name : scope.as, std::move(table));
   }
   if (scope.table.empty() || !restore.tables_.empty()) return restore;
@@ -96,8 +97,43 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
       return true;
     }
     has_live_indexes_ = has_live_indexes_ || !there->second.indexes.empty();
+    buckets_[saved.Bucket()] = there->second.Bucket();
     return false;
   });
+  for (const std::string& name : Names()) {
+    NoteDifferences(name, present.contains(name) ? &present.at(name) : nullptr);
+  }
+}
+
+void TableRestore::NoteDifferences(const std::string& name, const insight::Table* there) {
+  const insight::Table& saved = tables_.at(name);
+  const bool has_ttl = there != nullptr ? !there->ttl_attribute.empty()
+                                        : name == saved.name && !saved.ttl_attribute.empty();
+  if (has_ttl) {
+    warnings_.push_back(
+        fmt::format("Table {} has TTL on, so it deletes restored items that have expired. To keep "
+                    "them, restore it under a new name with --table and --as.",
+                    name));
+  } else if (!saved.ttl_attribute.empty()) {
+    warnings_.push_back(
+        fmt::format("Table {} has TTL off, so it keeps items that have expired. To turn it on as "
+                    "in the backup, call UpdateTimeToLive with attribute {}.",
+                    name, Quoted(saved.ttl_attribute)));
+  }
+  if (there == nullptr) return;
+  if (insight::Table copy = *there; MarkIndexesFollow(&copy, false)) return;
+  for (const insight::TableIndex& index : saved.indexes) {
+    const insight::TableIndex* const found = there->FindIndex(index.name);
+    if (found != nullptr && found->keys == index.keys && found->projection == index.projection &&
+        found->included == index.included) {
+      continue;
+    }
+    warnings_.push_back(
+        fmt::format("Table {} {} the backup's index {}. To get it, {}restore the table under a new "
+                    "name with --table and --as.",
+                    name, found == nullptr ? "lacks" : "has another definition of", index.name,
+                    found == nullptr && !index.is_local ? "call UpdateTable, or " : ""));
+  }
 }
 
 void TableRestore::RefuseAll(const std::string& why) {
@@ -121,6 +157,8 @@ Status TableRestore::CreateMissing() {
       made.name = name;
       made.newest_id = made.id = (*next_id)++;
       made.indexes.clear();
+      // A copy is often made to get back what TTL has deleted.
+      if (name != saved.name) made.ttl_attribute.clear();
       MarkIndexesFollow(&made, !saved.indexes.empty());
     }
     if (made.keys != saved.keys) return TableWasReplaced(name);

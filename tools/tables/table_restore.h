@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,12 +47,17 @@ class TableRestore {
   void Plan(const SettingValues& cluster, const SettingsPlan& settings);
   void RefuseAll(const std::string& why);
   const std::vector<Refusal>& refused() const { return refused_; }
+  // Whether this hidden bucket of the backup holds the items of a table that was chosen.
+  bool IsChosen(std::string_view saved) const { return chosen_.contains(saved); }
+  // How the cluster's tables will differ from the backup's, one sentence each.
+  const std::vector<std::string>& warnings() const { return warnings_; }
   // Whether a table that the cluster has already has indexes, which lack the restored items until
   // RebuildIndexes has ended.
   bool has_live_indexes() const { return has_live_indexes_; }
 
   [[nodiscard]] Status CreateMissing();
-  // After CreateMissing: where the rows of one of the backup's hidden buckets go. Null: nowhere.
+  // Where the rows of one of the backup's hidden buckets go. Null: nowhere, or to a table that
+  // CreateMissing has yet to create.
   const std::string* BucketFor(std::string_view saved) const;
   // Ends when the indexes are complete; otherwise as WaitForIndexes.
   [[nodiscard]] Status RebuildIndexes();
@@ -61,11 +67,16 @@ class TableRestore {
  private:
   explicit TableRestore(const GlobalOptions& global) : global_(&global) {}
 
+  // `there`: null if the table is to be created.
+  void NoteDifferences(const std::string& name, const insight::Table* there);
+
   const GlobalOptions* global_;
   TablesByName tables_;
   // Restored items carry stamps of the backup's index ids, so no new index may have one of those.
   uint64_t id_min_ = 0;
   std::vector<Refusal> refused_;
+  std::set<std::string, std::less<>> chosen_;
+  std::vector<std::string> warnings_;
   bool has_live_indexes_ = false;
   std::map<std::string, std::string, std::less<>> buckets_;
 };

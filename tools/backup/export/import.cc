@@ -11,6 +11,8 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/words.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
 #include "tools/backup/export/load_commands.h"
@@ -18,6 +20,7 @@
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
 #include "wire/context_token.h"
+#include "wire/restore_request.h"
 
 namespace eddy::tools {
 
@@ -126,6 +129,7 @@ void Import::Refuse(uint64_t number, ListedKey key, const Error& error) {
 }
 
 void Import::Begin(LineReader::Line line, Entry entry) {
+  const std::string source = entry.bucket;
   if (const Status settled = Settle(&entry); !settled) return Fail(line, settled.error());
   if (entry.values.empty()) {
     counts_.expired++;
@@ -135,6 +139,9 @@ void Import::Begin(LineReader::Line line, Entry entry) {
   work->line = std::move(line);
   work->entry = std::move(entry);
   work->bytes = work->entry.bytes();
+  if (!options_.into.empty() && !claims_.Claim(work->entry.key, source)) {
+    if (counts_.collisions++ == 0) counts_.first_collision = work->entry.key;
+  }
   if (keys_.contains({work->entry.bucket, work->entry.key})) {
     held_ = std::move(work);
   } else {
@@ -181,6 +188,25 @@ wire::ClientRequest Import::RequestFor(const Work& work) const {
 void Import::Start(std::unique_ptr<Work> work) {
   keys_.emplace(work->entry.bucket, work->entry.key);
   window_.Add(work->bytes);
+  Read(std::move(work));
+}
+
+void Import::Clear(std::unique_ptr<Work> work) {
+  // It would take the delete, and refuse the value.
+  if (options_.buckets.Closed(work->entry.bucket)) {
+    return Finish(std::move(work),
+                  Error{Code::kInvalidArgument, "its bucket is closed: set closed=false first"});
+  }
+  wire::ClientRequest request = RequestFor(*work);
+  request.action = wire::EditAction{PackWords(std::vector<std::string_view>{"DEL"})};
+  work->is_cleared = true;
+  submit_(std::move(request),
+          [this, cleared = std::move(work)](const wire::ClientReply& reply) mutable {
+            reply.error ? Finish(std::move(cleared), reply.error) : Read(std::move(cleared));
+          });
+}
+
+void Import::Read(std::unique_ptr<Work> work) {
   const bool compares = ComesBack(work->entry) || options_.compares || options_.dry_run;
   if (options_.blind && !compares) {
     WriteNext(std::move(work), {});
@@ -198,7 +224,8 @@ void Import::Start(std::unique_ptr<Work> work) {
 void Import::Replace(std::unique_ptr<Work> work, wire::ClientReply found, bool compares) {
   const bool is_loaded = IsLoaded(work->entry);
   // What is too large to be shown cannot be compared, but replaced.
-  const bool is_hidden = is_loaded && found.error && found.error->code == Code::kTooLarge;
+  const bool is_hidden =
+      !work->is_cleared && compares && found.error && found.error->code == Code::kTooLarge;
   if (found.error && !is_hidden) return Finish(std::move(work), found.error);
   if (compares) {
     const Result<bool> done = is_hidden ? options_.dry_run : IsDone(*work, found);
@@ -207,6 +234,8 @@ void Import::Replace(std::unique_ptr<Work> work, wire::ClientReply found, bool c
   }
   if (is_loaded) {
     Load(std::move(work));
+  } else if (is_hidden) {
+    Clear(std::move(work));
   } else if (ComesBack(work->entry)) {
     Return(std::move(work), found);
   } else {
@@ -242,6 +271,9 @@ void Import::Return(std::unique_ptr<Work> work, const wire::ClientReply& reply) 
   const WallTime now = options_.now ? options_.now() : WallTime{};
   const auto seen = wire::DecodeContextToken(reply.context, work->entry.bucket, work->entry.key);
   if (!seen) return Finish(std::move(work), seen.error());
+  const bool shows_text = !reply.siblings.empty() && !ShowsCollection(reply);
+  if (types::ChunkLevels(*seen) > 0 && !shows_text && !work->is_cleared)
+    return Clear(std::move(work));
   const std::chrono::milliseconds ttl = options_.buckets.TtlOf(work->entry.bucket);
   std::vector<lattice::Sibling> siblings;
   for (Entry::Value& value : work->entry.values) {
@@ -260,7 +292,9 @@ void Import::Return(std::unique_ptr<Work> work, const wire::ClientReply& reply) 
                           .value = std::move(value.bytes)});
     }
   }
-  work->parts = PartsOf(ReturnedRecord(*seen, std::move(siblings), now), options_.part_bytes_max);
+  const lattice::Record record = ReturnedRecord(*seen, std::move(siblings), now);
+  work->parts = PartsOf(record, options_.part_bytes_max);
+  work->condition = wire::RestoreCondition(record.context());
   SendPart(std::move(work));
 }
 
@@ -283,6 +317,7 @@ void Import::SendPart(std::unique_ptr<Work> work) {
     request.action = wire::EditAction{.words = std::move(part)};
   } else {
     request.action = wire::RestoreAction{.record = std::move(part)};
+    request.seen = work->condition;
   }
   submit_(std::move(request),
           [this, work = std::move(work)](const wire::ClientReply& reply) mutable {

@@ -21,6 +21,7 @@
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/byte_window.h"
 #include "tools/backup/export/json_lines.h"
+#include "tools/backup/export/key_claims.h"
 #include "tools/backup/export/line_reader.h"
 #include "wire/client_message.h"
 
@@ -50,6 +51,9 @@ struct ImportCounts {
   uint64_t failed = 0;   // not stored
   uint64_t expired = 0;  // left out
   uint64_t unknown = 0;  // of a line that may or may not be stored, or of which a part is
+  // Keys that `into` has stored over the same key of another bucket, and the first of them.
+  uint64_t collisions = 0;
+  std::string first_collision = {};
 };
 
 class Import {
@@ -90,6 +94,8 @@ class Import {
     size_t written = 0;              // of the entry's values, or of the parts
     std::vector<std::string> parts;  // of a record that comes back as it was, or commands
     bool by_commands = false;
+    bool is_cleared = false;  // this import has deleted the cluster's value
+    std::string condition;    // of the parts (wire::RestoreCondition)
   };
 
   // Where the entry goes, and without what has expired.
@@ -99,6 +105,9 @@ class Import {
   // Whether there is nothing to be done, since the key is as it should be, or by choice.
   [[nodiscard]] Result<bool> IsDone(const Work& work, const wire::ClientReply& reply);
   void Start(std::unique_ptr<Work> work);
+  void Read(std::unique_ptr<Work> work);
+  // Deletes a large collection, whose chunks would become a part of a returned record.
+  void Clear(std::unique_ptr<Work> work);
   // `found`: what a read has found, with the values if it compares.
   void Replace(std::unique_ptr<Work> work, wire::ClientReply found, bool compares);
   void WriteNext(std::unique_ptr<Work> work, std::string context);
@@ -115,6 +124,7 @@ class Import {
   const Failed failed_;
 
   std::set<Key> keys_;  // of the lines on their way
+  KeyClaims claims_;    // with `into`: which bucket each key came from
   ByteWindow window_;
   std::unique_ptr<Work> held_;  // waits for an earlier line of its key
   ImportCounts counts_;

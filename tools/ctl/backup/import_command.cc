@@ -81,7 +81,9 @@ std::string ImportSummary(const ImportRun& run, const ImportEnd& end, uint64_t m
   add(end.counts.unknown, "with an unknown outcome");
   add(end.counts.expired, "skipped because they had expired");
   const uint64_t rate = end.counts.stored * 1000 / std::max<uint64_t>(ms, 1);
-  return text + fmt::format(" in {}.{:03} s ({}/s)", ms / 1000, ms % 1000, FormatCount(rate));
+  text += fmt::format(" in {}.{:03} s ({}/s)", ms / 1000, ms % 1000, FormatCount(rate));
+  if (stored == end.counts.stored) add(end.counts.there, "of those stored already present");
+  return text;
 }
 
 Json ImportFigures(const ImportRun& run, const ImportEnd& end, uint64_t ms, ExitCode exit_code) {
@@ -129,6 +131,14 @@ void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& 
   ShowImportOmissions(output, end);
   if (output.json()) {
     Json object = ImportFigures(run, end, ms, exit_code);
+    KeyAccount account = end.account;
+    if (HasRepeatableFailures(end)) {
+      CommandAgain again(run.verb);
+      if (!is_server && end.failed) again.With("--continue-from", std::to_string(*end.failed));
+      if (is_server) again.With("FILE", WithoutPassword(run.file));
+      account.SetCommand(KeyOutcome::kFailed, again.Text());
+    }
+    object["outcomes"] = account.ToJson();
     if (from) object["continue_from"] = *from;
     if (end.read_error) object["error"] = end.read_error->text;
     output.Json(object);
@@ -151,7 +161,7 @@ void ShowImportEnd(const Output& output, const ImportRun& run, const ImportEnd& 
     output.Aside(fmt::format(
         "To continue{}: {}", end.complete ? " from the first line that failed" : "",
         CommandAgain(run.verb).With("--continue-from", fmt::format("{}", *from)).Text()));
-  } else if (!end.complete) {
+  } else if (!end.complete || run.errors_file.empty()) {
     output.Aside("Run it again: keys that are already present are skipped.");
   }
 }
@@ -256,6 +266,12 @@ class ImportCommand {
     // A file that cannot be read from its beginning on is a matter of one message.
     if (end.read_error && end.next_line == 1) return output_.FailOutsideCluster(*end.read_error);
     TakeExtras(&end);
+    if (end.counts.collisions > 0) {
+      end.warnings.push_back(
+          fmt::format("--into stores {} of the keys, such as {}, over the same key of another "
+                      "bucket or database. To keep both values, import without --into",
+                      FormatCount(end.counts.collisions), Quoted(end.counts.first_collision)));
+    }
     DeleteOthers(&end);
 
     ExitCode exit_code = ExitCode::kOk;

@@ -80,6 +80,7 @@ void FailureReport::Add(const LineReader::Line& line, const Error& error) {
     name = key ? fmt::format("{} in bucket {}", Quoted(key->key), key->bucket)
                : fmt::format("key {}", line.number);
   }
+  account_.Add(KeyOutcome::kFailed, [&] { return name; });
   output_.Aside(fmt::format("{}: {}: {}", name, CodeName(error.code), error.text));
 }
 
@@ -165,6 +166,10 @@ ImportEnd RunImport(const ImportOptions& options, const ImportPace& pace, client
     progress->Update(from->done(), from->total(), import.counts().stored);
   }
   end.counts = import.counts();
+  end.account = report->account();
+  end.account.SetCount(KeyOutcome::kRestored, end.counts.stored - end.counts.there);
+  end.account.SetCount(KeyOutcome::kEqual, end.counts.there);
+  end.account.SetCount(KeyOutcome::kFailed, end.counts.failed + end.counts.unknown);
   end.elapsed = Clock::now() - begin;
   end.failed = import.first_failed_line();
   return end;

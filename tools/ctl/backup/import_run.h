@@ -15,6 +15,7 @@
 #include "client/client.h"
 #include "tools/backup/export/import.h"
 #include "tools/backup/export/json_reader.h"
+#include "tools/backup/key_account.h"
 #include "tools/ctl/output.h"
 #include "tools/ctl/progress.h"
 #include "tools/migrate/source.h"
@@ -32,6 +33,7 @@ class FailureReport {
   [[nodiscard]] Status OpenFile(const std::string& path, bool goes_on);
   void Add(const LineReader::Line& line, const Error& error);
   void Close();
+  const KeyAccount& account() const { return account_; }
 
  private:
   static constexpr uint64_t kShownMax = 100;
@@ -42,6 +44,7 @@ class FailureReport {
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> file_{nullptr, std::fclose};
   std::string path_;
   uint64_t shown_ = 0;
+  KeyAccount account_;  // of the failures that were shown
 };
 
 // One of the two.
@@ -55,6 +58,7 @@ struct ImportFrom {
 
 struct ImportEnd {
   ImportCounts counts;
+  KeyAccount account;
   uint64_t deleted = 0;                         // of what the source has not
   std::map<std::string, uint64_t> unsupported;  // failed keys, by the type that Eddy lacks
   uint64_t libraries = 0;                       // function libraries that were loaded

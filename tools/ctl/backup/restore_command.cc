@@ -1,6 +1,7 @@
 // backup restore: the records of a backup joined with what a cluster holds
 // (tools/backup/restore.h).
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -105,6 +106,12 @@ class RestoreWork {
   RestoreWork(const GlobalOptions& global, RestoreRun run)
       : global_(global), output_(global.output), run_(std::move(run)) {
     run_.options.deadline = global.timeout;
+    run_.options.over_deletes |= run_.options.overwrite;
+    run_.options.name_of = [this](const std::string& key) { return NameOf(key); };
+    run_.options.bucket_for = [this](std::string_view bucket) {
+      const std::string* const moved = tables_->BucketFor(bucket);
+      return moved != nullptr ? *moved : std::string(bucket);
+    };
   }
 
   ExitCode Run() {
@@ -119,7 +126,7 @@ class RestoreWork {
     if (Status chosen = CheckOtherClusters(); !chosen) return output_.Fail(chosen.error());
     if (Status planned = PlanCluster(); !planned) return output_.Fail(planned.error());
     if (const auto ended = PrepareCluster()) return *ended;
-    Send();
+    Send(run_.options);
     if (complete_ && counts_.failed == 0 && !LacksMachines() && run_.table.empty()) {
       const auto restored =
           BucketsRestored(run_.options.lost, LostBucketsIn(stored_.values), run_.bucket);
@@ -389,11 +396,13 @@ class RestoreWork {
     }
     if (refuses) return RefuseWeakening(plan.weakened.front());
     if (const auto ended = SayTables()) return ended;
+    auto losses = FindOverwritten();
     if (Interrupted()) {
       return output_.Fail({Code::kUnavailable, "interrupted: nothing was restored"},
                           ExitCode::kInterrupted);
     }
-    if (run_.plan) return ShowPlan();
+    if (!losses) return output_.Fail(losses.error());
+    if (run_.plan) return ShowPlan(*losses);
     if (run_.add_settings && !plan.readmitted.empty()) {
       const std::string loss = fmt::format(
           "This gives access to {}, with the passwords of the backup, although that access may "
@@ -401,6 +410,8 @@ class RestoreWork {
           Listed(plan.readmitted));
       if (Status ok = WarnOfLosses(output_, run_.yes, {loss}); !ok) return output_.Fail(ok.error());
     }
+    if (const auto ended = ConfirmLosses(output_, run_.yes, *losses, "--plan to preview"))
+      return ended;
     if (Status applied = cluster_restore_->ApplyBeforeKeys(); !applied) {
       return output_.Fail(
           {applied.error().code,
@@ -412,11 +423,42 @@ class RestoreWork {
                            "no keys were restored, because the tables could not be created: " +
                                created.error().text});
     }
+    if (Status read = ReadTerms(); !read) return output_.Fail(read.error());
+    return std::nullopt;
+  }
+
+  Status ReadTerms() {
     const auto terms = AskTerms(global_);
-    if (!terms) return output_.Fail(terms.error());
+    if (!terms) return std::unexpected(terms.error());
     run_.options.now = [clock = terms->clock] { return clock.Now(); };
     run_.options.buckets_now = terms->buckets;
-    return std::nullopt;
+    return {};
+  }
+
+  // What --overwrite would undo, in sentences. Compares every key, and writes nothing.
+  Result<std::vector<std::string>> FindOverwritten() {
+    std::vector<std::string> losses;
+    if (!run_.options.overwrite) return losses;
+    if (Status read = ReadTerms(); !read) return std::unexpected(read.error());
+    RestoreOptions dry = run_.options;
+    dry.dry_run = true;
+    dry.over_deletes = false;
+    Send(dry);
+    reader_->Seek(from_);
+    if (counts_.failed > 0) {
+      return Fail(Code::kUnavailable,
+                  "nothing was restored: --overwrite could not read some keys. Check 'eddyctl "
+                  "status', and that all nodes have the version of this eddyctl");
+    }
+    const auto add = [&](KeyOutcome outcome, std::string_view action) {
+      const uint64_t count = account_.count(outcome);
+      if (count == 0) return;
+      losses.push_back(fmt::format("This {} {} key{}: {}.", action, FormatCount(count),
+                                   count == 1 ? "" : "s", account_.Examples(outcome)));
+    };
+    add(KeyOutcome::kNewer, "replaces the current value of");
+    add(KeyOutcome::kDeleted, "undoes the delete of");
+    return losses;
   }
 
   // Why nothing is restored; nullopt: go on.
@@ -436,11 +478,7 @@ class RestoreWork {
       output_.Aside("WARNING: " + text);
     }
     SayList("These tables are restored:", tables_->Names());
-    if (run_.options.over_deletes && !tables_->tables().empty()) {
-      output_.Aside(
-          "--over-deletes does not apply to tables. To get back deleted items, restore their table "
-          "under another name with --table and --as.");
-    }
+    for (const std::string& warning : tables_->warnings()) output_.Aside(warning);
     return std::nullopt;
   }
 
@@ -465,13 +503,16 @@ class RestoreWork {
         ExitCode::kRefused, {"To accept eventual consistency: " + KeysOnly()});
   }
 
-  ExitCode ShowPlan() const {
+  ExitCode ShowPlan(const std::vector<std::string>& losses) const {
+    for (const std::string& loss : losses) output_.Aside(loss);
     const SettingsPlan& plan = cluster_restore_->plan();
     if (output_.json()) {
       output_.Json({{"path", path_},
                     {"settings_restored", plan.added},
                     {"settings_differ", plan.differences},
-                    {"tables", tables_->Names()}});
+                    {"tables", tables_->Names()},
+                    {"warnings", tables_->warnings()},
+                    {"overwrites", losses}});
     } else {
       output_.Line(fmt::format("{} would be restored; nothing was changed", path_));
     }
@@ -557,13 +598,14 @@ class RestoreWork {
     return {};
   }
 
-  void Send() {
+  void Send(const RestoreOptions& options) {
+    complete_ = false;
+    last_taken_.reset();
+    withheld_ = refused_items_ = 0;
     Progress progress("records", RestoreShowsProgress(output_));
     Restore restore(
-        run_.options,
+        options,
         [this](wire::ClientRequest request, Restore::Done done) {
-          if (const std::string* const moved = tables_->BucketFor(request.bucket))
-            request.bucket = *moved;
           client_->Submit(std::move(request), std::move(done));
         },
         [&](const std::string& key, const Error& error) { ShowFailed(&progress, key, error); });
@@ -596,6 +638,8 @@ class RestoreWork {
       progress.Update(reader_->rows(), total, restore.counts().restored);
     }
     counts_ = restore.counts();
+    account_ = restore.account();
+    run_.options.equal_collections = restore.equal_collections();
     first_failed_ = restore.first_failed();
     elapsed_ = Clock::now() - began;
   }
@@ -607,6 +651,8 @@ class RestoreWork {
       const auto named = storage::DecodeKey(next->key);
       if (named && IsOrderedBucket(named->bucket)) {
         if (tables_ && tables_->BucketFor(named->bucket) != nullptr) return next;
+        const bool is_item = next->record.LastWriter(WallTime()) != nullptr;
+        if (tables_ && is_item && tables_->IsChosen(named->bucket)) ++refused_items_;
         continue;
       }
       if (!run_.table.empty()) continue;
@@ -620,14 +666,30 @@ class RestoreWork {
   void ShowFailed(Progress* progress, const std::string& key, const Error& error) {
     if (shown_++ >= kShownMax) return;
     progress->Hide();
+    output_.Aside(fmt::format("{}: {}: {}", NameOf(key), CodeName(error.code), error.text));
+  }
+
+  std::string NameOf(const std::string& key) const {
     const auto named = storage::DecodeKey(key);
-    std::string subject = fmt::format("{} in bucket {}", Quoted(named->key), Quoted(named->bucket));
-    if (IsOrderedBucket(named->bucket)) {
-      const HiddenNames names(tables_->tables());
-      subject = fmt::format("{} in {}", names.Key(named->bucket, named->key).value_or("an item"),
-                            names.Bucket(named->bucket));
+    if (!IsOrderedBucket(named->bucket)) {
+      return fmt::format("{} in bucket {}", Quoted(named->key), Quoted(named->bucket));
     }
-    output_.Aside(fmt::format("{}: {}: {}", subject, CodeName(error.code), error.text));
+    const HiddenNames names(tables_->tables());
+    return fmt::format("{} in {}", names.Key(named->bucket, named->key).value_or("an item"),
+                       names.Bucket(named->bucket));
+  }
+
+  void ProposeCommands(const std::optional<std::string>& from) {
+    const auto with = [&](const char* flag) {
+      return Again().Without("--continue-from").With(flag);
+    };
+    CommandAgain overwrite = with("--overwrite");
+    // Without a terminal nobody could answer its question.
+    if (isatty(STDIN_FILENO) == 0) overwrite.With("--yes");
+    account_.SetCommand(KeyOutcome::kNewer, overwrite.Text());
+    account_.SetCommand(KeyOutcome::kDeleted, with("--over-deletes").Text());
+    if (from)
+      account_.SetCommand(KeyOutcome::kFailed, Again().With("--continue-from", *from).Text());
   }
 
   ExitCode Report() {
@@ -635,7 +697,9 @@ class RestoreWork {
     if (Interrupted()) {
       code = ExitCode::kInterrupted;
     } else if (!complete_ || counts_.failed > 0 || !settings_left_ || LacksMachines() ||
-               withheld_ > 0 || !indexes_left_ || !tables_->refused().empty()) {
+               withheld_ > 0 ||
+               (run_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
+               !indexes_left_ || !tables_->refused().empty()) {
       code = ExitCode::kPartial;
     } else if (reader_->flaw_count() > 0 || damaged_parts_ > 0) {
       code = ExitCode::kUnhealthy;
@@ -646,6 +710,7 @@ class RestoreWork {
     if (first_failed_ && (!from || TokenText(*first_failed_) < *from)) {
       from = TokenText(*first_failed_);
     }
+    ProposeCommands(from);
     const auto ms = static_cast<uint64_t>(
         std::chrono::duration_cast<std::chrono::milliseconds>(elapsed_).count());
     if (output_.json()) {
@@ -661,6 +726,9 @@ class RestoreWork {
                      {"expired", counts_.expired},
                      {"failed", counts_.failed},
                      {"withheld", withheld_},
+                     {"refused_items", refused_items_},
+                     {"outcomes", account_.ToJson()},
+                     {"warnings", tables_->warnings()},
                      {"settings_restored", cluster_restore_->plan().added},
                      {"settings_differ", cluster_restore_->plan().differences},
                      {"missing_nodes", missing_},
@@ -698,10 +766,7 @@ class RestoreWork {
                       settings_left_.error().text));
     }
     if (!indexes_left_) output_.Aside("Incomplete: " + indexes_left_.error().text);
-    if (counts_.deleted > 0) {
-      output_.Aside(fmt::format("To also restore keys deleted since the backup: {}",
-                                Again().With("--over-deletes").Text()));
-    }
+    for (const std::string& line : account_.Advice()) output_.Aside(line);
     if (from) {
       output_.Aside(fmt::format("To continue: {}", Again().With("--continue-from", *from).Text()));
     }
@@ -725,15 +790,18 @@ class RestoreWork {
     };
     if (counts_.back == 0 && !tables_->tables().empty()) text.clear();
     if (!tables_->tables().empty()) {
-      text +=
-          fmt::format("{}{} item{} of tables restored or already present", text.empty() ? "" : ", ",
-                      FormatCount(counts_.items), counts_.items == 1 ? "" : "s");
+      const uint64_t items = account_.count(KeyOutcome::kRestored) - counts_.back;
+      text += fmt::format("{}{} item{} of tables restored", text.empty() ? "" : ", ",
+                          FormatCount(items), items == 1 ? "" : "s");
     }
-    add(counts_.there, "already present");
+    add(account_.count(KeyOutcome::kEqual), "already present");
+    add(account_.count(KeyOutcome::kUnchecked),
+        "merged without a comparison because they could not be read");
     add(counts_.newer, "kept because they are newer");
     add(counts_.deleted, "deleted since the backup and not restored");
     add(counts_.tombstones, "deleted in the backup");
     add(withheld_, "withheld because of their regions");
+    add(refused_items_, "in tables that were not restored");
     add(counts_.expired, "skipped because they had expired");
     return text + fmt::format(", {} failed", FormatCount(counts_.failed));
   }
@@ -765,6 +833,8 @@ class RestoreWork {
   std::optional<std::string> last_taken_;  // its key
   bool complete_ = false;                  // every record was taken
   RestoreCounts counts_;
+  KeyAccount account_;
+  uint64_t refused_items_ = 0;
   std::optional<std::string> first_failed_;
   Clock::duration elapsed_{};
   uint64_t shown_ = 0;
@@ -776,15 +846,16 @@ void AddRestoreCommand(Verb backup) {
   const Verb restore = backup.Add(
       "restore",
       "Merge a backup into a running cluster of any size. An empty cluster also gets the "
-      "bucket properties, users and functions; missing tables are created; newer data and existing "
-      "settings are "
-      "never overwritten. A key deleted since the backup stays deleted while its "
+      "bucket properties, users and functions; missing tables are created; existing settings stay, "
+      "and so does newer data unless you pass --overwrite. A key deleted since the backup stays "
+      "deleted while its "
       "tombstone exists (reap_minutes), unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreRun>(RestoreRun{.verb = restore});
   AddLocationOptions(restore,
                      "Backup directory or s3://BUCKET/PREFIX, one backup in it, or copies of all "
                      "nodes' data directories",
                      &run->location);
+  AddDeletedObjectsOption(restore, &run->location);
   AddWorkDirectoryOption(restore, &run->location);
   restore.Take("--backup", &run->id, "Backup to use [the newest]").Value("ID");
   const Option bucket =
@@ -794,20 +865,25 @@ void AddRestoreCommand(Verb backup) {
                            .Value("NAME")
                            .Check(WrongWithTableName)
                            .Excludes(bucket);
-  restore.Take("--as", &run->table_as, "Restore that table under this name")
+  restore.Take("--as", &run->table_as, "Restore that table under this name, with TTL off")
       .Value("NAME")
       .Check(WrongWithTableName)
       .Needs(table);
   restore.Flag("--over-deletes", &run->options.over_deletes,
-               "Also restore keys that were deleted after the backup");
-  restore.Flag("--plan", &run->plan, "List the settings that differ, and change nothing");
+               "Also restore keys and items that were deleted after the backup");
+  restore.Flag("--overwrite", &run->options.overwrite,
+               "Also replace values that have changed since the backup; includes --over-deletes, "
+               "and asks first");
+  restore.Flag("--plan", &run->plan,
+               "List the settings that differ and what --overwrite replaces, and change nothing");
   const Option keep = restore.Flag("--keep-settings", &run->keep_settings,
                                    "Restore only keys: no bucket properties, users or functions");
   restore
       .Flag("--add-settings", &run->add_settings,
             "Add the backup's missing users and functions to a cluster that is in use")
       .Excludes(keep);
-  restore.Flag("--yes", &run->yes, "With --add-settings, do not ask before adding users");
+  restore.Flag("--yes", &run->yes,
+               "Do not ask before --overwrite replaces values or --add-settings adds users");
   restore.Flag("--another-cluster", &run->another_cluster,
                "Allow restoring into a cluster with a different name");
   restore.Flag("--despite-damage", &run->despite_damage,

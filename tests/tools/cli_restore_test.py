@@ -1,0 +1,151 @@
+"""Restore and import into keys that are in use: what they report, what they leave alone, and the commands that they propose."""
+
+import json
+import os
+import signal
+import subprocess
+import unittest
+
+from cli_case import EDDYCTL, OK, PARTIAL, USAGE, CliTest, Cluster, wait_until
+
+import restore_data as data  # cli_case has put its folder on the path
+
+LOGGED, VOTED, EVENTUAL = ("log=true",), ("consistency=linearizable",), ("consistency=eventual",)
+SIZES = {":small": 3, ":large": data.LARGE}
+
+
+def counts_in(report):
+    return {name: outcome["count"] for name, outcome in report["outcomes"].items() if outcome["count"]}
+
+
+class LiveKeysTest(CliTest):
+    """The backup is of another cluster, so the keys here have seen none of its writes."""
+
+    DATABASES = dict(enumerate([LOGGED, VOTED, EVENTUAL] + [LOGGED, VOTED] * 3, 1))
+    COUNTERS = 500
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.backups = os.path.join(cls.folder, "backups")
+        with Cluster(1, flags=("--durability", "os")) as source, source.nodes[0].resp() as redis:
+            for number, properties in cls.DATABASES.items():
+                for node in (cls.node, source.nodes[0]):
+                    data.done(node.ctl("bucket", "create", f"redis:{number}", *properties))
+                redis.ask("SELECT", number)
+                if number <= 5:
+                    cls.fill(redis)
+                elif number <= 7:
+                    redis.ask("RPUSH", "jobs", *range(2000))
+                else:
+                    cls.add_to_counters(redis, 1_000_000)
+            data.done(source.nodes[0].ctl("backup", "create", cls.backups))
+
+    @staticmethod
+    def fill(redis, more=0):
+        redis.ask("INCRBY", "stock", 100 + more)
+        for suffix, size in SIZES.items():
+            data.fill_collections(redis, size + more, suffix)
+
+    @classmethod
+    def add_to_counters(cls, redis, amount):
+        for number in range(cls.COUNTERS):
+            redis.send("INCRBY", number, amount)
+        return [redis.receive() for _ in range(cls.COUNTERS)]
+
+    def assert_filled(self, more=0):
+        self.assertEqual(int(self.redis.ask("GET", "stock")), 100 + more)
+        for suffix, size in SIZES.items():
+            self.assertTrue(data.read_collections(self.redis, suffix) == data.expected_collections(size + more), suffix)
+
+    def select(self, number):
+        self.redis = self.enterContext(self.node.resp())
+        self.redis.ask("SELECT", number)
+        self.words = ("backup", "restore", self.backups, "--bucket", f"redis:{number}")
+
+    def restore(self, *flags):
+        return counts_in(self.ctl_json(*self.words, *flags))
+
+    def start_restore(self, *flags):
+        return subprocess.Popen([EDDYCTL, *self.words, *flags, "--json", "--node", self.node.address],
+                                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+    def test_linearizable_keys_stay_until_the_proposed_command_replaces_them(self):
+        for number in (4, 5):
+            with self.subTest(self.DATABASES[number]):
+                self.select(number)
+                self.fill(self.redis, 1)
+                kept = self.run_ctl(*self.words)
+                self.assert_filled(1)
+                self.assertIn(b"no keys restored, 11 kept because they are newer", kept.stdout)
+                self.assertIn(b"' in bucket 'redis:%d'; and 6 more" % number, kept.stderr)
+                self.assertIn("current value of 11 keys", self.ctl_json(*self.words, "--overwrite", code=USAGE)["error"]["text"])
+                self.ctl(*self.words, "--overwrite", "--plan")
+                self.assert_filled(1)
+                self.assertEqual(self.paste(kept.stderr), OK)
+                self.assert_filled()
+
+    def test_every_key_is_accounted_for(self):
+        for number in (1, 2, 3):
+            with self.subTest(self.DATABASES[number]):
+                self.select(number)
+                self.assertEqual(self.restore(), {"restored": 11})
+                self.assertEqual(self.restore(), {"equal": 11})
+                for _ in range(2):
+                    for suffix in SIZES:
+                        self.redis.ask("RPOP", "list" + suffix)
+                        self.redis.ask("HSET", "hash" + suffix, "f1", 7)
+                        self.redis.ask("DEL", "stream" + suffix)
+                    self.assertEqual(self.restore(), {"equal": 5, "newer": 4, "deleted": 2})
+                    self.assertEqual(self.restore("--over-deletes"), {"restored": 2, "equal": 5, "newer": 4})
+                    self.assertEqual(self.restore("--overwrite", "--yes"), {"restored": 4, "equal": 7})
+                    self.assert_filled()
+                self.redis.ask("FLUSHDB")
+                self.assertEqual(self.paste(self.run_ctl(*self.words).stderr), OK)
+                self.assert_filled()
+
+    def test_an_interrupted_large_collection_is_completed(self):
+        for number, flags in ((6, ()), (6, ("--over-deletes",)), (7, ()), (7, ("--over-deletes",))):
+            with self.subTest(self.DATABASES[number], flags=flags):
+                self.select(number)
+                self.redis.ask("DEL", "jobs")
+                with self.start_restore("--rate", "2", *flags) as process:
+                    wait_until(lambda: self.redis.ask("LLEN", "jobs"), "the first jobs")
+                    process.send_signal(signal.SIGINT)
+                self.assertEqual(self.restore(*flags), {"restored": 1})
+                self.assertTrue(self.redis.ask("LRANGE", "jobs", 0, -1) == [b"%d" % job for job in range(2000)])
+
+    def test_a_counter_that_is_created_during_the_restore_is_not_added_to(self):
+        for number in (8, 9):
+            with self.subTest(self.DATABASES[number]):
+                self.select(number)
+                with self.start_restore("--window", "100") as process:
+                    while process.poll() is None and not self.redis.ask("DBSIZE"):
+                        pass
+                    answers = self.add_to_counters(self.redis, 1)
+                    process.communicate(timeout=60)
+                self.assertTrue(self.add_to_counters(self.redis, 0) == answers)
+
+    def test_an_import_replaces_a_large_collection(self):
+        for number, properties in enumerate((LOGGED, VOTED, EVENTUAL), 10):
+            with self.subTest(properties):
+                self.ctl("bucket", "create", f"redis:{number}", *properties)
+                self.select(number)
+                data.fill_collections(self.redis, 3, "")
+                exported = self.ctl("export", "--bucket", f"redis:{number}")
+                self.redis.ask("FLUSHDB")
+                data.fill_collections(self.redis, data.LARGE, "")
+                report = self.ctl_json("import", "-", stdin=exported)
+                self.assertTrue(data.read_collections(self.redis, "") == data.expected_collections(3))
+                self.assertEqual(counts_in(report), {"restored": 5})
+
+    def test_an_import_into_one_bucket_warns_of_a_key_that_two_have(self):
+        lines = "".join(json.dumps({"bucket": bucket, "key": "k", "value": bucket}) + "\n" for bucket in "ab")
+        report = self.ctl_json("import", "-", "--into", "both", stdin=lines.encode())
+        self.assertIn("1 of the keys, such as 'k'", report["warnings"][0])
+        report = self.ctl_json("import", "-", stdin=lines.encode() + b"oops\n", code=PARTIAL)
+        self.assertEqual((counts_in(report), report["outcomes"]["failed"]["examples"]), ({"restored": 2, "failed": 1}, ["line 3"]))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
