@@ -8,13 +8,14 @@
 
 #include "base/ordered_bucket.h"
 #include "storage/key.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 
 namespace {
 
 bool NeedsLostKeys(const ring::BucketLoss& loss, const wire::ClientRequest& request) {
-  if (std::holds_alternative<wire::RestoreAction>(request.action)) return false;
+  if (wire::IsOfRestore(request)) return false;
   const auto* const list = std::get_if<wire::ListAction>(&request.action);
   if (list == nullptr) return loss.Contains(ring::TokenOf(request.bucket, request.key));
   // A listing without bounds skips empty partitions, so it would end as if it were complete.

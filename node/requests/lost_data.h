@@ -9,7 +9,7 @@
 namespace eddy::node {
 
 // kInvalidArgument, so that clients do not retry, if the answer depends on keys that the loss of the
-// request's bucket refuses. Restored records pass.
+// request's bucket refuses. The requests of a restore pass.
 [[nodiscard]] Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& request);
 
 }  // namespace eddy::node

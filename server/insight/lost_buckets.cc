@@ -6,8 +6,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/ordered_bucket.h"
-
 namespace eddy::insight {
 
 nlohmann::ordered_json LostPartitionsJson(const ring::BucketLoss& loss) {
@@ -67,13 +65,6 @@ nlohmann::ordered_json LostBuckets::ToJson() const {
 ring::BucketLoss LostBuckets::Of(std::string_view bucket) const {
   const ring::BucketLoss* const loss = FindLoss(losses, bucket);
   return loss == nullptr ? ring::BucketLoss() : *loss;
-}
-
-bool LostBuckets::Refuses(std::string_view bucket, std::string_view key) const {
-  const auto table = OrderedBucket::Parse(bucket);
-  const ring::BucketLoss* const loss =
-      FindLoss(losses, table ? ListedParent(table->parent) : bucket);
-  return loss != nullptr && loss->Refuses(ring::TokenOf(bucket, key));
 }
 
 std::vector<std::string> LostBuckets::Names() const {

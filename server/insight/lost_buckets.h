@@ -35,8 +35,6 @@ struct LostBuckets {
   // Empty if the bucket has lost nothing.
   ring::BucketLoss Of(std::string_view bucket) const;
   bool Contains(std::string_view bucket) const { return FindLoss(losses, bucket) != nullptr; }
-  // Whether the key accepts only restored records. The bucket may be that of a table.
-  bool Refuses(std::string_view bucket, std::string_view key) const;
   // The buckets with a loss, with the empty name if all unlisted buckets have one.
   std::vector<std::string> Names() const;
   void Reopen(const std::string& bucket);
