@@ -109,7 +109,8 @@ class LostPartitionsTest(unittest.TestCase):
         # Neither a restart nor a backup from after the loss reopens them.
         self.node.kill()
         self.node.restart()
-        self.ctl("backup", "create", self.backups + "-later")
+        for words in (("backup", "create", self.backups + "-later"), ("export", "--bucket", VOTED), ("keys", "--bucket", "carts")):
+            self.assertIn("this result lacks them", self.said(*words))
         self.ctl("backup", "restore", self.backups + "-later", "--bucket", f"redis:{LOGGED}")
         self.assert_lost("GET", "invoice")
 

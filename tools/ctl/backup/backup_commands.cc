@@ -32,6 +32,7 @@
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
@@ -117,6 +118,7 @@ class Creation {
     place_ = std::move(*place);
     const auto status = AskStatus(global_);
     if (!status) return std::unexpected(status.error());
+    WarnOfLostData(global_, *status, "");
     auto terms = AskTerms(global_);
     if (!terms) return std::unexpected(terms.error());
     buckets_ = std::move(terms->buckets);

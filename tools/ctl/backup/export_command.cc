@@ -14,6 +14,7 @@
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
@@ -100,8 +101,9 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   if (!terms) return output.Fail(terms.error());
   run.options.buckets = std::move(terms->buckets);
   run.options.now = [clock = terms->clock] { return clock.Now(); };
-  KeysOfCluster cluster(global, CurrentMembers(*status),
-                        run.all_buckets ? std::string() : run.bucket);
+  const std::string only_bucket = run.all_buckets ? std::string() : run.bucket;
+  WarnOfLostData(global, *status, only_bucket);
+  KeysOfCluster cluster(global, CurrentMembers(*status), only_bucket);
 
   CatchInterrupt();
   // A bar among the lines on the same terminal would be a mess.

@@ -16,6 +16,7 @@
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/database_guards.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/data/occupied_buckets.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
@@ -143,6 +144,10 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
   const auto dropped = ChangeSetting(global, SettingOf(bucket), seen,
                                      PropertiesAfterDrop(global, *settings, bucket), unused);
   if (!dropped) return unfinished(dropped.error());
+  // The nodes end the loss of a bucket by themselves only if it keeps no properties.
+  if (Status open = ReopenBuckets(global, {bucket}); !open) {
+    return output.Fail(open.error(), ExitCode::kPartial);
+  }
   if (output.json()) {
     output.Json({{"bucket", bucket}, {"version", *dropped}, {"keys_deleted", keys}});
   } else {

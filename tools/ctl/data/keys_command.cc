@@ -10,6 +10,7 @@
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
 
@@ -44,8 +45,9 @@ ExitCode ListKeys(const GlobalOptions& global, const KeysOptions& options) {
   auto client = OpenClient(global, Routing::kReplicas, 256);
   if (!client) return output.Fail(client.error());
   CatchInterrupt();
-  KeysOfCluster keys(global, CurrentMembers(*status),
-                     options.all_buckets ? std::string() : options.bucket);
+  const std::string only_bucket = options.all_buckets ? std::string() : options.bucket;
+  WarnOfLostData(global, *status, only_bucket);
+  KeysOfCluster keys(global, CurrentMembers(*status), only_bucket);
   uint64_t shown = 0;
   const auto enough = [&] { return options.count > 0 && shown >= options.count; };
   const LivePass pass = keys.ReadLive(client->get(), {.prefix = options.prefix, .enough = enough},

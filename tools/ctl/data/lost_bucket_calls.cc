@@ -1,5 +1,7 @@
 #include "tools/ctl/data/lost_bucket_calls.h"
 
+#include <algorithm>
+
 #include <nlohmann/json.hpp>
 
 #include "base/ordered_bucket.h"
@@ -24,6 +26,19 @@ Result<LostBuckets> AskLostBuckets(const GlobalOptions& global) {
   return LostBuckets::FromJson(seen.value).value_or(LostBuckets());
 }
 
+void WarnOfLostData(const GlobalOptions& global, const wire::NodeStatus& status,
+                    const std::string& bucket) {
+  const auto count = std::ranges::find(status.counters, "now_lost_buckets", &wire::Counter::name);
+  if (count == status.counters.end() || count->value == 0) return;
+  // A user who may not see which buckets are lost is warned for all of them.
+  const auto lost = AskLostBuckets(global);
+  if (lost && !bucket.empty() && !lost->Contains(bucket)) return;
+  global.output.Aside(
+      "WARNING: the cluster has lost keys with all their replicas, and this result lacks them. "
+      "Keep "
+      "your earlier backups: 'eddyctl doctor' says how to restore the keys.");
+}
+
 Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>& buckets) {
   if (buckets.empty()) return {};
   const auto settings = AskSettings(global);
@@ -34,6 +49,7 @@ Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>
   if (!lost) return {};
   const LostBuckets before = *lost;
   for (const std::string& bucket : buckets) lost->Reopen(bucket);
+  if (lost->losses == before.losses) return {};
   // First, so that an interrupted command leaves the loss marked.
   Status renewed = RenewIndexesOf(global, [&](const insight::Table& table) {
     const std::string_view parent = ListedParent(table.parent);

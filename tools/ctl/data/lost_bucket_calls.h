@@ -8,12 +8,17 @@
 #include "base/status.h"
 #include "server/insight/lost_buckets.h"
 #include "tools/ctl/command.h"
+#include "wire/hello.h"
 
 namespace eddy::tools {
 
 // `settings`: their values as JSON texts, by name.
 insight::LostBuckets LostBucketsIn(const std::map<std::string, std::string>& settings);
 Result<insight::LostBuckets> AskLostBuckets(const GlobalOptions& global);
+// For a command that reads the members' disks, where lost keys are simply missing. `bucket` is empty
+// for all buckets.
+void WarnOfLostData(const GlobalOptions& global, const wire::NodeStatus& status,
+                    const std::string& bucket);
 
 // Lets these buckets serve requests again, and waits until all members that answer know it. The
 // nodes rebuild the indexes of their tables, because a surviving item may have lost its entries.
