@@ -15,6 +15,7 @@
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 
