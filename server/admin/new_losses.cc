@@ -71,7 +71,9 @@ class ReplicaHistory {
            share.region->PreferenceList(partition, share.replicas)) {
         const NodeId id = share.layout->member(index).id;
         const uint64_t removed_in = RemovedIn(id, version);
-        const bool has_copy = version <= std::max(filled_, layouts_.ProgressOf(id).synced);
+        // A member copies only for the newest layout, so it may have skipped those in between.
+        const bool has_copy = version == layouts_.oldest().version() || version == filled_ ||
+                              version == layouts_.ProgressOf(id).synced;
         if (removed_in == 0 && has_copy) return 0;
         lost_in = std::max(lost_in, removed_in);
       }
@@ -95,7 +97,7 @@ class ReplicaHistory {
   }
 
   const ring::LayoutHistory& layouts_;
-  const uint64_t filled_;  // all replicas of the layouts up to this version have their data
+  const uint64_t filled_;  // all replicas of this layout have their data
   std::vector<Share> shares_;
 };
 

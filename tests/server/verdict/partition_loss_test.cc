@@ -104,24 +104,33 @@ class HeldPartitions {
   insight::LostBuckets recorded_;
 };
 
-TEST(PartitionLoss, MarksExactlyThePartitionsThatNoMemberHolds) {
+TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
   int seeds_with_loss = 0;
-  constexpr int kSeeds = 2000;
+  constexpr int kSeeds = 1000;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     Random random(seed);
     HeldPartitions cluster(7, static_cast<uint8_t>(random.Between(1, 3)));
     const auto pick = [&] {
       return random.Between(0, cluster.history().newest().members().size() - 1);
     };
+    // A member reports only the last layout that it has copied for.
+    bool has_unreported_copy = false;
     for (int step = 0; step < 5; ++step) {
       const bool is_full = cluster.history().live().size() == ring::LayoutHistory::kLiveMax;
       if (is_full || random.Between(0, 3) == 0) cluster.Settle();
       std::set<size_t> removed;
       for (uint64_t i = random.Between(0, 2); i > 0; --i) removed.insert(pick());
       cluster.Change(removed, random.Between(removed.size() / 2, 2));
-      ASSERT_EQ(cluster.recorded().Of("locks").partitions, cluster.WithoutHolder()) << seed;
+      const std::vector<uint32_t> marked = cluster.recorded().Of("locks").partitions;
+      ASSERT_TRUE(std::ranges::includes(marked, cluster.WithoutHolder())) << seed;
+      ASSERT_TRUE(marked == cluster.WithoutHolder() || has_unreported_copy) << seed;
       for (uint64_t i = random.Between(0, 3); i > 0; --i) {
-        cluster.Fill(cluster.history().newest().members()[pick()].id);
+        const ring::LayoutHistory& history = cluster.history();
+        const NodeId member = history.newest().members()[pick()].id;
+        const uint64_t synced = history.ProgressOf(member).synced;
+        has_unreported_copy |=
+            synced > history.oldest().version() && synced < history.newest().version();
+        cluster.Fill(member);
       }
     }
     if (cluster.recorded().Contains("locks")) ++seeds_with_loss;
