@@ -21,7 +21,7 @@ eddy_library(eddy_tools
           ctl/admin_json.cc ctl/diagnose/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc
           ctl/cluster/member_calls.cc ctl/cluster/neighbour.cc ctl/output.cc ctl/progress.cc
-          ctl/data/bucket_rule_calls.cc ctl/data/lost_bucket_calls.cc ctl/cluster/accept_loss.cc
+          ctl/data/bucket_rule_calls.cc ctl/data/lost_bucket_calls.cc
           ctl/session.cc ctl/cluster/settings_calls.cc ctl/shell.cc ctl/data/staleness_calls.cc ctl/verb.cc ctl/wait.cc
           load/bench_report.cc load/demo_load.cc load/key_chooser.cc load/load_mix.cc load/load_protocol.cc
           load/load_run.cc load/load_schedule.cc load/load_socket.cc load/load_tally.cc load/permutation.cc
@@ -30,7 +30,7 @@ eddy_library(eddy_tools
           migrate/riak_source.cc migrate/socket.cc migrate/url.cc
           migrate/content_encoding.cc migrate/name_spool.cc migrate/redis_cluster.cc migrate/redis_scan.cc migrate/redis_servers.cc
           migrate/source_file.cc
-          backup/export/collection_pager.cc ctl/data/bucket_drop.cc ctl/data/bucket_losses.cc ctl/data/database_guards.cc
+          backup/export/collection_pager.cc ctl/data/bucket_losses.cc
           backup/export/load_commands.cc chaos/chaos_order.cc chaos/chaos_transactions.cc ctl/wrap.cc ctl/terminal_text.cc json_input.cc
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc
@@ -51,6 +51,7 @@ eddy_library(eddy_table_tools
 
 eddy_program(eddyctl
   SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/diagnose/chaos_command.cc
+          ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_guards.cc
           ctl/cluster/wait_command.cc
           ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/demo_command.cc ctl/diagnose/doctor_command.cc
           ctl/eddyctl.cc ctl/diagnose/explain_command.cc ctl/backup/export_command.cc ctl/diagnose/fault_commands.cc ctl/cluster/hint_commands.cc ctl/diagnose/history_command.cc

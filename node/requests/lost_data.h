@@ -1,5 +1,5 @@
-// The refusal of requests for data that has lost all its replicas. Without it, a counter would begin
-// again at zero, and a held lock would be free. Pure.
+// The refusal of requests for data that has lost all its replicas. Without it, a counter would
+// begin again at zero, and a held lock would be free. Pure.
 #pragma once
 
 #include "base/status.h"
@@ -8,8 +8,8 @@
 
 namespace eddy::node {
 
-// kInvalidArgument, so that clients do not retry, if the answer depends on keys that the loss of the
-// request's bucket refuses. The requests of a restore pass.
+// kInvalidArgument, so that clients do not retry, if the answer depends on keys that the loss of
+// the request's bucket refuses. The requests of a restore pass.
 [[nodiscard]] Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& request);
 
 }  // namespace eddy::node

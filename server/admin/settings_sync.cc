@@ -37,10 +37,12 @@ bool SettingsSync::Poll(uint64_t number, Wait* wait) {
   const ring::Layout& layout = cluster_.layouts()->newest();
   std::set<NodeId> confirmed;
   for (const ring::Member& member : layout.members()) {
-    const auto asked = wait->versions.find(member.id);
     if (member.id == cluster_.id()) {
       confirmed.insert(member.id);
-    } else if (asked == wait->versions.end()) {
+      continue;
+    }
+    const auto asked = wait->versions.find(member.id);
+    if (asked == wait->versions.end()) {
       if (ask_(member.id, question)) wait->versions.emplace(member.id, std::nullopt);
     } else if (asked->second > cluster_.settings().version()) {
       return false;

@@ -245,7 +245,7 @@ class TableImport {
 
   void Reject(ImportPosition at, const Error& error) {
     constexpr uint64_t kShownMax = 100;
-    const std::string place =
+    std::string place =
         fmt::format("{}, line {}", export_.PathOf(export_.files()[at.file - 1]), at.line);
     account_.Add(KeyOutcome::kFailed, [&] { return place; });
     if (rejected() > kShownMax) return;

@@ -15,8 +15,8 @@ namespace eddy::tools {
 // `settings`: their values as JSON texts, by name.
 insight::LostBuckets LostBucketsIn(const std::map<std::string, std::string>& settings);
 Result<insight::LostBuckets> AskLostBuckets(const GlobalOptions& global);
-// For a command that reads the members' disks, where lost keys are simply missing. `bucket` is empty
-// for all buckets.
+// For a command that reads the members' disks, where lost keys are simply missing. `bucket` is
+// empty for all buckets.
 void WarnOfLostData(const GlobalOptions& global, const wire::NodeStatus& status,
                     const std::string& bucket);
 
