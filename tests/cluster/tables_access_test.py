@@ -148,6 +148,7 @@ class AccessTest(unittest.TestCase):
                                "+@all -dynamodb|transactwriteitems": requests.keys() - in_transaction,
                                "-dynamodb|deleteitem +dynamodb|batchwriteitem": {"batch put"},
                                "+dynamodb|transactwriteitems": in_transaction,
+                               "+@all -dynamodb +dynamodb|batchgetitem": {"batch get"},
                                "+dynamodb|putitem": {"put"}}.items():
             user = self.user("allkeys", *rules.split())
             for name, (operation, request) in requests.items():

@@ -211,8 +211,11 @@ bool Selector::MayRun(const Command& command) const {
 }
 
 bool Selector::MayRunWithin(const Command& action, const Command& whole) const {
+  const CommandRule* const of_action = RuleFor(action);
+  // A rule that covers both, such as -@write, yields to a later one for the whole request.
+  if (of_action != nullptr && of_action->Matches(whole)) return MayRun(whole);
   bool is_allowed = begins_with_all_;
-  for (const CommandRule* const rule : {RuleFor(action), RuleFor(whole)}) {
+  for (const CommandRule* const rule : {of_action, RuleFor(whole)}) {
     if (rule == nullptr) continue;
     if (!rule->allows) return false;
     is_allowed = true;
