@@ -10,6 +10,7 @@
 
 #include "node/cluster/cluster.h"
 #include "node/operation.h"
+#include "node/requests/lost_data.h"
 #include "node/requests/write_size.h"
 #include "server/evictions.h"
 #include "server/monitor/process_figures.h"
@@ -157,7 +158,10 @@ bool Shard::RunEffects() {
       NoteSize(forwarded_.Ended({send.to, forwarded->op}));
     }
   }
-  for (node::OversizedRead& read : effects_.oversized) ParkLargeRead(std::move(read));
+  for (node::OversizedRead& read : effects_.oversized) {
+    if (read.requester.forwarder.IsNone()) node::KeepPassingLoss(buckets(), &read.request);
+    ParkLargeRead(std::move(read));
+  }
   for (const node::Crowded& crowded : effects_.crowded) ShowCrowded(crowded);
   for (wire::Publication& published : effects_.published) host_.Tell(std::move(published));
   for (node::ClientAnswer& answer : effects_.answers) Answer(std::move(answer));

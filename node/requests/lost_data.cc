@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include <fmt/core.h>
 
@@ -36,6 +37,15 @@ Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& req
                   "it is restored or an operator accepts the loss: 'eddyctl doctor' says how",
                   loss.is_whole() ? "" : "a part of the ", name,
                   loss.region.empty() ? "all its replicas" : "region " + loss.region));
+}
+
+void KeepPassingLoss(const BucketTable& buckets, wire::ClientRequest* read) {
+  const ring::BucketLoss* const loss = buckets.LossOf(read->bucket);
+  auto* const get = std::get_if<wire::GetAction>(&read->action);
+  if (loss == nullptr || get == nullptr || CheckNotLost(*loss, *read)) return;
+  std::vector<std::string_view> words = {wire::kRestoreRead};
+  if (const auto own = UnpackWords(get->words)) words.insert(words.end(), own->begin(), own->end());
+  get->words = PackWords(words);
 }
 
 }  // namespace eddy::node

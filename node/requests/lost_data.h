@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/status.h"
+#include "node/bucket.h"
 #include "ring/bucket_loss.h"
 #include "wire/client_message.h"
 
@@ -11,5 +12,9 @@ namespace eddy::node {
 // kInvalidArgument, so that clients do not retry, if the answer depends on keys that the loss of
 // the request's bucket refuses. The requests of a restore pass.
 [[nodiscard]] Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& request);
+
+// For a read that has passed that check and will be submitted again. If its key is refused, it is a
+// restore's, and gets back the mark that the node has removed.
+void KeepPassingLoss(const BucketTable& buckets, wire::ClientRequest* read);
 
 }  // namespace eddy::node

@@ -79,6 +79,13 @@ std::vector<std::string> PartsToSend(const Record& record, size_t bytes_max) {
   return parts;
 }
 
+// Whether the key takes only the requests of a restore, and so holds nothing that a client wrote.
+bool IsRefusedAsLost(const insight::LostBuckets& lost, std::string_view bucket,
+                     std::string_view key) {
+  const ring::BucketLoss* const loss = ring::FindLoss(lost.losses, bucket);
+  return loss != nullptr && loss->Refuses(ring::TokenOf(bucket, key));
+}
+
 }  // namespace
 
 Restore::Restore(RestoreOptions options, Submit submit, Failed failed)
@@ -181,7 +188,7 @@ KeyRules Restore::RulesOf(std::string_view bucket) const {
 }
 
 bool Restore::RefusesClients(const Work& work) const {
-  return work.rules.is_item || options_.lost.Contains(work.bucket);
+  return work.rules.is_item || IsRefusedAsLost(options_.lost, work.bucket, work.client_key);
 }
 
 std::string Restore::WordsOfRead(const Work& work, std::string_view command) const {
@@ -248,7 +255,7 @@ void Restore::Look(const WorkPointer& work) {
     if (!found->value) return CompareAbsent(work, found->context);
     if (!is_large && found->context == work->record.context())
       return Skip(work, KeyOutcome::kEqual);
-    if (options_.overwrite) return Clear(work);
+    if (options_.overwrite && !RefusesClients(*work)) return Clear(work);
     ComparePresent(work, found->context);
   });
 }
@@ -330,7 +337,8 @@ void Restore::CompareLinearizable(const WorkPointer& work, const lattice::Causal
 
 bool Restore::Resume(const WorkPointer& work, const Found& there) {
   const std::optional<WallTime> began = UnfinishedRestoreIn(there.context);
-  if (!began || !work->large || !options_.buckets_now.HasLog(work->bucket) || options_.overwrite ||
+  const bool is_replaced = options_.overwrite && !RefusesClients(*work);
+  if (!began || !work->large || !options_.buckets_now.HasLog(work->bucket) || is_replaced ||
       options_.dry_run || !there.context.Covers(work->record.context())) {
     return false;
   }
@@ -493,6 +501,8 @@ void Restore::Count(const Work& work) {
     return failed_(work.key, *work.error);
   }
   if (work.is_expired || (work.large && !work.has_elements)) {
+    // An overwrite must not delete the live key for it.
+    if (options_.dry_run && work.large) equal_collections_.insert(work.key);
     ++counts_.expired;
     return;
   }
