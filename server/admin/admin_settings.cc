@@ -236,6 +236,16 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
   const auto consistency_of = [](const node::BucketProperties& bucket) {
     return bucket.one_order() ? "linearizable" : "eventual";
   };
+  // A lost bucket only looks unused.
+  for (const auto& [name, is] : before.named()) {
+    const ring::BucketLoss* const loss = after.LossOf(name);
+    if (loss == nullptr || !loss->refuses || !is.one_order() || after.Find(name).one_order())
+      continue;
+    return Fail(Code::kInvalidArgument,
+                fmt::format("bucket '{}' has lost keys, and stays linearizable until it is "
+                            "restored or the loss is accepted: 'eddyctl doctor' says how",
+                            name));
+  }
   if (unused.contains("")) return {};
   if (before.defaults().one_order() != after.defaults().one_order()) {
     return Fail(Code::kInvalidArgument,

@@ -13,6 +13,9 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+// The eddyctl of version 0.3 knows only lost regions, and would otherwise say SAFE.
+constexpr const char* kRegionOfLostPartitions = "(none: eddyctl 0.4 shows the lost partitions)";
+
 Json ReplicaGroupJson(const ReplicaGroup& group) {
   Json shares = Json::array();
   for (const ReplicaGroup::Share& share : group.shares) {
@@ -57,7 +60,8 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
                       .needs_vote = json.value("needs_vote", false),
                       .closed = json.at("closed").get<bool>(),
                       .w_regions = json.at("w_regions").get<size_t>()};
-  if (const auto region = json.at("lost_with").get<std::string>(); !region.empty()) {
+  if (const auto region = json.at("lost_with").get<std::string>();
+      !region.empty() && region != kRegionOfLostPartitions) {
     buckets.loss = ring::BucketLoss::WithRegion(region);
   } else if (json.contains("lost_partitions")) {
     auto loss = ReadLostPartitions(json.at("lost_partitions"));
@@ -90,7 +94,9 @@ Json ToJson(const BucketClass& buckets) {
                {"closed", buckets.closed},         {"w_regions", buckets.w_regions},
                {"lost_with", buckets.loss.region}, {"groups", std::move(by_layout)},
                {"needs_vote", buckets.needs_vote}};
-  if (!buckets.loss.empty()) json["lost_partitions"] = LostPartitionsJson(buckets.loss);
+  if (buckets.loss.empty()) return json;
+  json["lost_partitions"] = LostPartitionsJson(buckets.loss);
+  if (buckets.loss.region.empty()) json["lost_with"] = kRegionOfLostPartitions;
   return json;
 }
 

@@ -2,12 +2,14 @@
 
 import json
 import os
+import re
 import shutil
 import unittest
 
 import harness
 from harness import OK, UNHEALTHY, RespError
 
+PARTIAL = 7
 LOST = "was lost with all its replicas"
 LOGGED, VOTED = 1, "locks"
 KEYS = [f"k{i}" for i in range(40)]
@@ -82,6 +84,7 @@ class LostPartitionsTest(unittest.TestCase):
     def test_replaced_nodes_refuse_their_linearizable_data_until_it_is_restored(self):
         self.ctl("backup", "create", self.backups)
         self.ask("EDDY.PUT", VOTED, self.intact_key, "newer")
+        self.ctl("bucket", "create", "later", "consistency=linearizable")
         self.lose_disks()
         for node in self.doomed:
             node.start("--replace", node.name)
@@ -109,12 +112,18 @@ class LostPartitionsTest(unittest.TestCase):
         # Neither a restart nor a backup from after the loss reopens them.
         self.node.kill()
         self.node.restart()
-        for words in (("backup", "create", self.backups + "-later"), ("export", "--bucket", VOTED), ("keys", "--bucket", "carts")):
+        for words in (("backup", "create", self.backups), ("keys", "--bucket", "carts")):
             self.assertIn("this result lacks them", self.said(*words))
-        self.ctl("backup", "restore", self.backups + "-later", "--bucket", f"redis:{LOGGED}")
+        self.assertIn("cannot be listed", self.said("export", "--bucket", VOTED))
+        self.assertIn("stays linearizable", self.said("bucket", "set", f"redis:{LOGGED}", "log=false"))
+        self.ctl("backup", "prune", self.backups, "--keep", "1")
+        (before_loss,) = re.findall(r"from before the loss: .*? --backup (\S+)",
+                                    self.said("backup", "restore", self.backups, "--bucket", f"redis:{LOGGED}"))
         self.assert_lost("GET", "invoice")
 
-        self.ctl("backup", "restore", self.backups)
+        restored = json.loads(self.ctl("backup", "restore", self.backups, "--backup", before_loss, "--json", code=PARTIAL))
+        self.assertEqual((restored["still_lost"], set(restored["reopened"])), (["later"], reported - {"later"}))
+        self.ctl("bucket", "drop", "later", "--yes")
         self.assertEqual((self.ask("INCR", "invoice"), self.ask("LLEN", "ledger")), (101, 3000))
         self.assertEqual([self.ask("EDDY.GET", VOTED, key)[1] for key in (self.lost_key, self.intact_key)], [[b"held"], [b"newer"]])
         self.assertEqual(self.ask("EDDY.GET", "carts", self.lost_key)[1], [b"full"])
@@ -128,6 +137,7 @@ class LostPartitionsTest(unittest.TestCase):
         self.ctl("cluster", "commit", "--yes", "--wait")
         self.assert_lost("INCR", "invoice")
         self.assertIn("cluster accept-loss", self.said("doctor"))
+        self.assertIn("Name its bucket, '~tables'", self.said("cluster", "accept-loss", "orders", "--yes"))
         self.ctl("cluster", "accept-loss", f"redis:{LOGGED}", "--yes")
         self.assertEqual(self.ask("INCR", "invoice"), 1)
         self.assert_lost("EDDY.GET", VOTED, self.lost_key)

@@ -65,7 +65,7 @@ class LostRegionTest(regions_test.RegionsCase):
         self.accounts = self.client(self.us, 5)
         self.ctl(self.us, "bucket", "set", "patients", "regions=us:2", "--yes")
         self.ctl(self.us, "backup", "create", self.backups + "-later")
-        self.ctl(self.us, "backup", "restore", self.backups + "-later")
+        self.assertIn(b"this backup was made after the loss", self.us.ctl("backup", "restore", self.backups + "-later").stderr)
         self.assert_lost("GET", "balance")
 
         self.ctl(self.us, "backup", "restore", self.backups, "--bucket", "redis:5")

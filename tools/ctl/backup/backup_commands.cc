@@ -118,7 +118,9 @@ class Creation {
     place_ = std::move(*place);
     const auto status = AskStatus(global_);
     if (!status) return std::unexpected(status.error());
-    WarnOfLostData(global_, *status, "");
+    if (CheckForLostKeys(global_, *status, "").value_or(true)) {
+      manifest_.without.emplace_back(kLostReplicas);
+    }
     auto terms = AskTerms(global_);
     if (!terms) return std::unexpected(terms.error());
     buckets_ = std::move(terms->buckets);

@@ -102,7 +102,9 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   run.options.buckets = std::move(terms->buckets);
   run.options.now = [clock = terms->clock] { return clock.Now(); };
   const std::string only_bucket = run.all_buckets ? std::string() : run.bucket;
-  WarnOfLostData(global, *status, only_bucket);
+  if (const auto checked = CheckForLostKeys(global, *status, only_bucket); !checked) {
+    return output.Fail(checked.error());
+  }
   KeysOfCluster cluster(global, CurrentMembers(*status), only_bucket);
 
   CatchInterrupt();

@@ -23,6 +23,7 @@
 #include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "ring/machine.h"
+#include "server/insight/cluster_verdict.h"
 #include "storage/identity.h"
 #include "storage/key.h"
 #include "storage/rocks/rocks_engine.h"
@@ -35,6 +36,7 @@
 #include "tools/backup/restore.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/backup/restore_cluster.h"
+#include "tools/ctl/backup/restored_losses.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
@@ -127,10 +129,8 @@ class RestoreWork {
     if (Status planned = PlanCluster(); !planned) return output_.Fail(planned.error());
     if (const auto ended = PrepareCluster()) return *ended;
     Send(run_.options);
-    if (complete_ && counts_.failed == 0 && !LacksMachines() && run_.table.empty()) {
-      const auto restored =
-          BucketsRestored(run_.options.lost, LostBucketsIn(stored_.values), run_.bucket);
-      if (Status reopened = ReopenBuckets(global_, restored); !reopened) {
+    if (complete_ && counts_.failed == 0 && !LacksMachines()) {
+      if (Status reopened = ReopenLostBuckets(); !reopened) {
         return output_.Fail({reopened.error().code,
                              "the keys are restored, but the lost buckets are not reopened: " +
                                  reopened.error().text},
@@ -164,6 +164,35 @@ class RestoreWork {
       from_ = storage::FirstKeyOf(0);
     }
     return FindSource();
+  }
+
+  Status ReopenLostBuckets() {
+    const bool is_one_table = !run_.table.empty();
+    if (run_.options.lost.losses.empty() || (is_one_table && tables_->tables().empty())) return {};
+    const std::string_view bucket = is_one_table
+                                        ? ListedParent(tables_->tables().begin()->second.parent)
+                                        : std::string_view(run_.bucket);
+    losses_ = JudgeRestoredLosses({.cluster = cluster_restore_->current(),
+                                   .backup = backup_settings_,
+                                   .bucket = std::string(bucket),
+                                   .is_one_table = is_one_table,
+                                   .tables = tables_->Names()});
+    return ReopenBuckets(global_, losses_.reopened);
+  }
+
+  void SayLosses() const {
+    if (!losses_.reopened.empty()) {
+      output_.Aside(fmt::format(
+          "Reopened {}. What was written to the lost partitions after this backup is gone.",
+          insight::SayBuckets(losses_.reopened, losses_.reopened.size())));
+    }
+    if (losses_.still_lost.empty()) return;
+    for (const std::string& reason : losses_.reasons) output_.Aside(reason);
+    if (!last_before_loss_.empty()) {
+      output_.Aside("To restore the last backup from before the loss: " +
+                    CommandAgain(run_.verb).With("--backup", last_before_loss_).Text());
+    }
+    output_.Aside("'eddyctl doctor' says how to continue without the lost keys.");
   }
 
   Status ReachCluster() {
@@ -238,6 +267,16 @@ class RestoreWork {
     cluster_ = manifest_->cluster;
     if (run_.id.empty()) others_ = LastBackupsOfOtherClusters(*list, found->cluster_id);
     missing_ = manifest_->without;
+    if (std::erase(missing_, kLostReplicas) > 0) {
+      for (const FoundBackup& other : list->backups) {
+        if (other.manifest && other.cluster_id == found->cluster_id &&
+            other.manifest->id < manifest_->id && other.manifest->complete()) {
+          last_before_loss_ = other.manifest->id;
+        }
+      }
+      output_.Aside(
+          "WARNING: this backup was made after a loss of replicas, and lacks their keys.");
+    }
     for (const BackupNode& node : manifest_->nodes) {
       directories_.push_back(
           {.path = local_->directory() + "/" + node.name, .name = node.name, .node = node.id});
@@ -327,7 +366,8 @@ class RestoreWork {
       scope.keep = true;
     }
     run_.options.lost = LostBucketsIn(cluster_restore_->current());
-    const SettingValues settings = SettingsOfBackup();
+    backup_settings_ = SettingsOfBackup();
+    const SettingValues& settings = backup_settings_;
     run_.options.buckets_then = BucketSettings(BucketPropertiesIn(settings));
     auto tables = TableRestore::Choose(
         global_, settings, {.table = run_.table, .as = run_.table_as, .bucket = run_.bucket});
@@ -697,7 +737,7 @@ class RestoreWork {
     if (Interrupted()) {
       code = ExitCode::kInterrupted;
     } else if (!complete_ || counts_.failed > 0 || !settings_left_ || LacksMachines() ||
-               withheld_ > 0 ||
+               withheld_ > 0 || !losses_.still_lost.empty() ||
                (run_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
                !indexes_left_ || !tables_->refused().empty()) {
       code = ExitCode::kPartial;
@@ -731,6 +771,8 @@ class RestoreWork {
                      {"warnings", tables_->warnings()},
                      {"settings_restored", cluster_restore_->plan().added},
                      {"settings_differ", cluster_restore_->plan().differences},
+                     {"reopened", losses_.reopened},
+                     {"still_lost", losses_.still_lost},
                      {"missing_nodes", missing_},
                      {"bad_rows", reader_->flaw_count()},
                      {"complete", complete_},
@@ -765,6 +807,7 @@ class RestoreWork {
                       fmt::join(std::views::keys(cluster_restore_->plan().after_keys), ", "),
                       settings_left_.error().text));
     }
+    SayLosses();
     if (!indexes_left_) output_.Aside("Incomplete: " + indexes_left_.error().text);
     for (const std::string& line : account_.Advice()) output_.Aside(line);
     if (from) {
@@ -825,9 +868,12 @@ class RestoreWork {
   bool is_origin_ = false;  // the cluster is the one that was backed up
   std::optional<ClusterRestore> cluster_restore_;
   std::optional<TableRestore> tables_;
-  Status indexes_left_;         // why the indexes of the tables are not rebuilt
-  Status settings_left_;        // why those that follow the keys are not restored
-  uint64_t damaged_parts_ = 0;  // logs and directories
+  SettingValues backup_settings_;
+  RestoredLosses losses_;
+  std::string last_before_loss_;  // a backup's id, if this one is from after a loss
+  Status indexes_left_;           // why the indexes of the tables are not rebuilt
+  Status settings_left_;          // why those that follow the keys are not restored
+  uint64_t damaged_parts_ = 0;    // logs and directories
   std::unique_ptr<client::Client> client_;
   std::optional<BackupReader> reader_;
   std::optional<std::string> last_taken_;  // its key

@@ -8,9 +8,12 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "server/insight/cluster_verdict.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -22,6 +25,26 @@ struct LossOptions {
   bool yes = false;
 };
 
+Status CheckNamesAreLost(const GlobalOptions& global, const insight::LostBuckets& lost,
+                         const std::vector<std::string>& names) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  const TablesByName defined = AskTables(global, *status).value_or(TablesByName());
+  for (const std::string& name : names) {
+    if (defined.contains(name) && !lost.losses.contains(name)) {
+      return Fail(Code::kConflict,
+                  fmt::format("nothing was changed: {} is a table. Name its bucket, {}, which "
+                              "reopens all tables in it",
+                              name, Quoted(ListedParent(defined.at(name).parent))));
+    }
+    if (name.empty() || !lost.Contains(name)) {
+      return Fail(Code::kConflict,
+                  fmt::format("nothing was changed: bucket {} is not lost", Quoted(name)));
+    }
+  }
+  return {};
+}
+
 ExitCode AcceptLoss(const GlobalOptions& global, const LossOptions& options) {
   const Output& output = global.output;
   if (options.all != options.buckets.empty()) {
@@ -32,10 +55,8 @@ ExitCode AcceptLoss(const GlobalOptions& global, const LossOptions& options) {
   const auto lost = AskLostBuckets(global);
   if (!lost) return output.Fail(lost.error());
   const std::vector<std::string> buckets = options.all ? lost->Names() : options.buckets;
-  for (const std::string& bucket : buckets) {
-    if (options.all || (!bucket.empty() && lost->Contains(bucket))) continue;
-    return output.Fail({Code::kConflict,
-                        fmt::format("nothing was changed: bucket {} is not lost", Quoted(bucket))});
+  if (Status named = CheckNamesAreLost(global, *lost, options.buckets); !named) {
+    return output.Fail(named.error());
   }
   if (!buckets.empty()) {
     output.Note(

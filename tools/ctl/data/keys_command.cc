@@ -46,7 +46,9 @@ ExitCode ListKeys(const GlobalOptions& global, const KeysOptions& options) {
   if (!client) return output.Fail(client.error());
   CatchInterrupt();
   const std::string only_bucket = options.all_buckets ? std::string() : options.bucket;
-  WarnOfLostData(global, *status, only_bucket);
+  if (const auto checked = CheckForLostKeys(global, *status, only_bucket); !checked) {
+    return output.Fail(checked.error());
+  }
   KeysOfCluster keys(global, CurrentMembers(*status), only_bucket);
   uint64_t shown = 0;
   const auto enough = [&] { return options.count > 0 && shown >= options.count; };

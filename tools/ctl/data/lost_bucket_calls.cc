@@ -26,17 +26,23 @@ Result<LostBuckets> AskLostBuckets(const GlobalOptions& global) {
   return LostBuckets::FromJson(seen.value).value_or(LostBuckets());
 }
 
-void WarnOfLostData(const GlobalOptions& global, const wire::NodeStatus& status,
-                    const std::string& bucket) {
+Result<bool> CheckForLostKeys(const GlobalOptions& global, const wire::NodeStatus& status,
+                              const std::string& bucket) {
   const auto count = std::ranges::find(status.counters, "now_lost_buckets", &wire::Counter::name);
-  if (count == status.counters.end() || count->value == 0) return;
+  if (count == status.counters.end() || count->value == 0) return false;
   // A user who may not see which buckets are lost is warned for all of them.
-  const auto lost = AskLostBuckets(global);
-  if (lost && !bucket.empty() && !lost->Contains(bucket)) return;
+  if (const auto lost = AskLostBuckets(global); lost && !bucket.empty()) {
+    if (!lost->Contains(bucket)) return false;
+    if (lost->Of(bucket).refuses) {
+      return Fail(Code::kInvalidArgument,
+                  "this bucket has lost keys with all their replicas, and cannot be listed until "
+                  "it is restored or an operator accepts the loss: 'eddyctl doctor' says how");
+    }
+  }
   global.output.Aside(
-      "WARNING: the cluster has lost keys with all their replicas, and this result lacks them. "
-      "Keep "
-      "your earlier backups: 'eddyctl doctor' says how to restore the keys.");
+      "WARNING: the cluster has lost keys with all their replicas, and this result lacks them: "
+      "'eddyctl doctor' says how to restore them.");
+  return true;
 }
 
 Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>& buckets) {
@@ -59,15 +65,6 @@ Status ReopenBuckets(const GlobalOptions& global, const std::vector<std::string>
   const auto version = ChangeSetting(global, name, seen, lost->ToJson());
   if (!version) return std::unexpected(version.error());
   return WaitForSettings(global, *version);
-}
-
-std::vector<std::string> BucketsRestored(const LostBuckets& in_cluster,
-                                         const LostBuckets& in_backup, const std::string& bucket) {
-  std::vector<std::string> names = bucket.empty() ? in_cluster.Names() : std::vector{bucket};
-  std::erase_if(names, [&](const std::string& name) {
-    return !in_cluster.Contains(name) || in_backup.Contains(name);
-  });
-  return names;
 }
 
 }  // namespace eddy::tools
