@@ -58,7 +58,9 @@ eddy_python_test(leader_failure_test SCRIPT leader_failure_test.py COST 15 QUICK
 eddy_python_test(replicated_log_test SCRIPT replicated_log_test.py COST 25)
 eddy_python_test(log_order_test SCRIPT log_order_test.py COST 20)
 eddy_python_test(kill_test SCRIPT kill_test.py COST 10 QUICK)
-eddy_python_test(large_collections_test SCRIPT large_collections_test.py COST 35)
+eddy_python_test(large_collections_test SCRIPT large_collections_test.py ARGS LargeCollectionsTest COST 35)
+# Its one command needs most of a core for the whole default deadline.
+eddy_python_test(many_records_test SCRIPT large_collections_test.py ARGS ManyRecordsTest PROCESSORS 4)
 eddy_python_test(large_members_test SCRIPT large_members_test.py COST 10 PROCESSORS 2)
 eddy_python_test(large_siblings_test SCRIPT large_siblings_test.py COST 10 PROCESSORS 2)
 eddy_python_test(library_test SCRIPT library_test.py ARGS ${CMAKE_BINARY_DIR} COST 30 PROCESSORS 2)

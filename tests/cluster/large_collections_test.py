@@ -216,13 +216,6 @@ class LargeCollectionsTest(unittest.TestCase):
             self.assertEqual([client.ask("HDEL", "hash", *fields[at:at + 50]) for at in range(0, len(fields), 50)], [50] * 30)
             self.assertEqual(client.ask("EXISTS", "hash"), 0)
 
-    def test_one_command_changes_ten_thousand_records_on_all_replicas(self):
-        keys = [b"{tag}%d" % i for i in range(10_000)]
-        with Cluster(3) as cluster, cluster.nodes[0].resp() as client:
-            self.assertEqual(client.ask("EVAL", "for _, key in ipairs(KEYS) do redis.call('SET', key, 1) end return #KEYS", len(keys), *keys),
-                             len(keys))
-            self.assertEqual(client.ask("EXISTS", *keys), len(keys))
-
     def test_walks_are_bounded_and_wait_for_each_other(self):
         with Cluster(2) as cluster, contextlib.ExitStack() as opened:
             clients = [opened.enter_context(cluster.nodes[0].resp()) for _ in range(8)]
@@ -343,6 +336,15 @@ class LargeCollectionsTest(unittest.TestCase):
                     self.assertEqual(client.ask("RPOP", "list"), b"%d" % (MANY - 1))
                     self.assertEqual(client.ask("XLEN", "stream"), MANY)
                     self.assertEqual(client.ask("XRANGE", "stream", 4000, "+", "COUNT", 1), [[b"4000-0", [b"number", b"3999"]]])
+
+
+class ManyRecordsTest(unittest.TestCase):
+    def test_one_command_changes_ten_thousand_records_on_all_replicas(self):
+        keys = [b"{tag}%d" % i for i in range(10_000)]
+        with Cluster(3) as cluster, cluster.nodes[0].resp() as client:
+            self.assertEqual(client.ask("EVAL", "for _, key in ipairs(KEYS) do redis.call('SET', key, 1) end return #KEYS", len(keys), *keys),
+                             len(keys))
+            self.assertEqual(client.ask("EXISTS", *keys), len(keys))
 
 
 if __name__ == "__main__":
