@@ -6,6 +6,7 @@ import random
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 
 import harness
@@ -337,13 +338,15 @@ class TypesTest(unittest.TestCase):
         client = self.clients[3]
         with RedisServer() as redis:
             for make in makes:
+                written_after = time.monotonic()
                 for each in (client, redis):
                     each.ask("DEL", "x")
                     each.ask(*make)
                 self.assertEqual(client.ask("OBJECT", "ENCODING", "x"), redis.ask("OBJECT", "ENCODING", "x"), make[:4])
-            for words in (["OBJECT", "REFCOUNT", "x"], ["OBJECT", "IDLETIME", "x"], ["OBJECT", "FREQ", "x"], ["OBJECT", "FREQ", "none"],
+            for words in (["OBJECT", "REFCOUNT", "x"], ["OBJECT", "FREQ", "x"], ["OBJECT", "FREQ", "none"],
                           ["MEMORY", "USAGE", "none"], ["MEMORY", "USAGE", "x", "SAMPLES"]):
                 self.assertEqual(answer(client, words), answer(redis, words), words)
+        self.assertIn(client.ask("OBJECT", "IDLETIME", "x"), range(int(time.monotonic() - written_after) + 1))
         self.assertGreater(client.ask("MEMORY", "USAGE", "x"), 20000)
         self.assertIn(b"ENCODING", client.ask("OBJECT", "HELP"))
 
