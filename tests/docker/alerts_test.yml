@@ -86,8 +86,8 @@ tests:
       - {series: 'eddy_damaged_ranges{instance="n1"}', values: '0x20'}
       - {series: 'eddy_damaged_ranges{instance="n2"}', values: '3x20'}
       - {series: 'eddy_store_errors_total{instance="n2"}', values: '5x20'}
-      - {series: 'eddy_lost_buckets{instance="n1"}', values: '0x8 2x12'}
-      - {series: 'eddy_lost_buckets{instance="n2"}', values: '0x8 2x12'}
+      - {series: 'eddy_lost_buckets{instance="n1"}', values: '0x2 2x18'}
+      - {series: 'eddy_lost_buckets{instance="n2"}', values: '0x2 2x18'}
     alert_rule_test:
       - eval_time: 1m
         alertname: EddyDataLost
