@@ -402,9 +402,10 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kGroupUnrecorded,    PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited,
     PlantedBug::kReconnectionTrusted};
 
-// No seed is known to expose these. tests/simulator/tests/backfill_races_test.cc does.
-inline constexpr std::array kBugsWithoutSeed = {PlantedBug::kBackfillSkipsDeleted,
-                                                PlantedBug::kBackfillUnfenced};
+// Few seeds expose these, or none. backfill_races_test.cc and page_races_test.cc do.
+inline constexpr std::array kBugsWithoutSeed = {
+    PlantedBug::kBackfillSkipsDeleted, PlantedBug::kBackfillUnfenced,
+    PlantedBug::kPageHidesTombstones, PlantedBug::kPageListsOnce, PlantedBug::kPageTrustsUnsettled};
 
 // These need a split that leaves one link inside a region, and no other fault for a long time.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

@@ -80,6 +80,8 @@ void RegionBugs::PlantInSend(NodeId to, wire::PeerMessage* message) {
     ++writes_noted_;
     noted_records_.erase(write->key);
     if (bug_ == PlantedBug::kCoordinatorNotesAlone) write->outbox = {};
+    // The note of the replica that gets a hint would make up for the dropped one.
+    if (bug_ == PlantedBug::kNoteWithoutRecord && write->background) write->outbox = {};
   }
   if (auto* reply = std::get_if<wire::QuietReply>(message)) {
     if (bug_ == PlantedBug::kOutboxIsHints) reply->epoch += writes_noted_;

@@ -1,0 +1,140 @@
+// A page of a table races with writes. Each race runs without a bug, and with the injected bug that
+// makes the page wrong, which only one seed in hundreds exposes.
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include <gtest/gtest.h>
+
+#include "tests/simulator/tests/directed_table.h"
+
+namespace eddy::sim {
+namespace {
+
+class PageRace {
+ public:
+  // Writes the last item of a partition key, and learns from the messages which node leads it.
+  explicit PageRace(PlantedBug bug) : table_(bug, /*reap_after=*/{}) {
+    table_.Drop([this](NodeIndex from, NodeIndex, const wire::PeerMessage& message) {
+      const auto* const write = std::get_if<wire::WriteRequest>(&message);
+      if (write != nullptr && write->op != 0) leader_ = from;
+      return false;
+    });
+    Put(kItemsPerPartitionKey - 1);
+    table_.Drop({});
+    table_.RunFor(kMoment);
+  }
+
+  // A delete reaches only the leader's disk. In a later round, an update of the item reaches
+  // only the next leader's. Anti-entropy then copies the delete to the third replica. Returns how
+  // many items a page has without the next leader, and after its return.
+  std::pair<size_t, size_t> ScanOutvotedDelete() {
+    Put(0);
+    table_.RunFor(kMoment);
+    NodeIndex successor = leader_;
+    table_.Drop([&](NodeIndex from, NodeIndex, const wire::PeerMessage& message) {
+      const auto* const write = std::get_if<wire::WriteRequest>(&message);
+      if (write != nullptr && write->op != 0 && !write->background && successor == leader_) {
+        successor = from;
+      }
+      return write != nullptr || std::holds_alternative<wire::SegmentRequest>(message);
+    });
+    Begin(leader_, ItemOperation::Kind::kDelete);
+    table_.Isolate(leader_);
+    table_.RunFor(kSettlingTime);
+    Begin(NodeIndex{static_cast<uint8_t>((leader_.value + 1) % 3)}, ItemOperation::Kind::kUpdate);
+    table_.RunFor(kSettlingTime);
+    EXPECT_NE(successor.value, leader_.value);
+    table_.Drop({});
+    table_.Reconnect(leader_);
+    table_.Isolate(successor);
+    table_.RunFor(2 * kSettlingTime);
+    const size_t before = ItemsOf(table_.Call<server::ItemPage>(leader_, ScanRequest()));
+    table_.Reconnect(successor);
+    table_.RunFor(2 * kSettlingTime);
+    return {before, ItemsOf(table_.Call<server::ItemPage>(leader_, ScanRequest()))};
+  }
+
+  // The leader lists its rows before items 0 and 1 are written, and another replica lists them
+  // afterwards, but has missed item 0. Returns how many items the page has.
+  size_t ScanDuringAppends() {
+    std::optional<NodeIndex> asked_first;
+    bool misses_writes = true;
+    table_.Drop([&](NodeIndex, NodeIndex to, const wire::PeerMessage& message) {
+      const auto* const list = std::get_if<wire::SegmentRequest>(&message);
+      if (list != nullptr && !list->end.empty() && !asked_first) {
+        asked_first = to;
+        return true;
+      }
+      return misses_writes && asked_first && to != *asked_first && to != leader_;
+    });
+    const auto page = table_.Begin<server::ItemPage>(leader_, ScanRequest());
+    EXPECT_TRUE(table_.RunUntil([&] { return asked_first.has_value(); }));
+    Put(0);
+    misses_writes = false;
+    Put(1);
+    const bool has_ended = table_.RunUntil([&] { return page->has_value(); });
+    table_.Drop({});
+    return has_ended ? ItemsOf(**page) : 0;
+  }
+
+ private:
+  static constexpr Duration kMoment = std::chrono::milliseconds(50);
+  static constexpr Duration kSettlingTime = std::chrono::seconds(20);
+
+  void Put(size_t item) {
+    const auto write = WriteOf(item, {.kind = ItemOperation::Kind::kPut, .number = item + 1});
+    EXPECT_TRUE(table_.Call<tables::ItemResult>(leader_, [&](server::TableService* service) {
+      return service->writer().Write({service->catalogue().Find(kScratchTable), write}, {});
+    }));
+  }
+
+  // On the condition that item 0 is as it was put.
+  void Begin(NodeIndex at, ItemOperation::Kind kind) {
+    table_.Begin<tables::ItemResult>(
+        at, DirectedTable::WriteRequest({.kind = kind, .number = 9, .only_after = 1}));
+    table_.RunFor(kMoment);
+  }
+
+  static DirectedTable::Request<server::ItemPage> ScanRequest() {
+    return [](server::TableService* service) {
+      return service->reader().Scan({.table = service->catalogue().Find(kScratchTable)}, {});
+    };
+  }
+
+  static size_t ItemsOf(const Result<server::ItemPage>& page) {
+    EXPECT_TRUE(page.has_value()) << page.error().text;
+    return page ? page->items.size() : 0;
+  }
+
+  DirectedTable table_;
+  NodeIndex leader_;
+};
+
+TEST(PageRaces, AnItemThatAPageShowsAsDeletedStaysDeleted) {
+  const auto [before, after] = PageRace(PlantedBug::kNone).ScanOutvotedDelete();
+  EXPECT_EQ(before, 1U);
+  EXPECT_EQ(after, 1U);
+}
+
+TEST(PageRaces, TheItemReturnsIfThePageHidesTombstonesOrTrustsUnsettledRows) {
+  for (const auto bug : {PlantedBug::kPageHidesTombstones, PlantedBug::kPageTrustsUnsettled}) {
+    const auto [before, after] = PageRace(bug).ScanOutvotedDelete();
+    EXPECT_EQ(before, 1U);
+    EXPECT_EQ(after, 2U);
+  }
+}
+
+TEST(PageRaces, APageThatShowsAnItemShowsThoseWrittenBeforeIt) {
+  EXPECT_EQ(PageRace(PlantedBug::kNone).ScanDuringAppends(), 3U);
+}
+
+TEST(PageRaces, APageThatListsOnlyOnceSkipsAnItem) {
+  EXPECT_EQ(PageRace(PlantedBug::kPageListsOnce).ScanDuringAppends(), 2U);
+}
+
+}  // namespace
+}  // namespace eddy::sim
