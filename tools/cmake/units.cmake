@@ -2,7 +2,6 @@
 # every source file, and a unit pays for that once. In return, private names must be unique within a unit.
 # docs/internals/decisions/optimised-builds.md explains how large a unit should be.
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
-set(EDDY_OPTIMISED_UNITS "^$" CACHE STRING "In a build with -O0, a regular expression for the units that get -O1")
 
 # eddy_merge(HOST LIBRARY...): these libraries are too small for units of their own, so their sources are compiled into HOST.
 # What the fuzzers link must not be merged into a library that needs the store (tests/fuzz/CMakeLists.txt).
@@ -115,8 +114,6 @@ function(eddy_write_units)
       # With a profile, the compiler knows better what is cold.
       if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE AND unit MATCHES "^o([g1])")
         set_property(SOURCE ${file} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS -O${CMAKE_MATCH_1} ${eddy_passes_off})
-      elseif("${target}_${unit}" MATCHES "${EDDY_OPTIMISED_UNITS}")
-        set_property(SOURCE ${file} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS -O1)
       endif()
     endforeach()
   endforeach()

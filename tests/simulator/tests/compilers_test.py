@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 OURS = os.path.join(os.environ["EDDY_BIN"], "eddy-sim")
-THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "sanitized-sim", "bin", "eddy-sim")
+THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "clang", "bin", "eddy-sim")
 
 
 def run(program, seeds, modes):
@@ -16,13 +16,13 @@ def run(program, seeds, modes):
 
 def compare(seeds, *modes):
     if not os.path.exists(THEIRS):
-        sys.exit(f"{THEIRS} is missing: ./dev build --preset sanitized-sim eddy-sim makes it, as ./dev test --extended does")
+        sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test --extended does")
     ours, theirs = run(OURS, seeds, modes), run(THEIRS, seeds, modes)
     assert ours["runs"] == 20 and ours["operations"] > 3_400, ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (
         f"{[(name, ours[name], theirs.get(name)) for name in different]} differ."
-        " Is build/sanitized-sim of the same sources?"
+        " Is build/clang of the same sources?"
     )
     print(f"{ours['runs']} seeds, {ours['events']} events, trace hash {ours['trace_hash']} with both")
 
