@@ -7,7 +7,6 @@
 
 #include "model/types/number.h"
 #include "tests/simulator/cluster.h"
-#include "tests/simulator/region_plan.h"
 
 namespace eddy::sim {
 
@@ -20,11 +19,6 @@ Mutant RunMutant(PlantedBug bug, uint64_t seed) {
   options.plan.tables = IsOfTables(bug);
   options.plan.log = IsOfLogs(bug);
   options.bug = bug;
-  // Seven of eight seeds never reach this bug.
-  if (bug == PlantedBug::kStrandedWriteCrosses &&
-      !DrawRegionPlan(options.plan).regions->strands_writes) {
-    return {.bug = bug, .seeds = seed};
-  }
   return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
 }
 

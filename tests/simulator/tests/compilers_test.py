@@ -18,7 +18,8 @@ def compare(seeds, *modes):
     if not os.path.exists(THEIRS):
         sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test --extended does")
     ours, theirs = run(OURS, seeds, modes), run(THEIRS, seeds, modes)
-    assert ours["runs"] == 20 and ours["operations"] > 3_400, ours
+    first, last = map(int, seeds.split(".."))
+    assert ours["runs"] == last - first + 1 and ours["operations"] > 170 * ours["runs"], ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (
         f"{[(name, ours[name], theirs.get(name)) for name in different]} differ."
