@@ -31,7 +31,7 @@ void SettingsSync::Tick(MonotonicTime now) {
 
 bool SettingsSync::Poll(uint64_t number, Wait* wait) {
   if (cluster_.layouts() == nullptr) return false;
-  // When asked about one order, a member leaves out the values.
+  // With the id of a request, a member returns its version without the values.
   const wire::AdminRequest question{
       .id = {kClient, number}, .call = "settings.show", .arguments = R"({"order":"none"})"};
   const ring::Layout& layout = cluster_.layouts()->newest();
