@@ -15,16 +15,11 @@ namespace {
 
 class BackfillRace {
  public:
-  // Writes and deletes the item, and learns from the messages which node is its leader.
   explicit BackfillRace(PlantedBug bug) : table_(bug, /*reap_after=*/{}) {
-    table_.Drop([this](NodeIndex from, NodeIndex, const wire::PeerMessage& message) {
-      const auto* const write = std::get_if<wire::WriteRequest>(&message);
-      if (write != nullptr && write->op != 0) leader_ = from;
-      return false;
+    leader_ = table_.LeaderOf([this] {
+      table_.Write(NodeIndex{0}, {.kind = ItemOperation::Kind::kPut, .number = 1});
+      table_.Write(NodeIndex{0}, {.kind = ItemOperation::Kind::kDelete, .number = 2});
     });
-    table_.Write(NodeIndex{0}, {.kind = ItemOperation::Kind::kPut, .number = 1});
-    table_.Write(NodeIndex{0}, {.kind = ItemOperation::Kind::kDelete, .number = 2});
-    table_.Drop({});
     table_.RunFor(kMoment);
     other_ = NodeIndex{static_cast<uint8_t>((leader_.value + 1) % 3)};
   }

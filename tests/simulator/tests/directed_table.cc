@@ -1,6 +1,7 @@
 #include "tests/simulator/tests/directed_table.h"
 
 #include <chrono>
+#include <variant>
 
 #include <gtest/gtest.h>
 
@@ -64,6 +65,19 @@ bool DirectedTable::RunUntil(const std::function<bool()>& holds) {
   const VirtualTime until = world_.now + std::chrono::minutes(2);
   while (!holds() && world_.now < until) RunFor(std::chrono::milliseconds(10));
   return holds();
+}
+
+NodeIndex DirectedTable::LeaderOf(const std::function<void()>& write) {
+  std::optional<NodeIndex> leader;
+  Drop([&](NodeIndex from, NodeIndex, const wire::PeerMessage& message) {
+    const auto* const request = std::get_if<wire::WriteRequest>(&message);
+    if (request != nullptr && request->op != 0) leader = from;
+    return false;
+  });
+  write();
+  Drop({});
+  CHECK(leader.has_value());
+  return *leader;
 }
 
 void DirectedTable::Change(NodeIndex at, const server::Catalogue::Edit& edit) {

@@ -16,15 +16,9 @@ namespace {
 
 class PageRace {
  public:
-  // Writes the last item of a partition key, and learns from the messages which node leads it.
+  // Writes the last item of a partition key.
   explicit PageRace(PlantedBug bug) : table_(bug, /*reap_after=*/{}) {
-    table_.Drop([this](NodeIndex from, NodeIndex, const wire::PeerMessage& message) {
-      const auto* const write = std::get_if<wire::WriteRequest>(&message);
-      if (write != nullptr && write->op != 0) leader_ = from;
-      return false;
-    });
-    Put(kItemsPerPartitionKey - 1);
-    table_.Drop({});
+    leader_ = table_.LeaderOf([this] { Put(kItemsPerPartitionKey - 1); });
     table_.RunFor(kMoment);
   }
 
