@@ -13,7 +13,7 @@
 #include "server/dynamodb/requests/json.h"
 #include "server/dynamodb/requests/key_checks.h"
 #include "server/tables/table_service.h"
-#include "server/tables/task.h"
+#include "server/task.h"
 
 namespace eddy::dynamodb {
 

@@ -11,7 +11,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "server/tables/table_host.h"
-#include "server/tables/task.h"
+#include "server/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

@@ -112,6 +112,12 @@ class Rules(unittest.TestCase):
         self.fires(source_rules_test, "shell/shell.cc", "void F() { assert(true); }\n", "CHECK stays")
         self.fires(source_rules_test, "shell/shell.cc", "// " + "x" * 98 + "\n", "101 columns")
 
+    def test_a_second_coroutine_type_in_the_server(self):
+        for line in ("void await_suspend(Handle waiter);\n", "struct promise_type {};\n", "using promise_type = P;\n"):
+            self.fires(source_rules_test, "server/resp/task.h", HEADER + line, "use those of server/task.h")
+            for path in ("server/task.h", "client/client.h"):
+                self.assertEqual(self.findings(source_rules_test, {path: HEADER + line}), [])
+
     def test_a_test_that_sleeps(self):
         self.fires(source_rules_test, "tests/core_test.cc", "void T() { usleep(100); }\n", "does not sleep")
         self.fires(source_rules_test, "tests/cluster_test.py", "time.sleep(1)\n", "does not sleep")

@@ -27,6 +27,9 @@ IMPURE_CODE = [
 UNORDERED = re.compile(r"\bunordered_(multi)?(map|set)\s*<")
 LOOKUP_ONLY = "// lookup only"
 
+COROUTINE_HEADER = "server/task.h"
+COROUTINE_HOOK = re.compile(r"\b(await_suspend|promise_type)\b")
+
 # (pattern, what is wrong, whether tests may)
 EVERYWHERE = [
     (re.compile(r"\bthrow\b"), "throws: errors are values (base/status.h)", True),
@@ -49,6 +52,7 @@ def findings(root):
         yield from header(source)
         yield from own_header_first(source, known)
         yield from everywhere(source)
+        yield from coroutines(source)
         part = table.part_of(source.path)
         if part and part.pure:
             yield from pure(source)
@@ -91,6 +95,15 @@ def everywhere(source):
                 yield source.at(number, wrong)
     if source.in_tests:
         yield from sleeps(source.path, source.code_lines, source.lines)
+
+
+def coroutines(source):
+    """One header decides how long the server's coroutines live."""
+    if not source.path.startswith("server/") or source.path == COROUTINE_HEADER:
+        return
+    for number, code in enumerate(source.code_lines, 1):
+        if COROUTINE_HOOK.search(code):
+            yield source.at(number, f"defines an awaiter or a promise type: use those of {COROUTINE_HEADER}")
 
 
 def sleeps(path, code_lines, lines):

@@ -10,7 +10,6 @@
 // The steps may end early; replies that come afterwards are dropped. Loop thread only.
 #pragma once
 
-#include <coroutine>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -19,6 +18,7 @@
 
 #include "server/front.h"
 #include "server/net/reply_window.h"
+#include "server/task.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {
@@ -28,43 +28,28 @@ class RespReads {
   // nullopt: there is nothing to ask, and the reply is empty.
   using RequestAt = std::function<std::optional<wire::ClientRequest>(size_t index)>;
 
-  class NextReply {
-   public:
-    explicit NextReply(RespReads* reads) : reads_(reads) {}
-
-    bool await_ready() const { return reads_->replies_.front().has_value(); }  // NOLINT
-    void await_suspend(std::coroutine_handle<> steps);                         // NOLINT
-    wire::ClientReply await_resume();                                          // NOLINT
-
-   private:
-    RespReads* reads_;
-  };
-
   RespReads(Front* front, size_t count, RequestAt request_at);
-  ~RespReads();
   RespReads(const RespReads&) = delete;
   RespReads& operator=(const RespReads&) = delete;
 
   // How many replies were taken, which is the index of the next one.
   size_t taken() const { return taken_; }
   bool done() const { return taken_ == count_; }
-  // Requires that it is not done.
-  NextReply Next();
+  // Requires that it is not done, and that the previous reply was awaited.
+  Future<wire::ClientReply> Next();
   // Only the requests that are under way are still to be taken.
   void BeginNoMore() { count_ = taken_ + replies_.size(); }
 
  private:
-  struct Link;
-
-  void Begin(const std::shared_ptr<Link>& link);
+  Future<wire::ClientReply> Begin(size_t index);
 
   Front* const front_;
   size_t count_;
   const RequestAt request_at_;
-  ReplyWindow window_;
+  // Shared with the requests, which may outlive this object.
+  std::shared_ptr<ReplyWindow> window_ = std::make_shared<ReplyWindow>();
   size_t taken_ = 0;
-  std::deque<std::optional<wire::ClientReply>> replies_;  // from `taken_` on, of all that began
-  std::weak_ptr<Link> link_;
+  std::deque<Future<wire::ClientReply>> replies_;  // from `taken_` on, of all that began
 };
 
 }  // namespace eddy::server

@@ -12,31 +12,35 @@
 
 namespace eddy::server {
 
-// Held by the questions that are out; goes with the last of them.
-struct RespSteps::Asking::Waiting {
-  explicit Waiting(std::coroutine_handle<> handle) : steps(handle) {}
-  Waiting(const Waiting&) = delete;
-  Waiting& operator=(const Waiting&) = delete;
-  ~Waiting() {
-    if (steps) steps.destroy();
-  }
-
-  std::coroutine_handle<> steps;
-  size_t left = 0;
-};
-
-void RespSteps::Asking::await_suspend(std::coroutine_handle<> steps) {
-  const auto waiting = std::make_shared<Waiting>(steps);
-  waiting->left = requests_.size();
-  replies_.resize(requests_.size());
-  // The last answer ends this object.
-  for (size_t i = 0; wire::ClientRequest & request : requests_) {
-    front_->Submit(std::move(request), [this, waiting, i](wire::ClientReply reply) {
-      replies_[i] = std::move(reply);
-      if (--waiting->left == 0) std::exchange(waiting->steps, nullptr).resume();
+RespSteps::Asking RespSteps::Way::Ask(std::vector<wire::ClientRequest> requests) {
+  struct Gathered {
+    std::vector<wire::ClientReply> replies;
+    size_t count = 0;
+    std::move_only_function<void(std::vector<wire::ClientReply>)> resolve;
+  };
+  Asking asking;
+  const auto gathered = std::make_shared<Gathered>();
+  gathered->replies.resize(requests.size());
+  gathered->resolve = asking.Callback();
+  if (requests.empty()) gathered->resolve({});
+  for (size_t i = 0; i < requests.size(); ++i) {
+    front_->Submit(std::move(requests[i]), [gathered, i](wire::ClientReply&& reply) {
+      gathered->replies[i] = std::move(reply);
+      if (++gathered->count < gathered->replies.size()) return;
+      gathered->resolve(std::move(gathered->replies));
     });
-    ++i;
   }
+  return asking;
+}
+
+RespSteps::Asking RespSteps::Way::Ask(wire::ClientRequest request) {
+  Asking asking;
+  front_->Submit(std::move(request), [resolve = asking.Callback()](wire::ClientReply&& reply) {
+    std::vector<wire::ClientReply> replies;
+    replies.push_back(std::move(reply));
+    resolve(std::move(replies));
+  });
+  return asking;
 }
 
 wire::ClientRequest RespSteps::Way::Command(uint32_t database, std::string_view key,

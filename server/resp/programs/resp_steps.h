@@ -2,16 +2,15 @@
 // it answers, and asks again. Nothing else of its connection runs meanwhile.
 //
 //   RespSteps Rename(RespSteps::Way way, ...) {
-//     const auto found = co_await way.Ask({...});
+//     const auto found = co_await way.Ask(std::move(requests));
 //     ...
 //     way.Finish([](RespWriter* writer) { writer->Simple("OK"); });
 //   }
 //
-// Where the node never answers, since it stops, the coroutine goes with the question.
+// The coroutine is Detached (server/task.h), so that a connection that closes does not leave the
+// command half done. It is cancelled when the node stops and drops its requests.
 #pragma once
 
-#include <coroutine>
-#include <exception>
 #include <functional>
 #include <optional>
 #include <string>
@@ -22,40 +21,16 @@
 #include "server/resp/programs/resp_reads.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_pipeline.h"
+#include "server/task.h"
 
 namespace eddy::server {
 
-class RespSteps {
+class RespSteps : public Detached {
  public:
-  // GCC and Clang look for it by this name.
-  // NOLINTNEXTLINE(readability-identifier-naming)
-  struct promise_type {
-    RespSteps get_return_object() { return {}; }                  // NOLINT
-    std::suspend_never initial_suspend() noexcept { return {}; }  // NOLINT
-    std::suspend_never final_suspend() noexcept { return {}; }    // NOLINT
-    void return_void() {}                                         // NOLINT
-    void unhandled_exception() { std::terminate(); }              // NOLINT
-  };
+  // NOLINTNEXTLINE(google-explicit-constructor): a coroutine converts its return object implicitly
+  RespSteps(Detached /*coroutine*/) {}
 
-  // Several questions at once, and their answers in the same order.
-  class Asking {
-   public:
-    Asking(Front* front, std::vector<wire::ClientRequest> requests)
-        : front_(front), requests_(std::move(requests)) {}
-    Asking(const Asking&) = delete;
-    Asking& operator=(const Asking&) = delete;
-
-    bool await_ready() const { return requests_.empty(); }                         // NOLINT
-    void await_suspend(std::coroutine_handle<> steps);                             // NOLINT
-    std::vector<wire::ClientReply> await_resume() { return std::move(replies_); }  // NOLINT
-
-   private:
-    struct Waiting;
-
-    Front* const front_;
-    std::vector<wire::ClientRequest> requests_;
-    std::vector<wire::ClientReply> replies_;
-  };
+  using Asking = Future<std::vector<wire::ClientReply>>;
 
   // What the steps may ask, and whom they tell the end.
   class Way {
@@ -65,13 +40,9 @@ class RespSteps {
 
     Front& front() { return *front_; }
     uint32_t database() const { return database_; }
-    // GCC 12 cannot await an expression that holds a braced list: make the requests before.
-    Asking Ask(std::vector<wire::ClientRequest> requests) { return {front_, std::move(requests)}; }
-    Asking Ask(wire::ClientRequest request) {
-      std::vector<wire::ClientRequest> requests;
-      requests.push_back(std::move(request));
-      return {front_, std::move(requests)};
-    }
+    // Submits the requests at once. The replies are in the same order.
+    Asking Ask(std::vector<wire::ClientRequest> requests);
+    Asking Ask(wire::ClientRequest request);
     // Of each key as a whole (WholeKeyIn). Borrows the keys.
     RespReads ReadWhole(const std::vector<std::string>& keys);
     // A command on a key of the database, which edits it or looks at it.
