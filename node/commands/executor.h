@@ -8,8 +8,9 @@
 //
 // What is stored is the result of the run that made the reply; nothing is run a second time on
 // another state. Commands on one small key take a short cut and run inside the store, so they need
-// no Run. Programs that wait for the same key share a run (node/commands/program_queues.h). Part of
-// the node, on its thread.
+// no Run. Programs that wait for the same key share a run (node/commands/program_queues.h). The
+// rules that depend on the bucket's consistency are in node/commands/commit/commit.h. Part of the
+// node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -24,17 +25,18 @@
 #include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/chunks/collection_runs.h"
 #include "node/commands/chunks/voted_chunks.h"
+#include "node/commands/commit/commits.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/growth_gate.h"
 #include "node/commands/key_reader.h"
 #include "node/commands/key_writer.h"
+#include "node/commands/lock_waits.h"
 #include "node/commands/long_scripts.h"
 #include "node/commands/paced_reads.h"
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
 #include "node/log/connection_order.h"
-#include "node/log/log_writer.h"
 #include "node/operation_table.h"
 #include "node/program.h"
 #include "node/requests/inbox.h"
@@ -50,11 +52,6 @@ class Executor {
     EditQueue::Edit edit;  // `words` are the program's bytes
     std::vector<std::string> keys;
   };
-  // Something waits for a key that this transaction holds.
-  struct Held {
-    std::string key;
-    std::string holder;
-  };
 
   // Borrows the room, in which blocking programs sleep.
   Executor(const Services& services, WaitingRoom* room);
@@ -63,7 +60,7 @@ class Executor {
   PacedReads& paced_reads() { return paced_reads_; }
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
-  VotedChunks& voted() { return voted_; }
+  VotedChunks& voted() { return commits_.voted(); }
 
   // A command on one key.
   void Queue(OpContext& context, EditQueue::Edit&& edit);
@@ -88,9 +85,9 @@ class Executor {
   bool has_groups() const { return program_queues_.HasDue(); }
 
   // For node/commands/transactions/transactions.h.
-  bool HasHandovers() const { return !spread_.empty() || !held_.empty(); }
+  bool HasHandovers() const { return !spread_.empty() || locks_.has_held(); }
   std::vector<Spread> TakeSpread() { return std::exchange(spread_, {}); }
-  std::vector<Held> TakeHeld() { return std::exchange(held_, {}); }
+  std::vector<LockWaits::Held> TakeHeld() { return locks_.TakeHeld(); }
   // A transaction may have released the key, so whatever waits for that reads it again.
   void Resume(OpContext& context, const std::string& key);
 
@@ -115,27 +112,21 @@ class Executor {
  private:
   // --- Queue and read
   // The run that `runs_` gets next, with the program's keys and no request yet.
-  Result<Run> RunFor(const Run::Request& program) const;
+  Result<Run> RunFor(const Run::Request& program);
   // Those that the run does not hold yet.
   void OpenKeys(OpContext& context, Run& run);
-  // A short cut past the queues, for keys of a replicated log that nobody else wants.
-  void HoldFreeKeys(Run& run);
   void ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Turn&& turn);
-  // Whether the edits are for a large collection.
-  bool NeedRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
+  // Begins the run of `edits` on a large collection. `later` come first in the key's next turn.
+  void BeginCommands(OpContext& context, OpenedKey&& opened, Commit::Edits edits,
+                     Commit::Edits later);
   // True: an earlier try of its request is queued, and the edit gets that one's answer.
   bool JoinsEarlierTry(OpContext& context, const EditQueue::Edit& edit) const;
-  // Whether the edit has to wait for a transaction that holds its key, or was refused for that.
-  bool WaitsForHolder(OpContext& context, const OpenedKey& opened, EditQueue::Edit* edit);
-  bool WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& run);
 
   // --- Run
   // The run has all that it has asked for so far.
   void Proceed(OpContext& context, Run& run);
   void RunPrograms(OpContext& context, Run& run);
-  // Removes the requests that have run before. False: none is left, or the run reads its keys again
-  // because its database's log has a new term.
-  bool ScreenLogged(OpContext& context, Run& run);
+  void Evaluate(OpContext& context, Run& run);
   void RunCommands(OpContext& context, Run& run);
   void AddKeys(OpContext& context, Run& run, std::span<const ProgramEvaluator::GuessedKey> keys);
   // The outcome of the programs counts.
@@ -147,7 +138,6 @@ class Executor {
 
   // --- Write, release and answer
   void Write(OpContext& context, Run& run);
-  void Store(OpContext& context, Run& run, std::vector<RecordChange> changes);
   // `unchanged`: what the run has read is still what the keys hold, so it serves the next in line.
   void Release(OpContext& context, Run& run, bool unchanged);
   // `written`: what has become of the run's write, or why it has failed before that.
@@ -161,19 +151,18 @@ class Executor {
   OperationTable<Run> runs_;
   KeyReader reader_;
   PacedReads paced_reads_{&queue_, &reader_};
+  LockWaits locks_{&queue_, &reader_};
   KeyWriter writer_;
-  LogWriter log_writer_{node_, &writer_, &room_};
   ChunkReader chunks_;
-  VotedChunks voted_{node_, &chunks_, &writer_};
   GrowthGate growth_{node_.options.script_growth_bytes_max};
+  BlockingRuns blocking_;
+  Commits commits_{node_, {queue_, order_, chunks_, writer_, growth_, room_, blocking_}};
   CollectionRuns collections_;
   ProgramQueues program_queues_;
   ProgramEvaluator programs_;
   LongScripts long_scripts_{node_};
-  BlockingRuns blocking_;
   std::vector<Run::Request> ungrouped_;  // until BeginUngrouped
   std::vector<Spread> spread_;
-  std::vector<Held> held_;
 };
 
 }  // namespace eddy::node

@@ -27,6 +27,10 @@ uint64_t KeyReader::Check(OpContext& context, const Coordination& read) {
   return busy_turns_ == 0 ? 0 : AskDigests(context, read, {.is_check = true});
 }
 
+bool KeyReader::IsStale(const OpenedKey& opened) const {
+  return opened.term != 0 && !node_.logs.IsCurrent(opened.key, opened.term);
+}
+
 void KeyReader::Outbid(const std::string& key, uint64_t round) {
   if (promised_rounds_.size() >= node_.options.operations_max) return;
   uint64_t& promised = promised_rounds_[key];

@@ -26,6 +26,8 @@ class KeyReader {
   // Asks the other replicas again for a key whose read is under way, if that costs little. Returns
   // the id of the operation, or 0.
   uint64_t Check(OpContext& context, const Coordination& read);
+  // Whether the key was read in a term of its database's log that has ended.
+  bool IsStale(const OpenedKey& opened) const;
   // The next Paxos round for the key exceeds this one, which some replica has promised.
   void Outbid(const std::string& key, uint64_t round);
 

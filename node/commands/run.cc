@@ -12,8 +12,6 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted/outcomes.h"
-#include "storage/voted/voted.h"
 
 namespace eddy::node {
 
@@ -55,14 +53,6 @@ std::vector<CommandReply> Run::RepliesToRecord() const {
     if (is_whole) replies.back().reply = request.reply->result;
   }
   return replies;
-}
-
-Result<std::optional<std::string>> Run::RecordedReply(WallTime now) const {
-  const wire::CommandId& command = coordination_.origin.command;
-  if (!command || !coordination_.one_order) return std::nullopt;
-  const auto voted = storage::DecodeVoted(keys_.front().opened.record);
-  if (!voted) return std::unexpected(voted.error());
-  return storage::ReplyToCommand(voted->outcomes, command.id, command.repeated, now);
 }
 
 std::string Run::Encode(std::string_view client_key) const {

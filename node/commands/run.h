@@ -28,6 +28,8 @@
 
 namespace eddy::node {
 
+class Commit;
+
 inline constexpr std::string_view kCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot";
 
@@ -113,12 +115,13 @@ class Run {
     bool partly_written = false;
   };
 
-  // `coordination.op` is its id.
-  Run(Kind run_kind, Coordination coordination)
-      : kind(run_kind), coordination_(std::move(coordination)) {}
+  // `coordination.op` is its id. Borrows the commit class.
+  Run(Kind run_kind, Coordination coordination, Commit* commit)
+      : kind(run_kind), coordination_(std::move(coordination)), commit_(commit) {}
 
   uint64_t id() const { return coordination_.op; }
   const Coordination& coordination() const { return coordination_; }
+  Commit& commit() const { return *commit_; }
   // Only before it writes, because each write keeps the deadline that it began with.
   void MoveDeadline(MonotonicTime deadline) { coordination_.deadline = deadline; }
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
@@ -134,8 +137,6 @@ class Run {
   bool OnlyLooks() const;
   // Of its requests that have run and may be resent. Borrows from them.
   std::vector<CommandReply> RepliesToRecord() const;
-  // Of a program in a linearizable bucket: its reply, if an earlier try has taken effect.
-  Result<std::optional<std::string>> RecordedReply(WallTime now) const;
 
   // kInvalidArgument for a key of another hash slot, kTooLarge for too many. Ignores a known key.
   Status AddKey(std::string_view client_key);
@@ -185,6 +186,7 @@ class Run {
   std::string Encode(std::string_view client_key) const;
 
   Coordination coordination_;
+  Commit* commit_;
   std::vector<Key> keys_;
   // In keys_, by encoded key.
   std::unordered_map<std::string, size_t, KeyHash> places_;  // lookup only

@@ -166,7 +166,7 @@ bool LogWriter::Screen(OpContext& context, node::Run& run) {
 }
 
 bool LogWriter::IsFull(const OpContext& context, const Coordination& coordination) const {
-  return node_.no_room || (coordination.logged && LacksRoom(context, coordination.placement));
+  return node_.no_room || LacksRoom(context, coordination.placement);
 }
 
 std::optional<Error> LogWriter::WhyRefused(OpContext& context, const Coordination& coordination,

@@ -484,8 +484,7 @@ TEST(VotedChunks, ACommandAndItsResendDoNotShareAVote) {
     Origin& origin = edits.emplace_back().coordination.origin;
     if (command != 0) origin.command.id = {7, command};
   }
-  EXPECT_EQ(VotedChunks::SplitOff(&edits).size(), 2u);
-  EXPECT_EQ(edits.size(), 4u);
+  EXPECT_EQ(VotedChunks::CountSharingVote(edits), 4u);
 }
 
 class GuessedChunksTest : public ExecutorTest {

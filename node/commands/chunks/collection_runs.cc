@@ -36,7 +36,8 @@ bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes
 Run& CollectionRuns::Begin(std::vector<EditQueue::Edit>&& edits) {
   Coordination coordination = edits.front().coordination;
   coordination.op = runs_.NextId();
-  Run& run = runs_.Insert(Run(Run::Kind::kCommands, std::move(coordination)));
+  Commit& commit = commits_.For(coordination);
+  Run& run = runs_.Insert(Run(Run::Kind::kCommands, std::move(coordination), &commit));
   CHECK(run.AddKey(run.coordination().client_key).has_value());
   run.requests.reserve(edits.size());
   for (EditQueue::Edit& edit : edits) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/commands/chunks/chunk_reader.h"
+#include "node/commands/commit/commits.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/run.h"
 #include "node/operation_table.h"
@@ -16,10 +17,10 @@ namespace eddy::node {
 
 class CollectionRuns {
  public:
-  // Borrows all three.
+  // Borrows all four.
   CollectionRuns(const Services& services, OperationTable<Run>* runs, EditQueue* queue,
-                 ChunkReader* chunks)
-      : node_(services), runs_(*runs), queue_(*queue), chunks_(*chunks) {}
+                 ChunkReader* chunks, Commits* commits)
+      : node_(services), runs_(*runs), queue_(*queue), chunks_(*chunks), commits_(*commits) {}
 
   // Requires room in the table of runs, and edits of one key.
   Run& Begin(std::vector<EditQueue::Edit>&& edits);
@@ -36,6 +37,7 @@ class CollectionRuns {
   OperationTable<Run>& runs_;
   EditQueue& queue_;
   ChunkReader& chunks_;
+  Commits& commits_;
 };
 
 }  // namespace eddy::node

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include <fmt/core.h>
 
@@ -103,21 +104,18 @@ bool VotedChunks::NeedsRun(const OpenedKey& opened, std::span<const EditQueue::E
   return voted && chunks_.Outgrows(voted->record, edits);
 }
 
-std::vector<EditQueue::Edit> VotedChunks::SplitOff(std::vector<EditQueue::Edit>* edits) {
-  const EditQueue::Edit& first = edits->front();
+size_t VotedChunks::CountSharingVote(std::span<const EditQueue::Edit> edits) {
+  const EditQueue::Edit& first = edits.front();
   std::set<RequestId> commands = {first.coordination.origin.command.id};
-  auto end = std::next(edits->begin());
-  for (size_t bytes = 0; end != edits->end() && !UsesContext(first); ++end) {
+  auto end = std::next(edits.begin());
+  for (size_t bytes = 0; end != edits.end() && !UsesContext(first); ++end) {
     // A command and its resend may arrive together. The second must find the outcome of the first.
     const wire::CommandId& command = end->coordination.origin.command;
     if (command && !commands.insert(command.id).second) break;
     bytes += end->words.size();
     if (bytes > kVoteBytesMax || UsesContext(*end) || Restores(*end) != Restores(first)) break;
   }
-  std::vector<EditQueue::Edit> rest(std::make_move_iterator(end),
-                                    std::make_move_iterator(edits->end()));
-  edits->erase(end, edits->end());
-  return rest;
+  return static_cast<size_t>(end - edits.begin());
 }
 
 void VotedChunks::Admit(OpContext& context, Run& run) {

@@ -12,7 +12,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/edit_queue.h"
@@ -34,14 +33,12 @@ class VotedChunks {
   size_t flushes_running() const { return flushes_running_; }
   uint64_t flushes_begun() const { return flushes_begun_; }
 
-  // Whether the run is one of these.
-  static bool Serves(const Run& run) {
-    return run.coordination().one_order && run.keys().front().large != nullptr;
-  }
+  // Whether this run of a linearizable bucket has a large key.
+  static bool Serves(const Run& run) { return run.keys().front().large != nullptr; }
   // Whether these edits on a linearizable key need a run. The others run inside the store.
   bool NeedsRun(const OpenedKey& opened, std::span<const EditQueue::Edit> edits) const;
-  // Removes and returns the edits that cannot share a vote with the first one.
-  static std::vector<EditQueue::Edit> SplitOff(std::vector<EditQueue::Edit>* edits);
+  // How many of the first edits can share a vote: at least one.
+  static size_t CountSharingVote(std::span<const EditQueue::Edit> edits);
 
   // Gives their replies to the requests that must not run as commands, such as retries.
   void Admit(OpContext& context, Run& run);

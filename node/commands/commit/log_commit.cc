@@ -1,0 +1,77 @@
+#include "node/commands/commit/log_commit.h"
+
+#include <optional>
+#include <utility>
+
+#include "node/log/database_logs.h"
+#include "storage/key.h"
+
+namespace eddy::node {
+
+Commit::Edits LogCommit::ScreenCommands(OpContext& context, const OpenedKey& opened, Edits* edits) {
+  Edits early = opened.error ? Edits() : parts().order.TakeEarly(edits);
+  log_writer_.Screen(context, opened, *edits);
+  for (EditQueue::Edit& edit : *edits) {
+    if (edit.is_answered) parts().order.Leave(context, &edit);
+  }
+  std::erase_if(*edits, [](const EditQueue::Edit& edit) { return edit.is_answered; });
+  return early;
+}
+
+void LogCommit::Apply(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
+  if (edit.work == EditQueue::ChunkWork::kJoin) {
+    parts().chunks.InvalidateIndex(storage::KeyWithoutChunk(opened->key));
+  }
+  log_writer_.Run(context, std::move(edit), opened);
+}
+
+void LogCommit::HoldFreeKeys(Run& run) {
+  const auto tier = run.is_long ? storage::Tier::kDisk : storage::Tier::kCache;
+  for (const Run::Key& key : run.keys()) {
+    // The last key goes through the inbox, which lets the run proceed.
+    if (run.keys_awaited() == 1) return;
+    if (key.held || !parts().queue.IsFree(key.key)) continue;
+    if (std::optional<OpenedKey> opened = node().logs.ReadHere(key.key, tier)) {
+      parts().queue.Hold(key.key);
+      run.Opened(*std::move(opened));
+    }
+  }
+}
+
+Result<Commit::Screened> LogCommit::ScreenPrograms(OpContext& context, Run& run) {
+  if (!node().logs.IsCurrent(run.coordination().key, run.term())) {
+    if (run.BeginRound()) return Screened::kStale;
+    return std::unexpected(NothingWritten(LeaderOfLogIsChanging()));
+  }
+  if (log_writer_.Screen(context, run)) run.outcome.is_guess = false;
+  return run.requests.empty() ? Screened::kAnswered : Screened::kRun;
+}
+
+bool LogCommit::MayShareWrite(const OpContext& context, Run& group) const {
+  // A full disk accepts some programs and refuses others.
+  return !log_writer_.IsFull(context, group.coordination());
+}
+
+Commit::Next LogCommit::Write(OpContext& context, Run& run) {
+  auto changes = NextBatch(context, run);
+  if (!changes) return Next::kHoldKeys;
+  // Even a run that has only read waits for a vote.
+  const Coordination write = BeginBatch(context, run, *changes);
+  log_writer_.Store(context, run, write, *std::move(changes));
+  if (run.stage == Run::Stage::kClearing) return Next::kHoldKeys;
+  parts().blocking.NoteTaken(run);
+  for (const Run::Key& key : run.keys()) {
+    if (!key.is_drained && !run.OnlyLooks()) parts().room.Change(key.key);
+  }
+  return Next::kReleaseAll;
+}
+
+bool LogCommit::Finish(OpContext&, Run& run, const wire::ClientReply& written) {
+  if (written.error) {
+    for (const Run::Key& key : run.keys()) parts().room.Change(key.key);
+    Discard(run);
+  }
+  return true;
+}
+
+}  // namespace eddy::node
