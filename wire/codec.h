@@ -11,17 +11,19 @@
 #include <string_view>
 #include <utility>
 
+#include "base/limits.h"
 #include "base/status.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 #include "wire/frame.h"
 #include "wire/hello.h"
 #include "wire/key_list.h"
-#include "wire/peer_message.h"
 
 namespace eddy::wire {
 
 class MessageBuilder;
+// Only declared, so that a change to wire/peer_message.h does not recompile clients and tools.
+class PeerMessage;
 
 // A reply holds no more siblings than this. A key cannot come near it but by the joins of replicas
 // that were long apart.

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "wire/codec.h"
 #include "wire/flat.h"
+#include "wire/peer_message.h"
 #include "wire/region_codec.h"
 
 namespace eddy::wire {
