@@ -9,6 +9,7 @@ the headers of an SDK with made-up credentials.
   scan        CreateTable, and a Scan of ten items, alone and beside a million other keys
   backfill    adding an index to 10,000 and to 100,000 items
   memory      ten times as much data as storage.memory_limit; only if --only names it
+  ttl         the CPU use of an idle node, before and while it searches a table for expired items; only if --only names it
 
 --quick divides the sizes by ten or more. A target that names a size is then not judged."""
 
@@ -32,6 +33,7 @@ from bench_clients import PATIENCE_SECONDS, Address, Load, Script, costs_in_turn
 from bench_console import check_programs, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json
 from bench_load import load_without_errors
 from bench_servers import HTTP_PORT, Eddy, Servers, settle
+from local_cluster import cpu_seconds
 
 ITEM_BYTES = 1000
 PAGE_ITEMS = 100
@@ -43,7 +45,9 @@ SIZES = (("rounds", "how often each cost is measured", 3, 1), ("requests", "per 
          ("items", "in the tables of items and members", 5000, 2000), ("members", "of the larger cluster", 12, 12),
          ("partition-items", "of the large partition key", 1_000_000, 30_000), ("tombstones", "before the first item", 100_000, 10_000),
          ("other-keys", "beside the scanned table", 1_000_000, 100_000), ("backfill-items", "of the larger backfill", 100_000, 5000),
-         ("memory-mib", "storage.memory_limit of the part memory", 128, 128), ("connections", "of each measurement", 24, 24))
+         ("memory-mib", "storage.memory_limit of the part memory", 128, 128), ("connections", "of each measurement", 24, 24),
+         ("ttl-items", "in the table of the part ttl", 10_000, 1000), ("ttl-item-bytes", "of each, besides its keys and its time", 20, 20),
+         ("idle-seconds", "of each measurement of the part ttl", 20, 2))
 
 Options = argparse.Namespace
 Json = dict[str, Any]
@@ -316,15 +320,52 @@ def measure_backfill(options: Options) -> Iterator[Json]:
             base = measured
 
 
+def idle_percent(options: Options, servers: Servers) -> float:
+    """Of one core, for the average node."""
+    began, before = time.monotonic(), cpu_seconds(servers.processes)
+    time.sleep(options.idle_seconds)
+    return float(100 * (cpu_seconds(servers.processes) - before) / (time.monotonic() - began) / len(servers.processes))
+
+
+def measure_ttl(options: Options) -> Iterator[Json]:
+    def key(number: int) -> Json:
+        return {"pk": {"S": f"p{number}"}, "sk": {"S": "0"}}
+
+    def put(number: int, expires: int) -> bytes:
+        text = random.randbytes(options.ttl_item_bytes).hex()[:options.ttl_item_bytes]
+        item = {**key(number), "group": {"S": f"g{number // PAGE_ITEMS}"}, "expires": {"N": str(expires)}, "text": {"S": text}}
+        return api_request("PutItem", TableName=table.name, Item=item)
+
+    with cluster(options) as eddy:
+        table = Table(options, eddy, "expiring", 0, indexed=not options.ttl_no_index)
+        # Nodes have to search only for items that were written before TTL was enabled.
+        tomorrow = int(time.time()) + 24 * 3600
+        send_all(options, eddy, lambda number: put(number, tomorrow), options.ttl_items)
+        settle(eddy)
+        yield row("idle node without TTL", idle_percent(options, eddy), "% of a core")
+        call(eddy, api_request("UpdateTimeToLive", TableName=table.name,
+                               TimeToLiveSpecification={"Enabled": True, "AttributeName": "expires"}))
+        yield row(f"idle node with TTL, {count(options.ttl_items)} items of {count(options.ttl_item_bytes)} bytes",
+                  idle_percent(options, eddy), "% of a core")
+        due = int(time.time()) + 1
+        call(eddy, put(options.ttl_items, due))
+        while "Item" in call(eddy, api_request("GetItem", TableName=table.name, Key=key(options.ttl_items), ConsistentRead=True)):
+            if time.time() > due + PATIENCE_SECONDS:
+                fail("an expired item has not been deleted")
+            time.sleep(0.05)
+        yield row("deletion of a new item after its time", 1000 * (time.time() - due), "ms")
+
+
 PARTS = {"items": measure_items, "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
-         "scan": measure_scan, "backfill": measure_backfill, "memory": measure_memory}
+         "scan": measure_scan, "backfill": measure_backfill, "memory": measure_memory, "ttl": measure_ttl}
 
 
 def parse_options(arguments: list[str]) -> Options:
     parser = parser_of("./dev bench --tables", __doc__)
-    parser.add_argument("--only", type=list_of(str, PARTS), default=list(PARTS)[:-1], metavar="PART,..", help="[all but memory]")
+    parser.add_argument("--only", type=list_of(str, PARTS), default=list(PARTS)[:-2], metavar="PART,..", help="[all but memory and ttl]")
     parser.add_argument("--durability", choices=("os", "sync"), default="os", help="[os]")
     parser.add_argument("--dynalite", metavar="DIR", help="the folder of npm's package dynalite [the one in NODE_PATH]")
+    parser.add_argument("--ttl-no-index", action="store_true", help="give the table of the part ttl no index")
     for name, about, full, _ in SIZES:
         parser.add_argument("--" + name, type=positive, metavar="N", help=f"{about} [{full}]")
     options: Options = parser.parse_args(arguments)

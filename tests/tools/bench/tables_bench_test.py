@@ -7,13 +7,20 @@ import unittest
 
 
 class TablesBenchTest(unittest.TestCase):
-    def test_every_part_gives_its_rows_and_small_sizes_are_not_judged(self):
-        sizes = ("--requests=100", "--items=200", "--members=4", "--partition-items=1100", "--tombstones=100", "--other-keys=1000",
-                 "--backfill-items=300")
+    def rows_of(self, *options):
         ended = subprocess.run([os.path.join(os.environ["EDDY_ROOT"], "tools", "bench", "bench.py"), os.environ["EDDY_BIN"], "--tables",
-                                "--quick", "--json", *sizes], capture_output=True, text=True, timeout=280)
+                                "--quick", "--json", *options], capture_output=True, text=True, timeout=280)
         self.assertEqual(ended.returncode, 0, ended.stderr)
-        rows = {row["name"]: row for row in json.loads(ended.stdout)["rows"]}
+        return {row["name"]: row for row in json.loads(ended.stdout)["rows"]}
+
+    def test_ttl_is_measured_alone_with_the_given_sizes(self):
+        rows = self.rows_of("--only=ttl", "--ttl-items=50", "--ttl-item-bytes=900", "--idle-seconds=1")
+        self.assertEqual(list(rows), ["idle node without TTL", "idle node with TTL, 50 items of 900 bytes",
+                                      "deletion of a new item after its time"])
+
+    def test_every_part_gives_its_rows_and_small_sizes_are_not_judged(self):
+        rows = self.rows_of("--requests=100", "--items=200", "--members=4", "--partition-items=1100", "--tombstones=100",
+                            "--other-keys=1000", "--backfill-items=300")
         self.assertTrue(all(row["value"] > 0 for row in rows.values()), rows)
         for name in ("UpdateItem", "PutItem, new index key", "Query of 100 on an index, 4 members", "CreateTable", "backfill of 300"):
             self.assertIn(rows[name]["met"], (True, False), name)
