@@ -5,6 +5,7 @@ find_package(OpenSSL REQUIRED)
 find_package(pugixml CONFIG REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
+find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
 
 eddy_library(eddy_tools
@@ -39,7 +40,7 @@ eddy_library(eddy_tools
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
           backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/value_summary.cc
   LINKS eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
-target_link_libraries(eddy_tools PRIVATE ZLIB::ZLIB)
+target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
 target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
 target_link_libraries(eddy_tools PUBLIC eddy_password CURL::libcurl OpenSSL::Crypto pugixml::pugixml)

@@ -50,6 +50,9 @@ class SecuredTest(unittest.TestCase):
         self.done("import - --into copy", self.admin, self.done("export", self.admin))
         self.assertEqual(self.done("get k --bucket copy", self.admin), b"v")
 
+    def test_tables_take_a_client_certificate_and_ignore_proxies(self):
+        self.done("table list", {"EDDY_CERT": "admin.crt", "https_proxy": "unusable://", "ALL_PROXY": "unusable://"})
+
     def test_bench_logs_in_with_a_password_or_a_certificate(self):
         for login in (self.admin, {"EDDY_CERT": "admin.crt"}):
             rows = json.loads(self.done(BENCH, login))["rows"]

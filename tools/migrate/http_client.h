@@ -1,19 +1,24 @@
-// Sends one GET after the other with libcurl, which keeps the connection. It waits only through
-// `Wait`, so that the writes of an import continue meanwhile. One thread.
+// Sends one request after the other with libcurl, which keeps the connection. It uses no proxy.
+// Sending and receiving are separate steps, so that one thread can keep several clients busy.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <curl/curl.h>
 
 #include "base/limits.h"
 #include "base/status.h"
+#include "base/time.h"
 #include "client/address.h"
 #include "tools/migrate/source.h"
+#include "wire/tls/context.h"
 
 namespace eddy::tools {
 
@@ -33,7 +38,11 @@ class HttpClient {
   // Receives a body piece by piece; an error ends the reading.
   using BodySink = std::function<Status(std::string_view)>;
 
+  // For the source of an import. It waits only through `wait`, so that writes continue meanwhile.
   HttpClient(const client::Address& address, Wait wait);
+  // For a node. It blocks, and gives up when the node is silent for `silence_max`. Borrows `tls`,
+  // which may be null.
+  HttpClient(const client::Address& address, const tls::Context* tls, Duration silence_max);
   ~HttpClient();
   HttpClient(const HttpClient&) = delete;
   HttpClient& operator=(const HttpClient&) = delete;
@@ -41,22 +50,37 @@ class HttpClient {
   // `path` begins with a slash, and is escaped. `accept` lists the media types that are understood.
   // With a `sink`, which gets the body of a 200 answer, the server may take as long as it needs.
   [[nodiscard]] Status Send(std::string_view path, std::string_view accept, BodySink sink = {});
-  // The answer to what was sent; kTooLarge if its body exceeds the limit.
+  // Unlike a GET, it is never sent again when the connection breaks. Take reports its errors.
+  void Post(std::string_view path, std::vector<std::string> headers, std::string body);
+  // The answer to what was sent. kTooLarge: its body exceeds the limit. kUnsupported: it is not
+  // HTTP. kDenied: either side has refused TLS. kUnavailable: the connection has failed.
   [[nodiscard]] Result<HttpAnswer> Take();
 
  private:
+  void Start(std::string_view path, const std::vector<std::string>& headers);
   // Runs the transfer until it has ended or, with `until_sent`, until the request is sent.
   void Run(bool until_sent);
   bool IsSent() const;
+  // Waits for a moment. True if the socket has become ready.
+  bool Poll();
+  Error ErrorOf(CURLcode code) const;
+  static CURLcode OnTlsContext(CURL*, void* context, HttpClient* self);
+  static int OnAttempt(HttpClient* self, char*, char*, int, int);
   static size_t OnHeader(char* bytes, size_t, size_t count, HttpClient* self);
   static size_t OnBody(char* bytes, size_t, size_t count, HttpClient* self);
 
   const std::string name_;
-  const Wait wait_;
+  const std::string host_;
+  const Wait wait_;  // empty for a node
+  const tls::Context* tls_ = nullptr;
+  Duration silence_max_ = {};  // of a node
   CURLM* const multi_ = curl_multi_init();
   CURL* const easy_ = curl_easy_init();
   curl_slist* headers_ = nullptr;
   // Of the current request.
+  std::optional<std::string> posted_;
+  int attempts_ = 0;
+  std::array<char, CURL_ERROR_SIZE> error_text_ = {};
   BodySink sink_;
   Result<HttpAnswer> answer_;
   bool ended_ = true;

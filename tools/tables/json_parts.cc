@@ -1,16 +1,37 @@
 #include "tools/tables/json_parts.h"
 
-#include <algorithm>
+#include <simdjson.h>
+
 #include <cstddef>
 
 namespace eddy::tools {
 
 namespace {
 
-std::string_view WithoutBlanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
+std::vector<JsonPart> JsonElementsOf(simdjson::ondemand::array array) {
+  std::vector<JsonPart> parts;
+  for (auto element : array) {
+    std::string_view value;
+    if (simdjson::to_json_string(element).get(value) != simdjson::SUCCESS) return {};
+    parts.push_back({.name = {}, .value = value});
+  }
+  return parts;
+}
+
+std::vector<JsonPart> JsonMembersOf(simdjson::ondemand::object object) {
+  std::vector<JsonPart> parts;
+  for (auto member : object) {
+    simdjson::ondemand::raw_json_string key;
+    std::string_view value;
+    if (member.key().get(key) != simdjson::SUCCESS ||
+        simdjson::to_json_string(member.value()).get(value) != simdjson::SUCCESS) {
+      return {};
+    }
+    // simdjson 3.0 tells only where a name begins, which is after its opening quote.
+    const std::string_view head(key.raw() - 1, value.data());
+    parts.push_back({.name = head.substr(0, head.rfind('"') + 1), .value = value});
+  }
+  return parts;
 }
 
 std::string_view WithoutQuotes(std::string_view text) {
@@ -25,7 +46,10 @@ std::string PlainValue(std::string_view type, std::string_view content) {
   std::string list = "[";
   for (const JsonPart& element : JsonPartsOf(content)) {
     if (list.size() > 1) list += ',';
-    if (type == "NS") list += WithoutQuotes(element.value);
+    if (type == "NS") {
+      list += WithoutQuotes(element.value);
+      continue;
+    }
     for (const JsonPart& typed : JsonPartsOf(element.value)) {
       list += PlainValue(WithoutQuotes(typed.name), typed.value);
     }
@@ -36,27 +60,27 @@ std::string PlainValue(std::string_view type, std::string_view content) {
 }  // namespace
 
 std::vector<JsonPart> JsonPartsOf(std::string_view json) {
+  if (json.empty()) return {};
+  // The On-Demand parser converts no value, so a number may have any size.
+  const simdjson::padded_string padded(json);
+  simdjson::ondemand::parser parser;
+  simdjson::ondemand::document document;
+  if (parser.iterate(padded).get(document) != simdjson::SUCCESS) return {};
   std::vector<JsonPart> parts;
-  json = WithoutBlanks(json);
-  if (!json.starts_with('{') && !json.starts_with('[')) return parts;
-  std::string_view name;
-  size_t begin = 1;
-  size_t depth = 0;
-  for (size_t at = 1; at < json.size(); ++at) {
-    const char c = json[at];
-    if (c == '"') {
-      for (++at; at < json.size() && json[at] != '"'; ++at) at += json[at] == '\\' ? 1 : 0;
-    } else if (c == '{' || c == '[') {
-      ++depth;
-    } else if (depth > 0) {
-      depth -= c == '}' || c == ']' ? 1 : 0;
-    } else if (c == ':' || c == ',' || c == '}' || c == ']') {
-      const std::string_view text = WithoutBlanks(json.substr(begin, at - begin));
-      begin = at + 1;
-      if (c == ':') name = text;
-      if (c != ':' && !text.empty()) parts.push_back({.name = name, .value = text});
-    }
+  simdjson::ondemand::object object;
+  simdjson::ondemand::array array;
+  const simdjson::error_code as_object = document.get_object().get(object);
+  if (as_object == simdjson::SUCCESS) {
+    parts = JsonMembersOf(object);
+  } else if (as_object == simdjson::INCORRECT_TYPE &&
+             document.get_array().get(array) == simdjson::SUCCESS) {
+    parts = JsonElementsOf(array);
   }
+  const auto in_original = [&](std::string_view text) {
+    if (text.empty()) return text;
+    return json.substr(static_cast<size_t>(text.data() - padded.data()), text.size());
+  };
+  for (JsonPart& part : parts) part = {in_original(part.name), in_original(part.value)};
   return parts;
 }
 

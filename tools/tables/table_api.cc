@@ -1,12 +1,7 @@
 #include "tools/tables/table_api.h"
 
-#include <poll.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
-#include <cstdlib>
-#include <map>
 #include <thread>
 #include <utility>
 
@@ -14,13 +9,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
-#include "base/limits.h"
 #include "base/text.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
-#include "tools/migrate/http_client.h"
 #include "tools/tables/json_parts.h"
 
 namespace eddy::tools {
@@ -28,18 +21,6 @@ namespace eddy::tools {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-Wait WaitAtMost(Duration timeout) {
-  return [timeout](int fd, short events, Duration patience) -> Status {
-    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(std::min(timeout, patience));
-    pollfd polled{.fd = fd, .events = events, .revents = 0};
-    int ready = 0;
-    do {
-      ready = poll(&polled, 1, static_cast<int>(wait.count()));
-    } while (ready < 0 && errno == EINTR);
-    return ready > 0 ? Status() : Fail(Code::kUnavailable, "does not answer");
-  };
-}
 
 Error ErrorOfAnswer(long status, std::string_view body) {
   constexpr long kUnauthorized = 401;
@@ -92,71 +73,57 @@ Result<TableApi> TableApi::Open(const GlobalOptions& global) {
 }
 
 void TableApi::Send(std::string_view operation, std::string_view body) {
-  std::string login;
-  if (!global_->user.empty() || !global_->password.empty()) {
-    const std::string user = global_->user.empty() ? "default" : global_->user;
-    login = fmt::format("Authorization: Basic {}\r\n",
-                        EncodeBase64(user + ":" + global_->password, Base64::kStandard));
-  }
-  request_ = fmt::format(
-      "X-Amz-Target: DynamoDB_20120810.{}\r\nContent-Type: application/x-amz-json-1.0\r\n"
-      "{}Content-Length: {}\r\n\r\n{}",
-      operation, login, body.size(), body);
-  transmitted_ = Transmit();
+  operation_ = operation;
+  body_ = body;
+  Transmit();
 }
 
-Status TableApi::Transmit() {
+void TableApi::Transmit() {
+  if (addresses_.empty()) return;
+  if (http_ == nullptr) {
+    // Longer than the node's own deadline, so that its error is the one that is shown.
+    const Duration silence_max = std::min<Duration>(2 * global_->timeout, std::chrono::minutes(2));
+    http_ = std::make_unique<HttpClient>(addresses_[next_ % addresses_.size()], global_->tls.get(),
+                                         silence_max);
+  }
+  std::vector<std::string> headers = {"X-Amz-Target: DynamoDB_20120810." + operation_,
+                                      "Content-Type: application/x-amz-json-1.0"};
+  if (!global_->user.empty() || !global_->password.empty()) {
+    const std::string user = global_->user.empty() ? "default" : global_->user;
+    headers.push_back(fmt::format("Authorization: Basic {}",
+                                  EncodeBase64(user + ":" + global_->password, Base64::kStandard)));
+  }
+  http_->Post("/", std::move(headers), body_);
+}
+
+Result<std::string> TableApi::Receive() {
+  constexpr int kOk = 200;
   if (addresses_.empty()) {
     return Fail(Code::kUnsupported,
                 "tables are served on the HTTP port, and no member that answers has one: check "
                 "'eddyctl status'");
   }
-  const client::Address& address = addresses_[next_ % addresses_.size()];
-  if (socket_ == nullptr || !socket_->IsUsable()) {
-    // Longer than the node's own deadline, so that its error is the one that is shown.
-    auto socket = Socket::Connect(address, WaitAtMost(2 * global_->timeout));
-    if (!socket) return std::unexpected(socket.error());
-    socket_ = *std::move(socket);
-    if (global_->tls != nullptr) {
-      if (Status secured = socket_->StartTls(*global_->tls, address.host); !secured) return secured;
-    }
+  auto answer = http_->Take();
+  if (!answer) {
+    const Code code = answer.error().code;
+    return std::unexpected(code == Code::kUnsupported || code == Code::kTooLarge ? kUnreadable
+                                                                                 : answer.error());
   }
-  return socket_->Send(
-      fmt::format("POST / HTTP/1.1\r\nHost: {}\r\n{}", client::ToString(address), request_));
-}
-
-Result<std::string> TableApi::Receive() {
-  constexpr std::string_view kVersion = "HTTP/1.1 ";
-  constexpr long kOk = 200;
-  constexpr size_t kHeadersMax = 100;
-  const auto first = socket_->Line();
-  if (!first) return first;
-  std::map<std::string, std::string> headers;
-  for (size_t count = 0; count < kHeadersMax; ++count) {
-    const auto line = socket_->Line();
-    if (!line) return line;
-    if (!TakeHeader(*line, &headers)) break;
-  }
-  const size_t bytes = std::strtoull(headers["content-length"].c_str(), nullptr, 10);
-  if (!first->starts_with(kVersion) || bytes > kRecordBytesMax) return std::unexpected(kUnreadable);
-  auto body = socket_->Take(bytes);
-  if (WordIs(headers["connection"], "close")) socket_.reset();
-  const long status = std::strtol(first->c_str() + kVersion.size(), nullptr, 10);
-  if (!body || status == kOk) return body;
-  return std::unexpected(ErrorOfAnswer(status, *body));
+  if (answer->status != kOk) return std::unexpected(ErrorOfAnswer(answer->status, answer->body));
+  return std::move(answer->body);
 }
 
 Result<std::string> TableApi::Take() {
   constexpr std::chrono::milliseconds kRetryPauseMax{500};
   const auto end = std::chrono::steady_clock::now() + 3 * global_->timeout;
   for (std::chrono::milliseconds pause{10};; pause = std::min(2 * pause, kRetryPauseMax)) {
-    auto answer = transmitted_ ? Receive() : std::unexpected(transmitted_.error());
+    auto answer = Receive();
     if (answer || answer.error().code != Code::kUnavailable) return answer;
-    socket_.reset();
+    http_.reset();
     ++next_;
     if (Interrupted() || std::chrono::steady_clock::now() >= end) return answer;
     std::this_thread::sleep_for(pause);
-    transmitted_ = Transmit();
+    Transmit();
   }
 }
 
@@ -196,7 +163,9 @@ Status TableApi::ForEachItem(std::string_view operation, Json request,
     Send(operation, request.dump(-1, ' ', false, Json::error_handler_t::replace));
     const auto page = Take();
     if (!page) return std::unexpected(page.error());
-    for (const JsonPart& item : JsonPartsOf(JsonMember(*page, "Items"))) {
+    const std::string_view items = JsonMember(*page, "Items");
+    if (items.empty()) return std::unexpected(kUnreadable);
+    for (const JsonPart& item : JsonPartsOf(items)) {
       if (!take(item.value)) return {};
     }
     const std::string_view last = JsonMember(*page, "LastEvaluatedKey");

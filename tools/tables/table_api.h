@@ -15,7 +15,7 @@
 #include "base/status.h"
 #include "client/address.h"
 #include "tools/ctl/command.h"
-#include "tools/migrate/socket.h"
+#include "tools/migrate/http_client.h"
 #include "wire/hello.h"
 
 namespace eddy::tools {
@@ -48,15 +48,16 @@ class TableApi {
                                    const std::function<bool(std::string_view item)>& take);
 
  private:
-  Status Transmit();
+  void Transmit();
   Result<std::string> Receive();
 
   const GlobalOptions* global_;
   std::vector<client::Address> addresses_;
   size_t next_;  // counts round the addresses
-  std::unique_ptr<Socket> socket_;
-  std::string request_;  // all that follows the Host header
-  Status transmitted_;
+  std::unique_ptr<HttpClient> http_;
+  // Of the current request.
+  std::string operation_;
+  std::string body_;
 };
 
 // The global indexes and then the local ones, of what TableApi::Describe returns.

@@ -20,6 +20,7 @@
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
+#include "tools/file_limit.h"
 #include "tools/tables/export_files.h"
 #include "tools/tables/json_parts.h"
 #include "tools/tables/table_api.h"
@@ -130,6 +131,7 @@ class TableImport {
   Status ReachTable() {
     const auto status = AskStatus(global_);
     if (!status) return std::unexpected(status.error());
+    RaiseFileLimit();  // libcurl takes three descriptors for each slot
     for (size_t i = 0; i < options_.window; ++i) slots_.push_back({TableApi(global_, *status, i)});
     const auto table = slots_.front().api.Describe(options_.table);
     if (!table && table.error().reason == Reason::kNoSuchTable) {

@@ -167,6 +167,26 @@ Result<Context::Owned> Context::Make() const {
   return context;
 }
 
+bool Context::ConfigureClient(SSL_CTX* other, const std::string& host) const {
+  SSL_CTX* const own = context_.get();
+  SSL_CTX_set_min_proto_version(other, SSL_CTX_get_min_proto_version(own));
+  SSL_CTX_set_options(other, SSL_CTX_get_options(own));
+  SSL_CTX_set_verify(other, SSL_VERIFY_PEER, nullptr);
+  // Not as its main store, to which the library may add CAs and flags.
+  SSL_CTX_set1_verify_cert_store(other, SSL_CTX_get_cert_store(own));
+  SSL_CTX_set1_chain_cert_store(other, SSL_CTX_get_cert_store(own));
+  X509_VERIFY_PARAM* const expected = SSL_CTX_get0_param(other);
+  if (X509_VERIFY_PARAM_set1_ip_asc(expected, host.c_str()) != 1 &&
+      X509_VERIFY_PARAM_set1_host(expected, host.c_str(), host.size()) != 1) {
+    return false;
+  }
+  X509* const certificate = SSL_CTX_get0_certificate(own);
+  if (certificate == nullptr) return true;
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(own, &chain);
+  return SSL_CTX_use_cert_and_key(other, certificate, SSL_CTX_get0_privatekey(own), chain, 1) == 1;
+}
+
 int Context::days_left() const {
   const X509* const certificate = SSL_CTX_get0_certificate(context_.get());
   return certificate == nullptr ? -1 : DaysUntil(ExpiryOf(certificate));

@@ -40,6 +40,10 @@ class Context {
   using Check = std::function<Status(SSL_CTX* next, SSL_CTX* current)>;
   Status Reload(const Check& check = {});
 
+  // Makes the context of another library dial `host` as a Session would: with these CAs, this
+  // certificate and a check of the name. It reads no file, so it needs no passphrase.
+  [[nodiscard]] bool ConfigureClient(SSL_CTX* other, const std::string& host) const;
+
   Trust trust() const { return trust_; }
   SSL_CTX* get() const { return context_.get(); }
   // Of the certificate; -1: it has none.

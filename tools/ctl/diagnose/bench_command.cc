@@ -1,5 +1,4 @@
 // bench: how fast a running cluster is, and what an operation costs its servers.
-#include <sys/resource.h>
 #include <sys/types.h>
 #include <unistd.h>
 
@@ -25,6 +24,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
+#include "tools/file_limit.h"
 #include "tools/load/bench_report.h"
 #include "tools/load/load_run.h"
 #include "tools/load/process_cpu.h"
@@ -320,14 +320,6 @@ Status MeasureAll(const GlobalOptions& global, const BenchOptions& bench,
     if (Interrupted()) break;
   }
   return {};
-}
-
-// As many files as the system allows: each connection is one.
-void RaiseFileLimit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 // The file of --html, or none where the name is empty.
