@@ -2,11 +2,11 @@
 #pragma once
 
 #include <array>
-#include <charconv>
+#include <cstddef>
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace eddy {
 
@@ -16,26 +16,12 @@ inline constexpr auto kPropertiesWithoutLog =
     std::to_array<std::string_view>({"consistency", "r", "w", "pr", "pw", "sloppy", "durability",
                                      "staleness", "home", "w_regions"});
 
-// Whether a database of `n` replicas should keep its default log although it is given these
-// properties, whose values are JSON texts: one of them asks for safety, and none names another kind
-// of bucket. The caller then stores log = true with them, because stored settings without it mean
-// what kPropertiesWithoutLog says.
-inline bool ShouldKeepLog(const std::map<std::string, std::string>& properties, uint64_t n) {
-  bool asks_for_safety = false;
-  for (const auto& [name, value] : properties) {
-    if (name == "log" || (name == "consistency" && value == R"("eventual")") ||
-        (name == "home" && value != R"("none")")) {
-      return false;
-    }
-    uint64_t number = 0;
-    std::from_chars(value.data(), value.data() + value.size(), number);
-    asks_for_safety |= ((name == "r" || name == "w") && number > n / 2) ||
-                       ((name == "pr" || name == "pw" || name == "w_regions") && number > 0) ||
-                       (name == "sloppy" && value == "false") ||
-                       (name == "durability" && value == R"("sync")") ||
-                       (name == "staleness" && value == R"("off")");
-  }
-  return asks_for_safety;
+// redis:0 to redis:15.
+inline std::vector<std::string> ColocatedDatabases() {
+  constexpr size_t kCount = 16;
+  std::vector<std::string> databases(kCount, "redis:");
+  for (size_t i = 0; i < kCount; ++i) databases[i] += std::to_string(i);
+  return databases;
 }
 
 // A smaller bytes_max is most likely a size without its unit, which would evict every key.

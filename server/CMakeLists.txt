@@ -73,11 +73,11 @@ eddy_library(eddy_server
           monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_sync.cc admin/settings_waits.cc
-          admin/table_checks.cc process_tables.cc
+          admin/database_use.cc admin/table_checks.cc process_tables.cc
           changes/cache_feed.cc
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
-          config/service_variables.cc
+          config/database_guards.cc config/service_variables.cc
           http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_items.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
           http/http_page.cc http/http_tables.cc http/http_transaction.cc
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "server/admin/admin_process.h"
 #include "server/config/cluster_buckets.h"
+#include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
 #include "server/net/announcement.h"
@@ -184,8 +185,8 @@ std::optional<Process::Problem> Process::Start() {
   MakeNode(*std::move(claimed), started_at);
   loop_.Start(this);
   AnnounceStart(config_, &log_);
-  for (const auto& warning :
-       {WarnOfListenFamily(config_), WarnOfIgnoredRegion(config_, *cluster_)}) {
+  for (const auto& warning : {WarnOfListenFamily(config_), WarnOfIgnoredRegion(config_, *cluster_),
+                              WarnOfLostLogs(config_)}) {
     if (warning) log_.Log(LogLevel::kWarning, *warning);
   }
   return std::nullopt;

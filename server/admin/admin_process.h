@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -53,6 +54,8 @@ struct ProcessSubject {
   const RequestHistory* history = nullptr;
   SpaceReclaimer* reclaimer = nullptr;        // null: the node has no files
   const SkippedRows* skipped_rows = nullptr;  // null: it serves no tables
+  // Only for a change of the bucket redis (server/admin/database_use.h).
+  std::set<std::string> unwritten_databases = {};
 };
 
 // As people call it; its id where no layout knows it any more.

@@ -14,6 +14,7 @@
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_table.h"
 #include "server/admin/cluster_answers.h"
+#include "server/admin/database_use.h"
 #include "server/key_lister.h"
 
 namespace eddy::server {
@@ -22,6 +23,11 @@ namespace {
 
 wire::AdminReply RefusedAdminCall(RequestId id, Error error) {
   return {.id = id, .error = std::move(error), .result = {}, .data = {}};
+}
+
+wire::AdminReply RefusedMemberRound(RequestId id) {
+  return RefusedAdminCall(
+      id, {Code::kBusy, "too many admin calls are waiting for other members: try again later"});
 }
 
 // Runs `work` on the inspector's thread, and then `done` on the loop thread. If the inspector's
@@ -72,6 +78,7 @@ void AdminRouter::Run(wire::AdminRequest request, Front::Answered answered) {
       return answered(RefusedAdminCall(request.id, *std::move(late)));
     }
   }
+  if (NeedsDatabaseUse(request)) return RunWithDatabaseUse(std::move(request), std::move(answered));
   if (IsForMembers(request)) return RunOnMembers(std::move(request), std::move(answered));
   RunHere(std::move(request), std::move(answered));
 }
@@ -96,7 +103,25 @@ void AdminRouter::RunHere(wire::AdminRequest request, Front::Answered answered) 
                     request));
 }
 
-void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answered answered) {
+void AdminRouter::RunWithDatabaseUse(wire::AdminRequest request, Front::Answered answered) {
+  if (rounds_.full()) return answered(RefusedMemberRound(request.id));
+  std::vector<wire::MemberStatus> members;
+  for (const ring::Member& member : parts_.shard.node().layout().members()) {
+    members.emplace_back().id = member.id;
+  }
+  const wire::AdminRequest question{
+      .id = {}, .call = std::string(kDatabaseUseQuestion), .arguments = {}};
+  rounds_.Begin(
+      std::move(members), {question}, context_.clock.Read(),
+      std::bind_front(&AdminRouter::AskMember, this),
+      [this, request = std::move(request),
+       answered = std::move(answered)](const std::vector<MemberAnswers>& answers) mutable {
+        RunOnProcess(request, std::move(answered), UnwrittenDatabases(Buckets(), answers));
+      });
+}
+
+void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answered answered,
+                               std::set<std::string> unwritten_databases) {
   Shard& shard = parts_.shard;
   const Now now = context_.clock.Read();
   wire::AdminReply reply =
@@ -120,7 +145,8 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .events = &parts_.monitor.events().log(),
                       .history = &parts_.monitor.request_history(),
                       .reclaimer = parts_.monitor.reclaimer(),
-                      .skipped_rows = &parts_.skipped_rows},
+                      .skipped_rows = &parts_.skipped_rows,
+                      .unwritten_databases = std::move(unwritten_databases)},
                      request);
   if (!reply.error && WantsToWait(request)) {
     return settings_waits_.Add(std::move(reply), std::move(answered));
@@ -181,11 +207,7 @@ void AdminRouter::CheckBackup() {
 }
 
 void AdminRouter::RunOnMembers(wire::AdminRequest request, Front::Answered answered) {
-  if (rounds_.full()) {
-    return answered(RefusedAdminCall(
-        request.id,
-        {Code::kBusy, "too many admin calls are waiting for other members: try again later"}));
-  }
+  if (rounds_.full()) return answered(RefusedMemberRound(request.id));
   const wire::NodeStatus status = parts_.monitor.Status();
   const Shard& shard = parts_.shard;
   auto asked = QuestionsFor(
@@ -247,7 +269,7 @@ void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
     return answer(
         RefusedAdminCall(id, {Code::kDenied, "a node answers only members of its cluster"}));
   }
-  // Only nodes ask these two, so the table has no rows for them.
+  // Only nodes ask these three, so the table has no rows for them.
   if (request.call == kStatusQuestion) {
     wire::NodeStatus status = parts_.monitor.Status();
     status.owners.clear();  // the node that asks has its own
@@ -255,6 +277,10 @@ void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
   }
   if (request.call == kChangesQuestion) {
     return change_desk_.Ask(request, context_.monotonic(), answer);
+  }
+  if (request.call == kDatabaseUseQuestion) {
+    return RunOnInspector<wire::AdminRequest, wire::AdminReply>(
+        &parts_.inspector, std::move(request), AnswerDatabaseUse, answer);
   }
   if (!IsForNodes(request.call)) {
     return answer(RefusedAdminCall(

@@ -4,6 +4,8 @@
 // Loop thread only.
 #pragma once
 
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -84,7 +86,9 @@ class AdminRouter final : private ChangeHost {
 
   void RunOnMembers(wire::AdminRequest request, Front::Answered answered);
   void RunHere(wire::AdminRequest request, Front::Answered answered);
-  void RunOnProcess(const wire::AdminRequest& request, Front::Answered answered);
+  void RunWithDatabaseUse(wire::AdminRequest request, Front::Answered answered);
+  void RunOnProcess(const wire::AdminRequest& request, Front::Answered answered,
+                    std::set<std::string> unwritten_databases = {});
   void RunOnRows(wire::AdminRequest request, Front::Answered answered);
   void RunOnBackup(wire::AdminRequest request, Front::Answered answered);
 

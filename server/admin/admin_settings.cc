@@ -19,6 +19,7 @@
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
+#include "server/config/database_guards.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
@@ -317,6 +318,42 @@ Status ReviewLostBuckets(const Settings& settings, SettingsOrder* order) {
   return {};
 }
 
+bool ChangesBucketsLike(const SettingsOrder& order, std::string_view prefix) {
+  return std::ranges::any_of(order.changes, [&](const SettingsChange& change) {
+    return change.name.starts_with(SettingOfBucket(prefix));
+  });
+}
+
+// Amends the order by GuardDatabases. Returns the part of the answer that says how.
+Result<Json> ReviewDatabases(const ProcessSubject& process, const DatabaseFacts& facts,
+                             SettingsOrder* order) {
+  Json answer = Json::object();
+  // A backup's settings must keep their meaning. Every release of eddyctl marks a restore this way.
+  const bool restores = order->by.starts_with("restore, ") || order->by.starts_with("restore ");
+  if (restores || !ChangesBucketsLike(*order, "redis")) return answer;
+  const Settings& settings = process.cluster.settings();
+  const BucketValues before = BucketValuesInForce(process.config, settings);
+  BucketValues wanted = before;
+  ApplyToValues(order->changes, &wanted);
+  BucketValues guarded = wanted;
+  const auto notes = GuardDatabases(before, facts, &guarded);
+  if (!notes) return std::unexpected(notes.error());
+  if (!notes->empty()) answer["notes"] = *notes;
+  for (const auto& [name, text] : guarded) {
+    if (wanted[name] == text) continue;
+    answer["amended"][name] = ValueOf(text);
+    const auto change = std::ranges::find(order->changes, name, &SettingsChange::name);
+    if (change != order->changes.end()) {
+      change->value = text;
+    } else {
+      const Settings::Value* const stored = settings.Find(name);
+      order->changes.push_back(
+          {.name = name, .value = text, .seen = stored == nullptr ? 0 : stored->version});
+    }
+  }
+  return answer;
+}
+
 SettingsChange NoteReplicasBefore(const Settings& settings, std::string value) {
   const Settings::Value* const now = settings.Find(Settings::kReplicasBeforeName);
   return {.name = std::string(Settings::kReplicasBeforeName),
@@ -397,6 +434,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   for (const Json& name : arguments.value("unused", Json::array())) {
     if (name.is_string()) unused.insert(name.get<std::string>());
   }
+  const DatabaseFacts facts{.empty = unused,
+                            .unwritten = process.unwritten_databases,
+                            .names_databases = ChangesBucketsLike(order, "redis:")};
   const Settings& settings = process.cluster.settings();
   if (settings.version() == 0) {
     // The first version takes over what this node was told before.
@@ -407,6 +447,8 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     }
   }
   if (Status ok = ReviewLostBuckets(settings, &order); !ok) return std::unexpected(ok.error());
+  const auto amendments = ReviewDatabases(process, facts, &order);
+  if (!amendments) return std::unexpected(amendments.error());
   if (Status ok = ReviewAccessKeys(settings, process.cluster.View().common_format, &order); !ok) {
     return std::unexpected(ok.error());
   }
@@ -446,6 +488,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     return std::unexpected(ok.error());
   }
   Json answer = {{"order", order.id}, {"version", next->version()}, {"replicas", Json::array()}};
+  answer.update(*amendments);
   const auto changed = ReplicasChanged(process.buckets, *buckets, unused);
   if (!changed.empty() && !renames) {
     if (Status ok = process.cluster.MayMoveData(); !ok) return std::unexpected(ok.error());

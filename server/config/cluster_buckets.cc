@@ -7,9 +7,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/database_properties.h"
 #include "base/nearest.h"
 #include "server/config/config_fields.h"
+#include "server/config/database_guards.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 
@@ -107,26 +107,38 @@ Json Shown(node::BucketProperties properties) {
   return shown;
 }
 
-// Keeps a section such as [bucket."redis:0"] with durability = "sync" from removing the log.
-void KeepConfiguredLogs(const Config& config, std::map<std::string, std::string>* values) {
-  for (uint32_t number = 1; number <= node::BucketTable::kStandaloneDatabase; ++number) {
-    const std::string database = node::BucketTable::RedisBucket(number);
-    const auto setting = values->find(std::string(kBucketPrefixName) + database);
-    const node::BucketProperties& configured = config.buckets.Find(database);
-    // A log cannot have w_regions, and the node must still start with this file.
-    if (setting == values->end() || configured.w_regions > 1) continue;
-    Json properties = Json::parse(setting->second);
-    std::map<std::string, std::string> texts;
-    for (const auto& [key, value] : properties.items()) texts[key] = value.dump();
-    if (!ShouldKeepLog(texts, configured.n)) continue;
-    properties["log"] = true;
-    setting->second = properties.dump();
-  }
+bool HoldsBucketProperties(std::string_view setting) {
+  return setting == kBucketDefaultsName || setting.starts_with(kBucketPrefixName);
 }
 
 }  // namespace
 
-std::map<std::string, std::string> BucketSettingsOf(const Config& config) {
+BucketValues BucketValuesInForce(const Config& config, const cluster::Settings& settings) {
+  if (settings.version() == 0) return BucketSettingsOf(config);
+  BucketValues values;
+  for (const auto& [name, value] : settings.values()) {
+    if (HoldsBucketProperties(name)) values.emplace(name, value.text);
+  }
+  return values;
+}
+
+void ApplyToValues(const std::vector<cluster::SettingsChange>& changes, BucketValues* values) {
+  for (const cluster::SettingsChange& change : changes) {
+    values->erase(change.name);
+    if (change.value && HoldsBucketProperties(change.name))
+      values->emplace(change.name, *change.value);
+  }
+}
+
+Result<node::BucketTable> BucketsOfValues(const BucketValues& values) {
+  cluster::SettingsOrder order;
+  for (const auto& [name, text] : values) order.changes.push_back({.name = name, .value = text});
+  const auto settings = cluster::Settings().With(std::move(order));
+  if (!settings) return std::unexpected(settings.error());
+  return BucketsOf(*settings);
+}
+
+BucketValues BucketSettingsOf(const Config& config) {
   std::map<std::string, std::string> settings;
   Json defaults = Json::object();
   const Json built_in = Shown({});
@@ -207,11 +219,10 @@ Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& confi
   if (has_logs) properties.emplace("log_databases", true);
   if (needs_vote) properties.emplace("failover", "vote");
   redis = properties.dump();
-  if (has_logs) KeepConfiguredLogs(config, &values);
+  if (has_logs) KeepFirstLogs(&values);
+  if (const auto buckets = BucketsOfValues(values); !buckets)
+    return std::unexpected(buckets.error());
   for (auto& [name, value] : values) changes.push_back({.name = name, .value = std::move(value)});
-  const auto settings = cluster::Settings().With({.changes = changes});
-  if (!settings) return std::unexpected(settings.error());
-  if (const auto buckets = BucketsOf(*settings); !buckets) return std::unexpected(buckets.error());
   return changes;
 }
 

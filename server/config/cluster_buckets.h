@@ -31,8 +31,20 @@ namespace eddy::server {
 inline constexpr std::string_view kBucketDefaultsName = "bucket_defaults";
 inline constexpr std::string_view kBucketPrefixName = "bucket/";
 
+inline std::string SettingOfBucket(std::string_view bucket) {
+  return std::string(kBucketPrefixName).append(bucket);
+}
+
+// The texts of bucket_defaults and bucket/NAME, by these names.
+using BucketValues = std::map<std::string, std::string>;
+BucketValues BucketValuesInForce(const Config& config, const cluster::Settings& settings);
+// Ignores the changes of other settings.
+void ApplyToValues(const std::vector<cluster::SettingsChange>& changes, BucketValues* values);
+// As BucketsOf, without tables, losses and moves.
+Result<node::BucketTable> BucketsOfValues(const BucketValues& values);
+
 // What the configuration says of buckets, as such settings.
-std::map<std::string, std::string> BucketSettingsOf(const Config& config);
+BucketValues BucketSettingsOf(const Config& config);
 // Buckets that have another n or other regions in `after`, with the n that they have in `before`;
 // but for those that are `unused`.
 std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,

@@ -15,6 +15,7 @@
 #include "server/config/config_fields.h"
 #include "server/config/config_show.h"
 #include "server/config/cores.h"
+#include "server/config/database_guards.h"
 #include "server/config/machine_memory.h"
 #include "server/net/exposure.h"
 #include "server/net/tls_gates.h"
@@ -234,7 +235,10 @@ CommandLine ReadCommandLine(int argc, const char* const* argv,
     line.text = FormatErrors(errors);
   } else if (line.check_only) {
     line.exit = ExitCode::kOk;
-    line.text = "the configuration is good\n";
+    if (const auto warning = WarnOfLostLogs(line.config)) {
+      line.text = fmt::format("warning: {}\n", *warning);
+    }
+    line.text += "the configuration is good\n";
   }
   return line;
 }

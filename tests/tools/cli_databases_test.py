@@ -18,6 +18,15 @@ class DatabasesTest(CliTest):
         settings = self.node.admin("config.show")["settings"]
         return {each["key"]: each["value"] for each in settings if each["section"] == f"bucket.{bucket}"}
 
+    def send(self, bucket, value, unused=(), by="ann@desk"):
+        """Changes a bucket with the request of eddyctl 0.3, and returns the properties that the node has stored."""
+        def stored():
+            return self.node.admin("settings.show")["values"].get(f"bucket/{bucket}", {})
+
+        change = {"name": f"bucket/{bucket}", "value": value, "seen": stored().get("version", 0)}
+        self.node.admin("settings.change", changes=[change], by=by, unused=list(unused), wait=True)
+        return stored().get("value")
+
     def test_closing_and_dropping_redis_leave_the_databases_as_they_are(self):
         for environment in ({}, LOGS):
             with self.subTest(environment):
@@ -60,6 +69,46 @@ class DatabasesTest(CliTest):
     def test_more_safety_in_the_file_of_a_new_cluster_keeps_the_log(self):
         self.start(LOGS, "--config", self.folder_file("eddy.toml", b'[bucket."redis:0"]\ndurability = "sync"\n'))
         self.assertGreater(self.redis.ask("EDDY.LOCK", "lock", 100), 0)
+
+    def test_a_file_that_rules_out_a_log_starts_with_a_warning(self):
+        path = self.folder_file("regions.toml", b'[bootstrap]\ndatabases = "linearizable"\n[bucket."redis:1"]\nw_regions = 2\n')
+        self.start({}, "--config", path)
+        self.assertIn("no replicated log for redis:1,", self.node.log())
+        checked = self.run_ctl("config", "check", path, node=False)
+        self.assertEqual(checked.returncode, OK, checked)
+        self.assertIn(b"no replicated log for redis:1,", checked.stderr)
+
+    def test_the_node_keeps_the_log_for_any_caller(self):
+        self.start(LOGS)
+        for number, value in enumerate(({"durability": "sync"}, {"sloppy": False}, {"w": 3}, {"pw": "2"})):
+            self.assertEqual(self.send(f"redis:{number}", value, [f"redis:{number}"]), {**value, "log": True})
+        for number, value in enumerate(({"w": 1}, {"consistency": "linearizable"}, {"w": 3, "log": False}), start=4):
+            self.assertEqual(self.send(f"redis:{number}", value, [f"redis:{number}"]), value)
+        with self.assertRaisesRegex(AssertionError, "would lose its replicated log"):
+            self.send("redis:9", {"w_regions": 2}, ["redis:9"])
+
+    def test_restored_and_stored_settings_keep_their_meaning(self):
+        self.start(LOGS)
+        for database, by in (("redis:1", "restore, ann@desk"), ("redis:2", "restore 0123abcd, ann@desk")):
+            self.assertEqual(self.send(database, {"w": 3}, [database], by), {"w": 3})
+            self.assertEqual(self.send(database, {"w": 3, "r": 3}, [database]), {"w": 3, "r": 3})
+
+    def test_the_node_reopens_a_dropped_redis_for_any_caller(self):
+        self.start(LOGS)
+        self.send("redis", {"log_databases": True, "closed": True})
+        self.assertEqual(self.send("redis", None, ["redis"]), {"log_databases": True})
+        self.ctl("put", "user", "ada", "--bucket", "redis")
+
+    def test_the_node_protects_only_the_databases_in_use_for_any_caller(self):
+        self.start({})
+        self.send("redis", {"r": 1})
+        self.assertIsNone(self.send("redis", None, ["redis"]))
+        self.redis.ask("RPUSH", "jobs", 1)
+        self.redis.ask("LPOP", "jobs")
+        self.send("redis", {"ttl_ms": 60000})
+        values = self.node.admin("settings.show")["values"]
+        self.assertEqual(values["bucket/redis:0"]["value"], {"ttl_ms": 0})
+        self.assertNotIn("bucket/redis:1", values)
 
 
 if __name__ == "__main__":

@@ -168,13 +168,16 @@ ExitCode Check(const GlobalOptions& global, const std::string& file) {
   const Output& output = global.output;
   const auto ended = RunToEnd({NeighbourEddyd(), "--check-config", "--config", file});
   if (!ended) return output.Fail(ended.error());
+  std::istringstream said(ended->out);
   if (ended->exit_code != 0) {
-    std::istringstream said(ended->out);
     std::string first;
     std::getline(said, first);
     std::vector<std::string> further;
     for (std::string line; std::getline(said, line);) further.push_back(line);
     return output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument), first, further);
+  }
+  for (std::string line; std::getline(said, line);) {
+    if (line.starts_with("warning: ")) output.Aside(line);
   }
   if (output.json()) {
     output.Json({{"good", true}});

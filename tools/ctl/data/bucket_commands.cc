@@ -32,7 +32,7 @@
 #include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
-#include "tools/ctl/data/database_guards.h"
+#include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
@@ -147,14 +147,11 @@ std::optional<ExitCode> ConfirmBucketChange(const Output& output, const BucketOp
   return std::nullopt;
 }
 
-Result<uint64_t> CommitBuckets(const GlobalOptions& global, const Json& settings,
-                               const Json& values, const std::vector<std::string>& unused) {
-  Json changes = Json::array();
-  for (const auto& [name, value] : values.items()) {
-    changes.push_back(
-        {{"name", name}, {"value", value}, {"seen", FindSetting(settings, name).version}});
-  }
-  // A node refuses a conversion while it holds hints or suspects a member, which soon passes.
+// Repeats `ask` if `values` give a database a log, because a node refuses that while it holds hints
+// or suspects a member, which soon passes.
+template <class Call>
+auto AskUntilConvertible(const GlobalOptions& global, const Json& settings, const Json& values,
+                         const Call& ask) {
   const BucketSettings before(BucketsAfter(settings));
   const BucketSettings after(BucketsAfter(settings, values));
   const bool converts = std::ranges::any_of(ColocatedDatabases(), [&](const std::string& database) {
@@ -162,9 +159,9 @@ Result<uint64_t> CommitBuckets(const GlobalOptions& global, const Json& settings
   });
   const auto end = std::chrono::steady_clock::now() + global.timeout;
   for (;; std::this_thread::sleep_for(kLookEvery)) {
-    auto version = ChangeSettings(global, changes, unused, Somebody());
-    const bool may_pass = converts && !version && version.error().code == Code::kUnavailable;
-    if (!may_pass || std::chrono::steady_clock::now() >= end) return version;
+    auto answer = ask();
+    const bool may_pass = converts && !answer && answer.error().code == Code::kUnavailable;
+    if (!may_pass || std::chrono::steady_clock::now() >= end) return answer;
   }
 }
 
@@ -180,9 +177,11 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     return output.Fail(known.error());
   }
   Json values = {{setting, wanted}};
-  std::vector<std::string> notes =
-      options.bucket == "redis" ? ProtectDatabases(global, settings, &values)
-                                : KeepLog(settings, options.bucket, options.creates, &values);
+  auto preview = AskUntilConvertible(global, settings, values, [&] {
+    return PreviewAmendments(global, settings, unused, &values);
+  });
+  if (!preview) return output.Fail(preview.error());
+  std::vector<std::string> notes = *std::move(preview);
   for (std::string& lost : SayLostLogs(settings, values)) notes.push_back(std::move(lost));
   const Json& properties = values.at(setting);
   std::vector<std::string> losses;
@@ -197,7 +196,6 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   const auto changes = [&](const char* key) {
     return properties.value(key, Json()) != seen.value.value(key, Json());
   };
-  // The plan also checks the change, so that nobody confirms one that is then refused.
   if (options.plan || !losses.empty() || ((changes("n") || changes("regions")) && unused.empty())) {
     auto plan = PlanSetting(global, setting, seen, properties, is_meant, unused);
     if (!plan) return output.Fail(plan.error());
@@ -226,7 +224,9 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   }
   const bool moves_keys = moves && (has_keys || !losses.empty());
   if (const auto ended = ConfirmBucketChange(output, options, moves_keys, losses)) return *ended;
-  const auto version = CommitBuckets(global, settings, values, unused);
+  const auto version = AskUntilConvertible(global, settings, values, [&] {
+    return ChangeSettings(global, ListOfChanges(settings, values), unused, Somebody());
+  });
   if (!version) return output.Fail(version.error());
   for (const std::string& note : notes) output.Aside(note);
   NoteLaterLosses(output, seen.value, properties);
@@ -340,8 +340,13 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   }
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
+  // Such a database is not called unused, or the node would take this for `bucket create`.
+  const bool is_linearizable_already =
+      !seen.there && !properties->contains("log") &&
+      properties->value("consistency", Json()) == "linearizable" &&
+      BucketSettings(BucketsAfter(*settings)).HasLog(options.bucket);
   std::vector<std::string> unused;
-  if (MayChangeConsistency(*settings, options)) {
+  if (!is_linearizable_already && MayChangeConsistency(*settings, options)) {
     auto vacant = VacantBuckets(global, *settings, options.bucket);
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);

@@ -15,8 +15,7 @@
 #include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
-#include "tools/ctl/data/database_guards.h"
-#include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/data/occupied_buckets.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
@@ -38,16 +37,6 @@ std::string SayDrop(const GlobalOptions& global, const Json& settings, const std
                                  : fmt::format("not counted ({})", usage.error().text);
   return fmt::format("This permanently deletes every key of bucket {} on all nodes: {}.",
                      Quoted(bucket), held);
-}
-
-// The properties that a dropped bucket keeps: none, unless the other Redis databases need them.
-Json PropertiesAfterDrop(const GlobalOptions& global, const Json& settings,
-                         const std::string& bucket) {
-  Json kept = FindSetting(settings, SettingOf(bucket)).value;
-  kept.erase("closed");
-  if (bucket != "redis" || kept.empty() || !DatabasesDependOnRedis(global, settings)) return {};
-  global.output.Note("The properties of redis stay, because other databases inherit them.");
-  return kept;
 }
 
 Status CheckHasNoTables(const GlobalOptions& global, const std::string& bucket) {
@@ -141,12 +130,11 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
   }
   // Keys have as many replicas as before, also when they are written again.
   seen = {.value = closed, .version = *version, .there = true};
-  const auto dropped = ChangeSetting(global, SettingOf(bucket), seen,
-                                     PropertiesAfterDrop(global, *settings, bucket), unused);
+  const auto dropped = ChangeSetting(global, SettingOf(bucket), seen, Json(), unused);
   if (!dropped) return unfinished(dropped.error());
-  // The nodes end the loss of a bucket by themselves only if it keeps no properties.
-  if (Status open = ReopenBuckets(global, {bucket}); !open) {
-    return output.Fail(open.error(), ExitCode::kPartial);
+  if (bucket == "redis" &&
+      FindSetting(AskSettings(global).value_or(Json()), SettingOf(bucket)).there) {
+    output.Note("The properties of redis stay, because other databases inherit them.");
   }
   if (output.json()) {
     output.Json({{"bucket", bucket}, {"version", *dropped}, {"keys_deleted", keys}});

@@ -103,26 +103,6 @@ std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucke
   return losses;
 }
 
-std::vector<std::string> PropertiesThatDeleteMore(const BucketSettings& before,
-                                                  const BucketSettings& after,
-                                                  const std::string& bucket) {
-  const auto is_tighter = [](uint64_t was, uint64_t is) {
-    return is != 0 && (was == 0 || is < was);
-  };
-  std::vector<std::string> names;
-  const uint64_t limit = SizeLimitOf(before, bucket);
-  if (is_tighter(limit, SizeLimitOf(after, bucket))) names.emplace_back("bytes_max");
-  if (limit != 0 && EvictionReachOf(after, bucket) > EvictionReachOf(before, bucket)) {
-    names.emplace_back("eviction");
-  }
-  if (is_tighter(before.NumberOf(bucket, "ttl_ms"), after.NumberOf(bucket, "ttl_ms"))) {
-    names.emplace_back("ttl_ms");
-  }
-  if (!before.LastWriterWins(bucket) && after.LastWriterWins(bucket))
-    names.emplace_back("conflict");
-  return names;
-}
-
 bool MayLoseData(const BucketChange& change) {
   constexpr BucketUsage kWorst{.keys = 1, .bytes = 1, .stored_bytes = UINT64_MAX, .siblings = 1};
   UsageByBucket usage = {{"", kWorst}, {"redis", kWorst}};

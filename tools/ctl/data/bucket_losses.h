@@ -34,11 +34,6 @@ struct BucketChange {
 // One sentence for each loss.
 std::vector<std::string> LossesOf(const BucketChange& change, const UsageByBucket& usage);
 
-// The properties by which the bucket would evict, expire or discard more values than before.
-std::vector<std::string> PropertiesThatDeleteMore(const BucketSettings& before,
-                                                  const BucketSettings& after,
-                                                  const std::string& bucket);
-
 // Whether there is any usage for which the change has a loss. If not, nothing needs to be counted.
 bool MayLoseData(const BucketChange& change);
 
