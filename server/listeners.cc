@@ -163,6 +163,9 @@ Listeners::Listeners(const ProcessContext& context, Options options)
     context_.log.Log(LogLevel::kWarning, text);
   };
   resp_clients_.sentinel().names.Configure(SplitNames(context.config.sentinel_names));
+  // A shorter script costs less to send each time than to look up.
+  constexpr size_t kNamedScriptBytesMin = 1024;
+  resp_clients_.named_script_bytes_min = kNamedScriptBytesMin;
   resp_clients_.sentinel().port = context.config.sentinel;
   resp_clients_.clients_max =
       std::min<size_t>(options_.clients_max, context.config.connections_max);
@@ -332,10 +335,6 @@ void Listeners::Follow(const cluster::Settings& settings) {
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
   resp_clients_.common_format = view.common_format;
-  // A shorter script costs less to send each time than to look up.
-  constexpr size_t kNamedScriptBytesMin = 1024;
-  resp_clients_.named_script_bytes_min =
-      view.common_format >= storage::kFormatOfLogs ? kNamedScriptBytesMin : SIZE_MAX;
 }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {

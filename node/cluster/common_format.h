@@ -20,7 +20,7 @@ class CommonFormat {
  public:
   explicit CommonFormat(std::string_view row);
 
-  // What a peer has said that it reads; 0: it runs 0.2.
+  // What a peer has said that it reads.
   void Note(NodeId peer, uint32_t format) { formats_[peer] = format; }
   // Call it when a peer was noted or the layout has changed.
   void Update(const ring::Layout& layout, NodeId self);

@@ -28,7 +28,7 @@ struct View {
   std::optional<ring::LayoutHistory> layouts;
   // Of the newest one.
   bool member = false;
-  // The newest disk format that every member reads; 0: not known, or a member runs 0.2. Whatever
+  // The newest disk format that every member reads; 0: not known. Whatever
   // an older version would not understand waits for this number.
   uint32_t common_format = 0;
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).

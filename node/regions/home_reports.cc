@@ -6,7 +6,7 @@
 namespace eddy::node {
 
 HomeSummary HomeSummary::Of(const wire::LagReply& reply, MonotonicTime asked_at) {
-  if (!reply.homes) return {.as_of = asked_at, .replaced_homes = reply.replaced_homes};
+  if (!reply.homes) return {};
   HomeSummary summary{.silent_regions = reply.homes->silent_regions};
   if (reply.homes->age) summary.as_of = asked_at - *reply.homes->age;
   for (const wire::HomeReport::Bucket& bucket : reply.homes->buckets) {
@@ -15,8 +15,7 @@ HomeSummary HomeSummary::Of(const wire::LagReply& reply, MonotonicTime asked_at)
   return summary;
 }
 
-std::optional<wire::HomeReport> HomeSummary::ToReport(MonotonicTime now) const {
-  if (replaced_homes) return std::nullopt;
+wire::HomeReport HomeSummary::ToReport(MonotonicTime now) const {
   wire::HomeReport report{.silent_regions = silent_regions};
   if (as_of != MonotonicTime::min()) report.age = now - as_of;
   for (const auto& [name_hash, use] : buckets) {
@@ -34,10 +33,6 @@ void HomeSummary::Join(const HomeSummary& other) {
   for (const auto& [bucket, use] : other.buckets) buckets[bucket].Join(use);
   as_of = std::min(as_of, other.as_of);
   silent_regions &= other.silent_regions;
-  if (other.replaced_homes) {
-    replaced_homes =
-        static_cast<ring::RegionMask>(replaced_homes.value_or(0) | *other.replaced_homes);
-  }
 }
 
 void HomeReports::Receive(MonotonicTime asked_at, PeerIndex from, const wire::LagReply& reply) {

@@ -35,13 +35,10 @@ struct HomeSummary {
   // Each node has reported at this time or later. The minimum: some node has not reported.
   MonotonicTime as_of = MonotonicTime::min();
   ring::RegionMask silent_regions = 0;  // as in VoteLease, at each of them
-  // Set if one of them runs version 0.2, which says only which homes it has replaced.
-  std::optional<ring::RegionMask> replaced_homes = {};
 
   // `asked_at`: when the request was sent.
   static HomeSummary Of(const wire::LagReply& reply, MonotonicTime asked_at);
-  // nullopt: it has to be told as version 0.2 does.
-  std::optional<wire::HomeReport> ToReport(MonotonicTime now) const;
+  wire::HomeReport ToReport(MonotonicTime now) const;
   HomeUse UseOf(uint64_t bucket) const;
   void Join(const HomeSummary& other);
 };

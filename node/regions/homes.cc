@@ -87,10 +87,6 @@ HomeUse Homes::UseIn(MonotonicTime now, ring::RegionId region, const Home& home)
   if (summary == nullptr) return {};
   HomeUse use = summary->UseOf(home.name_hash);
   if (is_own) use.Join(OwnUseOf(now, home));
-  if (home.order.size() > 1 && region == home.order[1] &&
-      ring::HasRegion(summary->replaced_homes.value_or(0), home.order[0])) {
-    use.roles |= HomeRole::kRuns;
-  }
   return use;
 }
 
@@ -113,7 +109,6 @@ void Homes::Answer(OpContext& context, PeerIndex from, const wire::LagRequest& r
   if (is_far && !vote_.speaks_for_region()) summary.as_of = MonotonicTime::min();
   reply->replaced_homes |= replaced();
   reply->homes = summary.ToReport(now);
-  if (!reply->homes) return;
   reply->homes->gives_vote = gives_vote;
   reply->homes->is_promoted = vote_.is_promoted();
 }

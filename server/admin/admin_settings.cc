@@ -10,7 +10,6 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "base/size_text.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/region_rename.h"
 #include "server/admin/replica_moves.h"
@@ -24,7 +23,6 @@
 #include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -95,49 +93,6 @@ Json ShowMade(const Settings::Made& made) {
           {"changes", std::move(changes)}};
 }
 
-// Version 0.2 reads "2MiB", but not "2mb".
-Json WithExactSize(Json bucket) {
-  const auto size = bucket.find("bytes_max");
-  if (size == bucket.end() || !size->is_string()) return bucket;
-  const auto text = size->get<std::string>();
-  const auto bytes = ParseTypedSize(text);
-  if (bytes && text != std::to_string(*bytes)) *size = SizeForNodes(*bytes);
-  return bucket;
-}
-
-// A node of version 0.2 would ignore all settings of buckets for a property that it does not know.
-Status CheckUpgraded(const ProcessSubject& process, const node::BucketTable& buckets) {
-  const uint32_t format = process.cluster.View().common_format;
-  const auto refuse = [](std::string_view what) {
-    return Fail(Code::kUnavailable,
-                fmt::format("nothing was changed: {} only when all members have reported version "
-                            "0.3 or later; 'eddyctl status' shows their versions",
-                            what));
-  };
-  const auto any_has = [](const node::BucketTable& table, auto has) {
-    return has(table.defaults()) ||
-           std::ranges::any_of(table.named(), [&](const auto& named) { return has(named.second); });
-  };
-  const auto has_log = [](const node::BucketProperties& bucket) { return bucket.log; };
-  if (format < storage::kFormatOfLogs && any_has(buckets, has_log) &&
-      !any_has(process.buckets, has_log)) {
-    return refuse("a database can get a replicated log");
-  }
-  if (format >= storage::kFormatOfNotes) return {};
-  if (any_has(buckets, [](const auto& bucket) { return bucket.eviction.has_value(); })) {
-    return refuse("an eviction policy can be set");
-  }
-  const auto needs_vote = [](const auto& bucket) {
-    return bucket.failover == node::Failover::kVote;
-  };
-  if (any_has(buckets, needs_vote) && !any_has(process.buckets, needs_vote)) {
-    return refuse("failover = vote can be set");
-  }
-  if (buckets.rename() && !process.buckets.rename())
-    return refuse("a region that buckets name can be renamed");
-  return {};
-}
-
 Result<SettingsChange> ReadChange(const Json& json) {
   if (!json.is_object()) return Fail(Code::kInvalidArgument, "a change must be a JSON object");
   if (Status ok = CheckAdminNames(json, {"name", "value", "seen"}); !ok) {
@@ -181,7 +136,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   if (of_users && std::ranges::any_of(change.name, [](unsigned char c) { return c <= ' '; })) {
     return Fail(Code::kInvalidArgument, "a user's name has no spaces or control characters");
   }
-  if (!wanted.is_null()) change.value = (of_buckets ? WithExactSize(wanted) : wanted).dump();
+  if (!wanted.is_null()) change.value = wanted.dump();
   const auto seen = NumberWithin(json, "seen", 0, UINT64_MAX);
   if (!seen) return std::unexpected(seen.error());
   change.seen = seen->value_or(0);
@@ -449,7 +404,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (Status ok = ReviewLostBuckets(settings, &order); !ok) return std::unexpected(ok.error());
   const auto amendments = ReviewDatabases(process, facts, &order);
   if (!amendments) return std::unexpected(amendments.error());
-  if (Status ok = ReviewAccessKeys(settings, process.cluster.View().common_format, &order); !ok) {
+  if (Status ok = ReviewAccessKeys(settings, &order); !ok) {
     return std::unexpected(ok.error());
   }
   const bool renames = ChangesRenamedRegion(order);
@@ -464,7 +419,6 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (!next) return std::unexpected(next.error());
   const auto buckets = BucketsOf(*next);
   if (!buckets) return std::unexpected(buckets.error());
-  if (Status ok = CheckUpgraded(process, *buckets); !ok) return std::unexpected(ok.error());
   if (Status ok = CheckTables(process, *next, *buckets, &unused); !ok) {
     return std::unexpected(ok.error());
   }

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/table_definition.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -44,12 +43,6 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
   const auto was_dropped = [&](uint64_t id) { return before.Contains(id); };
   if (after.next_id < before.next_id || std::ranges::any_of(after.live, was_dropped)) {
     return Fail(Code::kInvalidArgument, "the id of a deleted table or index cannot be used again");
-  }
-  if (before.next_id == 1 && next.Find(insight::kTableIdsSetting) != nullptr &&
-      process.cluster.View().common_format < storage::kFormatOfTables) {
-    return Fail(Code::kUnavailable,
-                "nothing was changed: tables can be created only when all members have reported "
-                "version 0.3 or later; 'eddyctl status' shows their versions");
   }
   size_t count = 0;
   for (const auto& [name, value] : next.values()) {

@@ -8,7 +8,6 @@
 
 #include "base/text.h"
 #include "server/auth/authority.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -51,16 +50,9 @@ nlohmann::ordered_json ShowAccessKey(std::string_view value) {
   return {{"user", AccessKey::Decode(value).value_or(AccessKey()).user}};
 }
 
-Status ReviewAccessKeys(const cluster::Settings& settings, uint32_t common_format,
-                        cluster::SettingsOrder* order) {
+Status ReviewAccessKeys(const cluster::Settings& settings, cluster::SettingsOrder* order) {
   for (const auto& [name, value, seen] : order->changes) {
     if (!value || !name.starts_with(kAccessKeyPrefixName)) continue;
-    // An older node would show the secret in settings.show.
-    if (common_format < storage::kFormatOfTables) {
-      return Fail(Code::kUnavailable,
-                  "nothing was changed: access keys can be added only when all members have "
-                  "reported a version with tables; 'eddyctl status' shows their versions");
-    }
     const std::string_view id = std::string_view(name).substr(kAccessKeyPrefixName.size());
     if (Status ok = CheckAccessKey(settings, *order, id, *value); !ok) return ok;
   }

@@ -1,7 +1,6 @@
 // The rules for the settings `access_key/ID` (server/auth/authority.h).
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
 #include <nlohmann/json_fwd.hpp>
@@ -15,8 +14,7 @@ namespace eddy::server {
 nlohmann::ordered_json ShowAccessKey(std::string_view value);
 
 // Checks the keys that the order sets, and adds to it the removal of the keys of each user that it
-// removes. `common_format`: the newest disk format that all members can read.
-Status ReviewAccessKeys(const cluster::Settings& settings, uint32_t common_format,
-                        cluster::SettingsOrder* order);
+// removes.
+Status ReviewAccessKeys(const cluster::Settings& settings, cluster::SettingsOrder* order);
 
 }  // namespace eddy::server

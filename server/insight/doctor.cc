@@ -169,12 +169,13 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
   for (const auto& [software, names] : nodes) {
     if (wire::IsTooOldToJoin(software)) too_old.insert(too_old.end(), names.begin(), names.end());
   }
-  const auto refuses_them = [](const std::string& software) {
-    return !wire::IsTooOldToJoin(software) && !software.starts_with("eddyd 0.2.");
+  const auto refuses_them = [&](const std::string& software) {
+    if (software.starts_with("eddyd 0.3.")) return nodes.begin()->first.starts_with("eddyd 0.1.");
+    return !wire::IsTooOldToJoin(software);
   };
   if (!too_old.empty() && std::ranges::any_of(nodes | std::views::keys, refuses_them)) {
-    diagnosis->Problem(fmt::format("{} {} 0.1, which the newer nodes refuse", Listed(too_old),
-                                   too_old.size() == 1 ? "runs" : "run"),
+    diagnosis->Problem(fmt::format("{} {} a version before 0.3, which the newer nodes refuse",
+                                   Listed(too_old), too_old.size() == 1 ? "runs" : "run"),
                        {"{}", wire::kUpgradeAdvice});
   } else if (nodes.size() > 1) {
     std::vector<std::string> parts;

@@ -50,8 +50,8 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
                             own.node_name));
   }
   if (wire::IsTooOldToJoin(theirs.software)) {
-    return Fail(Code::kUnsupported,
-                fmt::format("{} runs 0.1: {}", theirs.node_name, wire::kUpgradeAdvice));
+    return Fail(Code::kUnsupported, fmt::format("{} runs a version before 0.3: {}",
+                                                theirs.node_name, wire::kUpgradeAdvice));
   }
   if (FoundedApart(own, theirs)) {
     return Fail(Code::kWrongCluster,

@@ -130,7 +130,7 @@ class RespClients {
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> logged_databases;
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   uint32_t common_format = 0;                         // as in cluster::View
-  // Scripts from this size on are sent to their key leader by name, which version 0.2 refuses.
+  // Scripts from this size on are sent to their key leader by name.
   size_t named_script_bytes_min = SIZE_MAX;
   size_t clients_max = 0;  // of one port, for INFO
 

@@ -136,7 +136,7 @@ class DataSet:
             del self.buckets["sessions"]["bytes_max"]
             del self.buckets["sessions"]["eviction"]
         self.values = []
-        self.tables = []  # none while a node has an earlier version
+        self.tables = []  # none while a node has a version before 0.3
         self.absent = []  # (bucket, key) of other keys that were written once and must not exist
         self.transactions = 0
         self.verifications = 0
@@ -182,13 +182,13 @@ class DataSet:
 
     def write(self, deployment):
         """Everything but unfinished transactions, which the first read would finish: see transactions.interrupt()."""
-        if not deployment.is_current():
+        if not deployment.has_logs_and_tables():
             del self.buckets["redis:4"]
             self.values = [value for value in self.values if value.bucket != "redis:4"]
         self.write_settings(deployment)
         values, self.values = self.values, []
         self.add(deployment, values)
-        if deployment.is_current():
+        if deployment.has_logs_and_tables():
             self.add_tables(deployment)
         transactions.finish(deployment, self)
         self.close_buckets(deployment)

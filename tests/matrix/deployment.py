@@ -18,6 +18,7 @@ from harness import RespError, wait_until  # noqa: E402
 
 SECONDS = 120
 CORE_PORT_STEP = 100
+OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
 ONE_REGION = ("",) * 3
 
 
@@ -128,12 +129,12 @@ class Deployment:
         node.start(*flags)
 
     def has_standalone_port(self):
-        """Version 0.1 has none, so no earlier release is given one."""
-        return self.is_current()
+        """Version 0.1 has none, and 0.2 is given none either."""
+        return self.has_logs_and_tables()
 
-    def is_current(self):
-        """Whether nodes start with this version."""
-        return self.cluster.eddyd == harness.EDDYD
+    def has_logs_and_tables(self):
+        """Whether nodes start with this version or the previous release."""
+        return self.cluster.eddyd in (harness.EDDYD, os.path.join(OLD_PROGRAMS or harness.BIN, "eddyd"))
 
     def restart(self, node):
         """An orderly restart, which applies the current programs and settings."""

@@ -1,5 +1,5 @@
-"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release, and
-EDDY_OLDEST_BIN that of version 0.1."""
+"""The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release,
+EDDY_OLDER_BIN that of version 0.2, and EDDY_OLDEST_BIN that of version 0.1."""
 
 import os
 import unittest
@@ -7,11 +7,11 @@ import unittest
 import operations
 import transactions
 from data_set import DataSet
-from deployment import Deployment, harness
+from deployment import OLD_PROGRAMS, Deployment, harness
 from operations import OPERATIONS
 from values import TWO_CHUNK_LEVELS, Hash, SortedSet
 
-OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
+OLDER_PROGRAMS = os.environ.get("EDDY_OLDER_BIN")
 OLDEST_PROGRAMS = os.environ.get("EDDY_OLDEST_BIN")
 
 
@@ -58,6 +58,15 @@ class UpgradeTest(MatrixCase):
 
     def test_a_backup_of_the_previous_release_restores(self):
         operations.run_chain(*self.deploy(OLD_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
+
+
+@unittest.skipUnless(OLDER_PROGRAMS, "EDDY_OLDER_BIN does not name the programs of version 0.2")
+class OlderReleaseTest(MatrixCase):
+    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
+        operations.run_chain(*self.deploy(OLDER_PROGRAMS), [transactions.interrupt, operations.upgrade_together])
+
+    def test_its_backup_restores(self):
+        operations.run_chain(*self.deploy(OLDER_PROGRAMS), [transactions.interrupt, operations.backup_and_restore])
 
 
 @unittest.skipUnless(OLDEST_PROGRAMS, "EDDY_OLDEST_BIN does not name the programs of version 0.1")

@@ -249,13 +249,13 @@ def tls(deployment, data):
 
 
 def upgrade_together(deployment, data):
-    """For a deployment of version 0.1: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
+    """For a deployment of version 0.1 or 0.2: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
     deployment.cluster.eddyd, deployment.eddyctl = harness.EDDYD, harness.EDDYCTL
     first = deployment.nodes[0]
     assert first.stop() == harness.STOPPED, first.log()
     deployment.launch(first)
-    advice = "upgrade every node to 0.2 first, or stop all nodes and upgrade them together"
-    wait_until(lambda: f"n2 runs 0.1: {advice}" in first.log(), "the refusal")
+    advice = "upgrade every node to 0.3 first, one release at a time, or stop all nodes and upgrade them together"
+    wait_until(lambda: f"n2 runs a version before 0.3: {advice}" in first.log(), "the refusal")
     wait_until(lambda: advice in " ".join(deployment.run("doctor", node=first).stdout.split()), "doctor to give the advice")
     for node in deployment.nodes:
         assert node.stop() == harness.STOPPED, node.log()
@@ -274,5 +274,4 @@ def rolling_upgrade(deployment, data):
         deployment.ctl("hints", "wait")
         verify(deployment, data)
     deployment.eddyctl = harness.EDDYCTL
-    data.add_tables(deployment)
     verify(deployment, data)

@@ -338,14 +338,16 @@ TEST_F(PeerTransportTest, RefusesANodeOfAnotherClusterAndBothSidesSayWhy) {
   EXPECT_TRUE(foreign->up.empty());
 }
 
-TEST_F(PeerTransportTest, RefusesAPeerOfTheFirstVersionAndNamesTheWayForward) {
+TEST_F(PeerTransportTest, RefusesAPeerThatIsTooOldAndNamesTheWayForward) {
   PeerOptions old;
-  old.hello.software = "eddyd 0.1.0+8c54374";
+  EXPECT_TRUE(wire::IsTooOldToJoin("eddyd 0.1.0+8c54374"));
+  EXPECT_FALSE(wire::IsTooOldToJoin("eddyd 0.3.0+d5a3df8"));
+  old.hello.software = "eddyd 0.2.0+7bfe9be";
   for (const size_t self : {0u, 1u}) {  // the one that dials, and the one that is dialled
     Peer* current = Start(self);
     Peer* other = Start(1 - self, old);
     ASSERT_TRUE(loop_.Until([&] { return current->transport->counters().refusals > 0; }));
-    EXPECT_THAT(current->log.all, HasSubstr("runs 0.1: upgrade every node to 0.2 first"));
+    EXPECT_THAT(current->log.all, HasSubstr("before 0.3: upgrade every node to 0.3 first"));
     EXPECT_TRUE(current->up.empty());
     Stop(current);
     Stop(other);

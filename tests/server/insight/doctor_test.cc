@@ -264,10 +264,10 @@ TEST(Doctor, TellsTheTwoReleasesOfOneVersionApart) {
 
 TEST(Doctor, SaysHowToUpgradeANodeThatTheOthersRefuse) {
   auto nodes = GoodNodes();
-  nodes[1].view.status->software = "eddyd 0.1.0";
+  nodes[1].view.status->software = "eddyd 0.2.0";
   Weight worst = Weight::kGood;
   EXPECT_THAT(Complaints(nodes, "versions", &worst),
-              HasSubstr("n2 runs 0.1, which the newer nodes refuse"));
+              HasSubstr("n2 runs a version before 0.3, which the newer nodes refuse"));
   EXPECT_EQ(worst, Weight::kProblem);
 }
 
