@@ -38,7 +38,7 @@ eddy_library(eddy_tools
           backup/store/directory_store.cc backup/store/encryption.cc backup/store/s3_client.cc backup/store/s3_config.cc
           backup/store/s3_signature.cc
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
-          backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/value_summary.cc
+          backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/restore_lease.cc backup/value_summary.cc
   LINKS eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)

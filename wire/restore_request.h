@@ -1,11 +1,16 @@
 // What a restore asks of a node besides a plain RestoreAction (docs/reference/protocol.md). Pure.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <variant>
 
+#include "base/ids.h"
+#include "base/time.h"
 #include "base/words.h"
 #include "model/record/causal_context.h"
 #include "model/record/seen.h"
@@ -36,6 +41,23 @@ inline void MakeOrdinaryRead(GetAction* get) {
 // kConflict if it shows a value that `context` does not cover. Older nodes ignore the condition.
 inline std::string RestoreCondition(const lattice::CausalContext& context) {
   return lattice::Seen{.context = context, .there = {}}.Encode();
+}
+
+// A restore holds a lease on a large linearizable collection until all its chunks are stored, and
+// the key's leader refuses clients meanwhile (tools/backup/restore_lease.h). The lease is this
+// actor's last dot in the key's context. An odd counter is twice the end of the lease in
+// milliseconds, plus one. An even counter says that the restore was completed.
+inline constexpr ActorId kRestoreLeaseActor{.high = 0, .low = 3};
+
+// nullopt: no restore of the key is unfinished.
+inline std::optional<WallTime> RestoreLeaseEnd(const lattice::CausalContext& context) {
+  const uint64_t last = context.LastOf(kRestoreLeaseActor).last;
+  if (last % 2 == 0) return std::nullopt;
+  return WallTime(std::chrono::milliseconds(static_cast<int64_t>(last / 2)));
+}
+
+inline bool IsBeingRestored(const lattice::CausalContext& context, WallTime now) {
+  return RestoreLeaseEnd(context).value_or(now) > now;
 }
 
 }  // namespace eddy::wire

@@ -105,6 +105,7 @@ Result<types::Overlay::Records> ProgramEvaluator::OpenRecords(OpContext& context
     if (key.large || (run.coordination().one_order ? storage::HasVotedChunks(key.opened.record)
                                                    : chunks_.IsLarge(key.opened.record))) {
       chunks_.Open(context, run, &key);
+      if (key.large->is_being_restored) return std::unexpected(KeyIsBeingRestored());
       continue;
     }
     auto record = storage::DecodeRecord(key.opened.record);

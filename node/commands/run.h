@@ -33,6 +33,10 @@ class Commit;
 inline constexpr std::string_view kCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot";
 
+inline Error KeyIsBeingRestored() {
+  return {Code::kBusy, "the key is being restored from a backup; try again"};
+}
+
 // A key with chunks (model/types/chunks/chunks.h), as far as a run has read and changed it.
 struct LargeKey {
   using Records = std::map<std::string, std::string, std::less<>>;  // encoded, by chunk
@@ -45,6 +49,8 @@ struct LargeKey {
   Records tombstones = {};  // what the chunks of an ended collection are to become
   std::string last_cleared = {};
   bool written = false;  // its changes are on their way
+  // It refuses clients (wire/restore_request.h).
+  bool is_being_restored = false;
   // Of the commands in one types::kSeveral that have run so far.
   std::vector<std::string> replies = {};
   size_t reply_bytes = 0;

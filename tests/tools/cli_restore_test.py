@@ -9,6 +9,7 @@ import unittest
 from cli_case import EDDYCTL, OK, PARTIAL, USAGE, CliTest, Cluster, wait_until
 
 import restore_data as data  # cli_case has put its folder on the path
+from harness import RespError
 
 LOGGED, VOTED, EVENTUAL = ("log=true",), ("consistency=linearizable",), ("consistency=eventual",)
 SIZES = {":small": 3, ":large": data.LARGE}
@@ -104,16 +105,21 @@ class LiveKeysTest(CliTest):
                 self.assertEqual(self.paste(self.run_ctl(*self.words).stderr), OK)
                 self.assert_filled()
 
-    def test_an_interrupted_large_collection_is_completed(self):
+    def test_an_interrupted_large_collection_refuses_clients_until_it_is_completed(self):
         for number, flags in ((6, ()), (6, ("--over-deletes",)), (7, ()), (7, ("--over-deletes",))):
             with self.subTest(self.DATABASES[number], flags=flags):
                 self.select(number)
                 self.redis.ask("DEL", "jobs")
                 with self.start_restore("--rate", "2", *flags) as process:
-                    wait_until(lambda: self.redis.ask("LLEN", "jobs"), "the first jobs")
+                    wait_until(lambda: self.redis.ask("KEYS", "*"), "the first jobs")
                     process.send_signal(signal.SIGINT)
+                for command in (("RPUSH", "jobs", "new"), ("LLEN", "jobs"), ("DEL", "jobs"), ("SET", "jobs", "text"),
+                                ("EVAL", "return redis.call('LPOP', KEYS[1])", 1, "jobs")):
+                    with self.assertRaisesRegex(RespError, "is being restored"):
+                        self.redis.ask(*command)
                 self.assertEqual(self.restore(*flags), {"restored": 1})
                 self.assertTrue(self.redis.ask("LRANGE", "jobs", 0, -1) == [b"%d" % job for job in range(2000)])
+                self.assertEqual(self.redis.ask("TTL", "jobs"), -1)
 
     def test_a_counter_that_is_created_during_the_restore_is_not_added_to(self):
         for number in (8, 9):

@@ -16,6 +16,8 @@
 #include "tests/model/record/generators.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
+#include "wire/context_token.h"
+#include "wire/restore_request.h"
 
 namespace eddy::tools {
 namespace {
@@ -169,6 +171,75 @@ TEST_F(RestoreTest, ALargeCollectionCountsOnceAndOnlyWithAllItsChunks) {
   EXPECT_EQ(restore.counts().back, 1u);
   EXPECT_EQ(restore.counts().failed, 1u);
   EXPECT_EQ(restore.first_failed(), PartOfLargeSet(2, "", true).key);
+}
+
+// A cluster with one linearizable key, of which it stores only the key's own record.
+class LeasedRestoreTest : public ::testing::Test {
+ protected:
+  static constexpr WallTime kExpiry{std::chrono::hours(24)};
+
+  Restore Make() {
+    BucketSettings::Own buckets;
+    buckets["b"]["consistency"] = R"("linearizable")";
+    return Restore(
+        {.buckets_now = BucketSettings(buckets), .now = [this] { return now_; }},
+        [this](const wire::ClientRequest& request, Restore::Done done) { done(Serve(request)); },
+        [](const std::string&, const Error&) {});
+  }
+  static BackupRecord Head() {
+    BackupRecord head = PartOfLargeSet(1, "", true);
+    head.record.Put(
+        {}, {.dot = {{2, 2}, 1}, .timestamp = {}, .expires_at = kExpiry, .value = "", .field = "e"},
+        {});
+    return head;
+  }
+  wire::ClientReply Serve(const wire::ClientRequest& request) {
+    wire::ClientReply reply;
+    if (const auto* const write = std::get_if<wire::RestoreAction>(&request.action)) {
+      if (write->chunk.empty()) own_.Join(*storage::DecodeRecord(write->record));
+      EXPECT_TRUE(write->chunk.empty() || IsLeased()) << "a chunk has reached a live key";
+    } else if (!own_.empty()) {
+      reply.context = wire::EncodeContextToken(own_.context(), "b", "k");
+      if (ExistsAt(now_)) reply.siblings.emplace_back().left_out_bytes = 1U;
+    }
+    return reply;
+  }
+  bool IsLeased() const { return wire::IsBeingRestored(own_.context(), now_); }
+  bool ExistsAt(WallTime time) const { return TypeShown(own_, time) != types::Type::kNone; }
+  void ExpectCompleted(const Restore& restore) const {
+    EXPECT_EQ(restore.counts().back, 1u);
+    EXPECT_FALSE(IsLeased());
+    EXPECT_TRUE(ExistsAt(kExpiry - std::chrono::seconds(1)));
+    EXPECT_FALSE(ExistsAt(kExpiry));
+  }
+
+  WallTime now_{std::chrono::hours(1)};
+  Record own_;
+};
+
+TEST_F(LeasedRestoreTest, ASlowRestoreKeepsClientsOutUntilItsLastChunk) {
+  Restore restore = Make();
+  restore.Take(Head());
+  for (const char chunk : {'a', 'b', 'c', 'd'}) {
+    now_ += std::chrono::seconds(40);
+    restore.Take(PartOfLargeSet(1, std::string(1, chunk), chunk != 'd'));
+  }
+  ExpectCompleted(restore);
+}
+
+TEST_F(LeasedRestoreTest, AStalledRestoreLeavesNoKeyAndTheNextOneSucceeds) {
+  Restore stalled = Make();
+  stalled.Take(Head());
+  now_ += std::chrono::minutes(2);
+  stalled.Take(PartOfLargeSet(1, "a", false));
+  EXPECT_EQ(stalled.counts().failed, 1u);
+  EXPECT_FALSE(IsLeased());
+  EXPECT_FALSE(ExistsAt(now_));
+
+  Restore next = Make();
+  next.Take(Head());
+  next.Take(PartOfLargeSet(1, "a", false));
+  ExpectCompleted(next);
 }
 
 TEST(Restore, ReplacesTheMarkThatAnIndexQueryHasLeftForAnAbsentItem) {

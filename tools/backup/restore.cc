@@ -17,7 +17,6 @@
 #include "storage/voted/chunk_log.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
-#include "tools/backup/unfinished_restore.h"
 #include "wire/context_token.h"
 #include "wire/restore_request.h"
 
@@ -55,6 +54,12 @@ Error WrittenDuringRestore() {
   return {Code::kConflict,
           "a client wrote to the key while it was being restored: stop that client, and restore "
           "again with --overwrite"};
+}
+
+Error RestoreWasCutShort() {
+  return {Code::kTimeout,
+          "an unfinished restore of the key cannot be continued: restore again in two minutes, "
+          "when its remains have expired"};
 }
 
 // What the cluster holds of a key, as far as the reply shows it.
@@ -191,6 +196,10 @@ bool Restore::RefusesClients(const Work& work) const {
   return work.rules.is_item || IsRefusedAsLost(options_.lost, work.bucket, work.client_key);
 }
 
+bool Restore::NeedsLease(const Work& work) const {
+  return work.large && work.rules.linearizable && !RefusesClients(work);
+}
+
 std::string Restore::WordsOfRead(const Work& work, std::string_view command) const {
   std::vector<std::string_view> words;
   if (RefusesClients(work)) words.push_back(wire::kRestoreRead);
@@ -211,13 +220,14 @@ void Restore::Read(const WorkPointer& work, Detail detail, TakeFound take) {
           return Read(work, Detail::kOutline, std::move(then));
         }
         if (reply.error) return then(std::unexpected(*reply.error));
-        if (detail == Detail::kWholeIfCheap && !reply.siblings.empty() &&
-            reply.siblings.front().left_out_bytes.value_or(0) <= kCheapBytesMax) {
-          return Read(work, Detail::kWhole, std::move(then));
-        }
         const auto context =
             wire::DecodeContextToken(reply.context, work->bucket, work->client_key);
         if (!context) return then(std::unexpected(context.error()));
+        if (detail == Detail::kWholeIfCheap && !wire::IsBeingRestored(*context, Now()) &&
+            !reply.siblings.empty() &&
+            reply.siblings.front().left_out_bytes.value_or(0) <= kCheapBytesMax) {
+          return Read(work, Detail::kWhole, std::move(then));
+        }
         const bool shows_text = !reply.siblings.empty() && !reply.siblings.front().left_out_bytes;
         Found found{.context = *context,
                     .is_large = types::ChunkLevels(*context) > 0 && !shows_text};
@@ -227,7 +237,6 @@ void Restore::Read(const WorkPointer& work, Detail detail, TakeFound take) {
           found.record = *std::move(record);
         }
         if (!reply.siblings.empty()) {
-          found.written_at = reply.siblings.front().timestamp;
           found.value = outline ? ValueSummary(reply.siblings.front())
                                 : ValueSummary(found.record->siblings(), Now());
         }
@@ -249,9 +258,10 @@ void Restore::Look(const WorkPointer& work) {
     }
     const bool is_large = work->large || found->is_large;
     if (!is_large && found->record) return Compare(work, *found->record);
-    work->before = found->value;
+    work->there = found->context;
     work->read_back = work->rules.linearizable;
-    if (Resume(work, *found)) return;
+    if (NeedsLease(*work) && wire::IsBeingRestored(work->there, Now())) return Resume(work);
+    work->before = found->value;
     if (!found->value) return CompareAbsent(work, found->context);
     if (!is_large && found->context == work->record.context())
       return Skip(work, KeyOutcome::kEqual);
@@ -281,9 +291,10 @@ void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContex
   if (there.empty()) return Write(work, KeyOutcome::kRestored);
   // What has ended there is another value, which must not show again as a part of this one.
   const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
-  if (options_.over_deletes || is_unrelated) return Undelete(work, there);
+  const bool has_lease_expired = NeedsLease(*work) && wire::RestoreLeaseEnd(there).has_value();
+  if (options_.over_deletes || is_unrelated || has_lease_expired) return Undelete(work, there);
   const bool is_deleted = work->rules.linearizable || HasSeenAllOf(there, work->record);
-  if (is_deleted && TypeShown(work->record, Now()) != Type::kNone) {
+  if (is_deleted && (NeedsLease(*work) || TypeShown(work->record, Now()) != Type::kNone)) {
     return Skip(work, KeyOutcome::kDeleted);
   }
   // Some of it may have been deleted; or an interrupted restore stored none of its chunks yet.
@@ -320,38 +331,25 @@ void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalConte
   });
 }
 
-// Writes only to an earlier state of the backup's value, or to what an interrupted restore left.
+// Writes only to a lost key, where an earlier restore has left a part or an earlier state of the
+// backup's value. Any other key could be changed by a client between two chunks.
 void Restore::CompareLinearizable(const WorkPointer& work, const lattice::CausalContext& there) {
   const lattice::CausalContext& saved = work->record.context();
-  if (options_.buckets_now.HasLog(work->bucket) && there.Covers(saved)) {
-    return Skip(work, KeyOutcome::kNewer);
+  if (!RefusesClients(*work)) return Skip(work, KeyOutcome::kNewer);
+  if (!there.Covers(saved)) {
+    return IsChangedSince(saved, there) ? Skip(work, KeyOutcome::kNewer)
+                                        : Write(work, KeyOutcome::kNewer);
   }
+  work->outcome = KeyOutcome::kNewer;
   work->undelete = UndeleteOf(work->record, there);
-  if (work->undelete > 0) {
-    // The condition of the write fails if a client has changed the key since.
-    work->record = UndeletedRecord(work->record, work->undelete);
-    return Write(work, KeyOutcome::kNewer);
-  }
-  IsChangedSince(saved, there) ? Skip(work, KeyOutcome::kNewer) : Write(work, KeyOutcome::kNewer);
+  Decide(work, Chunks::kSent);
 }
 
-bool Restore::Resume(const WorkPointer& work, const Found& there) {
-  const std::optional<WallTime> began = UnfinishedRestoreIn(there.context);
-  const bool is_replaced = options_.overwrite && !RefusesClients(*work);
-  if (!began || !work->large || !options_.buckets_now.HasLog(work->bucket) || is_replaced ||
-      options_.dry_run || !there.context.Covers(work->record.context())) {
-    return false;
-  }
-  const bool is_as_left =
-      there.value ? there.written_at != Timestamp() && there.written_at.wall() < *began
-                  : !options_.over_deletes && TypeShown(work->record, Now()) == Type::kNone;
-  if (!is_as_left) return false;
-  work->outcome = KeyOutcome::kNewer;
-  work->undelete = UndeleteOf(work->record, there.context);
-  work->written = there.context;
-  work->is_unfinished = true;
-  Decide(work, Chunks::kSent);
-  return true;
+void Restore::Resume(const WorkPointer& work) {
+  if (!work->there.Covers(work->record.context())) return Refuse(work, RestoreWasCutShort());
+  work->undelete = UndeleteOf(work->record, work->there);
+  if (work->undelete > 0) work->record = UndeletedRecord(work->record, work->undelete);
+  Write(work, KeyOutcome::kRestored);
 }
 
 void Restore::Clear(const WorkPointer& work) {
@@ -396,12 +394,16 @@ void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& th
 void Restore::Write(const WorkPointer& work, std::optional<KeyOutcome> outcome) {
   if (options_.dry_run) return Skip(work, outcome);
   work->outcome = outcome;
-  work->is_unfinished = work->large && options_.buckets_now.HasLog(work->bucket);
-  if (work->is_unfinished) work->record.Delete(BeginOfRestore(work->record.context(), Now()));
-  work->written = work->record.context();
+  const WallTime now = Now();
+  if (NeedsLease(*work)) work->lease.emplace(&work->record, work->there, now, options_.deadline);
+  // A lease that is taken over has kept the clients out.
+  if (work->rules.linearizable && !wire::IsBeingRestored(work->there, now)) {
+    work->condition = wire::RestoreCondition(work->record.context());
+  }
   std::vector<std::string> parts = PartsToSend(work->record, options_.part_bytes_max);
   const bool is_atomic = parts.size() == 1;
   SendParts(work, {}, std::move(parts), [this, work, is_atomic] {
+    if (!work->error && work->lease) work->lease->Confirm(work->record.context());
     if (!work->error || work->error->code != Code::kConflict) return Decide(work, Chunks::kSent);
     work->error.reset();
     if (work->is_tombstone) return Skip(work, std::nullopt);
@@ -412,7 +414,8 @@ void Restore::Write(const WorkPointer& work, std::optional<KeyOutcome> outcome) 
 
 void Restore::Skip(const WorkPointer& work, std::optional<KeyOutcome> outcome) {
   work->outcome = outcome;
-  work->read_back = work->is_unfinished = false;
+  work->read_back = false;
+  work->lease.reset();
   Decide(work, Chunks::kSkipped);
 }
 
@@ -434,12 +437,26 @@ void Restore::SendChunk(const WorkPointer& work, BackupRecord chunk) {
   if (work->undelete > 0) chunk.record = UndeletedRecord(chunk.record, work->undelete);
   SendParts(work, std::string(storage::ChunkIn(chunk.key)),
             PartsToSend(chunk.record, options_.part_bytes_max),
-            [this, work, bytes] { Close(work, bytes); });
+            [this, work, bytes] { RenewLease(work, [this, work, bytes] { Close(work, bytes); }); });
+}
+
+void Restore::RenewLease(const WorkPointer& work, Then then) {
+  const auto renewal = work->lease ? work->lease->RenewIfDue(Now()) : std::nullopt;
+  if (!renewal) return then();
+  SendParts(work, {}, {storage::EncodeRecord(*renewal)},
+            [work, stored = renewal->context(), next = std::move(then)]() mutable {
+              if (!work->error) work->lease->Confirm(stored);
+              next();
+            });
 }
 
 void Restore::SendParts(const WorkPointer& work, std::string chunk, std::vector<std::string> parts,
                         Then then) {
   if (parts.empty() || work->error) return then();
+  if (work->lease && !work->lease->AllowsRequestAt(Now())) {
+    work->error = RestoreWasCutShort();
+    return then();
+  }
   wire::RestoreAction action{.record = std::move(parts.back()), .chunk = chunk};
   parts.pop_back();
   Ask(*work, std::move(action),
@@ -452,10 +469,12 @@ void Restore::SendParts(const WorkPointer& work, std::string chunk, std::vector<
 
 void Restore::Close(const WorkPointer& work, uint64_t bytes) {
   const bool is_last = work->open == 1 && !work->chunks_follow;
-  if (is_last && !work->error && std::exchange(work->is_unfinished, false)) {
-    const std::string end =
-        storage::EncodeRecord(*Record::FromParts(EndOfRestore(work->written), {}));
-    return SendParts(work, {}, {end}, [this, work, bytes] { Close(work, bytes); });
+  if (is_last && !work->error && work->lease) {
+    return SendParts(work, {}, {storage::EncodeRecord(work->lease->Release())},
+                     [this, work, bytes] {
+                       work->lease.reset();
+                       Close(work, bytes);
+                     });
   }
   if (is_last && !work->error && std::exchange(work->read_back, false) && !work->WasEqual()) {
     const Detail detail = work->before ? Detail::kWholeIfCheap : Detail::kOutline;
@@ -481,9 +500,6 @@ void Restore::JudgeWritten(Work* work, const Found& after) {
     work->outcome = KeyOutcome::kDeleted;
   } else if (after.value->Matches(work->saved)) {
     work->outcome = KeyOutcome::kRestored;
-  } else if (work->rules.linearizable && work->large && !work->before &&
-             IsChangedSince(work->written, after.context)) {
-    work->error = WrittenDuringRestore();
   }
 }
 
@@ -529,9 +545,7 @@ void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action
   request.deadline = options_.deadline;
   const bool is_own_record =
       work.chunks == Chunks::kUndecided && std::holds_alternative<wire::RestoreAction>(action);
-  if (is_own_record && work.rules.linearizable) {
-    request.seen = wire::RestoreCondition(work.written);
-  }
+  if (is_own_record) request.seen = work.condition;
   request.action = std::move(action);
   submit_(std::move(request), std::move(done));
 }

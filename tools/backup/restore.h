@@ -6,7 +6,8 @@
 // A linearizable key is written only if no client has given it a value since the read.
 //
 // A large collection is one key: its own record decides, and its chunks follow that decision. It
-// counts when the last of them is stored.
+// counts when the last of them is stored. A linearizable one is written only to an absent key,
+// under a lease (tools/backup/restore_lease.h).
 //
 // Knows no socket, file or clock: requests go out through a function, and what failed is told to
 // another. One thread.
@@ -29,6 +30,7 @@
 #include "tools/backup/byte_window.h"
 #include "tools/backup/key_account.h"
 #include "tools/backup/restore_decision.h"
+#include "tools/backup/restore_lease.h"
 #include "tools/backup/value_summary.h"
 #include "wire/client_message.h"
 
@@ -105,7 +107,6 @@ class Restore {
     lattice::CausalContext context;
     std::optional<lattice::Record> record = {};  // none: only an outline was read
     std::optional<ValueSummary> value = {};      // none: the key is absent
-    Timestamp written_at = {};                   // of its newest element
     bool is_large = false;                       // it may have chunks
   };
   using TakeFound = std::move_only_function<void(const Result<Found>&)>;
@@ -133,10 +134,11 @@ class Restore {
     bool has_elements = false;                // that have not expired, in any record so far
     ValueSummary saved = {};                  // of those records
     std::optional<ValueSummary> before = {};  // in the cluster, if either side is large
-    lattice::CausalContext written = {};      // of the key's own record as it was sent
-    bool is_unfinished = false;  // it has the mark of tools/backup/unfinished_restore.h
-    bool is_cleared = false;     // this restore has deleted the cluster's value
-    bool read_back = false;      // only a read can tell whether the key came back
+    lattice::CausalContext there = {};        // of the cluster's record, if either side is large
+    std::string condition = {};               // for the write of the key's own record
+    std::optional<RestoreLease> lease = {};
+    bool is_cleared = false;  // this restore has deleted the cluster's value
+    bool read_back = false;   // only a read can tell whether the key came back
 
     bool WasEqual() const { return before && before->Matches(saved); }
   };
@@ -152,6 +154,7 @@ class Restore {
 
   KeyRules RulesOf(std::string_view bucket) const;
   bool RefusesClients(const Work& work) const;
+  bool NeedsLease(const Work& work) const;
   // For GetAction::words; `command` may be empty.
   std::string WordsOfRead(const Work& work, std::string_view command) const;
   void Read(const WorkPointer& work, Detail detail, TakeFound take);
@@ -162,8 +165,8 @@ class Restore {
   void CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there);
   void ComparePresent(const WorkPointer& work, const lattice::CausalContext& there);
   void CompareLinearizable(const WorkPointer& work, const lattice::CausalContext& there);
-  // Whether it has taken up an interrupted restore into a database with a log.
-  bool Resume(const WorkPointer& work, const Found& there);
+  // Completes a key whose lease an interrupted restore has left.
+  void Resume(const WorkPointer& work);
   void Clear(const WorkPointer& work);
   void Undelete(const WorkPointer& work, const lattice::CausalContext& there);
 
@@ -174,6 +177,7 @@ class Restore {
   // The key's own record is done.
   void Decide(const WorkPointer& work, Chunks chunks);
   void SendChunk(const WorkPointer& work, BackupRecord chunk);
+  void RenewLease(const WorkPointer& work, Then then);
   // One after the other, from the back; calls `then` also after an error.
   void SendParts(const WorkPointer& work, std::string chunk, std::vector<std::string> parts,
                  Then then);

@@ -15,6 +15,7 @@
 #include "node/requests/inbox.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 
@@ -99,6 +100,8 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   const bool is_new = key->large == nullptr;
   if (is_new) key->large = std::make_unique<LargeKey>();
   LargeKey& large = *key->large;
+  large.is_being_restored =
+      run.coordination().linearizable() && wire::IsBeingRestored(root->context(), context.now.wall);
   const bool linearizable = run.coordination().one_order;
   if (linearizable) {
     auto log = storage::ChunkLog::TakeFrom(&*root);

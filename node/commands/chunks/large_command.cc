@@ -101,6 +101,12 @@ std::optional<wire::ClientReply> RunSeveralOnLargeKey(std::span<const std::strin
   return all;
 }
 
+// Listings of keys and the restore itself need these reads, which show no element.
+bool IsAllowedDuringRestore(const EditQueue::Edit& edit, std::span<const std::string_view> words) {
+  if (!edit.look) return words.size() == 1 && words.front() == types::kSeveral;  // only a vote
+  return words.empty() ? !edit.look->values : words.front() == "TYPE";
+}
+
 }  // namespace
 
 void AdaptToVotes(const Run& run, const Run::Key& key, types::EditTerms* terms) {
@@ -121,6 +127,9 @@ std::optional<wire::ClientReply> RunOnLargeKey(WallTime now, const Run::Key& key
   const EditQueue::Edit& edit = request.edit;
   const auto read = edit.look ? UnpackWords(edit.look->words) : std::nullopt;
   const std::span<const std::string_view> words = read ? *read : edit.words.unpacked();
+  if (key.large->is_being_restored && !IsAllowedDuringRestore(edit, words)) {
+    return wire::ClientReply{.error = KeyIsBeingRestored()};
+  }
   if (words.empty()) return ShowLargeKey(now, key, edit);
   if (edit.work == EditQueue::ChunkWork::kTransaction) {
     const storage::HoldWords hold = *storage::HoldIn(words);

@@ -1,0 +1,47 @@
+// Makes a large linearizable collection appear whole or not at all, although its chunks arrive one
+// by one. The key's own record goes first, with a lease in place of its expiry:
+//
+//   while the lease lasts   the key's leader refuses clients (wire/restore_request.h)
+//   after the last chunk    one write ends the lease, and gives the key its real expiry
+//   if the restore stops    the key expires with the lease, like any other key
+//
+// Pure.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/time.h"
+#include "model/record/record.h"
+
+namespace eddy::tools {
+
+class RestoreLease {
+ public:
+  // Replaces the expiry in `own`, the key's own record. `there` is the key's context in the
+  // cluster, whose lease is taken over if it still lasts. `deadline` is that of each request.
+  RestoreLease(lattice::Record* own, const lattice::CausalContext& there, WallTime now,
+               Duration deadline);
+
+  // Whether a request that is sent now runs before the lease ends, if it runs at all.
+  bool AllowsRequestAt(WallTime now) const { return now + margin_ < stored_end_; }
+  // The cluster has stored `own` or a renewal, with this context.
+  void Confirm(const lattice::CausalContext& stored);
+
+  // These return records to be joined with the key's own.
+  std::optional<lattice::Record> RenewIfDue(WallTime now);
+  lattice::Record Release() const;
+
+ private:
+  lattice::Record Renew(WallTime now);
+
+  std::chrono::milliseconds margin_;
+  uint64_t counter_;  // of the newest dot
+  WallTime renewed_at_;
+  WallTime stored_end_;
+  std::vector<lattice::Sibling> expiries_;  // of the key in the backup
+};
+
+}  // namespace eddy::tools
