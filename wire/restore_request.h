@@ -47,7 +47,7 @@ inline std::string RestoreCondition(const lattice::CausalContext& context) {
 // the key's leader refuses clients meanwhile (tools/backup/restore_lease.h). The lease is this
 // actor's last dot in the key's context. An odd counter is twice the end of the lease in
 // milliseconds, plus one. An even counter says that the restore was completed.
-inline constexpr ActorId kRestoreLeaseActor{.high = 0, .low = 3};
+inline constexpr ActorId kRestoreLeaseActor{.high = 0x726573746f726500, .low = 1};
 
 // nullopt: no restore of the key is unfinished.
 inline std::optional<WallTime> RestoreLeaseEnd(const lattice::CausalContext& context) {

@@ -12,6 +12,7 @@ from harness import OK, UNHEALTHY, RespError
 PARTIAL = 7
 LOST = "was lost with all its replicas"
 LOGGED, VOTED = 1, "locks"
+LARGE_BYTES = 900_000
 KEYS = [f"k{i}" for i in range(40)]
 
 
@@ -74,18 +75,23 @@ class LostPartitionsTest(unittest.TestCase):
             options["ExclusiveStartKey"] = page["LastEvaluatedKey"]
 
     def lose_disks(self):
+        """Returns a copy of one of them."""
         # A replica that lagged behind would lose writes to the other partitions too.
         self.ctl("repair", "--all", "--wait")
         for node in self.doomed:
             node.kill()
+        copy = shutil.copytree(self.doomed[0].directory, os.path.join(self.cluster.folder, "copy"))
+        for node in self.doomed:
             shutil.rmtree(node.directory)
         self.assertIn("replacing or removing those nodes loses these keys", self.said("doctor"))
+        return copy
 
     def test_replaced_nodes_refuse_their_linearizable_data_until_it_is_restored(self):
+        self.ask("SET", "scan", "x" * LARGE_BYTES)
         self.ctl("backup", "create", self.backups)
         self.ask("EDDY.PUT", VOTED, self.intact_key, "newer")
         self.ctl("bucket", "create", "later", "consistency=linearizable")
-        self.lose_disks()
+        copy = self.lose_disks()
         for node in self.doomed:
             node.start("--replace", node.name)
         for node in self.doomed:
@@ -121,7 +127,14 @@ class LostPartitionsTest(unittest.TestCase):
                                     self.said("backup", "restore", self.backups, "--bucket", f"redis:{LOGGED}"))
         self.assert_lost("GET", "invoice")
 
-        restored = json.loads(self.ctl("backup", "restore", self.backups, "--backup", before_loss, "--json", code=PARTIAL))
+        # One node's copy is too little to reopen the database, so the next restore finds the large list in a lost bucket.
+        partial = json.loads(self.ctl("backup", "restore", copy, "--bucket", f"redis:{LOGGED}", "--json", code=PARTIAL))
+        self.assertEqual((partial["back"], partial["failed"], partial["reopened"]), (3, 0, []))
+
+        # The token skips all but the lost partitions, so --overwrite leaves the intact key alone.
+        restored = json.loads(self.ctl("backup", "restore", self.backups, "--backup", before_loss, "--continue-from", "f" * 16,
+                                       "--overwrite", "--yes", "--json", code=PARTIAL))
+        self.assertEqual((restored["failed"], self.ask("STRLEN", "scan")), (0, LARGE_BYTES))
         self.assertEqual((restored["still_lost"], set(restored["reopened"])), (["later"], reported - {"later"}))
         self.ctl("bucket", "drop", "later", "--yes")
         self.assertEqual((self.ask("INCR", "invoice"), self.ask("LLEN", "ledger")), (101, 3000))

@@ -40,6 +40,7 @@ class LiveKeysTest(CliTest):
                     redis.ask("RPUSH", "jobs", *range(2000))
                 else:
                     cls.add_to_counters(redis, 1_000_000)
+            data.done(source.nodes[0].ctl("bucket", "create", "empty", *VOTED))
             data.done(source.nodes[0].ctl("backup", "create", cls.backups))
 
     @staticmethod
@@ -131,6 +132,12 @@ class LiveKeysTest(CliTest):
                     answers = self.add_to_counters(self.redis, 1)
                     process.communicate(timeout=60)
                 self.assertTrue(self.add_to_counters(self.redis, 0) == answers)
+
+    def test_a_bucket_that_the_backup_lacks_is_an_error_and_an_empty_one_is_not(self):
+        words = ("backup", "restore", self.backups, "--bucket")
+        self.assertRegex(self.ctl_json(*words, "rdis:1", code=USAGE)["error"]["text"], "no bucket 'rdis:1'; it has .*'redis:1'")
+        for bucket in ("empty", "default"):
+            self.assertEqual(counts_in(self.ctl_json(*words, bucket)), {})
 
     def test_an_import_replaces_a_large_collection(self):
         for number, properties in enumerate((LOGGED, VOTED, EVENTUAL), 10):

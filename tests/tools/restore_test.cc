@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -240,6 +241,42 @@ TEST_F(LeasedRestoreTest, AStalledRestoreLeavesNoKeyAndTheNextOneSucceeds) {
   next.Take(Head());
   next.Take(PartOfLargeSet(1, "a", false));
   ExpectCompleted(next);
+}
+
+TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {
+  const WallTime expiry(std::chrono::seconds(1));
+  Record head;
+  head.Put(types::ContextOfLevels(1),
+           {.dot = {{1, 1}, 1}, .timestamp = {}, .value = "", .field = "e"}, {});
+  head.Put({},
+           {.dot = {{2, 2}, 1},
+            .timestamp = {},
+            .value = "index",
+            .field = std::string(types::kBookField)},
+           {});
+  Record chunk;
+  chunk.Put(
+      {}, {.dot = {{1, 1}, 2}, .timestamp = {}, .expires_at = expiry, .value = "v", .field = "hf"},
+      {});
+  size_t reads = 0;
+  const auto live_key = [&](const wire::ClientRequest& request, Restore::Done done) {
+    EXPECT_FALSE(request.IsWrite());
+    ++reads;
+    wire::ClientReply reply;
+    reply.context = wire::EncodeContextToken(types::ContextOfLevels(1), "b", "k");
+    reply.siblings.emplace_back().left_out_bytes = UINT32_MAX;
+    done(std::move(reply));
+  };
+  RestoreOptions options{.now = [&] { return expiry; }, .overwrite = true};
+  for (const bool dry_run : {true, false}) {
+    options.dry_run = dry_run;
+    Restore restore(options, live_key, [](const std::string&, const Error&) {});
+    restore.Take({.key = PartOfLargeSet(1, "", true).key, .record = head, .chunks_follow = true});
+    restore.Take({.key = PartOfLargeSet(1, "a", false).key, .record = chunk});
+    EXPECT_EQ(restore.counts().expired, 1u);
+    options.equal_collections = restore.equal_collections();
+  }
+  EXPECT_EQ(reads, 2u);
 }
 
 TEST(Restore, ReplacesTheMarkThatAnIndexQueryHasLeftForAnAbsentItem) {

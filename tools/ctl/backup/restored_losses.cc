@@ -30,6 +30,9 @@ RestoredLosses JudgeRestoredLosses(const RestoredScope& scope) {
       return "this restore does not cover " + Listed(tables_left_out.at(name));
     }
     if (name == kBuiltInParent) return "";
+    if (scope.withholding != nullptr && scope.withholding->Withholds(name)) {
+      return "the backup restricts the keys to other regions";
+    }
     if (scope.is_one_table) return "this restore covers only one table";
     const bool is_newer = buckets.Linearizable(name) && !buckets_then.Linearizable(name);
     return is_newer ? "this backup is older than the bucket" : "";

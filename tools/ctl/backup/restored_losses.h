@@ -14,7 +14,8 @@ struct RestoredScope {
   const SettingValues& backup;
   std::string bucket;  // empty: all; for one table, its listed parent
   bool is_one_table = false;
-  std::vector<std::string> tables;  // that were restored, by their names in the cluster
+  std::vector<std::string> tables;            // that were restored, by their names in the cluster
+  const SettingsPlan* withholding = nullptr;  // null: no key was withheld
 };
 
 struct RestoredLosses {

@@ -1,0 +1,46 @@
+// The command line of `eddyctl backup restore`, and what all its steps share.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tools/backup/backup_location.h"
+#include "tools/backup/restore.h"
+#include "tools/ctl/output.h"
+#include "tools/ctl/verb.h"
+
+namespace eddy::tools {
+
+// Lines of one list, such as the keys that failed.
+inline constexpr uint64_t kRestoreShownMax = 100;
+
+struct RestoreFlags {
+  BackupLocation location;
+  std::string id;
+  std::string bucket;  // empty: all
+  std::string table;   // not empty: nothing else
+  std::string table_as;
+  std::optional<std::string> continue_from;
+  uint64_t rate = 0;  // records a second; 0: as fast as can be
+  bool another_cluster = false;
+  bool despite_damage = false;
+  bool unverified = false;
+  bool keep_settings = false;
+  bool add_settings = false;
+  bool plan = false;
+  bool yes = false;
+  RestoreOptions options;
+  Verb verb;
+};
+
+inline bool RestoreShowsProgress(const Output& output) {
+  return output.err_is_terminal() && !output.quiet() && !output.json();
+}
+
+inline ExitCode FailInterruptedRestore(const Output& output) {
+  return output.Fail({Code::kUnavailable, "interrupted: nothing was restored"},
+                     ExitCode::kInterrupted);
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,227 @@
+#include "tools/ctl/backup/restore_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "base/ordered_bucket.h"
+#include "base/text.h"
+#include "tools/ctl/cluster_terms.h"
+#include "tools/ctl/confirm.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
+
+namespace eddy::tools {
+
+Status RestorePlan::Make(const wire::NodeStatus& status) {
+  cluster_.SetMembers(status);
+  SettingsScope scope{.bucket = flags_.bucket,
+                      .keep = flags_.keep_settings,
+                      .add = flags_.add_settings,
+                      .needs_default = global_.user.empty() || global_.user == "default"};
+  Status read = cluster_.Read();
+  if (!read) {
+    const auto terms = AskTerms(global_);
+    if (read.error().code != Code::kDenied || !terms) return read;
+    output_.Aside("This user may not see the cluster's settings, so only keys are restored.");
+    cluster_.Assume(terms->buckets);
+    scope.keep = true;
+  }
+  lost_ = LostBucketsIn(cluster_.current());
+  backup_settings_ = source_.Settings(cluster_.current());
+  buckets_then_ = BucketSettings(BucketPropertiesIn(backup_settings_));
+  auto chosen =
+      TableRestore::Choose(global_, backup_settings_,
+                           {.table = flags_.table, .as = flags_.table_as, .bucket = flags_.bucket});
+  if (!chosen) return std::unexpected(chosen.error());
+  tables_.emplace(*std::move(chosen));
+  // For a lost bucket, the report says what the backup lacks.
+  if (tables_->tables().empty() && !lost_.losses.contains(flags_.bucket)) {
+    if (Status known = source_.CheckBucket(backup_settings_); !known) return known;
+  }
+  if (!flags_.table.empty()) {
+    // One table needs no other setting than its parent bucket's.
+    scope.bucket = tables_->tables().begin()->second.parent;
+    scope.none = scope.bucket.empty();
+  }
+  // Settings are named in JSON, so a bucket with any other name has the defaults.
+  scope.keep = scope.keep || !IsUtf8(scope.bucket);
+  const bool is_origin = source_.IsOf(global_, status);
+  if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin); !planned) return planned;
+  if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
+  tables_->Plan(cluster_.current(), cluster_.plan());
+  return {};
+}
+
+std::optional<ExitCode> RestorePlan::Explain() const {
+  const SettingsPlan& plan = cluster_.plan();
+  const bool refuses = !plan.weakened.empty() && !flags_.keep_settings;
+  if (!refuses) SayList("These settings are restored from the backup:", plan.added);
+  SayList("These settings differ from the backup, and stay as they are:", plan.differences);
+  if (plan.stays_open) {
+    output_.Aside(
+        "WARNING: the backup restricts clients that do not log in as a user, and this cluster "
+        "does not: anybody who can reach it can read the restored keys.");
+  }
+  for (const std::string& bucket : plan.unrestricted) {
+    output_.Aside(fmt::format(
+        "WARNING: the backup restricts {} to {}. This cluster has no named regions, so all its "
+        "nodes may store those keys.",
+        BucketInWords(bucket), RegionsInBackup(bucket)));
+  }
+  for (const auto& [bucket, is_withheld] : plan.withheld) {
+    if (!is_withheld) continue;
+    output_.Aside(fmt::format(
+        "The backup restricts {} to {}, and this cluster would store it elsewhere, so its keys "
+        "are not restored. Restore them into a cluster that has one of those regions.",
+        BucketInWords(bucket), RegionsInBackup(bucket)));
+  }
+  if (plan.can_add && !flags_.keep_settings) {
+    output_.Aside(fmt::format("To add what is only in the backup: {}",
+                              source_.Again().Without("--plan").With("--add-settings").Text()));
+  }
+  if (refuses) return RefuseWeakening(plan.weakened.front());
+  return SayTables();
+}
+
+std::optional<ExitCode> RestorePlan::AskConsent(const std::vector<std::string>& losses) const {
+  const SettingsPlan& plan = cluster_.plan();
+  if (flags_.plan) return ShowPlan(losses);
+  if (flags_.add_settings && !plan.readmitted.empty()) {
+    const std::string loss = fmt::format(
+        "This gives access to {}, with the passwords of the backup, although that access may "
+        "have been revoked on purpose.",
+        Listed(plan.readmitted));
+    if (Status ok = WarnOfLosses(output_, flags_.yes, {loss}); !ok) return output_.Fail(ok.error());
+  }
+  return ConfirmLosses(output_, flags_.yes, losses, "--plan to preview");
+}
+
+std::optional<ExitCode> RestorePlan::ApplyBeforeKeys() {
+  if (Status applied = cluster_.ApplyBeforeKeys(); !applied) {
+    return output_.Fail(
+        {applied.error().code,
+         "no keys were restored, because the settings were not: " + applied.error().text},
+        ExitCodeOf(applied.error().code), {"To restore only the keys: " + KeysOnly()});
+  }
+  if (Status created = tables_->CreateMissing(); !created) {
+    return output_.Fail(
+        {created.error().code, "no keys were restored, because the tables could not be created: " +
+                                   created.error().text});
+  }
+  return std::nullopt;
+}
+
+Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys) const {
+  const bool is_one_table = !flags_.table.empty();
+  if (lost_.losses.empty() || (is_one_table && tables_->tables().empty())) return RestoredLosses();
+  const std::string_view bucket = is_one_table
+                                      ? ListedParent(tables_->tables().begin()->second.parent)
+                                      : std::string_view(flags_.bucket);
+  RestoredLosses losses =
+      JudgeRestoredLosses({.cluster = cluster_.current(),
+                           .backup = backup_settings_,
+                           .bucket = std::string(bucket),
+                           .is_one_table = is_one_table,
+                           .tables = tables_->Names(),
+                           .withholding = has_withheld_keys ? &settings() : nullptr});
+  if (Status reopened = ReopenBuckets(global_, losses.reopened); !reopened) {
+    return Fail(
+        reopened.error().code,
+        "the keys are restored, but the lost buckets are not reopened: " + reopened.error().text);
+  }
+  return losses;
+}
+
+Status RestorePlan::RebuildIndexes(bool are_keys_complete) {
+  if (are_keys_complete) return tables_->RebuildIndexes();
+  if (!tables_->has_live_indexes()) return {};
+  return Fail(Code::kUnavailable, "the indexes lack restored items until the restore is complete");
+}
+
+// These settings come last, so that the same user can repeat an incomplete restore.
+Status RestorePlan::ApplyAfterKeys(bool are_keys_complete) {
+  if (are_keys_complete) return cluster_.ApplyAfterKeys();
+  if (settings().after_keys.empty()) return {};
+  return Fail(Code::kUnavailable, "they follow when all keys are restored");
+}
+
+std::string RestorePlan::BucketInWords(const std::string& bucket) {
+  return bucket.empty() ? "every bucket without properties" : "bucket " + Quoted(bucket);
+}
+
+std::string RestorePlan::RegionsInBackup(const std::string& bucket) const {
+  return "regions=" + buckets_then_.TextOf(bucket, "regions");
+}
+
+std::string RestorePlan::KeysOnly() const {
+  return source_.Again().Without("--add-settings").With("--keep-settings").Text();
+}
+
+void RestorePlan::SayList(std::string_view heading, const std::vector<std::string>& lines) const {
+  if (lines.empty()) return;
+  output_.Aside(heading);
+  const size_t shown =
+      flags_.plan ? lines.size() : std::min<size_t>(lines.size(), kRestoreShownMax);
+  for (size_t i = 0; i < shown; ++i) output_.Aside("  " + lines[i]);
+  if (shown < lines.size()) {
+    output_.Aside(fmt::format("  ... and {} more; --plan lists all", lines.size() - shown));
+  }
+}
+
+std::optional<ExitCode> RestorePlan::SayTables() const {
+  for (const TableRestore::Refusal& refusal : tables_->refused()) {
+    std::string text =
+        fmt::format("table {} is not restored, because {}", refusal.table, refusal.why);
+    if (refusal.needs_other_name) {
+      text +=
+          ". To restore it under another name: " + source_.Again()
+                                                       .Without("--bucket")
+                                                       .With("--table", refusal.table)
+                                                       .With("--as", refusal.table + "-restored")
+                                                       .Text();
+    }
+    if (!flags_.table.empty()) return output_.Fail({Code::kConflict, text});
+    output_.Aside("WARNING: " + text);
+  }
+  SayList("These tables are restored:", tables_->Names());
+  for (const std::string& warning : tables_->warnings()) output_.Aside(warning);
+  return std::nullopt;
+}
+
+ExitCode RestorePlan::RefuseWeakening(const std::string& bucket) const {
+  const std::string remedy =
+      bucket.empty() ? "restore into a new cluster, or one bucket at a time with --bucket"
+                     : fmt::format(
+                           "restore into a new cluster, or move the keys that it has here to "
+                           "another bucket first; 'eddyctl keys --bucket={}' lists them",
+                           ShellQuoted(bucket));
+  return output_.Fail(
+      {Code::kConflict,
+       fmt::format("nothing was restored: {} linearizable in the backup and eventually "
+                   "consistent here; {}",
+                   bucket.empty() ? "buckets without properties of their own are"
+                                  : fmt::format("bucket {} is", Quoted(bucket)),
+                   remedy)},
+      ExitCode::kRefused, {"To accept eventual consistency: " + KeysOnly()});
+}
+
+ExitCode RestorePlan::ShowPlan(const std::vector<std::string>& losses) const {
+  for (const std::string& loss : losses) output_.Aside(loss);
+  const SettingsPlan& plan = cluster_.plan();
+  if (output_.json()) {
+    output_.Json({{"path", source_.path()},
+                  {"settings_restored", plan.added},
+                  {"settings_differ", plan.differences},
+                  {"tables", tables_->Names()},
+                  {"warnings", tables_->warnings()},
+                  {"overwrites", losses}});
+  } else {
+    output_.Line(fmt::format("{} would be restored; nothing was changed", source_.path()));
+  }
+  return ExitCode::kOk;
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,69 @@
+// What a restore changes besides keys: settings, tables and the list of lost buckets. Make comes
+// first, and nothing changes before ApplyBeforeKeys. One thread.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "server/insight/lost_buckets.h"
+#include "tools/ctl/backup/restore_cluster.h"
+#include "tools/ctl/backup/restore_flags.h"
+#include "tools/ctl/backup/restore_source.h"
+#include "tools/ctl/backup/restored_losses.h"
+#include "tools/tables/table_restore.h"
+
+namespace eddy::tools {
+
+class RestorePlan {
+ public:
+  // Borrows all three. Requires that `source` is open.
+  RestorePlan(const GlobalOptions& global, const RestoreFlags& flags, RestoreSource* source)
+      : global_(global),
+        output_(global.output),
+        flags_(flags),
+        source_(*source),
+        cluster_(global, source->id()) {}
+
+  [[nodiscard]] Status Make(const wire::NodeStatus& status);
+
+  // These return an exit code if the restore must end. `losses` is what --overwrite would undo.
+  std::optional<ExitCode> Explain() const;
+  std::optional<ExitCode> AskConsent(const std::vector<std::string>& losses) const;
+  std::optional<ExitCode> ApplyBeforeKeys();
+
+  // Requires that all keys of the lost partitions are restored, except for withheld ones.
+  [[nodiscard]] Result<RestoredLosses> ReopenLostBuckets(bool has_withheld_keys) const;
+  // Unless the keys are complete, these only say what is left to do.
+  [[nodiscard]] Status RebuildIndexes(bool are_keys_complete);
+  [[nodiscard]] Status ApplyAfterKeys(bool are_keys_complete);
+
+  const SettingsPlan& settings() const { return cluster_.plan(); }
+  const TableRestore& tables() const { return *tables_; }
+  const insight::LostBuckets& lost() const { return lost_; }
+  // As they were at the time of the backup.
+  const BucketSettings& buckets_then() const { return buckets_then_; }
+
+ private:
+  static std::string BucketInWords(const std::string& bucket);
+  std::string RegionsInBackup(const std::string& bucket) const;
+  std::string KeysOnly() const;
+  void SayList(std::string_view heading, const std::vector<std::string>& lines) const;
+  std::optional<ExitCode> SayTables() const;
+  ExitCode RefuseWeakening(const std::string& bucket) const;
+  ExitCode ShowPlan(const std::vector<std::string>& losses) const;
+
+  const GlobalOptions& global_;
+  const Output& output_;
+  const RestoreFlags& flags_;
+  RestoreSource& source_;
+  ClusterRestore cluster_;
+  std::optional<TableRestore> tables_;
+  insight::LostBuckets lost_;
+  SettingValues backup_settings_;
+  BucketSettings buckets_then_;
+};
+
+}  // namespace eddy::tools

@@ -1,0 +1,167 @@
+#include "tools/ctl/backup/restore_report.h"
+
+#include <unistd.h>
+
+#include <chrono>
+#include <ranges>
+#include <string_view>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "server/insight/cluster_verdict.h"
+#include "tools/ctl/command_again.h"
+#include "tools/ctl/interrupt.h"
+
+namespace eddy::tools {
+
+RestoreReport::RestoreReport(const RestoreFlags& flags, const RestoreSource& source,
+                             const RestorePlan& plan, const RestoredKeys& keys,
+                             const RestoreCompletion& completion)
+    : flags_(flags),
+      source_(source),
+      plan_(plan),
+      keys_(keys),
+      completion_(completion),
+      account_(keys.account) {
+  const auto with = [&](const char* flag) {
+    return source_.Again().Without("--continue-from").With(flag);
+  };
+  CommandAgain overwrite = with("--overwrite");
+  // Without a terminal nobody could answer its question.
+  if (isatty(STDIN_FILENO) == 0) overwrite.With("--yes");
+  account_.SetCommand(KeyOutcome::kNewer, overwrite.Text());
+  account_.SetCommand(KeyOutcome::kDeleted, with("--over-deletes").Text());
+  if (!keys.continue_from) return;
+  token_ = fmt::format("{:016x}", *keys.continue_from);
+  account_.SetCommand(KeyOutcome::kFailed, source_.Again().With("--continue-from", *token_).Text());
+}
+
+ExitCode RestoreReport::Print(const Output& output) const {
+  const ExitCode code = ChooseExitCode();
+  const auto ms = static_cast<uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(keys_.elapsed).count());
+  output.json() ? PrintJson(output, code, ms) : PrintText(output, ms);
+  return code;
+}
+
+ExitCode RestoreReport::ChooseExitCode() const {
+  if (Interrupted()) return ExitCode::kInterrupted;
+  if (!keys_.complete || keys_.counts.failed > 0 || !completion_.settings ||
+      source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 ||
+      !completion_.losses.still_lost.empty() ||
+      (flags_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
+      !completion_.indexes || !plan_.tables().refused().empty()) {
+    return ExitCode::kPartial;
+  }
+  return source_.is_damaged() ? ExitCode::kUnhealthy : ExitCode::kOk;
+}
+
+void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) const {
+  nlohmann::ordered_json object = {{"path", source_.path()},
+                                   {"restored", keys_.counts.restored},
+                                   {"tombstones", keys_.counts.tombstones},
+                                   {"back", keys_.counts.back},
+                                   {"items", keys_.counts.items},
+                                   {"tables", plan_.tables().Names()},
+                                   {"there", keys_.counts.there},
+                                   {"newer", keys_.counts.newer},
+                                   {"deleted_since", keys_.counts.deleted},
+                                   {"expired", keys_.counts.expired},
+                                   {"failed", keys_.counts.failed},
+                                   {"withheld", keys_.withheld},
+                                   {"refused_items", keys_.refused_items},
+                                   {"outcomes", account_.ToJson()},
+                                   {"warnings", plan_.tables().warnings()},
+                                   {"settings_restored", plan_.settings().added},
+                                   {"settings_differ", plan_.settings().differences},
+                                   {"reopened", completion_.losses.reopened},
+                                   {"still_lost", completion_.losses.still_lost},
+                                   {"missing_nodes", source_.missing()},
+                                   {"bad_rows", source_.reader().flaw_count()},
+                                   {"complete", keys_.complete},
+                                   {"elapsed_ms", ms},
+                                   {"exit_code", static_cast<int>(code)}};
+  if (token_) object["continue_from"] = *token_;
+  if (!completion_.settings) object["settings_error"] = completion_.settings.error().text;
+  if (!completion_.indexes) object["indexes_error"] = completion_.indexes.error().text;
+  output.Json(object);
+}
+
+void RestoreReport::PrintText(const Output& output, uint64_t ms) const {
+  for (const BackupFlaw& flaw : source_.reader().flaws()) {
+    output.Aside(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
+  }
+  if (source_.reader().flaw_count() > 0) {
+    output.Aside(
+        fmt::format("{} rows could not be read; where another node had a good copy of a key, "
+                    "that copy was restored",
+                    FormatCount(source_.reader().flaw_count())));
+  }
+  if (keys_.counts.failed > kRestoreShownMax) {
+    output.Aside(
+        fmt::format("... and {} more", FormatCount(keys_.counts.failed - kRestoreShownMax)));
+  }
+  output.Line(fmt::format("{}, in {}.{:03} s", SayCounts(), ms / 1000, ms % 1000));
+  if (source_.LacksMachines(plan_.buckets_then())) {
+    output.Aside(fmt::format("Incomplete: writes that only {} held are not in {}.",
+                             fmt::join(source_.missing(), ", "), source_.path()));
+  }
+  if (!completion_.settings) {
+    output.Aside(fmt::format("Not restored yet: {}: {}",
+                             fmt::join(std::views::keys(plan_.settings().after_keys), ", "),
+                             completion_.settings.error().text));
+  }
+  PrintLosses(output);
+  if (!completion_.indexes) output.Aside("Incomplete: " + completion_.indexes.error().text);
+  for (const std::string& line : account_.Advice()) output.Aside(line);
+  if (token_) {
+    output.Aside(
+        fmt::format("To continue: {}", source_.Again().With("--continue-from", *token_).Text()));
+  }
+}
+
+void RestoreReport::PrintLosses(const Output& output) const {
+  if (!completion_.losses.reopened.empty()) {
+    output.Aside(fmt::format(
+        "Reopened {}. What was written to the lost partitions after this backup is gone.",
+        insight::SayBuckets(completion_.losses.reopened, completion_.losses.reopened.size())));
+  }
+  if (completion_.losses.still_lost.empty()) return;
+  for (const std::string& reason : completion_.losses.reasons) output.Aside(reason);
+  if (!source_.last_before_loss().empty()) {
+    output.Aside("To restore the last backup from before the loss: " +
+                 CommandAgain(flags_.verb).With("--backup", source_.last_before_loss()).Text());
+  }
+  output.Aside("'eddyctl doctor' says how to continue without the lost keys.");
+}
+
+std::string RestoreReport::SayCounts() const {
+  std::string text = keys_.counts.back == 0
+                         ? std::string("no keys restored")
+                         : fmt::format("{} key{} restored", FormatCount(keys_.counts.back),
+                                       keys_.counts.back == 1 ? "" : "s");
+  const auto add = [&](uint64_t count, std::string_view what) {
+    if (count > 0) text += fmt::format(", {} {}", FormatCount(count), what);
+  };
+  if (keys_.counts.back == 0 && !plan_.tables().tables().empty()) text.clear();
+  if (!plan_.tables().tables().empty()) {
+    const uint64_t items = account_.count(KeyOutcome::kRestored) - keys_.counts.back;
+    text += fmt::format("{}{} item{} of tables restored", text.empty() ? "" : ", ",
+                        FormatCount(items), items == 1 ? "" : "s");
+  }
+  add(account_.count(KeyOutcome::kEqual), "already present");
+  add(account_.count(KeyOutcome::kUnchecked),
+      "merged without a comparison because they could not be read");
+  add(keys_.counts.newer, "kept because they are newer");
+  add(keys_.counts.deleted, "deleted since the backup and not restored");
+  add(keys_.counts.tombstones, "deleted in the backup");
+  add(keys_.withheld, "withheld because of their regions");
+  add(keys_.refused_items, "in tables that were not restored");
+  add(keys_.counts.expired, "skipped because they had expired");
+  return text + fmt::format(", {} failed", FormatCount(keys_.counts.failed));
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,48 @@
+// The summary and the exit code of a restore. One thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "tools/ctl/backup/restore_flags.h"
+#include "tools/ctl/backup/restore_pass.h"
+#include "tools/ctl/backup/restore_plan.h"
+#include "tools/ctl/backup/restore_source.h"
+#include "tools/ctl/backup/restored_losses.h"
+
+namespace eddy::tools {
+
+// The outcome of the steps that follow the keys.
+struct RestoreCompletion {
+  RestoredLosses losses;
+  Status indexes;
+  Status settings;
+};
+
+class RestoreReport {
+ public:
+  // Borrows its arguments.
+  RestoreReport(const RestoreFlags& flags, const RestoreSource& source, const RestorePlan& plan,
+                const RestoredKeys& keys, const RestoreCompletion& completion);
+
+  ExitCode Print(const Output& output) const;
+
+ private:
+  ExitCode ChooseExitCode() const;
+  void PrintJson(const Output& output, ExitCode code, uint64_t ms) const;
+  void PrintText(const Output& output, uint64_t ms) const;
+  void PrintLosses(const Output& output) const;
+  std::string SayCounts() const;
+
+  const RestoreFlags& flags_;
+  const RestoreSource& source_;
+  const RestorePlan& plan_;
+  const RestoredKeys& keys_;
+  const RestoreCompletion& completion_;
+  KeyAccount account_;                // with the proposed commands
+  std::optional<std::string> token_;  // for --continue-from
+};
+
+}  // namespace eddy::tools

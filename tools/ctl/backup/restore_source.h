@@ -1,0 +1,82 @@
+// What a restore reads: a backup, or copies of the nodes' data directories where there is none.
+// Call Find, Verify and Open in this order. One thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "tools/backup/backup_place.h"
+#include "tools/backup/backup_reader.h"
+#include "tools/backup/copied_directories.h"
+#include "tools/backup/restore_settings.h"
+#include "tools/ctl/backup/restore_flags.h"
+#include "tools/ctl/command.h"
+#include "tools/ctl/command_again.h"
+#include "wire/hello.h"
+
+namespace eddy::tools {
+
+class RestoreSource {
+ public:
+  // Borrows both.
+  RestoreSource(const Output& output, const RestoreFlags& flags) : output_(output), flags_(flags) {}
+
+  [[nodiscard]] Status Find();
+  // Fetches and checks the files. Returns an exit code if the restore must end.
+  std::optional<ExitCode> Verify();
+  [[nodiscard]] Status Open();
+
+  // The one reader, moved to the first record at or after `token`.
+  BackupReader& ReadFrom(uint64_t token);
+  const BackupReader& reader() const { return *reader_; }
+  // `current`, the cluster's settings, fills in what an old backup or a copy lacks.
+  SettingValues Settings(const SettingValues& current);
+  // kInvalidArgument if the bucket of --bucket is not built in, and has neither properties in
+  // `settings` nor records.
+  [[nodiscard]] Status CheckBucket(const SettingValues& settings);
+
+  // Whether this is the cluster that was backed up.
+  bool IsOf(const GlobalOptions& global, const wire::NodeStatus& status) const;
+  // Whether so many machines are missing that all copies of an acknowledged write may be.
+  bool LacksMachines(const BucketSettings& buckets) const;
+  // The command line for the same backup, even when there is a newer one.
+  CommandAgain Again() const;
+  std::optional<uint64_t> RowCount() const;
+
+  std::string id() const { return manifest_ ? manifest_->id : directories_.front().node.ToHex(); }
+  const std::string& path() const { return path_; }
+  const std::string& cluster() const { return cluster_; }
+  // Members of which there is no directory.
+  const std::vector<std::string>& missing() const { return missing_; }
+  // The id of an earlier backup, if this one was made after a loss.
+  const std::string& last_before_loss() const { return last_before_loss_; }
+  bool is_damaged() const { return reader_->flaw_count() > 0 || damaged_parts_ > 0; }
+
+ private:
+  Status TakeCopies(const CopiedCluster& copies);
+  // Keeps the newest.
+  Status ReadSettings(const std::string& name, storage::Engine* engine);
+  Status CheckOtherClusters();
+
+  const Output& output_;
+  const RestoreFlags& flags_;
+  std::string path_;
+  std::unique_ptr<BackupPlace> place_;
+  std::unique_ptr<LocalBackup> local_;      // none for copied directories
+  std::optional<BackupManifest> manifest_;  // none for copied directories
+  std::string cluster_;
+  std::vector<CopiedDirectory> directories_;
+  BucketSettings buckets_;  // unknown for an old backup
+  std::vector<std::string> missing_;
+  std::vector<FoundBackup> others_;  // the last of each other cluster, unless --backup chose
+  StoredSettings stored_;
+  std::string last_before_loss_;
+  uint64_t damaged_parts_ = 0;  // logs and directories
+  std::optional<BackupReader> reader_;
+};
+
+}  // namespace eddy::tools
