@@ -58,7 +58,9 @@ Checked<void> Call::Authorize(const Use& use) const {
 }
 
 ApiError Call::ErrorOf(const Error& error) const {
-  ApiError reply{ErrorType::kInternalServerError, error.text};
+  // A client of tables cannot choose a quorum. The text may come from a node of an older version.
+  const size_t quorum_advice = error.text.rfind(" or ask for a smaller ");
+  ApiError reply{ErrorType::kInternalServerError, error.text.substr(0, quorum_advice)};
   if (error.code == Code::kInvalidArgument || error.code == Code::kTooLarge ||
       error.code == Code::kUnsupported) {
     reply.type = ErrorType::kValidation;

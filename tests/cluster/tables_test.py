@@ -499,6 +499,7 @@ class NoQuorumTest(TablesCase):
                        for operation, body in (reads | writes).items()}
         for operation, reply in replies.items():
             self.assertIn(reply.result()[0], (503,) if operation in reads else (500, 503), (operation, reply.result()))
+            self.assertNotIn("a smaller", str(reply.result()), operation)
 
 
 if __name__ == "__main__":
