@@ -400,6 +400,25 @@ TEST_F(LogRotTest, APowerCutTakesWhatWasNotSyncedAndNothingElse) {
   }
 }
 
+TEST_F(LogRotTest, ATornFirstRecordIsDamageOnlyIfItWasSynced) {
+  const auto engine = OpenRocks(directory_ / "killed", sizes_);
+  Rows().Write(engine.get(), 6000, 6002, 3000);
+  for (const bool synced : {false, true}) {
+    ASSERT_TRUE(!synced || engine->Sync().has_value());
+    WaitUntilIdle(engine.get());
+    for (const bool keeps_header : {false, true}) {
+      SCOPED_TRACE(keeps_header);
+      const fs::path copy = Copy();
+      const fs::path log = copy / NewestLog().filename();
+      keeps_header ? fs::resize_file(log, 512) : Overwrite(log, 0, 512);
+      EXPECT_EQ(LogsHaveRotted(copy), synced);
+      const Rows::Found found = Settle(copy);
+      EXPECT_EQ(found.sound, rows_.size());
+      EXPECT_EQ(found.damaged, synced ? kAllRanges : 0u);
+    }
+  }
+}
+
 // A log that a killed node left behind an older one, in which something has rotted.
 TEST(Rot, InALogThatIsNotTheNewestKeepsNobodyFromOpening) {
   TempDir directory;

@@ -13,6 +13,8 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "storage/rocks/rocks_families.h"
+#include "storage/rocks/rocks_options.h"
 #include "storage/rocks/wal/rocks_log_format.h"
 #include "storage/rocks/wal/rocks_log_mend.h"
 #include "storage/rocks/wal/rocks_log_sizes.h"
@@ -201,6 +203,27 @@ Result<std::vector<fs::path>> LogsOf(const std::string& directory) {
   return logs;
 }
 
+// The greatest sequence number that the tables still show; 0 if they cannot be listed.
+uint64_t LastFlushedRow(const std::string& directory) {
+  constexpr size_t kMemoryBytes = size_t{64} << 20;
+  RocksOptions options = MakeRocksOptions(kMemoryBytes, 0, FileSizes());
+  options.database.paranoid_checks = false;
+  const auto families = Families::Open(directory, options, Families::Access::kRead);
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  if (families.has_value()) (*families)->db()->GetLiveFilesMetaData(&tables);
+  uint64_t last = 0;
+  for (const auto& table : tables) last = std::max(last, table.largest_seqno);
+  return last;
+}
+
+// Whether a log with a bad first batch provably begins after that row. The rows before it may be in
+// no log, so this asks what is left of the batch, and the tables, which precede the newest log.
+bool LogBeginsAfter(uint64_t row, const fs::path& log, bool is_newest) {
+  const auto first = ReadBytes(log, kLogHeaderBytes, kLogHeaderBytes + sizeof(row));
+  if (first.has_value() && ByteReader(*first).U64() == row + 1) return true;
+  return is_newest && LastFlushedRow(log.parent_path()) >= row;
+}
+
 Status Change(const LogChange& change) {
   const int fd = ::open(change.log.c_str(), O_WRONLY | O_CLOEXEC);
   bool done = fd >= 0;
@@ -253,7 +276,9 @@ Result<LogFindings> LookAtLogs(const std::string& directory) {
       findings.changes.push_back({log, hole.begin, std::move(repaired->bytes)});
       continue;
     }
-    if (missing && !was_synced) {
+    const bool is_unsynced_log = was_synced && synced && hole.begin == 0 &&
+                                 LogBeginsAfter(*synced, log, log == logs->back());
+    if (missing && (!was_synced || is_unsynced_log)) {
       // The end of what there is, here and in all later logs.
       findings.changes.push_back({log, hole.begin, std::nullopt});
       for (size_t later = hole.log + 1; later < logs->size(); ++later) {
