@@ -7,7 +7,6 @@
 #include <utility>
 
 #include <rocksdb/sst_file_reader.h>
-#include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
 #include "storage/hint_key.h"
@@ -130,16 +129,13 @@ class Reclaimer {
   // Where `from` cannot be read in order: each row of `to` by itself, which mostly concerns tables
   // that are sound.
   Status AskForEach(const std::string& first, const std::string& end) {
-    const auto tables = db_->GetOptions(from_).table_factory;
-    const bool has_filters =
-        tables->GetOptions<rocksdb::BlockBasedTableOptions>()->filter_policy != nullptr;
     const auto ours = NewIterator(to_);
     for (ours->Seek(first); ours->Valid() && ours->key().compare(end) < 0; ours->Next()) {
       std::string value;
       const rocksdb::Status found = db_->Get(rocksdb::ReadOptions(), from_, ours->key(), &value);
       if (!found.ok() && !found.IsNotFound() && !IsRot(found)) return ToStatus(found);
-      // Without filters every such read fails, whether or not the bad block had the row.
-      if (!has_filters && IsRot(found)) continue;
+      // If the bad table's filter matches, only the lost block could tell a false positive from a
+      // row that it had replaced or deleted, so the row goes.
       Status done;
       if (!found.ok()) {
         done = Remove(ours->key());

@@ -28,8 +28,7 @@ std::vector<KeyRange> Disjoint(const std::vector<rocksdb::LiveFileMetaData>& tab
 void AddRanges(Space space, const KeyRange& keys, std::set<TokenRange>* ranges);
 
 // Makes the rows of `to` in this range those of `from`. Those of which `from` cannot say what they
-// are go, unless it is read without filters; `*lost`: the ranges of tokens in which some
-// have, or may have. Not durable.
+// are go; `*lost`: the ranges of tokens in which some have, or may have. Not durable.
 [[nodiscard]] Status Reclaim(rocksdb::DB* db, Space space, const KeyRange& keys,
                              const std::vector<rocksdb::LiveFileMetaData>& bad_tables,
                              rocksdb::ColumnFamilyHandle* from, rocksdb::ColumnFamilyHandle* to,

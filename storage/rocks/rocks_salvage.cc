@@ -14,13 +14,13 @@
 #include <fmt/core.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/sst_file_reader.h>
-#include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
 #include "storage/rocks/durable_file.h"
 #include "storage/rocks/rocks_meta_copy.h"
 #include "storage/rocks/rocks_reclaim.h"
+#include "storage/rocks/rocks_reindex.h"
 
 namespace eddy::storage {
 
@@ -62,46 +62,42 @@ class ScratchDirectory {
 struct Tables {
   std::vector<rocksdb::LiveFileMetaData> sound;
   std::vector<rocksdb::LiveFileMetaData> bad;
-  bool any_closed = false;  // some of the bad ones cannot even be opened
+  std::vector<KeyRange> gaps;  // of the bad ones that were reindexed
 };
 
 std::string PathOf(const rocksdb::LiveFileMetaData& table) { return table.db_path + table.name; }
 
-bool TableOpens(const rocksdb::Options& options, const std::string& path) {
-  return rocksdb::SstFileReader(options).Open(path).ok();
+std::vector<rocksdb::LiveFileMetaData> LiveTablesOf(const Families& families, Space space) {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  families.db()->GetLiveFilesMetaData(&tables);
+  std::erase_if(tables, [&](const rocksdb::LiveFileMetaData& table) {
+    return table.column_family_name != families.Of(space)->GetName();
+  });
+  return tables;
 }
 
-// A bad block of a Bloom filter holds no rows, but keeps its whole table from opening. If the
-// directory has such a table, this returns options that read no filters.
-RocksOptions WithoutBadFilters(const std::string& directory, const RocksOptions& options) {
-  RocksOptions unfiltered = options;
-  for (rocksdb::ColumnFamilyOptions& space : unfiltered.spaces) {
-    auto table = *space.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
-    table.filter_policy = nullptr;
-    space.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  }
-  const rocksdb::Options with(options.database, options.spaces.front());
-  const rocksdb::Options without(options.database, unfiltered.spaces.front());
-  std::error_code failed;  // opening the database reports a directory that cannot be read
-  for (fs::directory_iterator entry(directory, failed), end; entry != end;
-       entry.increment(failed)) {
-    const std::string path = entry->path().string();
-    if (path.ends_with(".sst") && !TableOpens(with, path) && TableOpens(without, path)) {
-      return unfiltered;
+// In an opening of its own, because a database keeps the indexes that it has read.
+Status ReindexTablesThatDoNotOpen(const std::string& directory, const RocksOptions& options,
+                                  ReindexingFileSystem* files) {
+  const auto families = Families::Open(directory, options, Families::Access::kWrite);
+  if (!families.has_value()) return std::unexpected(families.error());
+  for (const Space space : {Space::kData, Space::kHints}) {
+    const rocksdb::Options reading(options.database, options.spaces[static_cast<size_t>(space)]);
+    for (const rocksdb::LiveFileMetaData& table : LiveTablesOf(**families, space)) {
+      if (!IsRot(rocksdb::SstFileReader(reading).Open(PathOf(table)))) continue;
+      if (Status reindexed = files->Reindex(table); !reindexed.has_value()) return reindexed;
     }
   }
-  return options;
+  return {};
 }
 
-Result<Tables> SortTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
+Result<Tables> SortTables(const Families& families, const ReindexingFileSystem& files,
                           const RocksOptions& options, Space space) {
-  std::vector<rocksdb::LiveFileMetaData> all;
-  db->GetLiveFilesMetaData(&all);
   const rocksdb::Options reading(options.database, options.spaces[static_cast<size_t>(space)]);
   Tables tables;
-  for (rocksdb::LiveFileMetaData& table : all) {
-    if (table.column_family_name != family->GetName()) continue;
+  for (rocksdb::LiveFileMetaData& table : LiveTablesOf(families, space)) {
     const std::string path = PathOf(table);
+    const ReindexingFileSystem::Table* const reindexed = files.Find(path);
     bool opens = false;
     const auto verify = [&] {
       // Only opening it reads every partition of its index and its filter.
@@ -113,12 +109,16 @@ Result<Tables> SortTables(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* family,
     };
     rocksdb::Status verified = verify();
     if (space == Space::kMeta && IsRot(verified) && RestoreMetaTable(path)) verified = verify();
-    if (verified.ok()) {
+    if (verified.ok() && reindexed == nullptr) {
       tables.sound.push_back(std::move(table));
       continue;
     }
-    if (!IsRot(verified)) return std::unexpected(ToError(verified));
-    tables.any_closed |= !opens && !TableOpens(db->GetOptions(family), path);
+    if (!verified.ok() && !IsRot(verified)) return std::unexpected(ToError(verified));
+    // Reclaim would drop all older rows in the range of a table that still does not open.
+    if (!opens && space != Space::kMeta) return std::unexpected(ToError(verified));
+    if (reindexed != nullptr) {
+      tables.gaps.insert(tables.gaps.end(), reindexed->gaps.begin(), reindexed->gaps.end());
+    }
     tables.bad.push_back(std::move(table));
   }
   return tables;
@@ -155,11 +155,11 @@ Result<rocksdb::ColumnFamilyHandle*> MakeFamily(rocksdb::DB* db, const std::stri
 }
 
 // `*lost`: the ranges of tokens in which something was, or may have been, that is gone.
-Status SalvageSpace(const RocksOptions& options, Space space, Families* families,
-                    size_t* bad_tables, std::set<TokenRange>* lost) {
+Status SalvageSpace(const RocksOptions& options, const ReindexingFileSystem& files, Space space,
+                    Families* families, size_t* bad_tables, std::set<TokenRange>* lost) {
   rocksdb::DB* db = families->db();
   rocksdb::ColumnFamilyHandle* old = families->Of(space);
-  Result<Tables> sorted = SortTables(db, old, options, space);
+  Result<Tables> sorted = SortTables(*families, files, options, space);
   if (!sorted.has_value()) return std::unexpected(sorted.error());
   Tables& tables = *sorted;
   *bad_tables += tables.bad.size();
@@ -172,11 +172,10 @@ Status SalvageSpace(const RocksOptions& options, Space space, Families* families
       MakeFamily(db, old->GetName() == name ? OtherFamilyName(name) : std::string(name),
                  options.spaces[static_cast<size_t>(space)], std::move(tables.sound));
   if (!fresh.has_value()) return std::unexpected(fresh.error());
+  for (const KeyRange& gap : tables.gaps) AddRanges(space, gap, lost);
   Status reclaimed;
   for (const KeyRange& range : Disjoint(tables.bad)) {
-    if (tables.any_closed) {
-      AddRanges(space, range, lost);
-    } else if (reclaimed.has_value()) {
+    if (reclaimed.has_value()) {
       reclaimed = Reclaim(db, space, range, tables.bad, old, *fresh, lost);
     }
   }
@@ -209,8 +208,15 @@ Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options
   for (rocksdb::ColumnFamilyOptions& space : options.spaces) {
     space.disable_auto_compactions = true;
   }
+  const auto files = std::make_shared<ReindexingFileSystem>(options.database.env->GetFileSystem());
+  if (Status reindexed = ReindexTablesThatDoNotOpen(directory, options, files.get()); !reindexed) {
+    return std::unexpected(reindexed.error());
+  }
+  const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
+  options.database.env = env.get();
+  options.database.verify_sst_unique_id_in_manifest = false;  // a reindexed table has no id
   Result<std::unique_ptr<Families>> opened =
-      Families::Open(directory, WithoutBadFilters(directory, options), Families::Access::kWrite);
+      Families::Open(directory, options, Families::Access::kWrite);
   if (!opened.has_value()) return std::unexpected(opened.error());
   Families* families = opened->get();
   SalvageReport report;
@@ -219,7 +225,7 @@ Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options
   std::set<TokenRange> ignored;
   for (const Space space : {Space::kMeta, Space::kData, Space::kHints}) {
     if (!salvaged.has_value()) break;
-    salvaged = SalvageSpace(options, space, families, &report.bad_tables,
+    salvaged = SalvageSpace(options, *files, space, families, &report.bad_tables,
                             space == Space::kData ? &damaged : &ignored);
   }
   if (!salvaged.has_value()) return std::unexpected(salvaged.error());

@@ -10,9 +10,9 @@
 // their levels as before. The ranges are marked before anything is dropped: the node does not
 // answer for them until the other owners have filled them again.
 //
-// Of a table that cannot even be opened nobody can say which rows it had: its whole range is
-// damaged, and so are those of other bad ones then. Rows below it, which it may have replaced or
-// removed, are kept: they are joined with what the other owners have.
+// A table that does not open is read through a new index (storage/rocks/rocks_reindex.h). If it has
+// also lost data blocks, no filter says which rows they had. Their ranges count as damaged, and
+// the older rows in them are kept, to be joined with what the other replicas have.
 //
 // A file `SALVAGE` in the directory asks for it at the next opening; it goes when all is done, and
 // a crash at any moment begins anew.

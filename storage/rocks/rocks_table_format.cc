@@ -23,17 +23,15 @@ constexpr uint32_t kTableFormatReadableMax = ROCKSDB_MAJOR >= 9 ? 6 : kTableForm
 // One corrupt byte cannot make an older footer look like that, because it lacks the extended magic.
 std::optional<uint32_t> NewTableFormatOf(const std::filesystem::path& table) {
   constexpr std::string_view kExtendedMagic("\x3e\x00\x7a\x00", 4);
-  constexpr std::string_view kMagic = "\xf7\xcf\xf4\x85\xb7\x41\xe2\x88";
-  constexpr size_t kVersionAt = 41;
-  std::array<char, 53> bytes{};
+  std::array<char, kTableFooterBytes> bytes{};
   std::ifstream file(table, std::ios::binary);
   file.seekg(-std::ssize(bytes), std::ios::end).read(bytes.data(), std::ssize(bytes));
   const std::string_view footer(bytes.data(), bytes.size());
-  if (!footer.substr(1).starts_with(kExtendedMagic) || !footer.ends_with(kMagic))
+  if (!footer.substr(1).starts_with(kExtendedMagic) || !footer.ends_with(kTableMagic))
     return std::nullopt;
   uint32_t version = 0;
   for (size_t i = sizeof(version); i-- > 0;) {
-    version = version << 8 | static_cast<uint8_t>(footer[kVersionAt + i]);
+    version = version << 8 | static_cast<uint8_t>(footer[kTableFooterVersionAt + i]);
   }
   return version;
 }

@@ -2,8 +2,10 @@
 // that data directories and backups move between systems in both directions.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/status.h"
 
@@ -11,6 +13,11 @@ namespace eddy::storage {
 
 // The newest that RocksDB 7.8 reads. The default is 6 from RocksDB 9.0 on.
 inline constexpr uint32_t kTableFormatVersion = 5;
+
+// A table ends with a footer, whose last fields are the format version and the magic number.
+inline constexpr size_t kTableFooterBytes = 53;
+inline constexpr size_t kTableFooterVersionAt = 41;
+inline constexpr std::string_view kTableMagic = "\xf7\xcf\xf4\x85\xb7\x41\xe2\x88";
 
 // kUnsupported if a table in the directory is too new for the RocksDB in this program, which would
 // call it corrupt. A table that really is corrupt passes. Reads the end of each table.

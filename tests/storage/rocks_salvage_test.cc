@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -61,6 +62,24 @@ class BadBlockTest : public testing::TestWithParam<Space> {
     FAIL() << "no table has row " << row;
   }
 
+  std::filesystem::path NewestTable() const { return FilesEndingWith(path_, ".sst").back(); }
+
+  void FlipBitBeforeEnd(std::streamoff distance) const {
+    std::fstream file(NewestTable(), std::ios::in | std::ios::out | std::ios::binary);
+    const int byte = file.seekg(-distance, std::ios::end).get();
+    ASSERT_TRUE(file.seekp(-distance, std::ios::end).put(static_cast<char>(byte ^ 1)));
+  }
+
+  void CompressTables() const {
+    RocksOptions options = MakeRocksOptions(RocksEngine::kMemoryLimitBytesMin, 0, FileSizes());
+    for (auto& space : options.spaces) space.compression_per_level.clear();
+    const auto families = Families::Open(path_, options, Families::Access::kWrite).value();
+    rocksdb::CompactRangeOptions all;
+    all.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+    ASSERT_TRUE(families->db()->CompactRange(all, families->Of(GetParam()), nullptr, nullptr).ok());
+    ASSERT_LT(std::filesystem::file_size(NewestTable()), size_t{100} * kRowCount);
+  }
+
   int RowsLostInSalvage() const {
     EXPECT_TRUE(AskForSalvage(path_));
     const auto engine = OpenEngine();
@@ -98,6 +117,59 @@ TEST_P(BadBlockTest, ABadFilterCostsNoRow) {
   // The filter follows the last row, and has ten bits for each.
   FlipBit(kRowCount - 1, 1000);
   EXPECT_EQ(RowsLostInSalvage(), 0);
+}
+
+TEST_P(BadBlockTest, BadMetadataCostsNoRow) {
+  WriteTable([](int) { return true; });
+  // The footer's two ends, the metaindex, the properties and a partition of the index.
+  for (const int distance : {1, 53, 70, 500, 1500}) {
+    FlipBitBeforeEnd(distance);
+    EXPECT_EQ(RowsLostInSalvage(), 0) << distance;
+  }
+}
+
+TEST_P(BadBlockTest, CompressedBlocksAreFoundWithoutTheIndex) {
+  WriteTable([](int) { return true; });
+  CompressTables();
+  FlipBitBeforeEnd(1);
+  FlipBitBeforeEnd(15'000);
+  EXPECT_LE(RowsLostInSalvage(), kBlockRowsMax);
+}
+
+TEST_P(BadBlockTest, ABadFooterAddsNothingToTheCostOfBadBlocks) {
+  WriteTable([](int row) { return row % 2 == 0; });
+  WriteTable([](int row) { return row % 2 == 1; });
+  for (const int row : {1, 500, 1001, kRowCount - 1}) FlipBit(row);
+  FlipBitBeforeEnd(1);
+  EXPECT_LE(RowsLostInSalvage(), 4 * kBlockRowsMax);
+}
+
+TEST_P(BadBlockTest, ATableThatIsCutShortKeepsItsFirstBlocks) {
+  WriteTable([](int) { return true; });
+  std::filesystem::resize_file(NewestTable(), std::filesystem::file_size(NewestTable()) / 2);
+  EXPECT_LE(RowsLostInSalvage(), (kRowCount / 2) + kBlockRowsMax);
+}
+
+TEST_P(BadBlockTest, ABadFooterBringsNoOlderVersionBack) {
+  WriteTable([](int) { return true; });
+  auto engine = OpenEngine();
+  ASSERT_TRUE(engine->Write({{GetParam(), RowKey(1), std::nullopt},
+                             {GetParam(), RowKey(2), "new"},
+                             {GetParam(), RowKey(3), "new"}},
+                            Logging::kLogged));
+  ASSERT_TRUE(engine->Flush());
+  FlipBitBeforeEnd(1);
+  ASSERT_TRUE(engine->Write({{GetParam(), RowKey(3), "newest"}}, Logging::kLogged));
+  ASSERT_TRUE(engine->AskForSalvage());
+  engine.reset();
+  engine = OpenEngine();
+  EXPECT_TRUE(engine->news().contains("were rewritten; 0 of")) << engine->news();
+  std::string value;
+  EXPECT_NE(engine->Get(GetParam(), RowKey(1), Tier::kDisk, &value).value(), Presence::kFound);
+  EXPECT_EQ(engine->Get(GetParam(), RowKey(2), Tier::kDisk, &value), Presence::kFound);
+  EXPECT_EQ(value, "new");
+  EXPECT_EQ(engine->Get(GetParam(), RowKey(3), Tier::kDisk, &value), Presence::kFound);
+  EXPECT_EQ(value, "newest");
 }
 
 INSTANTIATE_TEST_SUITE_P(Spaces, BadBlockTest, testing::Values(Space::kData, Space::kHints));
