@@ -1,5 +1,5 @@
 // The data that buckets have lost because all its replicas were removed before they had handed it
-// over. Plain values.
+// over, or because its only replica was corrupt. Plain values.
 #pragma once
 
 #include <algorithm>
@@ -21,9 +21,13 @@ struct BucketLoss {
   static BucketLoss WithRegion(std::string_view region) {
     return {.partitions = {0}, .refuses = true, .region = std::string(region)};
   }
+  // The keys of a corrupt block are unknown, so any key may be affected, and none is refused.
+  static BucketLoss ToCorruption() { return {.partitions = {0}, .is_corruption = true}; }
 
   bool empty() const { return partitions.empty(); }
-  bool is_whole() const { return partitions.size() == PartitionCount(partition_bits); }
+  bool is_whole() const {
+    return !is_corruption && partitions.size() == PartitionCount(partition_bits);
+  }
   bool Contains(Token token) const {
     return std::ranges::binary_search(partitions, PartitionOf(token, partition_bits).value);
   }
@@ -35,7 +39,8 @@ struct BucketLoss {
   std::vector<uint32_t> partitions = {};  // ascending
   // The lost keys accept only restored records. Otherwise they read as absent, and stay writable.
   bool refuses = false;
-  std::string region = {};  // not empty: the bucket was stored only there
+  std::string region = {};     // not empty: the bucket was stored only there
+  bool is_corruption = false;  // only some records of the partitions are lost
 };
 
 // The empty name stands for all unlisted buckets, and an empty loss is an exception from that.

@@ -353,7 +353,8 @@ void Process::ExchangeViews() {
     listeners_->Follow(view);
     shard_->Follow(std::move(view));
   }
-  if (loss_marker_.Record(now(), config_, shard_->buckets(), &*cluster_, &random_)) {
+  if (loss_marker_.Record(now(), config_, shard_->buckets(), &monitor_->disk().lost_records(),
+                          &*cluster_, &random_)) {
     cluster_->Follow(shard_->node().report());
   }
 }

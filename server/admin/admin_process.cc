@@ -15,7 +15,6 @@
 #include "server/admin/admin_calls.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
-#include "server/monitor/lost_records.h"
 #include "server/monitor/process_figures.h"
 #include "server/tables/skipped_rows.h"
 #include "server/version.h"
@@ -65,7 +64,6 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   }
   const storage::EngineHealth health = process.engine.Health();
   const bool on_disk = process.config.engine == EngineKind::kRocksDb;
-  const bool has_lost_records = on_disk && !ReadLostRecords(process.config.data_dir).empty();
   return Json{
       {"name", process.config.name},
       {"software", Software()},
@@ -82,8 +80,6 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"clients_max", process.clients_max},
       {"store_refuses", health.refuses_writes ? Json(health.refuses_writes->text) : Json()},
       {"store_stalled", health.stalled},
-      {"lost_records_file",
-       has_lost_records ? Json(LostRecordsPath(process.config.data_dir)) : Json()},
       {"hints_for", std::move(hints)},
       {"eventual_queues", EventualQueues(process)},
       {"tombstone_tables", process.skipped_rows == nullptr

@@ -19,32 +19,48 @@ constexpr Duration kLossOrderPause = std::chrono::seconds(1);
 }  // namespace
 
 bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& table,
-                        cluster::Cluster* cluster, Random* random) {
+                        LostRecords* records, cluster::Cluster* cluster, Random* random) {
   const ring::LayoutHistory* const layouts = cluster->layouts();
   if (layouts == nullptr) return true;
   const cluster::Settings& settings = cluster->settings();
-  if (checked_layout_ != layouts->newest().version() || checked_settings_ != settings.version()) {
+  const bool has_new_settings = checked_settings_ != settings.version();
+  if (checked_layout_ != layouts->newest().version() || has_new_settings) {
     checked_layout_ = layouts->newest().version();
     checked_settings_ = settings.version();
     missing_ = WithNewLosses(*layouts, table, LostBucketsOf(settings));
   }
-  if (!missing_) return true;
-  if (now.monotonic < order_at_ || cluster->Waits(order_)) return false;
+  if (missing_) {
+    Propose(now, config, *missing_, cluster, random);
+    return false;
+  }
+  if (records->buckets().empty() || (!has_new_settings && now.monotonic < order_at_)) return true;
+  if (const auto lost = WithCorruption(records->buckets(), table, LostBucketsOf(settings))) {
+    Propose(now, config, *lost, cluster, random);
+  } else {
+    records->Clear();
+  }
+  return true;
+}
+
+void LossMarker::Propose(Now now, const Config& config, const insight::LostBuckets& lost,
+                         cluster::Cluster* cluster, Random* random) {
+  if (now.monotonic < order_at_) return;
   order_at_ = now.monotonic + kLossOrderPause;
+  if (cluster->Waits(order_)) return;
+  const cluster::Settings& settings = cluster->settings();
   order_ = fmt::format("{:016x}{:016x}", random->Next(), random->Next());
   cluster::SettingsOrder order{
       .id = order_,
       .by = fmt::format("{}, after data was lost with all its replicas", config.name),
       .at = now.wall,
-      .changes = {ChangeOfLostBuckets(settings, *missing_)}};
+      .changes = {ChangeOfLostBuckets(settings, lost)}};
   if (settings.version() == 0) {
     for (auto& [name, text] : BucketSettingsOf(config)) {
       order.changes.push_back({.name = name, .value = std::move(text)});
     }
   }
-  // Every member proposes the same change, and retries until one proposal is decided.
+  // Every member that knows of the loss proposes it, and retries until one proposal is decided.
   std::ignore = cluster->Order(now, std::move(order));
-  return false;
 }
 
 }  // namespace eddy::server

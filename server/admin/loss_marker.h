@@ -3,6 +3,7 @@
 // Members can be removed without a vote, so the mark cannot precede their removal. Instead, each
 // node stops reporting progress until the mark is decided. That keeps the old layout live, in which
 // the data has no reachable replica, so there is no moment at which it is empty and open.
+// A loss to corruption holds nothing up, and waits in LostRecords until its mark is decided.
 // Loop thread only.
 #pragma once
 
@@ -16,6 +17,7 @@
 #include "node/cluster/cluster.h"
 #include "server/config/config.h"
 #include "server/insight/lost_buckets.h"
+#include "server/monitor/lost_records.h"
 
 namespace eddy::server {
 
@@ -23,9 +25,12 @@ class LossMarker {
  public:
   // Orders the mark if one is missing. False: the node must not report progress yet.
   [[nodiscard]] bool Record(Now now, const Config& config, const node::BucketTable& table,
-                            cluster::Cluster* cluster, Random* random);
+                            LostRecords* records, cluster::Cluster* cluster, Random* random);
 
  private:
+  void Propose(Now now, const Config& config, const insight::LostBuckets& lost,
+               cluster::Cluster* cluster, Random* random);
+
   std::optional<uint64_t> checked_layout_;
   uint64_t checked_settings_ = 0;
   std::optional<insight::LostBuckets> missing_;

@@ -111,7 +111,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
     if (!regions.empty()) return ring::BucketLoss::WithRegion(regions);
   }
   const ring::Layout& newest = layouts.newest();
-  const ring::BucketLoss before = recorded.Of(name);
+  ring::BucketLoss before = recorded.Of(name);
+  if (before.is_corruption) before = {};  // the greater loss takes its place
   if (before.is_whole()) return std::nullopt;
   const ReplicaHistory replicas(layouts, table, name);
   const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
@@ -160,6 +161,30 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   // The first table is created empty.
   if (lost.Contains("")) lost.losses.try_emplace(std::string(kBuiltInParent));
   return has_news ? std::optional(std::move(lost)) : std::nullopt;
+}
+
+std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,
+                                                   const node::BucketTable& table,
+                                                   const insight::LostBuckets& recorded) {
+  if (buckets.empty()) return std::nullopt;
+  const std::set<std::string> distinct = DistinctBuckets(table);
+  insight::LostBuckets lost = recorded;
+  for (const std::string& name : distinct) {
+    // The empty name comes first, so an intact bucket is listed only as an exception from that.
+    if (buckets.contains(name) || lost.Contains(""))
+      lost.losses.try_emplace(name, recorded.Of(name));
+    if (buckets.contains(name) && !recorded.Contains(name))
+      lost.losses[name] = ring::BucketLoss::ToCorruption();
+  }
+  if (buckets.contains("")) {
+    // Buckets without properties of their own, which were reopened after an earlier loss.
+    for (auto& [name, loss] : lost.losses) {
+      if (loss.empty() && !distinct.contains(name) && name != kBuiltInParent)
+        loss = ring::BucketLoss::ToCorruption();
+    }
+    lost.losses.try_emplace(std::string(kBuiltInParent));
+  }
+  return lost.losses == recorded.losses ? std::nullopt : std::optional(std::move(lost));
 }
 
 }  // namespace eddy::server

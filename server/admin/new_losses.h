@@ -1,7 +1,9 @@
-// Derives from the live layouts which data has lost all its replicas. Pure.
+// Derives which data has lost all its replicas. Pure.
 #pragma once
 
 #include <optional>
+#include <set>
+#include <string>
 
 #include "node/bucket.h"
 #include "ring/layout_history.h"
@@ -15,5 +17,11 @@ namespace eddy::server {
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded);
+
+// `recorded` plus a loss to corruption for those of `buckets` that have no loss yet; nullopt if
+// that changes nothing. The names are those of DistinctBuckets.
+std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,
+                                                   const node::BucketTable& table,
+                                                   const insight::LostBuckets& recorded);
 
 }  // namespace eddy::server

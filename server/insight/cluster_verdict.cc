@@ -51,6 +51,9 @@ struct BucketSymptom {
 
 std::string SayLoss(const ring::BucketLoss& loss, const BucketNames& buckets) {
   const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
+  if (loss.is_corruption) {
+    return buckets.Say() + " may have lost records to corruption of their only replica";
+  }
   if (loss.is_whole()) {
     const std::string cause =
         loss.region.empty() ? fmt::format("all {} replicas", buckets.is_one() ? "its" : "their")

@@ -240,14 +240,6 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
           {"check its disk; if the disk is failing, start a replacement node with --replace {}",
            ShellQuoted(name)});
     }
-    if (const std::string file = Text(node.process, "lost_records_file"); !file.empty()) {
-      diagnosis->Problem(
-          fmt::format("{} has lost records to corruption, and holds data that has no other replica",
-                      name),
-          {"check its disk, and restore the buckets that its file {} lists with 'eddyctl backup "
-           "restore'; then, or to accept the loss, delete that file",
-           file});
-    }
     const bool out_of_space = IsOutOfSpace(node.view);
     if (out_of_space) {
       diagnosis->Problem(

@@ -9,9 +9,11 @@
 namespace eddy::insight {
 
 nlohmann::ordered_json LostPartitionsJson(const ring::BucketLoss& loss) {
-  return {{"of", ring::PartitionCount(loss.partition_bits)},
-          {"lost", loss.partitions},
-          {"refuses", loss.refuses}};
+  nlohmann::ordered_json json{{"of", ring::PartitionCount(loss.partition_bits)},
+                              {"lost", loss.partitions},
+                              {"refuses", loss.refuses}};
+  if (loss.is_corruption) json["corruption"] = true;
+  return json;
 }
 
 std::optional<ring::BucketLoss> ReadLostPartitions(const nlohmann::ordered_json& value) {
@@ -20,7 +22,8 @@ std::optional<ring::BucketLoss> ReadLostPartitions(const nlohmann::ordered_json&
     if (!std::has_single_bit(count) || count > ring::kSlots) return std::nullopt;
     ring::BucketLoss loss{.partition_bits = static_cast<unsigned>(std::countr_zero(count)),
                           .partitions = value.at("lost").get<std::vector<uint32_t>>(),
-                          .refuses = value.at("refuses").get<bool>()};
+                          .refuses = value.at("refuses").get<bool>(),
+                          .is_corruption = value.value("corruption", false)};
     const bool ascends =
         std::ranges::adjacent_find(loss.partitions, std::greater_equal()) == loss.partitions.end();
     if (loss.empty() || !ascends || loss.partitions.back() >= count) return std::nullopt;

@@ -1,6 +1,6 @@
-// The cluster-wide setting that lists the buckets that have lost data: with their only region, or
-// with all replicas of some partitions. A bucket stays listed until a restore or the operator
-// reopens it. A plain value.
+// The cluster-wide setting that lists the buckets that have lost data: with their only region,
+// with all replicas of some partitions, or to corruption. A bucket stays listed until a restore or
+// the operator reopens it. A plain value.
 //
 //   lost_buckets   {"layout":7,"buckets":{"":"eu","carts":"","locks":"","patients":"eu"},
 //                   "partitions":{"locks":{"of":256,"lost":[3,17],"refuses":true}}}

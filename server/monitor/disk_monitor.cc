@@ -7,7 +7,7 @@
 
 #include <fmt/core.h>
 
-#include "base/figures.h"
+#include "server/insight/cluster_verdict.h"
 #include "storage/damage.h"
 
 namespace eddy::server {
@@ -94,13 +94,13 @@ void DiskMonitor::NoteUnrepairable(const Unrepairable& unrepairable) {
   const std::string text = fmt::format(
       "has lost records to corruption, and no other replica has those of {}: restore them with "
       "'eddyctl backup restore'",
-      Listed(unrepairable.buckets));
+      insight::SayBuckets(unrepairable.buckets, unrepairable.buckets.size()));
   events_.Note("records_lost", text);
   context_.limited_log.Log(context_.monotonic(), "lost records", LogLevel::kError,
                            "this node " + text);
-  if (const Status added = AddLostRecords(context_.config.data_dir, unrepairable.buckets); !added) {
-    context_.log.Log(LogLevel::kError, fmt::format("'eddyctl doctor' will not report this loss: {}",
-                                                   added.error().text));
+  if (const Status added = lost_records_.Add(unrepairable.buckets); !added) {
+    context_.log.Log(LogLevel::kError,
+                     fmt::format("a restart may hide this loss: {}", added.error().text));
   }
 }
 

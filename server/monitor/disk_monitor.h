@@ -30,7 +30,10 @@ class DiskMonitor {
   // `events` outlives this. `reopened_at`: set if the process has reopened its data directory.
   DiskMonitor(const ProcessContext& context, NodeEvents* events,
               std::optional<MonotonicTime> reopened_at)
-      : context_(context), events_(*events), reopened_at_(reopened_at) {}
+      : context_(context),
+        events_(*events),
+        reopened_at_(reopened_at),
+        lost_records_(context.config.data_dir) {}
 
   // Compares the free space with `disk_reserve_percent`. `exhausted`: the engine needs all of it
   // (Compactor::NeedsRemainingSpace), whatever the reserve is.
@@ -45,6 +48,7 @@ class DiskMonitor {
   // most once: the process must now reopen its data directory.
   bool RequestSalvage(storage::Engine* engine, MonotonicTime now);
 
+  LostRecords& lost_records() { return lost_records_; }
   uint64_t free_percent() const { return free_percent_; }
   bool has_corrupt_records() const { return corrupt_ranges_ > 0; }
   bool exhausted() const { return exhausted_; }
@@ -62,6 +66,7 @@ class DiskMonitor {
   NodeEvents& events_;
   const std::optional<MonotonicTime> reopened_at_;
 
+  LostRecords lost_records_;
   uint64_t free_percent_ = 100;
   bool below_reserve_ = false;
   bool exhausted_ = false;

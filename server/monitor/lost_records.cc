@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <fstream>
-#include <set>
+#include <iomanip>
+#include <sstream>
+#include <system_error>
 
 #include "storage/rocks/durable_file.h"
 
@@ -25,7 +28,6 @@ Unrepairable FindUnrepairable(const insight::BucketRules& rules, NodeId self,
   if (!is_alone && std::ranges::none_of(dropped, is_first_replica)) return {};
 
   Unrepairable found;
-  size_t lost_classes = 0;
   for (const insight::BucketClass& buckets : rules.classes) {
     size_t here = 0;
     size_t elsewhere = 0;
@@ -39,32 +41,27 @@ Unrepairable FindUnrepairable(const insight::BucketRules& rules, NodeId self,
       found.needs_other_regions = true;
       continue;
     }
-    ++lost_classes;
-    for (const std::string& name : buckets.names) {
-      found.buckets.push_back(name.empty() ? "buckets with default properties" : "bucket " + name);
-    }
+    found.buckets.insert(found.buckets.end(), buckets.names.begin(), buckets.names.end());
   }
-  if (lost_classes == rules.classes.size()) found.buckets.assign(1, "any bucket");
   return found;
 }
 
-std::string LostRecordsPath(const std::string& data_dir) { return data_dir + "/LOST-RECORDS"; }
-
-std::vector<std::string> ReadLostRecords(const std::string& data_dir) {
-  std::vector<std::string> buckets;
-  std::ifstream file(LostRecordsPath(data_dir));
-  for (std::string line; std::getline(file, line);) buckets.push_back(line);
-  return buckets;
+LostRecords::LostRecords(const std::string& data_dir) : path_(data_dir + "/LOST-RECORDS") {
+  std::ifstream file(path_);
+  for (std::string bucket; file >> std::quoted(bucket);) buckets_.insert(bucket);
 }
 
-Status AddLostRecords(const std::string& data_dir, const std::vector<std::string>& buckets) {
-  const std::vector<std::string> earlier = ReadLostRecords(data_dir);
-  std::set<std::string> all(earlier.begin(), earlier.end());
-  all.insert(buckets.begin(), buckets.end());
-  if (all.size() == earlier.size()) return {};
-  std::string lines;
-  for (const std::string& bucket : all) lines.append(bucket).push_back('\n');
-  return storage::WriteFileDurably(LostRecordsPath(data_dir), lines, 0644);
+Status LostRecords::Add(const std::vector<std::string>& buckets) {
+  buckets_.insert(buckets.begin(), buckets.end());
+  std::ostringstream lines;
+  for (const std::string& bucket : buckets_) lines << std::quoted(bucket) << '\n';
+  return storage::WriteFileDurably(path_, lines.str(), 0644);
+}
+
+void LostRecords::Clear() {
+  buckets_.clear();
+  std::error_code ignored;  // a file that stays only has the loss marked again after a restart
+  std::filesystem::remove(path_, ignored);
 }
 
 }  // namespace eddy::server

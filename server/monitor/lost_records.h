@@ -1,7 +1,8 @@
 // Corrupt records that no other replica can repair: which buckets they may belong to, and the file
-// that keeps the loss visible until the operator has restored a backup. Any thread.
+// that remembers them until the cluster has marked them (server/admin/loss_marker.h).
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,7 @@ namespace eddy::server {
 
 // What the other replicas in a node's region cannot repair.
 struct Unrepairable {
-  // The buckets without another replica, as "bucket carts" or "any bucket". The keys of a corrupt
+  // The buckets without another replica, as in BucketClass::names. The keys of a corrupt
   // block are unknown, so not each of them need have lost records.
   std::vector<std::string> buckets = {};
   bool needs_other_regions = false;  // some bucket has its other replicas only there
@@ -25,11 +26,21 @@ struct Unrepairable {
 Unrepairable FindUnrepairable(const insight::BucketRules& rules, NodeId self,
                               const std::vector<storage::TokenRange>& dropped);
 
-// The file has one line for each of Unrepairable::buckets. Only the operator removes it.
-std::string LostRecordsPath(const std::string& data_dir);
-std::vector<std::string> ReadLostRecords(const std::string& data_dir);
-// Durable on return.
-[[nodiscard]] Status AddLostRecords(const std::string& data_dir,
-                                    const std::vector<std::string>& buckets);
+// The buckets whose loss is not marked yet. Loop thread only.
+class LostRecords {
+ public:
+  // Reads what an earlier process has left.
+  explicit LostRecords(const std::string& data_dir);
+
+  // Durable on return. After an error, only this process remembers them.
+  [[nodiscard]] Status Add(const std::vector<std::string>& buckets);
+  void Clear();
+
+  const std::set<std::string>& buckets() const { return buckets_; }
+
+ private:
+  std::string path_;
+  std::set<std::string> buckets_;
+};
 
 }  // namespace eddy::server

@@ -100,22 +100,27 @@ class RotTest(unittest.TestCase):
         harness.wait_until(lambda: self.mended(node), "the comparison", MEND_SECONDS)
         self.assertEqual(node.stop(), harness.STOPPED)
         self.assertNotIn("repaired", node.log())
-        loss = "no other replica has those of %s: restore them with 'eddyctl backup restore'" % named
+        loss = "%s: restore them with 'eddyctl backup restore'" % named
         self.assertIn(loss, node.log())
         node.restart()
         self.assertIn(loss, json.dumps(node.admin("cluster.events")))
-        self.assertIn(b"has lost records", node.ctl("doctor", "--json").stdout)
-        os.remove(os.path.join(node.directory, "LOST-RECORDS"))
-        self.assertNotIn(b"has lost records", node.ctl("doctor", "--json").stdout)
+        report = b"may have lost records to corruption"
+        harness.wait_until(lambda: report in node.ctl("status", "--json").stdout, "the mark", MEND_SECONDS)
+        self.assertIn(b"NOT SAFE", node.ctl("status").stdout)
+        self.assertIn(report, node.ctl("doctor", "--json").stdout)
+        self.assertEqual(node.ctl("cluster", "accept-loss", "--all", "--yes").returncode, harness.OK)
+        self.assertFalse(pathlib.Path(node.directory, "LOST-RECORDS").exists())
+        for command in ("status", "doctor"):
+            self.assertNotIn(report, node.ctl(command, "--json").stdout)
 
     def test_a_single_node_reports_a_bad_block_as_a_loss(self):
         with harness.Cluster(1) as cluster:
-            self.assert_reports_loss(cluster.nodes[0], "default", "any bucket")
+            self.assert_reports_loss(cluster.nodes[0], "default", "all buckets without properties of their own")
 
     def test_a_bad_block_in_a_bucket_with_one_replica_is_a_loss(self):
         with harness.Cluster(2) as cluster:
             self.assertEqual(cluster.nodes[0].ctl("bucket", "create", "single", "n=1").returncode, harness.OK)
-            self.assert_reports_loss(cluster.nodes[0], "single", "bucket single")
+            self.assert_reports_loss(cluster.nodes[0], "single", "those of bucket 'single'")
 
     def test_a_rotten_log_is_noticed_and_the_node_answers_for_nothing_until_it_is_filled(self):
         with harness.Cluster(3) as cluster:

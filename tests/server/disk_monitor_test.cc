@@ -106,15 +106,17 @@ TEST_F(DiskMonitorTest, CorruptRecordsMakeOneEventAndTheirRepairAnother) {
 TEST_F(DiskMonitorTest, LostRecordsAreRememberedAndNotCalledRepaired) {
   const TempDir directory;
   process_.config.data_dir = directory.path().string();
-  for (const char* bucket : {"bucket a", "bucket b"}) {
-    disk_.NoteCorruptRecords(1, 1);
-    disk_.NoteUnrepairable({.buckets = {bucket}});
-    disk_.NoteCorruptRecords(0, 0);
+  DiskMonitor disk(process_.context, &process_.events, std::nullopt);
+  for (const char* bucket : {"", "a b"}) {
+    disk.NoteCorruptRecords(1, 1);
+    disk.NoteUnrepairable({.buckets = {bucket}});
+    disk.NoteCorruptRecords(0, 0);
   }
   EXPECT_THAT(process_.EventKinds(), testing::ElementsAre("n1 damaged", "n1 records_lost",
                                                           "n1 damaged", "n1 records_lost"));
-  EXPECT_THAT(ReadLostRecords(process_.config.data_dir),
-              testing::ElementsAre("bucket a", "bucket b"));
+  EXPECT_THAT(LostRecords(process_.config.data_dir).buckets(), testing::ElementsAre("", "a b"));
+  disk.lost_records().Clear();
+  EXPECT_TRUE(LostRecords(process_.config.data_dir).buckets().empty());
 }
 
 TEST_F(DiskMonitorTest, RecordsThatOnlyOtherRegionsHaveAreNeitherLostNorRepaired) {

@@ -56,6 +56,17 @@ TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
   EXPECT_THAT(Lost().Names(), ElementsAre("locks", "patients"));
 }
 
+TEST_F(RegionLossTest, CorruptionIsMarkedOnceAndHidesNoGreaterLoss) {
+  const auto marked = WithCorruption({"", "patients"}, table_, {}).value();
+  EXPECT_THAT(marked.Names(), ElementsAre("", "patients"));
+  EXPECT_FALSE(marked.Contains("orders"));
+  EXPECT_TRUE(insight::LostBuckets::FromJson(marked.ToJson()).value().Of("carts").is_corruption);
+  EXPECT_FALSE(WithCorruption({"", "patients"}, table_, marked));
+  ChangeTo({MemberIn("us", 3)});
+  EXPECT_EQ(Lost(marked).Of("patients").region, "eu");
+  EXPECT_FALSE(WithCorruption({"locks"}, table_, Lost()));
+}
+
 TEST_F(RegionLossTest, ADrainedRegionLosesNothing) {
   std::vector<ring::Member> members = history_.newest().members();
   for (ring::Member& member : members) {
