@@ -12,6 +12,7 @@
 #include "node/log/database_logs.h"
 #include "node/requests/operations.h"
 #include "node/requests/write_size.h"
+#include "node/time_limit.h"
 #include "ring/token.h"
 
 namespace eddy::node {
@@ -48,7 +49,7 @@ Error OverLimit(const std::string& bucket, uint64_t limit, EvictionPolicy policy
 
 Caches::Caches(const Activity::Setting& setting, const NodeOptions& options)
     : setting_(setting),
-      patience_(kPatience * options.deadline_default),
+      patience_(TimeLimit::Patience(options.deadline_default)),
       credit_percent_(options.cache_credit_percent),
       uses_(options.key_uses_max),
       reports_(&setting.topology, &uses_),

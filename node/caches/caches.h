@@ -75,8 +75,6 @@ class Caches {
   static constexpr Duration kCountEvery = std::chrono::milliseconds(100);
   static constexpr Duration kGrowthEvery = std::chrono::seconds(1);
   static constexpr size_t kCountsMax = 32;  // under way, that nobody waits for
-  // A write without a timeout fails when none has begun for so many default deadlines.
-  static constexpr int kPatience = 5;
   static constexpr Duration kShrinkEvery = std::chrono::seconds(2);
   static constexpr uint64_t kShrinkPercent = 5;
   // By so much a cache may still grow on a full disk, so that a few writes evict nothing.
@@ -118,7 +116,7 @@ class Caches {
   void AskForGrowth(OpContext& context);
 
   const Activity::Setting setting_;
-  const Duration patience_;
+  const Duration patience_;  // a write without a timeout fails when none has begun for so long
   const uint64_t credit_percent_;
   DatabaseLogs* logs_ = nullptr;
   KeyUses uses_;

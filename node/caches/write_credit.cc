@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "node/time_limit.h"
+
 namespace eddy::node {
 
 bool WriteCredit::Take(uint64_t bytes) {
@@ -70,9 +72,9 @@ WriteCredit::Released WriteCredit::EndCount(Room room, MonotonicTime now) {
 
 std::vector<WriteCredit::Write> WriteCredit::TakeExpired(MonotonicTime now, Duration patience) {
   const auto is_expired = [&](const Write& write) {
-    const Duration deadline = write.request.deadline;
-    return deadline == Duration{} ? now >= std::max(write.origin.since, moved_at_) + patience
-                                  : now >= write.origin.since + deadline * 3 / 4;
+    auto limit = TimeLimit::Of(write.origin.since, write.request.deadline, patience);
+    limit.Restart(moved_at_);
+    return now >= (limit.patient ? limit.until : limit.LatestWriteStart());
   };
   std::vector<Write> expired;
   if (std::ranges::none_of(waiting_, is_expired)) return expired;

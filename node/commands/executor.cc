@@ -5,14 +5,11 @@
 
 #include "node/commands/chunks/large_request.h"
 #include "node/log/database_log.h"
+#include "node/time_limit.h"
 
 namespace eddy::node {
 
 namespace {
-
-// A script without a timeout of its own waits this long for memory, like any other write
-// (server/memory/admission.h). Its deadline begins afterwards.
-constexpr int kDeadlinesAtGateMax = 5;
 
 Error TooManyQueued() {
   return {Code::kBusy, "nothing done: too many commands wait on this node; slow down"};
@@ -264,10 +261,10 @@ void Executor::ResumeGated(OpContext& context) {
     const bool is_patient = std::ranges::all_of(run.requests, [](const Run::Request& request) {
       return request.edit.coordination.origin.patient;
     });
-    if (is_patient && waited < kDeadlinesAtGateMax * usual) {
+    if (is_patient && waited < TimeLimit::Patience(usual)) {
       run.MoveDeadline(context.now.monotonic + usual);
-    } else if (3 * context.Left(asked.deadline) < waited) {
-      // A write that begins with little time left would end with an unknown outcome.
+    } else if (context.now.monotonic >
+               TimeLimit{asked.origin.since, asked.deadline}.LatestWriteStart()) {
       End(context, run, {.error = TooManyQueued()});
       continue;
     }

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "node/requests/parked_requests.h"
+#include "node/time_limit.h"
 #include "ring/token.h"
 
 namespace eddy::node {
@@ -17,9 +18,6 @@ namespace {
 // Beyond this lag, anti-entropy with that region waits for the outbox.
 constexpr Duration kOutboxIsBehind = std::chrono::seconds(5);
 constexpr Duration kCloseGapsPeriod = std::chrono::milliseconds(250);
-
-// A request without a timeout of its own waits so many deadlines for the next home.
-constexpr int kTakeoverDeadlines = 5;
 
 // Of keys with n replicas in every region that holds data.
 constexpr ReplicaCount kEverywhere;
@@ -75,7 +73,7 @@ bool Regions::Admit(OpContext& context, HomeState home, const Origin& origin,
   const ToForwarder* const from = origin.forwarder();
   const Duration usual = node_.options.deadline_default;
   const bool is_patient = from == nullptr && (origin.patient || origin.Is<ToBlockedClient>());
-  const MonotonicTime until = is_patient ? origin.since + kTakeoverDeadlines * usual : *deadline;
+  const MonotonicTime until = is_patient ? origin.since + TimeLimit::Patience(usual) : *deadline;
   if (request->IsWrite()) {
     *deadline = std::max(*deadline, std::min(context.now.monotonic + usual, until));
     return true;
