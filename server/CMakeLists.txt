@@ -52,6 +52,12 @@ eddy_library(eddy_changes
           json_input.cc
   LINKS eddy_base eddy_storage eddy_wire eddy_node eddy_insight fmt::fmt nlohmann_json::nlohmann_json)
 
+# Likewise.
+eddy_library(eddy_admission
+  SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
+          memory/write_cost.cc
+  LINKS eddy_base eddy_ring eddy_storage eddy_wire eddy_node fmt::fmt nlohmann_json::nlohmann_json)
+
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page_html.cc)
 add_custom_command(
@@ -63,13 +69,13 @@ add_custom_command(
 eddy_library(eddy_page SOURCES ${page})
 
 eddy_library(eddy_server
-  SOURCES memory/admission.cc store/backup_keeper.cc auth/door_access.cc store/inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
+  SOURCES store/backup_keeper.cc auth/door_access.cc store/inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
           store/reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store/store_runner.cc store/sync_thread.cc watchdog.cc
           store/cache_limits.cc store/data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc
           admin/bucket_rules.cc admin/loss_marker.cc admin/new_losses.cc admin/region_rename.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc
-          memory/large_reads.cc quorum_view.cc
+          quorum_view.cc
           monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
           admin/admin.cc admin/admin_changes.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_sync.cc admin/settings_waits.cc
@@ -88,14 +94,14 @@ eddy_library(eddy_server
           auth/first_user.cc
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
-          memory/forwarded_writes.cc memory/memory_governor.cc memory/write_cost.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
+          memory/memory_governor.cc
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 
 eddy_program(eddyd SOURCES main.cc
   LINKS eddy_server)
 eddy_allocator(eddyd)
-eddy_link_optimised_first(eddyd eddy_node eddy_storage eddy_types eddy_resp eddy_server eddy_wire eddy_rocks_engine eddy_tables)
+eddy_link_optimised_first(eddyd eddy_node eddy_storage eddy_types eddy_resp eddy_server eddy_admission eddy_wire eddy_rocks_engine eddy_tables)
 # So that the stack trace of a fatal signal has names, also in a stripped program.
 set_target_properties(eddyd PROPERTIES ENABLE_EXPORTS ON)

@@ -96,9 +96,11 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
       log_(*setting.log),
       buckets_(std::move(buckets)),
       sizes_(*config_.memory_limit_bytes / 128),
-      admission_(plan_.requests, config_.deadline / 4, &sizes_),
-      forwarded_(plan_.requests, &sizes_),
-      large_reads_(plan_.requests / 2),
+      admission_({.deadline = config_.deadline,
+                  .request_bytes = plan_.requests,
+                  .forwarded_bytes = plan_.requests,
+                  .large_read_bytes = plan_.requests / 2},
+                 &sizes_, this),
       governor_(*config_.memory_limit_bytes + *config_.memory_limit_bytes / 8,
                 {.resident_bytes = [] { return ResidentBytes().value_or(0); },
                  .return_freed = ReturnFreedMemory,
@@ -129,8 +131,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
 // --- A turn
 
 void Shard::BeginTurn() {
-  BeginWaiting();
-  BeginLargeReads();
+  admission_.BeginWaiting(clock());
   AnswerRefused();
   if (node_.has_evictions()) Evict();
   if (has_groups_) BeginGroups();
@@ -154,13 +155,12 @@ bool Shard::RunEffects() {
   for (const wire::Send& send : effects_.sends) {
     host_.Send(send);
     if (const auto* forwarded = std::get_if<wire::ForwardReply>(&send.message)) {
-      EndLargeRead({send.to, forwarded->op});
-      NoteSize(forwarded_.Ended({send.to, forwarded->op}));
+      admission_.EndedForwarded({send.to, forwarded->op});
     }
   }
   for (node::OversizedRead& read : effects_.oversized) {
     if (read.requester.forwarder.IsNone()) node::KeepPassingLoss(buckets(), &read.request);
-    ParkLargeRead(std::move(read));
+    admission_.HandBack(clock(), std::move(read));
   }
   for (const node::Crowded& crowded : effects_.crowded) ShowCrowded(crowded);
   for (wire::Publication& published : effects_.published) host_.Tell(std::move(published));
@@ -177,9 +177,7 @@ void Shard::Execute(std::vector<storage::StoreVerb>* verbs) {
 
 bool Shard::Commit() {
   store_.Commit(&results_);
-  const bool is_behind = store_.turns().is_behind();
-  admission_.HoldWrites(is_behind, clock());
-  forwarded_.HoldWrites(is_behind, clock());
+  admission_.HoldWrites(store_.turns().is_behind(), clock());
   return CompleteResults();
 }
 
@@ -222,7 +220,7 @@ void Shard::Tick(Now now) {
   keys_.Tick(now.monotonic);
   WatchParcels(now.monotonic);
   Govern();
-  RefuseWaitedTooLong(now.monotonic);
+  admission_.RefuseExpired(now.monotonic);
   if (now.monotonic - reads_chosen_at_ >= node::ReadChoice::kLookEvery) ChooseReads();
 }
 
@@ -237,16 +235,17 @@ void Shard::WatchParcels(MonotonicTime now) {
     governor_.NoteRecord(ParcelBytesMax(config_) / 2, clock());
 }
 
-void Shard::NoteSize(size_t record_bytes) {
-  if (record_bytes < Admission::kLargeRecordBytes) return;
-  governor_.NoteRequest(record_bytes, clock(), config_.deadline / 2);
+void Shard::NoteLargeWrite(size_t bytes) {
+  governor_.NoteRequest(bytes, clock(), config_.deadline / 2);
   Govern();
 }
 
+void Shard::NoteLargeRead(size_t bytes) {
+  governor_.NoteRequest(bytes, clock(), config_.deadline / 4);
+}
+
 void Shard::Govern() {
-  allows_large_ = governor_.Tick(clock(), [this] { return store_.IsCompacting(); });
-  admission_.AllowLargeWrites(allows_large_);
-  forwarded_.AllowLargeWrites(allows_large_);
+  admission_.AllowLarge(governor_.Tick(clock(), [this] { return store_.IsCompacting(); }));
 }
 
 // Without admission, because the writes that wait for eviction may hold all of it.
@@ -270,10 +269,7 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
   if (auto* forward = std::get_if<wire::ForwardRequest>(&message)) {
     forward->request.deadline -= host_.InputWaited();
     const bool has_log = buckets_.Find(forward->request.bucket).log;
-    const bool waits = forward->request.IsWrite() || forwarded_.FollowsWaiting(from, *forward)
-                           ? !forwarded_.Admit(from, forward, clock(), has_log)
-                           : ParkIfLarge({from, forward->op}, &forward->request, forward->patient);
-    if (waits) return;
+    if (!admission_.AdmitForwarded(clock(), from, forward, has_log)) return;
     node_.LimitReads(admission_.read_bytes_max());
   } else if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
     const size_t bytes = write->record.size();
@@ -313,7 +309,7 @@ void Shard::RefuseVerbsWithoutRoom() {
 }
 
 void Shard::PeerDown(NodeId peer, bool closed) {
-  forwarded_.PeerDown(peer);
+  admission_.PeerDown(clock(), peer);
   node_.PeerDown(host_.now(), peer, closed);
 }
 
@@ -354,7 +350,7 @@ bool Shard::NeedsSpace(const wire::ClientRequest& request) const {
 }
 
 // --- The way of a client's request: not at all where it has come too late, begun when there is
-// memory for it (server/memory/admission.h), at the node by its ticket, and its answer.
+// memory for it (server/memory/admission_stage.h), at the node by its ticket, and its answer.
 
 void Shard::AnswerRefused() {
   for (Refused& refused : std::exchange(refused_, {})) {
@@ -387,48 +383,24 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   }
   // The default deadline starts when the request does, as it does after a wait for admission.
   if (!patient) request.deadline -= waited;
-  const MonotonicTime since = clock();
-  const Duration wait = patient ? Duration(config_.deadline) : request.deadline;
-  Admission::Request asked{std::move(request), std::move(done), since, since + wait, door, patient};
-  if (buckets_.Find(asked.request.bucket).log) asked.order = asked.request.connection;
-  if (admission_.Admit(&asked)) Begin(std::move(asked));
+  const bool has_log = buckets_.Find(request.bucket).log;
+  admission_.Submit(clock(), std::move(request), std::move(done), door, has_log);
 }
 
-void Shard::BeginWaiting() {
-  while (auto next = admission_.Next(clock())) {
-    const Duration left = next->until - clock();
-    // A write that begins with little time left would end with an unknown outcome.
-    const bool is_risky =
-        !next->patient && next->request.IsWrite() && 3 * left < clock() - next->since;
-    if (left <= Duration::zero() || is_risky) {
-      RefuseForMemory(*std::move(next));
-      continue;
-    }
-    next->request.deadline = next->patient ? Duration::zero() : left;
-    Begin(*std::move(next));
-  }
-  while (auto next = forwarded_.Next(clock())) Deliver(next->from, std::move(next->message));
+void Shard::RefuseUnadmitted(PendingRequest&& waited) {
+  Refuse(waited.request, std::move(waited.done), waited.door, waited.limit.since, NoteNoMemory());
 }
 
-void Shard::RefuseWaitedTooLong(MonotonicTime now) {
-  for (Admission::Request& waited : admission_.TakeExpired(now)) RefuseForMemory(std::move(waited));
-  for (const auto& [forwarder, write] : forwarded_.TakeExpired(now)) {
-    wire::ClientReply reply{.id = write.request.id, .error = NoteNoMemory()};
-    host_.Send({forwarder, wire::ForwardReply{.op = write.op, .reply = std::move(reply)}});
-  }
-  for (const node::OversizedRead& read : large_reads_.TakeExpired(now)) {
-    wire::ClientReply reply{.id = read.request.id, .error = NoteNoMemory()};
-    const auto [forwarder, id] = read.requester;
-    if (forwarder.IsNone()) {
-      Answer({id, std::move(reply)});
-    } else {
-      host_.Send({forwarder, wire::ForwardReply{.op = id, .reply = std::move(reply)}});
-    }
-  }
+void Shard::Refuse(const node::Requester& requester, RequestId id) {
+  wire::ClientReply reply{.id = id, .error = NoteNoMemory()};
+  if (requester.forwarder.IsNone()) return Answer({requester.id, std::move(reply)});
+  host_.Send(
+      {requester.forwarder, wire::ForwardReply{.op = requester.id, .reply = std::move(reply)}});
 }
 
-void Shard::RefuseForMemory(Admission::Request&& waited) {
-  Refuse(waited.request, std::move(waited.done), waited.door, waited.since, NoteNoMemory());
+void Shard::ReportQueued(const node::Requester& requester, Duration reply_within) {
+  host_.Send(
+      {requester.forwarder, wire::ForwardReply{.op = requester.id, .queued_for = reply_within}});
 }
 
 Error Shard::NoteNoMemory() {
@@ -443,63 +415,6 @@ Error Shard::NoteNoMemory() {
           "memory_limit or wait for a disk; try again, with less at once"};
 }
 
-void Shard::ParkLargeRead(node::OversizedRead&& read) {
-  admission_.Found(read.bytes);
-  const Duration patience = Admission::kPatience * Duration(config_.deadline);
-  if (const auto [forwarder, id] = read.requester; forwarder.IsNone()) {
-    admission_.Ended(std::exchange(tickets_[id].charge, {}));
-    read.patient = tickets_[id].patient;
-  } else if (read.patient) {
-    host_.Send({forwarder, wire::ForwardReply{.op = id, .queued_for = 2 * patience}});
-  }
-  if (read.patient) read.deadline = clock() + patience;
-  large_reads_.Add(std::move(read));
-  large_read_ended_ = true;
-}
-
-bool Shard::ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request,
-                        bool patient) {
-  if (!std::holds_alternative<wire::GetAction>(request->action)) return false;
-  const size_t bytes = admission_.costs().StoredBytesOf(request->bucket, request->key);
-  if (bytes < Admission::kLargeRecordBytes) return false;
-  const bool has_default = request->deadline == Duration::zero() && requester.forwarder.IsNone();
-  const MonotonicTime deadline =
-      clock() + (has_default ? Duration(config_.deadline) : request->deadline);
-  ParkLargeRead({requester, std::move(*request), deadline, bytes, patient});
-  return true;
-}
-
-void Shard::BeginLargeReads() {
-  large_read_ended_ = false;
-  if (large_reads_.waiting() == 0 || !allows_large_) return;
-  const auto has_room = [this](NodeId forwarder) { return host_.HasRoomForReply(forwarder); };
-  while (auto read = large_reads_.Next(has_room)) {
-    governor_.NoteRequest(read->bytes, clock(), config_.deadline / 4);
-    // It is handed back again only if it turns out to be far larger still.
-    node_.LimitReads(static_cast<uint32_t>(std::min<size_t>(2 * read->bytes, UINT32_MAX)));
-    // One whose time has just run out is the node's to refuse.
-    read->request.deadline =
-        std::max<Duration>(read->deadline - clock(), std::chrono::milliseconds(1));
-    // A large record takes as long to read as to write, so it gets as much time.
-    if (read->patient) read->request.deadline = Admission::kPatience * Duration(config_.deadline);
-    const auto [forwarder, id] = read->requester;
-    if (forwarder.IsNone()) {
-      node_.Submit(host_.now(), id, std::move(read->request));
-    } else {
-      node_.Receive(host_.now(), forwarder,
-                    wire::ForwardRequest{
-                        .op = id, .request = std::move(read->request), .patient = read->patient});
-    }
-    LookAtBegun();
-  }
-}
-
-void Shard::EndLargeRead(const node::Requester& requester) {
-  if (!large_reads_.any_running()) return;
-  large_reads_.Ended(requester);
-  large_read_ended_ = true;
-}
-
 void Shard::Refuse(const wire::ClientRequest& request, Front::Done done, Door door,
                    MonotonicTime since, Error error) {
   refused_.push_back({request.id,
@@ -511,38 +426,34 @@ void Shard::Refuse(const wire::ClientRequest& request, Front::Done done, Door do
                       std::move(error)});
 }
 
-void Shard::Begin(Admission::Request&& begun) {
-  if (free_tickets_.empty()) {
-    free_tickets_.push_back(static_cast<uint32_t>(tickets_.size()));
-    tickets_.emplace_back();
-  }
-  const uint32_t ticket = free_tickets_.back();
-  free_tickets_.pop_back();
-  tickets_[ticket] = {.done = std::move(begun.done),
-                      .operation = OperationOf(begun.request),
-                      .since = begun.since,
-                      .charge = admission_.Began(begun),
-                      .patient = begun.patient,
-                      .queued = clock() - begun.since,
-                      .sample = keys_.Begin(begun.request, clock()),
-                      .sketch = OperationSketch(begun.request, begun.door)};
-  ++tickets_out_;
-  NoteSize(begun.charge.cost.bytes());
-  // Compaction may stall a replica, and a write that times out then has an unknown outcome.
-  if (begun.patient && begun.charge.is_write() && admission_.IsLoaded(clock())) {
-    begun.request.deadline = Admission::kPatience * Duration(config_.deadline);
-  }
-  if (!reads_.choices().empty()) reads_.Apply(&begun.request);
-  if (tracer_.on()) TraceBegun(ticket, begun.request);
-  if (!ParkIfLarge({.forwarder = {}, .id = ticket}, &begun.request)) {
-    node_.LimitReads(admission_.read_bytes_max());
-    node_.Submit(host_.now(), ticket, std::move(begun.request));
-  }
+void Shard::Admitted(uint32_t ticket, PendingRequest* begun) {
+  if (ticket == tickets_.size()) tickets_.emplace_back();
+  const MonotonicTime now = clock();
+  tickets_[ticket] = {.done = std::move(begun->done),
+                      .operation = OperationOf(begun->request),
+                      .since = begun->limit.since,
+                      .queued = now - begun->limit.since,
+                      .sample = keys_.Begin(begun->request, now),
+                      .sketch = OperationSketch(begun->request, begun->door)};
+  if (!reads_.choices().empty()) reads_.Apply(&begun->request);
+}
+
+void Shard::Run(uint32_t ticket, wire::ClientRequest&& request, uint32_t read_bytes_max) {
+  if (tracer_.on()) TraceBegun(ticket, request);
+  node_.LimitReads(read_bytes_max);
+  node_.Submit(host_.now(), ticket, std::move(request));
   LookAtBegun();
 }
 
+void Shard::RunForwarded(NodeId from, wire::ForwardRequest&& message, uint32_t read_bytes_max) {
+  node_.LimitReads(read_bytes_max);
+  Deliver(from, std::move(message));
+}
+
 void Shard::TraceBegun(uint32_t ticket, const wire::ClientRequest& request) {
-  const Ticket& begun = tickets_[ticket];
+  Ticket& begun = tickets_[ticket];
+  // A read that the node has handed back runs twice.
+  if (std::exchange(begun.traced, true)) return tracer_.Before(node_.effects());
   tracer_.Before(node_.effects(), Moment(),
                  TracedRequest{.what = "request",
                                .command = std::string(begun.sketch.command.shown()),
@@ -573,16 +484,9 @@ void Shard::Answer(node::ClientAnswer&& answer) {
   }
   const auto ticket = static_cast<uint32_t>(answer.ticket);
   Ticket asked = std::move(tickets_[ticket]);
-  free_tickets_.push_back(ticket);
-  --tickets_out_;
-  admission_.Ended(asked.charge);
-  NoteSize(asked.charge.cost.bytes());
-  EndLargeRead({.forwarder = {}, .id = ticket});
-  if (!answer.reply.error && asked.charge.is_write()) {
-    admission_.Wrote(asked.charge, asked.since + asked.queued, clock());
-  } else if (!answer.reply.error && asked.operation == Operation::kGet) {
-    admission_.Found(BytesOf(answer.reply));
-  }
+  admission_.Ended(
+      clock(), ticket,
+      answer.reply.error ? std::nullopt : std::optional<size_t>(BytesOf(answer.reply)));
   latencies_.Ended(asked.operation, EndingOf(answer.reply.error), asked.since);
   LookAtEnded(asked, answer.reply, answer.awaited);
   if (asked.sample != KeySamples::kNone) {

@@ -31,9 +31,7 @@
 #include "server/config/config.h"
 #include "server/config/memory_plan.h"
 #include "server/front.h"
-#include "server/memory/admission.h"
-#include "server/memory/forwarded_writes.h"
-#include "server/memory/large_reads.h"
+#include "server/memory/admission_stage.h"
 #include "server/memory/memory_governor.h"
 #include "server/monitor/key_samples.h"
 #include "server/monitor/key_tracer.h"
@@ -71,7 +69,7 @@ class ShardHost {
   virtual void ClusterStored(const storage::StoreResult& result) = 0;
 };
 
-class Shard {
+class Shard final : AdmissionStage::Host {
  public:
   // All of it outlives the shard.
   struct Setting {
@@ -110,8 +108,7 @@ class Shard {
   void EndTurn();
   // Something is left to do at once; and: nothing waits here but the node's own timers.
   bool HasMore() const {
-    return admission_.HasNext() || forwarded_.HasNext() || store_.turns().has_background() ||
-           (large_read_ended_ && large_reads_.waiting() > 0) || has_groups_ ||
+    return admission_.HasNext() || store_.turns().has_background() || has_groups_ ||
            node_.has_evictions();
   }
   bool IsIdle() const { return requests_waiting() == 0 && store_.turns().idle(); }
@@ -126,7 +123,7 @@ class Shard {
   void RefuseWrites(std::optional<Error> why, bool spares_caches);
   // Of those that clients wait for; and of all that the node has begun.
   bool AllAnswered() const {
-    return tickets_out_ == 0 && blocked_.empty() && !node_.runs_commands();
+    return admission_.tickets_in_use() == 0 && blocked_.empty() && !node_.runs_commands();
   }
   bool AllEnded() const {
     return node_.operations_in_flight() == 0 && requests_waiting() == 0 && blocked_.empty();
@@ -146,9 +143,7 @@ class Shard {
   const KeySamples& keys() const { return keys_; }
   const node::ReadChoice& reads() const { return reads_; }
   KeyTracer& tracer() { return tracer_; }
-  size_t requests_waiting() const {
-    return admission_.waiting() + forwarded_.waiting() + large_reads_.waiting();
-  }
+  size_t requests_waiting() const { return admission_.waiting(); }
   // Which the sessions of the doors share.
   RequestMemory& memory() { return admission_.memory(); }
   uint64_t too_late() const { return too_late_; }
@@ -160,9 +155,8 @@ class Shard {
   struct Ticket {
     Front::Done done;
     Operation operation{};
+    bool traced = false;
     MonotonicTime since;
-    Admission::Charge charge = {};
-    bool patient = false;
     Duration queued{};
     uint64_t sample = KeySamples::kNone;
     OperationSketch sketch;
@@ -174,33 +168,32 @@ class Shard {
     Error error;
   };
 
+  // AdmissionStage::Host.
+  void Admitted(uint32_t ticket, PendingRequest* begun) override;
+  void Run(uint32_t ticket, wire::ClientRequest&& request, uint32_t read_bytes_max) override;
+  void RunForwarded(NodeId from, wire::ForwardRequest&& message, uint32_t read_bytes_max) override;
+  void RefuseUnadmitted(PendingRequest&& waited) override;
+  void Refuse(const node::Requester& requester, RequestId id) override;
+  void ReportQueued(const node::Requester& requester, Duration reply_within) override;
+  bool HasRoomForReply(NodeId forwarder) override { return host_.HasRoomForReply(forwarder); }
+  void NoteLargeWrite(size_t bytes) override;
+  void NoteLargeRead(size_t bytes) override;
+
   MonotonicTime clock() { return host_.now().monotonic; }
   bool CompleteResults();
   void Deliver(NodeId from, wire::PeerMessage&& message);
   void DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes);
   void RefuseVerbsWithoutRoom();
   void AnswerRefused();
-  void Begin(Admission::Request&& begun);
   void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
               Error error);
-  void BeginWaiting();
   void BeginGroups();
-  void RefuseWaitedTooLong(MonotonicTime now);
-  void RefuseForMemory(Admission::Request&& waited);
   Error NoteNoMemory();
   bool NeedsSpace(const wire::ClientRequest& request) const;
-  void ParkLargeRead(node::OversizedRead&& read);
-  void BeginLargeReads();
-  // True: it is a read of a record that is known to be large, and has been taken.
-  bool ParkIfLarge(const node::Requester& requester, wire::ClientRequest* request,
-                   bool patient = false);
-  void EndLargeRead(const node::Requester& requester);
   void Answer(node::ClientAnswer&& answer);
   // Notes what took long.
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
                    const node::AwaitedLast& awaited);
-  // Of a request that begins or ends.
-  void NoteSize(size_t record_bytes);
   void Govern();
   // Keeps the backlog of a region from taking the memory and the disk that clients need.
   void WatchParcels(MonotonicTime now);
@@ -222,16 +215,12 @@ class Shard {
 
   node::BucketTable buckets_;
   storage::RecordSizes sizes_;
-  Admission admission_;
-  ForwardedWrites forwarded_;
-  LargeReads large_reads_;
+  AdmissionStage admission_;
   MemoryGovernor governor_;
-  bool allows_large_ = true;
   // Of the replica writes that have arrived in this turn while the store is behind.
   size_t replica_bytes_ = 0;
   std::set<uint64_t> verbs_without_room_;
   uint64_t replica_writes_refused_ = 0;
-  bool large_read_ended_ = false;  // in this turn
   storage::TreeKeeper trees_;
   storage::ChangeLog changes_;
   bool has_groups_ = false;  // the node had at the end of the last turn
@@ -240,8 +229,6 @@ class Shard {
   node::Node node_;
 
   std::vector<Ticket> tickets_;
-  std::vector<uint32_t> free_tickets_;
-  size_t tickets_out_ = 0;
   // Those that wait for a key, and evictions: beyond all other tickets, and each used once.
   static constexpr uint64_t kBlockedTickets = uint64_t{1} << 32;
   std::unordered_map<uint64_t, Front::Done> blocked_;

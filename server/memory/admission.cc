@@ -1,19 +1,16 @@
 #include "server/memory/admission.h"
 
 #include <algorithm>
-#include <ranges>
 #include <span>
 #include <utility>
 
 #include "base/hash.h"
-#include "node/requests/write_size.h"
+#include "node/time_limit.h"
 
 namespace eddy::server {
 
 namespace {
 
-// A request's own bookkeeping, here and on its way to other replicas.
-constexpr size_t kHeldByAny = 1024;
 // A value that is written: here, and in the messages to two others.
 constexpr size_t kCopiesOfWritten = 3;
 // The record that a write finds: as it was read, as it becomes, and in the same two messages.
@@ -36,18 +33,8 @@ constexpr int kWriteTimesPerDeadline = 4;
 // The period is short so that the first writes of a burst, which the others delay, benefit too.
 constexpr size_t kLoadBytesMin = size_t{2} << 20;
 
-size_t WaitingBytesOf(const wire::ClientRequest& request) {
-  return kHeldByAny + node::ValueBytesOf(request);
-}
-
 Admission::Line MainLineOf(const wire::ClientRequest& request) {
   return request.IsWrite() ? Admission::Line::kWrites : Admission::Line::kReads;
-}
-
-// The time for which a request without a timeout has waited until then does not count.
-void RestartWait(MonotonicTime since, Admission::Request* request) {
-  if (!request->patient || since <= request->since) return;
-  request->until += since - std::exchange(request->since, since);
 }
 
 }  // namespace
@@ -95,12 +82,13 @@ Admission::Charge Admission::ChargeOf(const wire::ClientRequest& request, Line l
   const size_t copies = line == Line::kReads ? kCopiesOfRead * found_usual_
                                              : kCopiesOfWritten * cost.value_bytes +
                                                    kCopiesOfRecord * cost.record_bytes;
-  return {kHeldByAny + request.bucket.size() + request.key.size() + copies, line, cost};
+  return {Request::kOverheadBytes + request.bucket.size() + request.key.size() + copies, line,
+          cost};
 }
 
 bool Admission::Admit(Request* request) {
-  if (const auto earlier = followers_.find(request->order); earlier != followers_.end()) {
-    Follow(&earlier->second, std::move(*request));
+  if (followers_.IsHeld(request->order)) {
+    followers_.Add(std::move(*request));
     return false;
   }
   Line line = MainLineOf(request->request);
@@ -110,7 +98,7 @@ bool Admission::Admit(Request* request) {
     line = LineOf(request->request, cost);
   }
   if (!QueueOf(line).waiting.empty() || !MayBegin(line)) {
-    if (request->order != 0) followers_.try_emplace(request->order);
+    followers_.Hold(request->order);
     Park(line, std::move(*request));
     return false;
   }
@@ -120,7 +108,7 @@ bool Admission::Admit(Request* request) {
 
 void Admission::Park(Line line, Request&& request) {
   Queue& queue = QueueOf(line);
-  waiting_share_.Add(WaitingBytesOf(request.request));
+  waiting_share_.Add(request.WaitingBytes());
   ++(IsApart(line) ? memory_.parked_apart : memory_.parked);
   if (IsApart(line)) ++queue.keys[Hash64(request.request.key)];
   queue.waiting.push_back(std::move(request));
@@ -130,7 +118,7 @@ Admission::Request Admission::TakeFirst(Line line) {
   Queue& queue = QueueOf(line);
   Request first = std::move(queue.waiting.front());
   queue.waiting.pop_front();
-  waiting_share_.Take(WaitingBytesOf(first.request));
+  waiting_share_.Take(first.WaitingBytes());
   --(IsApart(line) ? memory_.parked_apart : memory_.parked);
   if (IsApart(line)) {
     const auto key = queue.keys.find(Hash64(first.request.key));
@@ -139,42 +127,38 @@ Admission::Request Admission::TakeFirst(Line line) {
   return first;
 }
 
-void Admission::Follow(Followers* followers, Request&& request) {
-  waiting_share_.Add(WaitingBytesOf(request.request));
-  ++memory_.parked_apart;
-  followers->waiting.push_back(std::move(request));
-}
-
-Admission::Request Admission::TakeFirst(Followers* followers) {
-  Request first = std::move(followers->waiting.front());
-  followers->waiting.pop_front();
-  waiting_share_.Take(WaitingBytesOf(first.request));
-  --memory_.parked_apart;
-  return first;
-}
-
 void Admission::AdvanceOrder(uint64_t order) {
-  const auto found = followers_.find(order);
-  if (found == followers_.end()) return;
-  if (found->second.waiting.empty()) return void(followers_.erase(found));
-  Request next = TakeFirst(&found->second);
-  RestartWait(found->second.patient_since, &next);
-  const Line line = MainLineOf(next.request);
-  Park(line, std::move(next));
+  if (auto next = followers_.Advance(order)) {
+    const Line line = MainLineOf(next->request);
+    Park(line, *std::move(next));
+  }
+}
+
+void Admission::ReleaseOrder(uint64_t order, MonotonicTime now) {
+  followers_.RestartWaits(order, now);
+  AdvanceOrder(order);
+}
+
+size_t Admission::LargeReadBytesOf(const wire::ClientRequest& request) const {
+  if (!std::holds_alternative<wire::GetAction>(request.action)) return 0;
+  const size_t bytes = costs_.StoredBytesOf(request.bucket, request.key);
+  return bytes >= kLargeRecordBytes ? bytes : 0;
 }
 
 // A queue that stands still gives no more time: its clients may have turned to another node, and a
 // late write would pass for the latest. In a cache that does no harm.
 MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
-  if (!request.patient) return request.until;
-  const Duration wait = request.until - request.since;
+  if (!request.limit.patient) return request.limit.until;
+  const Duration wait = request.limit.length();
+  const Duration patience = node::TimeLimit::Patience(wait);
+  const Duration long_patience = node::TimeLimit::LongPatience(wait);
   // Space returns only when enough keys are evicted and a file has been rewritten without them.
-  if (line == Line::kForSpace) return request.since + kLargePatience * wait;
-  const MonotonicTime moved_at = std::max(request.since, QueueOf(line).moved_at);
+  if (line == Line::kForSpace) return request.limit.since + long_patience;
+  const MonotonicTime moved_at = std::max(request.limit.since, QueueOf(line).moved_at);
   // The running writes have that much time, too.
   const bool is_held = line != Line::kReads && (writes_held_ || IsLoaded(moved_at));
-  return std::min(request.since + (line == Line::kLargeWrites ? kLargePatience : kPatience) * wait,
-                  moved_at + (is_held ? kPatience * wait : wait));
+  return std::min(request.limit.since + (line == Line::kLargeWrites ? long_patience : patience),
+                  moved_at + (is_held ? patience : wait));
 }
 
 std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
@@ -193,29 +177,21 @@ std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
       continue;
     }
     next.charge = ChargeOf(next.request, line, cost);
-    next.until = ExpiryOf(next, line);
-    if (next.until > now) QueueOf(line).moved_at = now;
+    next.limit.until = ExpiryOf(next, line);
+    if (next.limit.until > now) QueueOf(line).moved_at = now;
     // Waiting only prolongs it: writes also pile up behind replicas that have failed.
-    if (next.until > now && line != Line::kReads && IsLoaded(now)) NoteLoad(now);
+    if (next.limit.until > now && line != Line::kReads && IsLoaded(now)) NoteLoad(now);
     // A large write may wait far longer than those that follow it could.
-    if (IsApart(line) && next.order != 0) followers_.at(next.order).patient_since = now;
-    AdvanceOrder(next.order);
+    if (IsApart(line)) followers_.RestartWaits(next.order, now);
+    if (next.limit.until <= now || LargeReadBytesOf(next.request) == 0) AdvanceOrder(next.order);
     return next;
   }
   return std::nullopt;
 }
 
 std::vector<Admission::Request> Admission::TakeIf(const Filter& is_taken) {
-  std::vector<Request> taken;
-  for (Followers& followers : std::views::values(followers_)) {
-    const auto leaves = [&](const Request& each) { return is_taken(each, std::nullopt); };
-    if (std::ranges::none_of(followers.waiting, leaves)) continue;
-    for (size_t left = followers.waiting.size(); left > 0; --left) {
-      Request request = TakeFirst(&followers);
-      leaves(request) ? taken.push_back(std::move(request))
-                      : Follow(&followers, std::move(request));
-    }
-  }
+  std::vector<Request> taken =
+      followers_.TakeIf([&](const Request& each) { return is_taken(each, std::nullopt); });
   const size_t taken_followers = taken.size();
   for (const Line line : {Line::kReads, Line::kWrites, Line::kLargeWrites, Line::kForSpace}) {
     const std::deque<Request>& waiting = QueueOf(line).waiting;
@@ -234,7 +210,8 @@ std::vector<Admission::Request> Admission::TakeIf(const Filter& is_taken) {
 
 std::vector<Admission::Request> Admission::TakeExpired(MonotonicTime now) {
   return TakeIf([&](const Request& request, std::optional<Line> line) {
-    return line ? ExpiryOf(request, *line) <= now : !request.patient && request.until <= now;
+    return line ? ExpiryOf(request, *line) <= now
+                : !request.limit.patient && request.limit.until <= now;
   });
 }
 
@@ -252,8 +229,8 @@ void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
   while (!QueueOf(Line::kForSpace).waiting.empty()) {
     Request write = TakeFirst(Line::kForSpace);
     // Its wait in the main line begins now.
-    RestartWait(now, &write);
-    if (write.order != 0) followers_.at(write.order).patient_since = now;
+    write.limit.Restart(now);
+    followers_.RestartWaits(write.order, now);
     Park(Line::kWrites, std::move(write));
   }
   std::deque<Request>& writes = QueueOf(Line::kWrites).waiting;
@@ -264,7 +241,7 @@ void Admission::WaitForSpace(NeedsSpace needs_space, MonotonicTime now) {
 void Admission::NoteLoad(MonotonicTime now) {
   const Duration deadline =
       kWriteTimesPerDeadline * std::min<Duration>(write_time_max_, std::chrono::days(1));
-  loaded_until_ = std::max(loaded_until_, now + kPatience * deadline);
+  loaded_until_ = std::max(loaded_until_, now + node::TimeLimit::Patience(deadline));
 }
 
 void Admission::HoldWrites(bool held, MonotonicTime now) {
@@ -281,12 +258,12 @@ Admission::Charge Admission::Began(const Request& request) {
   queue.running_bytes += charge.bytes;
   if (!IsApart(charge.line)) under_way_share_.Add(charge.bytes);
   costs_.Began(charge.cost);
-  if (request.since - burst_since_ > write_time_max_ / 2) {
-    burst_since_ = request.since;
+  if (request.limit.since - burst_since_ > write_time_max_ / 2) {
+    burst_since_ = request.limit.since;
     burst_bytes_ = 0;
   }
   burst_bytes_ += charge.cost.bytes();
-  if (burst_bytes_ >= kLoadBytesMin) NoteLoad(request.since);
+  if (burst_bytes_ >= kLoadBytesMin) NoteLoad(request.limit.since);
   return charge;
 }
 

@@ -24,55 +24,28 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "server/front.h"
+#include "server/memory/followers.h"
+#include "server/memory/pending_request.h"
 #include "server/memory/request_memory.h"
 #include "server/memory/write_cost.h"
-#include "server/monitor/slow_operations.h"
 #include "wire/client_message.h"
-#include "wire/peer_message.h"
 
 namespace eddy::server {
 
 class Admission {
  public:
-  // A request without a timeout of its own waits this many times its deadline, if its queue moves.
-  static constexpr int kPatience = 5;
-  // Likewise in the queue of large writes, where one write can take a second.
-  static constexpr int kLargePatience = 30;
   // From this size on a record is large.
   static constexpr size_t kLargeRecordBytes = size_t{1} << 20;
 
-  enum class Line : uint8_t { kReads, kWrites, kLargeWrites, kForSpace };
-  // What a running request is charged.
-  struct Charge {
-    size_t bytes = 0;
-    Line line = Line::kReads;
-    WriteCosts::Cost cost = {};
-
-    bool is_write() const { return line != Line::kReads; }
-  };
-  // The message that another node has sent a request in.
-  struct Envelope {
-    NodeId from;
-    wire::ForwardRequest message;  // without its request
-  };
-  struct Request {
-    wire::ClientRequest request;
-    Front::Done done;
-    MonotonicTime since;
-    MonotonicTime until;  // its deadline
-    Door door = Door::kNative;
-    bool patient = false;                          // its client named no timeout
-    std::unique_ptr<Envelope> envelope = nullptr;  // null: of a client of this node
-    Charge charge = {};                            // set when it may begin
-    uint64_t order = 0;  // not 0: requests with the same number begin in the order of their arrival
-  };
+  using Request = PendingRequest;
+  using Line = Request::Line;
+  using Charge = Request::Charge;
+  using Envelope = Request::Envelope;
   using NeedsSpace = std::function<bool(const wire::ClientRequest&)>;
 
   // `write_time_max`: a quarter of the default deadline. The window of writes shrinks while they
@@ -81,7 +54,8 @@ class Admission {
 
   // Whether it may begin now. If not it is taken, and waits.
   [[nodiscard]] bool Admit(Request* request);
-  // The next of those that wait, if there is memory for it. `until` says whether it is too late.
+  // The next of those that wait, if there is memory for it. Its limit says whether it is too late.
+  // A large read that is in time keeps its order held, as by HoldOrder.
   [[nodiscard]] std::optional<Request> Next(MonotonicTime now);
   // Whether a call of Next would get anywhere.
   bool HasNext() const;
@@ -89,6 +63,12 @@ class Admission {
   [[nodiscard]] std::vector<Request> TakeExpired(MonotonicTime now);
   // Forgets the requests of this node that wait.
   void Drop(NodeId forwarder);
+
+  // The size of the record if this is a read of one that is known to be large, and otherwise 0.
+  size_t LargeReadBytesOf(const wire::ClientRequest& request) const;
+  // A request that was just let through waits elsewhere. Later ones follow it until ReleaseOrder.
+  void HoldOrder(uint64_t order) { followers_.Hold(order); }
+  void ReleaseOrder(uint64_t order, MonotonicTime now);
 
   // Requires a request that Admit or Next has just let through.
   [[nodiscard]] Charge Began(const Request& request);
@@ -103,17 +83,18 @@ class Admission {
 
   // Writes for which this is true wait, until it is called with null.
   void WaitForSpace(NeedsSpace needs_space, MonotonicTime now);
-  // No write begins while this is true. Writes without a timeout wait kPatience deadlines for it.
+  // No write begins while this is true. Writes without a timeout wait TimeLimit::Patience for it.
   void HoldWrites(bool held, MonotonicTime now);
   // Whether writes have lately been held, or have come so fast that compaction may stall any
-  // replica. Writes without a timeout then get kPatience deadlines, here and once they run.
+  // replica. Writes without a timeout then get TimeLimit::Patience, here and once they run.
   bool IsLoaded(MonotonicTime now) const { return now < loaded_until_; }
   // While this is false, large writes do not begin.
   void AllowLargeWrites(bool allowed) { large_writes_allowed_ = allowed; }
 
   size_t waiting() const { return memory_.parked + memory_.parked_apart; }
   // Whether a request with this Request::order waits.
-  bool HasWaiting(uint64_t order) const { return followers_.contains(order); }
+  bool HasWaiting(uint64_t order) const { return followers_.IsHeld(order); }
+  bool holds_orders() const { return followers_.any_held(); }
   const WriteCosts& costs() const { return costs_; }
   // For whatever else holds some of it.
   RequestMemory& memory() { return memory_; }
@@ -131,11 +112,6 @@ class Admission {
     std::map<uint64_t, size_t> keys;  // of a line apart: how many wait, by a hash of their key
   };
 
-  // The later requests of a connection whose first one waits in a queue.
-  struct Followers {
-    std::deque<Request> waiting;
-    MonotonicTime patient_since = MonotonicTime::min();
-  };
   // Nullopt: the request follows another.
   using Filter = std::function<bool(const Request&, std::optional<Line>)>;
 
@@ -152,8 +128,6 @@ class Admission {
   void NoteLoad(MonotonicTime now);
   void Park(Line line, Request&& request);
   Request TakeFirst(Line line);
-  void Follow(Followers* followers, Request&& request);
-  Request TakeFirst(Followers* followers);
   // The first request of this order has left the queues, so the next one enters them.
   void AdvanceOrder(uint64_t order);
   std::vector<Request> TakeIf(const Filter& is_taken);
@@ -163,8 +137,8 @@ class Admission {
   MemoryShare waiting_share_;
   MemoryShare under_way_share_;  // without large writes
   WriteCosts costs_;
-  std::array<Queue, 4> queues_;              // by Line
-  std::map<uint64_t, Followers> followers_;  // by order
+  std::array<Queue, 4> queues_;  // by Line
+  Followers followers_{&memory_};
   NeedsSpace needs_space_;
   bool writes_held_ = false;
   bool large_writes_allowed_ = true;

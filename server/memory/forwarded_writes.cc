@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "node/time_limit.h"
 
 namespace eddy::server {
 
@@ -14,39 +15,41 @@ Admission::Envelope Unwrap(Admission::Request write) {
   return std::move(*write.envelope);
 }
 
+}  // namespace
+
 // A round holds the requests of one connection that keep their order (node/requests/write_lanes.h).
-uint64_t OrderOfRound(NodeId from, const wire::ForwardRequest& request) {
+uint64_t ForwardedWrites::OrderOf(NodeId from, const wire::ForwardRequest& request) {
   return request.round == 0 ? 0 : Hash64({}, request.round) ^ from.low;
 }
 
-}  // namespace
-
 bool ForwardedWrites::FollowsWaiting(NodeId from, const wire::ForwardRequest& request) const {
-  return waiting() > 0 && admission_.HasWaiting(OrderOfRound(from, request));
+  return admission_.holds_orders() && admission_.HasWaiting(OrderOf(from, request));
 }
 
 bool ForwardedWrites::Admit(NodeId from, wire::ForwardRequest* write, MonotonicTime now,
                             bool has_log) {
   const wire::ClientRequest& request = write->request;
-  if (waiting() == 0) {
+  if (waiting() == 0 && !FollowsWaiting(from, *write)) {
     // The coordinator has charged as much.
     if (admission_.costs().Of(request).bytes() < storage::RecordSizes::kListedBytesMin) return true;
   }
   // A blocked client would keep its charge for as long as it likes.
   if (write->waited || request.deadline <= Duration::zero() || IsTransactionStep(request))
     return true;
-  const MonotonicTime until = now + request.deadline * 3 / 4;
-  Admission::Request asked{std::move(write->request), nullptr, now, until};
-  if (has_log) asked.order = OrderOfRound(from, *write);
-  asked.envelope =
-      std::make_unique<Admission::Envelope>(Admission::Envelope{from, std::move(*write)});
+  const MonotonicTime until = write->patient
+                                  ? now + patience_
+                                  : node::TimeLimit{now, now + request.deadline}.LatestWriteStart();
+  Admission::Request asked{std::move(write->request), nullptr, {now, until}};
+  if (has_log) asked.order = OrderOf(from, *write);
+  asked.envelope = std::make_unique<Admission::Envelope>(
+      Admission::Envelope{from, std::move(*write), now, asked.order});
   if (!admission_.Admit(&asked)) return false;
   *write = Begin(std::move(asked), now).message;
   return true;
 }
 
 Admission::Envelope ForwardedWrites::Begin(Admission::Request write, MonotonicTime now) {
-  write.request.deadline -= now - write.since;
+  if (!write.envelope->message.patient) write.request.deadline -= now - write.limit.since;
   running_.emplace(node::Requester{write.envelope->from, write.envelope->message.op},
                    Running{admission_.Began(write), now + write.request.deadline});
   return Unwrap(std::move(write));
@@ -54,7 +57,7 @@ Admission::Envelope ForwardedWrites::Begin(Admission::Request write, MonotonicTi
 
 std::optional<Admission::Envelope> ForwardedWrites::Next(MonotonicTime now) {
   while (auto write = admission_.Next(now)) {
-    if (write->until > now) return Begin(*std::move(write), now);
+    if (write->limit.until > now) return Begin(*std::move(write), now);
     expired_.push_back(Unwrap(*std::move(write)));
   }
   return std::nullopt;

@@ -22,9 +22,12 @@ namespace eddy::server {
 
 class ForwardedWrites {
  public:
-  // As for Admission.
-  ForwardedWrites(size_t bytes_max, const storage::RecordSizes* sizes)
-      : admission_(bytes_max, Duration::max(), sizes) {}
+  // As for Admission. `patience`: how long a read without a timeout may follow other requests.
+  ForwardedWrites(size_t bytes_max, Duration patience, const storage::RecordSizes* sizes)
+      : patience_(patience), admission_(bytes_max, Duration::max(), sizes) {}
+
+  // The PendingRequest::order of a request to a database with a replicated log.
+  static uint64_t OrderOf(NodeId from, const wire::ForwardRequest& request);
 
   // Whether the node may have the write now. If not it is taken, and waits. It also takes a read
   // for which FollowsWaiting is true. `has_log`: its database has a replicated log.
@@ -42,6 +45,8 @@ class ForwardedWrites {
   [[nodiscard]] std::vector<Admission::Envelope> TakeExpired(MonotonicTime now);
   // Its clients have been told of a broken connection, and may have written again since.
   void PeerDown(NodeId peer) { admission_.Drop(peer); }
+  void HoldOrder(uint64_t order) { admission_.HoldOrder(order); }
+  void ReleaseOrder(uint64_t order, MonotonicTime now) { admission_.ReleaseOrder(order, now); }
   void HoldWrites(bool held, MonotonicTime now) { admission_.HoldWrites(held, now); }
   void AllowLargeWrites(bool allowed) { admission_.AllowLargeWrites(allowed); }
 
@@ -55,6 +60,7 @@ class ForwardedWrites {
 
   Admission::Envelope Begin(Admission::Request write, MonotonicTime now);
 
+  const Duration patience_;
   Admission admission_;
   std::multimap<node::Requester, Running> running_;
   std::vector<Admission::Envelope> expired_;  // that Next has met

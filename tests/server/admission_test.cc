@@ -27,13 +27,12 @@ class AdmissionTest : public testing::Test {
   Admission::Request Put(std::string key, size_t bytes, Duration within = seconds(2)) {
     wire::ClientRequest request{.bucket = "b", .key = std::move(key)};
     request.action = wire::PutAction{.value = std::string(bytes, 'v')};
-    return {std::move(request), [](wire::ClientReply) {}, now_, now_ + within};
+    return {std::move(request), [](wire::ClientReply) {}, {now_, now_ + within}};
   }
   Admission::Request Get() {
     return {{.bucket = "b", .key = "k", .action = wire::GetAction{}},
             [](wire::ClientReply) {},
-            now_,
-            now_ + seconds(2)};
+            {now_, now_ + seconds(2)}};
   }
 
   MonotonicTime now_{seconds(1000)};
@@ -160,7 +159,7 @@ TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
   auto held = Begin(Put("filling", kFilling));
   for (int i = 0; i < 20; ++i) {
     Admission::Request request = Put("k", kFilling);
-    request.patient = true;
+    request.limit.patient = true;
     EXPECT_FALSE(Admit(std::move(request)).has_value());
   }
   // More of them would count as load.
@@ -169,26 +168,26 @@ TEST_F(AdmissionTest, APatientRequestWaitsLongerOnlyWhileItsQueueMoves) {
     EXPECT_TRUE(admission_.TakeExpired(now_).empty());
     admission_.Ended(held);
     const auto next = admission_.Next(now_);
-    EXPECT_GT(next->until, now_);
+    EXPECT_GT(next->limit.until, now_);
     held = admission_.Began(*next);
   }
   now_ += seconds(2);
   admission_.Ended(held);
-  EXPECT_LE(admission_.Next(now_)->until, now_) << "as after a pause of the process";
+  EXPECT_LE(admission_.Next(now_)->limit.until, now_) << "as after a pause of the process";
   EXPECT_EQ(admission_.TakeExpired(now_).size(), 17u);
 }
 
 TEST_F(AdmissionTest, WritesWaitWhileTheStoreIsBehind) {
   admission_.HoldWrites(true, now_);
   Admission::Request write = Put("k", 10);
-  write.patient = true;
+  write.limit.patient = true;
   EXPECT_FALSE(Admit(std::move(write)).has_value());
   EXPECT_TRUE(Admit(Get()).has_value());
   now_ += seconds(7);
   EXPECT_TRUE(admission_.TakeExpired(now_).empty());
   EXPECT_FALSE(admission_.HasNext());
   admission_.HoldWrites(false, now_);
-  EXPECT_GT(admission_.Next(now_).value().until, now_);
+  EXPECT_GT(admission_.Next(now_).value().limit.until, now_);
 }
 
 TEST_F(AdmissionTest, AQueueThatStandsStillWaitsLongerOnlyUnderLoad) {
@@ -202,7 +201,7 @@ TEST_F(AdmissionTest, AQueueThatStandsStillWaitsLongerOnlyUnderLoad) {
   write(94, milliseconds(10));
   const auto running = Begin(Put("filling", kFilling));
   Admission::Request next = Put("k", 10);
-  next.patient = true;
+  next.limit.patient = true;
   EXPECT_FALSE(Admit(std::move(next)).has_value());
   EXPECT_TRUE(admission_.TakeExpired(now_ + seconds(9)).empty());
   EXPECT_EQ(admission_.TakeExpired(now_ + seconds(10)).size(), 1u);
@@ -266,7 +265,7 @@ TEST_F(AdmissionTest, WritesWaitForSpaceInOrderWhileEvictionsPass) {
   for (const bool deletes : {false, true}) {
     Admission::Request write = deletes ? Edit("k", {"DEL"}) : Put("k", 1);
     write.request.connection = 7;
-    write.patient = true;
+    write.limit.patient = true;
     EXPECT_FALSE(Admit(std::move(write)).has_value());
   }
   EXPECT_TRUE(Admit(Edit("k", {"DEL"})).has_value());
@@ -275,13 +274,13 @@ TEST_F(AdmissionTest, WritesWaitForSpaceInOrderWhileEvictionsPass) {
   admission_.WaitForSpace(nullptr, now_);
   const auto first = admission_.Next(now_);
   EXPECT_TRUE(node::MayGrow(first->request));
-  EXPECT_GT(first->until, now_);
+  EXPECT_GT(first->limit.until, now_);
   EXPECT_FALSE(node::MayGrow(admission_.Next(now_)->request));
 }
 
 TEST_F(AdmissionTest, ForwardedWritesToALargeKeyRunOneAtATime) {
   Store("large", 5'000'000);
-  ForwardedWrites forwarded(kMax, &sizes_);
+  ForwardedWrites forwarded(kMax, seconds(10), &sizes_);
   const NodeId peer{.high = 1, .low = 1};
   const auto admit = [&](uint64_t op, std::string key, const std::vector<std::string_view>& words) {
     wire::ForwardRequest write{
@@ -313,7 +312,7 @@ class AdmissionInOrderTest : public AdmissionTest {
   // Whether it may begin now.
   bool AdmitInOrder(Admission::Request request, uint64_t order, bool patient = true) {
     request.order = order;
-    request.patient = patient;
+    request.limit.patient = patient;
     return admission_.Admit(&request);
   }
 };
@@ -355,7 +354,7 @@ TEST_F(AdmissionInOrderTest, OnlyARequestWithATimeoutExpiresBehindOneThatMayWait
   EXPECT_EQ(expired[0].request.key, "hurried");
   admission_.WaitForSpace(nullptr, now_);
   EXPECT_EQ(admission_.Next(now_).value().request.key, "first");
-  EXPECT_GT(admission_.Next(now_).value().until, now_);
+  EXPECT_GT(admission_.Next(now_).value().limit.until, now_);
 }
 
 TEST_F(AdmissionInOrderTest, TheNextRequestGoesOnWhenTheFirstHasExpired) {
@@ -368,7 +367,7 @@ TEST_F(AdmissionInOrderTest, TheNextRequestGoesOnWhenTheFirstHasExpired) {
 }
 
 TEST_F(AdmissionInOrderTest, ForwardedRequestsFollowTheirRoundUntilTheirSenderIsDown) {
-  ForwardedWrites forwarded(kMax, &sizes_);
+  ForwardedWrites forwarded(kMax, seconds(10), &sizes_);
   forwarded.AllowLargeWrites(false);
   const NodeId peer{.high = 1, .low = 1};
   const auto admit = [&](Admission::Request asked, uint64_t round) {
