@@ -46,6 +46,7 @@ struct Options {
   std::string focus;
   bool linearizable = false;
   bool log = false;
+  bool admission = false;
   bool regions = false;
   bool tables = false;
   std::vector<std::string> scenarios;
@@ -92,6 +93,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.regions = options.regions || IsOfRegions(run.bug);
   run.plan.tables = options.tables || IsOfTables(run.bug);
   run.plan.log = options.log || IsOfLogs(run.bug);
+  run.plan.admission = options.admission || IsOfAdmission(run.bug);
   run.listener = ListenerOf(options);
   return run;
 }
@@ -170,6 +172,7 @@ std::string Reproduction(const RunOptions& run) {
   if (!run.plan.focus.empty()) command += " --focus " + run.plan.focus;
   if (run.plan.linearizable) command += " --linearizable";
   if (run.plan.log) command += " --log";
+  if (run.plan.admission) command += " --admission";
   if (run.plan.regions) command += " --regions";
   if (run.plan.tables) command += " --tables";
   if (run.bug != PlantedBug::kNone) {
@@ -389,6 +392,9 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_flag("--tables", options->tables, "Give every seed clients of tables and indexes");
   app->add_flag("--log", options->log,
                 "Give every seed Redis clients of a database with a replicated log");
+  app->add_flag("--admission", options->admission,
+                "Like --log, with so little memory that requests wait for admission")
+      ->excludes("--regions", "--tables");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
 }

@@ -210,6 +210,10 @@ void Machines::SentAdmin(NodeIndex from, NodeId to, AdminMessage message) {
   if (At(IndexOf(to)).id() == to) network_->SendAdmin(from, IndexOf(to), std::move(message));
 }
 
+void Machines::CheckerFailed(NodeIndex at, const std::string& what) {
+  Wrong(fmt::format("{} (n{})", what, at.value));
+}
+
 void Machines::Overfull(NodeIndex at, const TableSize& table) {
   Wrong(fmt::format("n{} keeps {} {}, of which it may keep {}", at.value, table.size, table.table,
                     table.most));

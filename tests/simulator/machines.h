@@ -37,6 +37,7 @@ class Machines : public NetworkListener, public SimNodeListener {
   void SentDatagram(NodeIndex from, const gossip::Address& to, std::string bytes) override;
   void SentAdmin(NodeIndex from, NodeId to, AdminMessage message) override;
   void Overfull(NodeIndex at, const TableSize& table) override;
+  void CheckerFailed(NodeIndex at, const std::string& what) override;
 
  protected:
   // The founders of the plan are members of the first layout; no process runs yet.

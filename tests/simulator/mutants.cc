@@ -18,6 +18,7 @@ Mutant RunMutant(PlantedBug bug, uint64_t seed) {
   options.plan.regions = IsOfRegions(bug);
   options.plan.tables = IsOfTables(bug);
   options.plan.log = IsOfLogs(bug);
+  options.plan.admission = IsOfAdmission(bug);
   options.bug = bug;
   return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
 }

@@ -356,6 +356,17 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
   if (random.Chance(1, 2)) plan->node.lingering_bytes_max = random.Below(500);
 }
 
+Plan DrawPlanWithAdmission(PlanOptions options) {
+  options.admission = false;
+  options.log = true;
+  Plan plan = DrawPlan(options.focus.empty() ? WithAnyFocus(options) : options);
+  Random random(options.seed ^ 0x61646d69);
+  const Duration stall_at = milliseconds(random.Between(4'000, 8'000));
+  plan.admission = {.request_bytes = random.Between(8'000, 64'000),
+                    .stall = {stall_at, stall_at + DrawLength(&random, Duration{}, seconds(12))}};
+  return plan;
+}
+
 }  // namespace
 
 std::string Plan::NameOf(uint32_t index) const {
@@ -364,6 +375,7 @@ std::string Plan::NameOf(uint32_t index) const {
 }
 
 Plan DrawPlan(const PlanOptions& options) {
+  if (options.admission) return DrawPlanWithAdmission(options);
   Random random(options.seed);
   Plan plan;
   plan.seed = options.seed;
@@ -520,6 +532,11 @@ std::string DescribePlan(const Plan& plan) {
     if (plan.redis->cache)
       text += fmt::format("database {} has a size limit and {}\n", *plan.redis->cache,
                           NameOf(plan.redis->eviction));
+  }
+  if (const auto& admission = plan.admission) {
+    text += fmt::format("requests share {} bytes; writes stall {}..{} ms after a start\n",
+                        admission->request_bytes, ms(admission->stall.least),
+                        ms(admission->stall.most));
   }
   if (plan.tables) text += DescribeTables(plan);
   if (!plan.focus.empty()) text += fmt::format("one fault at a time: {}\n", plan.focus);

@@ -196,6 +196,12 @@ struct TablePlan {
   bool definitions_change = false;  // indexes and tables come and go
 };
 
+// Requests pass eddyd's admission stage (tests/simulator/sim_admission.h).
+struct AdmissionPlan {
+  size_t request_bytes = 0;
+  Span stall;  // the part of each process's life in which it admits no write
+};
+
 struct Plan {
   uint64_t seed = 0;
   uint32_t nodes = 3;
@@ -245,6 +251,7 @@ struct Plan {
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
   std::optional<TablePlan> tables;
+  std::optional<AdmissionPlan> admission;
   std::string focus;  // empty: the run is not focused
   // Whether nodes stop in order or leave, and nothing else happens.
   bool HandsOver() const {
@@ -288,6 +295,7 @@ struct PlanOptions {
   bool regions = false;       // a world of tests/simulator/region_world.h
   bool tables = false;
   bool restarts_behind_cut = false;  // as in RegionPlan
+  bool admission = false;            // implies `log` and a focus
 };
 
 inline constexpr uint32_t kNodesMax = 50;

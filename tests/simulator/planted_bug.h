@@ -198,6 +198,9 @@ enum class PlantedBug : uint8_t {
   kLogScriptEarly,       // a script runs although the one before it has to be sent again
   kLogReadTorn,          // MGET reads its keys one by one
   kPatchBaseLost,        // a crash keeps a stored patch, but not the row that it changes
+  // Of admission (tests/simulator/sim_admission.h).
+  kFollowerOvertakes,  // a request begins while an earlier one of its connection waits
+  kWaitsExpireLate,    // requests that have waited too long are refused only every five seconds
   kCount
 };
 
@@ -383,8 +386,11 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-order-lost",
                         "log-script-early",
                         "log-read-torn",
-                        "patch-base-lost"};
+                        "patch-base-lost",
+                        "follower-overtakes",
+                        "waits-expire-late"};
 
+constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kFollowerOvertakes; }
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }
 constexpr bool IsOfTables(PlantedBug bug) {
   return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);

@@ -10,6 +10,13 @@ namespace eddy::sim {
 
 RedisWorkload::RedisWorkload(Setting setting, Random random)
     : setting_(std::move(setting)), random_(random), clients_(setting_.world, setting_.nodes) {
+  if (plan().admission) {
+    // These check order and refusals, and do not expect prompt replies.
+    for (const auto make : {MakeSequenceJudge, MakePipelineJudge, MakeCounterJudge}) {
+      judges_.push_back(make(this));
+    }
+    return;
+  }
   std::vector makers = {MakeJobJudge, MakeBatchJudge, MakeCounterJudge, MakeFeedJudge};
   if (ordered()) makers.insert(makers.end(), {MakePipelineJudge, MakeOverwriteJudge});
   // With few judges in a run, the operations of each meet more often.

@@ -26,11 +26,12 @@ enum class Rule : uint8_t {
   kOnce,          // a command takes effect once, also if it is resent after its leader's crash
   kExpiries,      // changing an expiry restores no value, and one wrong clock expires no key
   kTokens,        // fencing tokens increase
+  kTimeLimits,    // no request waits or runs for longer than docs/reference/limits.md says
 };
-inline constexpr size_t kRules = 17;
+inline constexpr size_t kRules = 18;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
     "elements",     "batches",  "moves",   "refusals", "order",     "overwrites",
     "linearizable", "handover", "waiting", "feed",     "additions", "evictions",
-    "counts",       "chunks",   "once",    "expiries", "tokens"};
+    "counts",       "chunks",   "once",    "expiries", "tokens",    "time-limits"};
 
 }  // namespace eddy::sim

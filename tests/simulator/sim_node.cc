@@ -192,6 +192,9 @@ void SimNode::MakeServer() {
                                setting_.listener->SentAdmin(setting_.index, to, std::move(message));
                              },
                          .table_faults = &*table_faults_,
+                         .plan = setting_.plan,
+                         .fail = std::bind_front(&SimNodeListener::CheckerFailed, setting_.listener,
+                                                 setting_.index),
                          .bug = setting_.bug},
       Random(life_));
   server_->Follow(cluster_->View());
@@ -365,7 +368,11 @@ size_t SimNode::operations_in_flight() const {
 
 std::vector<wire::Counter> SimNode::Counters() const {
   if (!running()) return {};
-  return wire::AddUp(node_->Counters(), cluster_->Counters());
+  std::vector<wire::Counter> counters = wire::AddUp(node_->Counters(), cluster_->Counters());
+  if (const SimAdmission* admission = server_->admission()) {
+    for (wire::Counter& counter : admission->Counters()) counters.push_back(std::move(counter));
+  }
+  return counters;
 }
 
 std::optional<VirtualTime> SimNode::EqualSince() const {
@@ -407,6 +414,8 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
     cluster_->Receive(MachineNow(), from, std::move(message));
+  } else if (server_->admission() && std::holds_alternative<wire::ForwardRequest>(message)) {
+    server_->admission()->Receive(from, std::get<wire::ForwardRequest>(std::move(message)));
   } else {
     node_->Receive(ProcessNow(), from, std::move(message));
   }
@@ -432,6 +441,7 @@ void SimNode::PeerUp(NodeId peer) {
 void SimNode::PeerDown(NodeId peer, bool closed) {
   CHECK(running());
   cluster_->PeerDown(peer);
+  if (SimAdmission* admission = server_->admission()) admission->PeerDown(peer);
   node_->PeerDown(ProcessNow(), peer, closed);
   if (region_bugs_.NoteConnection(peer, closed)) view_ = 0;
   Perform();
@@ -564,6 +574,7 @@ void SimNode::PerformEffects() {
   }
   for (storage::StoreVerb& verb : cluster_effects_.verbs) TakeVerb(std::move(verb));
   node_->TakeEffects(&effects_);
+  if (SimAdmission* admission = server_->admission()) admission->Exchange(&effects_);
   SendAll(&effects_.sends);
   for (storage::StoreVerb& verb : effects_.verbs) {
     TellReaped(verb);

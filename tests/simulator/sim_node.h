@@ -71,6 +71,8 @@ class SimNodeListener {
   virtual void Learnt(NodeIndex at, const cluster::Settings& settings) = 0;
   // The process keeps more than it may: what, how much and how much at most.
   virtual void Overfull(NodeIndex at, const TableSize& table) = 0;
+  // A checker inside the process has found a violation.
+  virtual void CheckerFailed(NodeIndex at, const std::string& what) = 0;
   // A clean stop has ended, or was given up.
   virtual void Stopped(NodeIndex at, bool clean) = 0;
 };

@@ -79,6 +79,15 @@ SimServer::SimServer(Setting setting, Random random)
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);
     clients_.logged_databases[database] = bucket.log;
   }
+  if (!setting_.plan->admission) return;
+  admission_ =
+      std::make_unique<SimAdmission>(SimAdmission::Setting{.node = &node_,
+                                                           .buckets = setting_.buckets,
+                                                           .plan = setting_.plan,
+                                                           .first_ticket = kAdmittedTickets,
+                                                           .now = setting_.now,
+                                                           .fail = setting_.fail,
+                                                           .bug = setting_.bug});
 }
 
 SimServer::~SimServer() {
@@ -95,6 +104,7 @@ void SimServer::HangUp(const SimSocket* socket) {
 }
 
 bool SimServer::Serve() {
+  if (admission_ && admission_->Serve()) called_node_ = true;
   while (std::exchange(woken_, false)) {
     for (auto& connection : connections_) {
       if (!connection->Serve()) connection.reset();
@@ -110,6 +120,7 @@ void SimServer::Tick() {
     Serve();
     node_.Submit(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
   }
+  if (admission_) admission_->Tick();
   table_bugs_.Tick();
   while (auto due = setting_.table_faults->TakeDue(now().monotonic)) {
     node_.Submit(now(), NewTicket(std::move(due->second)), std::move(due->first));
@@ -149,6 +160,10 @@ uint64_t SimServer::NewTicket(Done done) {
 void SimServer::Submit(wire::ClientRequest&& request, Done done) {
   if (!PlantInRequest(&request, &done) || !table_bugs_.PlantInRequest(&request, &done)) return;
   if (setting_.table_faults->Delays(now().monotonic, &request, &done)) return;
+  if (admission_) {
+    called_node_ = true;
+    return admission_->Submit(std::move(request), std::move(done));
+  }
   node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
 }
 
@@ -165,6 +180,7 @@ void SimServer::Unblock(uint64_t ticket) {
 }
 
 void SimServer::Answer(uint64_t ticket, wire::ClientReply reply) {
+  if (ticket >= kAdmittedTickets) return admission_->Answer(ticket, std::move(reply));
   auto asked = tickets_.extract(ticket);
   CHECK(!asked.empty());
   asked.mapped()(std::move(reply));

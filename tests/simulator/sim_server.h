@@ -1,6 +1,6 @@
 // The Redis port and the change feed of one simulated process. It runs eddyd's own sessions, script
 // runner and change hub, and replaces only what server/shard.h and server/net/ do around them:
-// tickets and sockets.
+// tickets and sockets. If the plan says so, requests pass the admission stage.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,7 @@
 #include "storage/change_log.h"
 #include "tests/simulator/network.h"
 #include "tests/simulator/planted_bug.h"
+#include "tests/simulator/sim_admission.h"
 #include "tests/simulator/sim_socket.h"
 #include "tests/simulator/tables/table_bugs.h"
 #include "tests/simulator/tables/table_faults.h"
@@ -37,6 +38,8 @@ class SimServer final : public server::Front, server::ChangeHost {
     std::function<Now()> now;
     std::function<void(NodeId to, AdminMessage message)> send;
     TableFaults* table_faults = nullptr;
+    const Plan* plan = nullptr;
+    std::function<void(std::string)> fail;
     PlantedBug bug = PlantedBug::kNone;
   };
 
@@ -55,7 +58,9 @@ class SimServer final : public server::Front, server::ChangeHost {
   void Follow(const cluster::View& view) { clients_.common_format = view.common_format; }
   // Reads no more commands, and ends the subscriptions.
   void BeginStop();
-  bool idle() const { return tickets_.empty(); }
+  bool idle() const { return tickets_.empty() && (!admission_ || admission_->idle()); }
+  // Null: the plan has none.
+  SimAdmission* admission() { return admission_.get(); }
 
   static bool IsMine(uint64_t ticket) { return ticket >= kTickets && ticket < 2 * kTickets; }
   void Answer(uint64_t ticket, wire::ClientReply reply);
@@ -79,6 +84,7 @@ class SimServer final : public server::Front, server::ChangeHost {
  private:
   class Connection;
   static constexpr uint64_t kTickets = uint64_t{1} << 54;
+  static constexpr uint64_t kAdmittedTickets = kTickets + kTickets / 2;
 
   // server::ChangeHost.
   std::vector<server::ChangeTail::Member> Followed() override;
@@ -100,6 +106,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   server::ChangeDesk change_desk_;
   server::ChangeHub change_hub_;
 
+  std::unique_ptr<SimAdmission> admission_;
   std::map<uint64_t, Done> tickets_;
   uint64_t next_ticket_ = kTickets;
   std::vector<std::unique_ptr<Connection>> connections_;

@@ -17,7 +17,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   foreach(mode linearizable log)
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
   endforeach()
-  foreach(mode regions tables)  # their seeds take twice as long
+  foreach(mode admission regions tables)  # their seeds take twice as long
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
   endforeach()
 endif()

@@ -36,6 +36,7 @@ TEST_P(PlantedBugs, AreFound) {
   without_bug.plan.regions = IsOfRegions(GetParam());
   without_bug.plan.tables = IsOfTables(GetParam());
   without_bug.plan.log = IsOfLogs(GetParam());
+  without_bug.plan.admission = IsOfAdmission(GetParam());
   EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));
 }
@@ -57,6 +58,17 @@ TEST(PlantedBugs, TheHandoverRuleFindsTwoLeadersAfterARestart) {
     found = RunWorld(options).violation.starts_with("handover: ");
   }
   EXPECT_TRUE(found);
+}
+
+TEST(PlantedBugs, MostSeedsWithAdmissionFindAFollowerThatOvertakes) {
+  RunOptions options;
+  options.plan.admission = true;
+  options.bug = PlantedBug::kFollowerOvertakes;
+  int found = 0;
+  for (options.plan.seed = 1; options.plan.seed <= 10; ++options.plan.seed) {
+    if (RunWorld(options).violation.starts_with("order: ")) ++found;
+  }
+  EXPECT_GT(found, 5);
 }
 
 // Whether the bug breaks the rule with one of the seeds, which must all hold without it.

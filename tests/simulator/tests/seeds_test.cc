@@ -18,7 +18,8 @@ Report RunSeed(uint64_t seed, std::optional<uint32_t> nodes = std::nullopt) {
 }
 
 TEST(TenSeeds, OfEachModeKeepEveryPromise) {
-  for (const std::string_view mode : {"", "--linearizable", "--log", "--regions", "--tables"}) {
+  for (const std::string_view mode :
+       {"", "--linearizable", "--log", "--regions", "--tables", "--admission"}) {
     // The sweeps below do not repeat these.
     for (uint64_t seed = 401; seed <= 410; ++seed) {
       RunOptions options;
@@ -27,6 +28,7 @@ TEST(TenSeeds, OfEachModeKeepEveryPromise) {
       options.plan.log = mode == "--log";
       options.plan.regions = mode == "--regions";
       options.plan.tables = mode == "--tables";
+      options.plan.admission = mode == "--admission";
       EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --seed " << seed << " " << mode;
     }
   }
@@ -146,6 +148,22 @@ TEST(LogSeeds, KeepEveryPromise) {
   // Leaders come to do without quorum reads.
   EXPECT_LT(counters["log_quorum_reads"], counters["log_votes"]);
   EXPECT_GT(counters["log_quorum_reads"], 0u);
+}
+
+TEST(LogSeeds, KeepEveryPromiseWhileRequestsWaitForAdmission) {
+  std::map<std::string, uint64_t> counters;
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.admission = true;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --admission --seed " << seed << " --trace";
+    for (const auto& [name, value] : report.counters) counters[name] += value;
+  }
+  for (const char* name : {"admission_waits", "admission_forwarded_waits", "admission_large_reads",
+                           "admission_large_writes", "admission_refusals", "redis_done"}) {
+    EXPECT_GT(counters[name], 20u) << name;
+  }
 }
 
 TEST(TableSeeds, KeepEveryPromise) {
