@@ -102,6 +102,6 @@ target_link_libraries(eddy_server PUBLIC eddy_version)
 eddy_program(eddyd SOURCES main.cc
   LINKS eddy_server)
 eddy_allocator(eddyd)
-eddy_link_optimised_first(eddyd eddy_node eddy_storage eddy_types eddy_resp eddy_server eddy_admission eddy_wire eddy_rocks_engine eddy_tables)
+eddy_link_optimised_first(eddyd eddy_node eddy_storage eddy_types eddy_resp eddy_server eddy_wire eddy_rocks_engine)
 # So that the stack trace of a fatal signal has names, also in a stripped program.
 set_target_properties(eddyd PROPERTIES ENABLE_EXPORTS ON)

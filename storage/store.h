@@ -130,8 +130,8 @@ class Store {
 
   // Keeps `sizes` current from now on, which must outlive the store.
   void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
-  // Calls `observer` with each row of a table that is about to change, whoever has brought the
-  // change. It must not call the store.
+  // Calls `observer` with each row of a table that is about to change, by a client's write or
+  // by a repair. It must not call the store.
   using RowObserver = std::function<void(std::string_view key, std::string_view record)>;
   void ReportTableRowsTo(RowObserver observer) { table_rows_ = std::move(observer); }
 

@@ -42,7 +42,7 @@ eddy_library(eddy_tools
   LINKS eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
-target_link_libraries(eddy_tools PUBLIC eddy_access eddy_cluster)
+target_link_libraries(eddy_tools PUBLIC eddy_access eddy_settings)
 target_link_libraries(eddy_tools PUBLIC eddy_password CURL::libcurl OpenSSL::Crypto pugixml::pugixml)
 
 eddy_library(eddy_table_tools

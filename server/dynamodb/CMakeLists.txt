@@ -6,8 +6,7 @@ eddy_library(eddy_dynamodb_requests
   SOURCES requests/api_error.cc requests/attribute_values.cc requests/expressions.cc requests/item_requests.cc requests/json.cc
           requests/key_checks.cc requests/page_requests.cc requests/request_shapes.cc requests/shape.cc requests/table_details.cc
           requests/table_options.cc requests/table_requests.cc
-  LINKS eddy_base eddy_expressions eddy_items eddy_insight fmt::fmt)
-target_link_libraries(eddy_dynamodb_requests PRIVATE simdjson::simdjson)
+  LINKS eddy_base eddy_expressions eddy_items eddy_insight fmt::fmt simdjson::simdjson)
 
 eddy_library(eddy_dynamodb
   SOURCES api.cc authenticator.cc capacity.cc item_operations.cc operations.cc page_operations.cc table_description.cc

@@ -57,7 +57,7 @@ def sources_by_library(build, sources):
         for path in re.findall(r'#include "(.*)"', unit.read_text(encoding="utf-8")):
             if path in left:
                 left.remove(path)
-                groups[re.sub(r"_o[g12](_[a-z]+)?$", "", unit.stem)].append(path)
+                groups[re.sub(r"_o[g12]$", "", unit.stem)].append(path)
     return [*groups.values(), *([path] for path in sorted(left))]
 
 

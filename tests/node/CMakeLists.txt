@@ -1,4 +1,4 @@
-eddy_test(node_test
+eddy_test(node_test IN node_test
   SOURCES background_budget_test.cc bucket_test.cc edit_queue_test.cc edit_test.cc forward_test.cc get_test.cc gossip_test.cc
           handover_test.cc hint_test.cc layout_log_test.cc layout_stage_test.cc layout_vote_test.cc lease_test.cc machines_test.cc
           membership_test.cc put_test.cc read_choice_test.cc reaper_test.cc recent_requests_test.cc release_expired_test.cc

@@ -1,4 +1,4 @@
-eddy_test(server_test
+eddy_test(server_test IN server_test
   SOURCES admin_buckets_test.cc admin_looks_test.cc admin_process_test.cc admin_test.cc admission_test.cc authority_test.cc
           backup_keeper_test.cc change_desk_test.cc change_tail_test.cc client_memory_test.cc cluster_answers_test.cc
           cluster_buckets_test.cc command_line_test.cc config_test.cc disk_monitor_test.cc exposure_test.cc fault_table_test.cc

@@ -1,4 +1,4 @@
-eddy_test(tools_test
+eddy_test(tools_test IN tools_test
   SOURCES backup_encryption_test.cc backup_fetch_test.cc backup_manifest_test.cc backup_place_test.cc backup_reader_test.cc
           bench_report_test.cc bucket_losses_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_order_test.cc chaos_plan_test.cc
           chaos_processes_test.cc chaos_queue_judge_test.cc

@@ -8,28 +8,39 @@ endfunction()
 # What the quick tier needs to be built.
 add_custom_target(eddy_quick_tier)
 
-# eddy_test(NAME SOURCES ... LINKS ... [OPTIMISED] [APART suite ...]): the GoogleTest program of a folder, with rapidcheck.
-# Most tests take longer to optimise than to run, so only an OPTIMISED program is. Each suite after APART is a ctest entry
-# of its own, NAME.SUITE, in the extended tier. The other suites are in the quick tier.
-function(eddy_test name)
-  cmake_parse_arguments(ARG "OPTIMISED" "" "SOURCES;LINKS;APART" ${ARGN})
-  eddy_program(${name} SOURCES ${ARG_SOURCES} LINKS ${ARG_LINKS} rapidcheck rapidcheck_gtest GTest::gmock GTest::gtest_main)
+# eddy_test_program(NAME [OPTIMISED]): a GoogleTest program with rapidcheck, still without sources. Most tests take longer to
+# optimise than to run, so only an OPTIMISED program is.
+function(eddy_test_program name)
+  add_executable(${name})
+  target_link_libraries(${name} PRIVATE eddy_options eddy_test_main rapidcheck rapidcheck_gtest GTest::gmock)
+  target_compile_definitions(${name} PRIVATE EDDY_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
+  eddy_allocator(${name})
   # It would report the private names of other files in the unit.
   set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_o2.cc APPEND PROPERTY COMPILE_OPTIONS -Wno-shadow)
-  if(ARG_OPTIMISED AND NOT EDDY_PRECOMPILE)
-    target_compile_options(${name} PRIVATE -O1)
+  if(OPTIMISED IN_LIST ARGN AND NOT EDDY_PRECOMPILE)
+    target_compile_options(${name} PRIVATE -Og ${eddy_passes_off})
   else()
     target_compile_options(${name} PRIVATE -O0 -U_FORTIFY_SOURCE)
   endif()
+endfunction()
 
+# eddy_test(NAME IN program SOURCES ... LINKS ... [APART suite ...]): the unit tests of a folder. Folders share programs
+# (tests/CMakeLists.txt), because each program compiles the templates of GoogleTest and the standard library again.
+# Each suite after APART is a ctest entry of its own, NAME.SUITE, in the extended tier. The other suites are in the quick tier.
+function(eddy_test name)
+  cmake_parse_arguments(ARG "" "IN" "SOURCES;LINKS;APART" ${ARGN})
+  eddy_sources(${ARG_IN} ${ARG_SOURCES})
+  target_link_libraries(${ARG_IN} PRIVATE ${ARG_LINKS})
+  add_dependencies(eddy_quick_tier ${ARG_IN})
+
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
   list(TRANSFORM ARG_APART APPEND ".*" OUTPUT_VARIABLE apart)
   list(JOIN apart ":" apart)
-  add_dependencies(eddy_quick_tier ${name})
-  eddy_add_test(${name} quick $<TARGET_FILE:${name}> --gtest_filter=*-${apart})
+  eddy_add_test(${name} quick $<TARGET_FILE:${ARG_IN}> --gtest_filter=*-${apart} ${folder}/)
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
   foreach(suite ${ARG_APART})
-    eddy_add_test(${name}.${suite} extended $<TARGET_FILE:${name}> --gtest_filter=${suite}.*)
-    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 900 COST 300 ENVIRONMENT RC_PARAMS=seed=1 FAIL_REGULAR_EXPRESSION "Running 0 tests")
+    eddy_add_test(${name}.${suite} extended $<TARGET_FILE:${ARG_IN}> --gtest_filter=${suite}.*)
+    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 900 COST 300 ENVIRONMENT RC_PARAMS=seed=1)
   endforeach()
 endfunction()
 

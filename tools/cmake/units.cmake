@@ -4,7 +4,6 @@
 option(EDDY_UNITS "Compile each target as a few large units instead of file by file" OFF)
 
 # eddy_merge(HOST LIBRARY...): these libraries are too small for units of their own, so their sources are compiled into HOST.
-# What the fuzzers link must not be merged into a library that needs the store (tests/fuzz/CMakeLists.txt).
 macro(eddy_merge host)
   set(eddy_parts_of_${host} ${ARGN})
   foreach(library ${ARGN})
@@ -12,36 +11,39 @@ macro(eddy_merge host)
   endforeach()
 endmacro()
 if(EDDY_UNITS)
-  eddy_merge(eddy_wire eddy_base eddy_lattice eddy_replies eddy_ring)
+  eddy_merge(eddy_wire eddy_base eddy_gossip eddy_lattice eddy_replies eddy_ring)
   eddy_merge(eddy_client_core eddy_tls)
   eddy_merge(eddy_types eddy_access eddy_expressions eddy_items eddy_rdb)
-  eddy_merge(eddy_resp eddy_authority eddy_changes)
-  eddy_merge(eddy_server eddy_dynamodb)
+  eddy_merge(eddy_storage eddy_settings)
+  eddy_merge(eddy_node eddy_cluster)
+  eddy_merge(eddy_resp eddy_admission eddy_authority eddy_changes eddy_process_figures eddy_tables)
   eddy_merge(eddy_tools eddy_client eddy_table_tools)
+  # The fuzzers link DynamoDB's parser without the server (tests/fuzz/CMakeLists.txt).
+  if(NOT EDDY_SANITIZE MATCHES fuzzer)
+    eddy_merge(eddy_server eddy_dynamodb eddy_dynamodb_requests)
+  endif()
 endif()
 
 # eddy_unit(NAME PATTERN...): a target's sources whose paths match form one unit, unless an earlier unit has taken them. The
-# name begins with the level of optimisation.
+# name is the level of optimisation.
 macro(eddy_unit name)
   list(APPEND eddy_units ${name})
   set(eddy_paths_of_${name} ${ARGN})
 endmacro()
 # Code that runs when a process starts or an operator asks.
-eddy_unit(og_admin "^server/admin/" "^tools/ctl/(cluster|diagnose)/.*_command")
 eddy_unit(og
-  "^server/(config|insight)/"
+  "^server/(admin|config|insight)/"
   "^server/(core_processes|fatal_signals|main|reload|run_node|service_manager|shutdown)[.]cc"
   "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))[.]cc"
+  "^tests/simulator/eddy_sim[.]cc"
   "^tools/(chaos|ctl|tables)/")
 # Code that a Redis GET or SET does not run.
-eddy_unit(o1_requests
+eddy_unit(o1
   "^node/commands/(transactions/|chunks/voted_chunks[.]cc)"
   "^node/(core_failures|core_layouts|core_reaping|hang_detector|lease_keeper|caches/evictor)[.]cc"
   "^node/requests/(key_count|key_list)[.]cc"
   "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)[.]cc"
-  "^tools/(migrate|backup/export)/")
-eddy_unit(o1
-  "^node/(cluster|upkeep|regions)/"
+  "^node/(upkeep|regions)/"
   "^server/http/"
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)[.]cc"
   "^server/store/cache_limits[.]cc"
@@ -52,13 +54,8 @@ eddy_unit(o1
   "^server/resp/commands/(rdb_pager|resp_(acl|cluster|config|dump|eddy|geo|info|introspection|lcs|move))[.]cc"
   "^server/resp/commands/resp_(sentinel|settings|slowlog|snapshot|sort|users|walk)[.]cc"
   "^server/resp/programs/resp_(functions|libraries)[.]cc"
-  "^tools/(backup/|[^/]+$)")
+  "^tools/(backup/|migrate/|[^/]+$)")
 # All other code.
-eddy_unit(o2_commands
-  "^model/(types/commands|tables|rdb)/"
-  "^node/(caches|commands|log|resend)/"
-  "^server/(changes/change_|resp/programs/|resp/pubsub/)"
-  "^server/(dynamodb|net)/")
 eddy_unit(o2 ".")
 
 # Units below -O2 also skip these passes of g++, which saves an eighth of their time. At -O2 that would slow down requests.
@@ -126,7 +123,7 @@ function(eddy_link_optimised_first program)
   if(EDDY_UNITS AND NOT EDDY_PROFILE)
     foreach(level o2 o1)
       foreach(library ${ARGN})
-        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_${level}(_[a-z]+)?[.]cc>")
+        target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,_${level}[.]cc>")
       endforeach()
     endforeach()
   endif()

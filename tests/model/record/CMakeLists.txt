@@ -1,4 +1,3 @@
-eddy_test(record_test
+eddy_test(record_test IN core_test
   SOURCES causal_context_test.cc failures_test.cc interval_model_test.cc laws_test.cc record_test.cc seen_test.cc
-  LINKS eddy_gossip eddy_lattice eddy_storage
-  OPTIMISED)
+  LINKS eddy_gossip eddy_lattice eddy_storage)

@@ -1,3 +1,3 @@
-eddy_test(access_test
+eddy_test(auth_test IN resp_test
   SOURCES password_test.cc user_test.cc
   LINKS eddy_access eddy_password)

@@ -1,13 +1,11 @@
-eddy_test(simulator_test
+eddy_test(simulator_test IN simulator_test
   SOURCES ../../wire/messages.cc checker_test.cc clock_test.cc determinism_test.cc item_history_test.cc large_siblings_test.cc
           minimize_test.cc network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc page_races_test.cc sequence_history_test.cc
   LINKS eddy_sim eddy_wire
-  OPTIMISED
   APART Seeds ChosenSeeds LogSeeds TableSeeds SeedsBySize PlantedBugs All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
-eddy_allocator(simulator_test)
 eddy_python_test(log_model_test SCRIPT log_model_test.py)
 # Both builds must be of the same sources: `./dev test --extended` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")

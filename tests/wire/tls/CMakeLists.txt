@@ -1,3 +1,3 @@
-eddy_test(tls_test
+eddy_test(wire_tls_test IN tools_test
   SOURCES datagram_test.cc node_certificates_test.cc session_test.cc
   LINKS eddy_tls)
