@@ -20,6 +20,7 @@
 #include "server/auth/authority.h"
 #include "server/changes/cache_feed.h"
 #include "server/changes/change_hub.h"
+#include "server/config/memory_plan.h"
 #include "server/front.h"
 #include "server/http/http_door.h"
 #include "server/key_watch.h"
@@ -50,6 +51,7 @@ class Listeners {
     wire::Hello hello;
     uint64_t files_max;  // that the process may open
     size_t clients_max;  // on all ports together
+    const MemoryPlan* memory;
     InputAge* input_age;
     Authority* authority;
     const Exposure* exposure;

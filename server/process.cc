@@ -208,7 +208,7 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
   peers_.emplace(context_,
                  PeerNetwork::Options{
                      .hello = hello,
-                     .queues_bytes_max = memory_.peers / 2,
+                     .queues_bytes_max = memory_.peer_queues(),
                      .input_age = &input_age_,
                      .tls = tls_.peer(),
                      .faults = faults_.get(),
@@ -220,6 +220,7 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
   listeners_.emplace(context_, Listeners::Options{.hello = hello,
                                                   .files_max = files_max,
                                                   .clients_max = clients_max,
+                                                  .memory = &memory_,
                                                   .input_age = &input_age_,
                                                   .authority = &authority_,
                                                   .exposure = &exposure_,

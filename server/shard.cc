@@ -22,10 +22,6 @@ static_assert(cluster::Cluster::IsMine(node::kClusterIds));
 
 namespace {
 
-size_t ParcelBytesMax(const Config& config) {
-  return std::min<size_t>(*config.memory_limit_bytes / 24, size_t{32} << 20);
-}
-
 // `buckets` outlives them.
 storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned partition_bits) {
   return {
@@ -55,11 +51,10 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.deadline_max = config.deadline_max;
   options.operations_max = config.operations_max;
   options.value_bytes_max = config.value_bytes_max;
-  options.chunks.order_bytes = *config.memory_limit_bytes / 4;
-  options.chunks.reach_bytes =
-      std::max<size_t>(options.chunks.reach_bytes, *config.memory_limit_bytes / 8);
-  options.program_record_bytes_max = *config.memory_limit_bytes / 2;
-  options.script_growth_bytes_max = plan.requests / 8;
+  options.chunks.order_bytes = plan.score_orders();
+  options.chunks.reach_bytes = plan.command_chunks();
+  options.program_record_bytes_max = plan.program_records();
+  options.script_growth_bytes_max = plan.script_growth();
   options.lingering_bytes_max = plan.peers;
   options.durability = config.durability;
   options.background.bytes_per_second = config.background_bytes_per_second;
@@ -69,15 +64,12 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.scrub_period = config.scrub_period;
   options.reap_after = config.reap_after;
   options.outbox_bytes_max = config.outbox_bytes_max;
-  options.parcel_bytes_max = ParcelBytesMax(config);
-  options.garbage_entries_max = *config.memory_limit_bytes / 8192;
-  options.key_uses_max = *config.memory_limit_bytes / 512;
-  options.cache_lists_bytes_max = *config.memory_limit_bytes / 16;
+  options.parcel_bytes_max = plan.parcels();
+  options.garbage_entries_max = plan.garbage_entries();
+  options.key_uses_max = plan.key_uses();
+  options.cache_lists_bytes_max = plan.cache_lists();
   return options;
 }
-
-// Of the writes that wait for the engine.
-size_t StoreBytesMax(const MemoryPlan& plan) { return plan.peers / 2; }
 
 storage::Identity WithTrees(storage::Identity identity, storage::Engine* engine,
                             storage::TreeKeeper* trees) {
@@ -95,22 +87,21 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
       plan_(*setting.memory),
       log_(*setting.log),
       buckets_(std::move(buckets)),
-      sizes_(*config_.memory_limit_bytes / 128),
+      sizes_(plan_.record_sizes()),
       admission_({.deadline = config_.deadline,
                   .request_bytes = plan_.requests,
                   .forwarded_bytes = plan_.requests,
-                  .large_read_bytes = plan_.requests / 2},
+                  .large_read_bytes = plan_.large_reads()},
                  &sizes_, this),
-      governor_(*config_.memory_limit_bytes + *config_.memory_limit_bytes / 8,
-                {.resident_bytes = [] { return ResidentBytes().value_or(0); },
-                 .return_freed = ReturnFreedMemory,
-                 .shrink_cache = setting.shrink_cache}),
+      governor_(plan_.limit, {.resident_bytes = [] { return ResidentBytes().value_or(0); },
+                              .return_freed = ReturnFreedMemory,
+                              .shrink_cache = setting.shrink_cache}),
       trees_(TreesOf(buckets_, partition_bits)),
       changes_({.bytes_max = plan_.changes}, random.Next()),
       store_(setting.loop, setting.engine,
              MakeStore(setting, &trees_, &changes_, &sizes_, identity),
-             StoreRunnerOptions{.limits = {.bytes_waiting_max = StoreBytesMax(plan_)},
-                                .bytes_read_max = plan_.peers / 4},
+             StoreRunnerOptions{.limits = {.bytes_waiting_max = plan_.store_writes()},
+                                .bytes_read_max = plan_.store_reads()},
              [this] { arrived_ = true; }),
       node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, view,
             trees_are_kept ? WithTrees(std::move(identity), setting.engine, &trees_)
@@ -232,7 +223,7 @@ void Shard::WatchParcels(MonotonicTime now) {
   node_.HoldParcels(store_.NearsStall());
   const uint64_t before = std::exchange(parcel_records_, node_.parcel_records());
   if (parcel_records_ >= before + kRecordsOfBacklog)
-    governor_.NoteRecord(ParcelBytesMax(config_) / 2, clock());
+    governor_.NoteRecord(plan_.parcels() / 2, clock());
 }
 
 void Shard::NoteLargeWrite(size_t bytes) {
@@ -283,7 +274,7 @@ void Shard::Receive(NodeId from, wire::PeerMessage&& message) {
 // node coordinates would fail. So replica writes leave the last third of the store's queue free.
 void Shard::DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes) {
   const bool has_room =
-      store_.turns().bytes_waiting() + replica_bytes_ < StoreBytesMax(plan_) / 3 * 2;
+      store_.turns().bytes_waiting() + replica_bytes_ < plan_.store_writes() / 3 * 2;
   const size_t earlier = node_.effects().verbs.size();
   Deliver(from, std::move(write));
   if (has_room) {

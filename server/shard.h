@@ -134,6 +134,7 @@ class Shard final : AdmissionStage::Host {
 
   node::Node& node() { return node_; }
   const node::Node& node() const { return node_; }
+  const MemoryPlan& plan() const { return plan_; }
   const StoreRunner& store() const { return store_; }
   const storage::TreeKeeper& trees() const { return trees_; }
   // What the store has changed, for those who follow.

@@ -27,6 +27,17 @@ constexpr uint64_t kLimitDefaultMin = 256 * kMiB;
 
 }  // namespace
 
+size_t MemoryPlan::command_chunks() const { return std::max<size_t>(limit / 8, 64 * kMiB); }
+
+size_t MemoryPlan::client_buffers() const {
+  return std::clamp<size_t>(limit / 4, 32 * kMiB, 1024 * kMiB);
+}
+
+// At least enough for one transaction of the largest size.
+size_t MemoryPlan::client_state() const { return std::max<size_t>(limit / 8, 48 * kMiB); }
+
+size_t MemoryPlan::parcels() const { return std::min<size_t>(limit / 24, 32 * kMiB); }
+
 Result<MemoryPlan> PlanMemory(const MemoryNeeds& needs) {
   const uint64_t trees = needs.partitions * needs.replica_counts * sizeof(storage::HashTree);
   const uint64_t least = (kProcess + trees + kRequestsMin + kPeerBytesMin + kEngineMin) *
@@ -42,7 +53,8 @@ Result<MemoryPlan> PlanMemory(const MemoryNeeds& needs) {
   const uint64_t shared_out = needs.limit_bytes - process - trees;
   // With little to share out the engine goes before the cache in front of it.
   const uint64_t sixth = std::min(shared_out / 6, (shared_out - kEngineMin) / 2);
-  MemoryPlan plan{.process = process,
+  MemoryPlan plan{.limit = needs.limit_bytes,
+                  .process = process,
                   .changes = process / kChangesPart,
                   .trees = trees,
                   .requests = std::clamp(sixth, kRequestsMin, kRequestsMax),

@@ -10,6 +10,10 @@
 //
 // Each part is held to its share by its owner. The shares are figures of design and not of need: a
 // part that needs less leaves its share unused.
+//
+// Uses that are rare and large have a ceiling instead of a share, because a share would stand idle.
+// They borrow from the two caches (server/memory/memory_governor.h). Only this folder divides the
+// limit.
 #pragma once
 
 #include <cstddef>
@@ -20,6 +24,9 @@
 namespace eddy::server {
 
 struct MemoryPlan {
+  size_t limit = 0;
+
+  // Shares. Without `changes`, they add up to the limit.
   size_t process = 0;
   size_t changes = 0;
   size_t trees = 0;
@@ -27,6 +34,27 @@ struct MemoryPlan {
   size_t peers = 0;
   size_t records = 0;
   size_t engine = 0;
+
+  // Derived from a share.
+  size_t record_sizes() const { return limit / 128; }  // storage/record_sizes.h, in `process`
+  size_t script_growth() const { return requests / 8; }
+  size_t peer_queues() const { return peers / 2; }
+  size_t store_writes() const { return peers / 2; }  // that wait for the engine
+  size_t store_reads() const { return peers / 4; }   // that wait for the event loop
+
+  // Ceilings.
+  size_t large_reads() const { return requests / 2; }
+  size_t program_records() const { return limit / 2; }  // of one transaction or script
+  size_t command_chunks() const;                        // that one command touches
+  size_t score_orders() const { return limit / 4; }
+  size_t cache_lists() const { return limit / 16; }  // the names of the keys of cache buckets
+  size_t client_buffers() const;                     // server/net/client_memory.h
+  size_t client_state() const;                       // open transactions and subscriptions
+  size_t parcels() const;                            // batches between regions
+
+  // Numbers of entries.
+  size_t garbage_entries() const { return limit / 8192; }
+  size_t key_uses() const { return limit / 512; }
 };
 
 struct MemoryNeeds {

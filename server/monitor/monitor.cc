@@ -141,7 +141,7 @@ void Monitor::Sample(MonotonicTime now) {
   if (parts_.engine.Health().refuses_writes && !disk_.out_of_space()) ++engine_failures_;
   if (reclaimer_ && parts_.shutdown.serving()) reclaimer_->Tick(now, disk_.refusal().has_value());
   const uint64_t resident_bytes = ResidentBytes().value_or(0);
-  if (resident_bytes > *context_.config.memory_limit_bytes) {
+  if (resident_bytes > parts_.shard.plan().limit) {
     ++memory_returns_;
     ReturnFreedMemory();
   }

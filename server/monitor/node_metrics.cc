@@ -232,7 +232,7 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   page.Sample({{"queue", "syncs"}}, parts.shard.store().turns().writes_waiting());
   AddTableSizes(&page, parts);
   page.Gauge("eddy_memory_limit_bytes", "Memory budget of the process (memory_limit).",
-             *config.memory_limit_bytes);
+             parts.shard.plan().limit);
   page.Family("eddy_request_memory_bytes", "gauge",
               "Memory held by client requests. Label: of (taken: received but not started; "
               "under_way: started, until the reply is ready).");

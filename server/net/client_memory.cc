@@ -6,17 +6,6 @@
 
 namespace eddy::server {
 
-size_t ClientMemory::LimitFor(uint64_t memory_limit_bytes) {
-  constexpr uint64_t kMiB = uint64_t{1} << 20;
-  return std::clamp(memory_limit_bytes / 4, 32 * kMiB, 1024 * kMiB);
-}
-
-size_t ClientMemory::StateLimitFor(uint64_t memory_limit_bytes) {
-  // Enough for one transaction of the largest size.
-  constexpr uint64_t kBytesMin = uint64_t{48} << 20;
-  return std::max(memory_limit_bytes / 8, kBytesMin);
-}
-
 std::vector<size_t> ClientMemory::ChooseToClose(std::span<const Consumer> consumers) const {
   std::vector<size_t> largest_first(consumers.size());
   std::iota(largest_first.begin(), largest_first.end(), size_t{0});

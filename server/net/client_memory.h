@@ -27,11 +27,6 @@ class ClientMemory {
     Pace pace = Pace::kPrompt;
   };
 
-  // The limit for a node with this memory_limit.
-  static size_t LimitFor(uint64_t memory_limit_bytes);
-  // Likewise for open transactions and subscriptions, which a client keeps as long as it likes.
-  static size_t StateLimitFor(uint64_t memory_limit_bytes);
-
   explicit ClientMemory(size_t bytes_max) : account_(bytes_max) {}
 
   MemoryAccount* account() { return &account_; }

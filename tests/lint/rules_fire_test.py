@@ -118,6 +118,12 @@ class Rules(unittest.TestCase):
             for path in ("server/task.h", "client/client.h"):
                 self.assertEqual(self.findings(source_rules_test, {path: HEADER + line}), [])
 
+    def test_a_part_of_the_memory_limit_outside_the_plan(self):
+        def count(path, line):
+            return sum("memory_plan.h" in finding for finding in self.findings(source_rules_test, {path: HEADER + line}))
+        for line in ("auto bytes = *config_.memory_limit_bytes;\n", "auto bytes = plan_.limit / 8;\n"):
+            self.assertEqual((count("server/shard.h", line), count("server/config/plan.h", line)), (1, 0))
+
     def test_a_test_that_sleeps(self):
         self.fires(source_rules_test, "tests/core_test.cc", "void T() { usleep(100); }\n", "does not sleep")
         self.fires(source_rules_test, "tests/cluster_test.py", "time.sleep(1)\n", "does not sleep")

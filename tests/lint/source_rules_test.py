@@ -37,6 +37,8 @@ EVERYWHERE = [
     (re.compile(r"\busing\s+namespace\b"), "opens a namespace for whoever reads on", False),
     (re.compile(r"\bassert\s*\("), "goes away in some builds: CHECK stays (base/check.h)", False),
 ]
+# Reading the setting, or arithmetic on the plan's copy of it.
+DIVIDES_MEMORY = re.compile(r"\w(\(\))?(\.|->)memory_limit_bytes\b|\b(plan|memory)_?(\(\))?(\.|->)limit\s*(/|\*|>>)")
 SLEEP = re.compile(r"\b(sleep_for|sleep_until|usleep|nanosleep|uv_sleep|time\.sleep|sleep)\s*\(")
 # Between two looks at a condition with a deadline a test may wait a moment; the line says so.
 POLL = re.compile(r"(//|#) poll\b")
@@ -53,6 +55,7 @@ def findings(root):
         yield from own_header_first(source, known)
         yield from everywhere(source)
         yield from coroutines(source)
+        yield from memory_plan(source)
         part = table.part_of(source.path)
         if part and part.pure:
             yield from pure(source)
@@ -104,6 +107,14 @@ def coroutines(source):
     for number, code in enumerate(source.code_lines, 1):
         if COROUTINE_HOOK.search(code):
             yield source.at(number, f"defines an awaiter or a promise type: use those of {COROUTINE_HEADER}")
+
+
+def memory_plan(source):
+    if not source.path.startswith("server/") or source.path.startswith("server/config/"):
+        return
+    for number, code in enumerate(source.code_lines, 1):
+        if DIVIDES_MEMORY.search(code):
+            yield source.at(number, "takes its own part of memory_limit: add it to server/config/memory_plan.h")
 
 
 def sleeps(path, code_lines, lines):

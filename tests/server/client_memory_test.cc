@@ -92,12 +92,6 @@ TEST(ClientMemory, CountsSharedMessagesOnce) {
       ConsumerIndexes{});
 }
 
-TEST(ClientMemory, HasAQuarterOfTheMemoryLimitWithinBounds) {
-  EXPECT_EQ(ClientMemory::LimitFor(size_t{80} << 20), size_t{32} << 20);
-  EXPECT_EQ(ClientMemory::LimitFor(size_t{256} << 20), size_t{64} << 20);
-  EXPECT_EQ(ClientMemory::LimitFor(size_t{64} << 30), size_t{1} << 30);
-}
-
 TEST(ReplyWindow, GrowsWithSmallRepliesAndShrinksWithALargeOne) {
   ReplyWindow window;
   EXPECT_EQ(RunRoundOfReads(&window, 100), 4u);

@@ -42,6 +42,20 @@ TEST(MemoryPlan, SharesOutTheWholeLimitAndNoMore) {
   }
 }
 
+TEST(MemoryPlan, HasTheCeilingsThatTheManualPromises) {
+  const MemoryPlan small = PlanMemory({.limit_bytes = 80 * kMiB, .partitions = 256}).value();
+  EXPECT_EQ(small.program_records(), 40 * kMiB);
+  EXPECT_EQ(small.score_orders(), 20 * kMiB);
+  EXPECT_EQ(small.command_chunks(), 64 * kMiB);
+  EXPECT_EQ(small.client_state(), 48 * kMiB);
+  EXPECT_EQ(small.client_buffers(), 32 * kMiB);
+  EXPECT_EQ(MemoryPlan{.limit = 256 * kMiB}.client_buffers(), 64 * kMiB);
+  const MemoryPlan large{.limit = 65536 * kMiB};
+  EXPECT_EQ(large.command_chunks(), 8192 * kMiB);
+  EXPECT_EQ(large.client_state(), 8192 * kMiB);
+  EXPECT_EQ(large.client_buffers(), 1024 * kMiB);
+}
+
 TEST(MemoryPlan, RefusesALimitThatIsTooSmallAndNamesOneThatIsNot) {
   const auto refused = PlanMemory({.limit_bytes = 64 * kMiB, .partitions = 4096});
   ASSERT_FALSE(refused.has_value());
