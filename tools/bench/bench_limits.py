@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import http.client
 import os
+import re
 import socket
 import statistics
 import threading
@@ -57,6 +58,15 @@ def peak_mib(servers: Eddy) -> float:
         with open("/proc/%d/status" % process.pid, encoding="ascii") as status:
             peaks += [int(line.split()[1]) / 1024 for line in status if line.startswith("VmHWM:")]
     return max(peaks)
+
+
+def memory_of(host: str) -> dict[str, float]:
+    """A node's resident memory and its accounts, in MiB."""
+    with contextlib.closing(http.client.HTTPConnection(host, HTTP, timeout=PATIENCE_SECONDS)) as connection:
+        connection.request("GET", "/metrics")
+        page = connection.getresponse().read().decode()
+    series = r'^(?:process_(resident)_memory_bytes|eddy_memory_account_bytes\{account="(\w+)"\}) (\d+)'
+    return {resident or account: int(value) / MIB for resident, account, value in re.findall(series, page, re.MULTILINE)}
 
 
 def count_errors(servers: Eddy, clients: int, work: Callable[[Connection, int], int]) -> int:
@@ -131,6 +141,37 @@ def large_keys(options: argparse.Namespace) -> Iterator[Row]:
         yield f"{2 * keys} clients change values of 5 MB at once: peak MiB of 256", peak_mib(servers)
 
 
+def mixed_large_keys(options: argparse.Namespace) -> Iterator[Row]:
+    """On four nodes, so that some requests are forwarded."""
+    def use(client: Connection, number: int) -> int:
+        errors = 0
+        for step in range(number, number + (1 if options.quick else 10)):
+            key = b"large:%d" % ((number + step // 2) % clients)
+            commands = [(b"GET", key), (b"APPEND", key, b"x"), (b"SET", key, value), (b"GET", key),
+                        (b"EVAL", b"return redis.call('APPEND', KEYS[1], 'x')", b"1", key)]
+            client.send([commands[step % len(commands)]])
+            errors += isinstance(client.receive(), Refused)
+        return errors
+
+    clients = 12
+    value = os.urandom(2_000_000 if options.quick else 8_000_000)
+    settings = {"EDDY_STORAGE_MEMORY_LIMIT": "192MiB"}
+    with folder_of(options) as folder, Eddy(options, folder, nodes=4, settings=settings) as servers, ThreadPoolExecutor(1) as pool:
+        with client_of(servers) as client:
+            for number in range(clients):
+                ask(client, (b"SET", b"large:%d" % number, value))
+        load = pool.submit(count_errors, servers, clients, use)
+        samples: list[dict[str, float]] = []
+        while not (samples and load.done()):
+            samples += [memory_of(servers.host(k)) for k in range(1, 5)]
+            time.sleep(0.1)
+        what = f"{clients} clients read and change values of {len(value) // 1_000_000} MB"
+        yield f"{what}: errors", load.result()
+        yield f"{what}: peak MiB of 192", peak_mib(servers)
+        for account, mib in max(samples, key=lambda sample: sample["resident"]).items():
+            yield f"{what}: MiB in the highest sample, {account}", mib
+
+
 def sustained_writes(options: argparse.Namespace) -> Iterator[Row]:
     def write(client: Connection, number: int) -> int:
         errors = 0
@@ -170,7 +211,8 @@ def full_disk(options: argparse.Namespace) -> Iterator[Row]:
         yield f"FLUSHDB of {megabytes} MB on a full disk: seconds until 90 % of the space is free", time.monotonic() - began
 
 
-CASES = {case.__name__.replace("_", "-"): case for case in (listing, counting, slow_reader, large_keys, sustained_writes, full_disk)}
+CASES = {case.__name__.replace("_", "-"): case
+         for case in (listing, counting, slow_reader, large_keys, mixed_large_keys, sustained_writes, full_disk)}
 
 
 def main(arguments: list[str]) -> None:
