@@ -187,6 +187,18 @@ bool Node::runs_commands() const {
   return core_->commands().size() + core_->commands().executor().queued() + core_->logs().size() >
          0;
 }
+
+size_t Node::HeldRecordBytes() const {
+  const auto& runs = core_->commands().executor().runs();
+  size_t bytes = 0;
+  for (const uint64_t id : runs.Ids()) bytes += runs.Find(id)->held_bytes();
+  return bytes;
+}
+
+size_t Node::score_order_bytes() const {
+  return core_->commands().executor().chunks().order_bytes();
+}
+
 std::array<TableSize, Node::kTables> Node::Tables() const { return core_->Tables(); }
 size_t Node::background_in_flight() const { return core_->background.in_flight(); }
 std::optional<MonotonicTime> Node::equal_since() const {

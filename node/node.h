@@ -259,6 +259,9 @@ class Node {
   size_t operations_in_flight() const;
   // Whether a command, script or transaction has not ended, whichever node its client is at.
   bool runs_commands() const;
+  // Of the records that those hold. Visits each that is running.
+  size_t HeldRecordBytes() const;
+  size_t score_order_bytes() const;  // of the sorted sets that it leads
   size_t background_in_flight() const;
   // Each is within its bound after every call, or the node is wrong.
   static constexpr size_t kTables = 10;

@@ -110,6 +110,7 @@ class Listeners {
   const SlowLimits* slow_limits() { return &resp_clients_.times().limits(); }
   const std::vector<std::unique_ptr<TcpListener>>& ports() const { return ports_; }
   const TcpShared& tcp() const { return tcp_; }
+  const MemoryAccount& state_memory() const { return state_memory_; }
   size_t change_subscribers() const;
   TableService* tables() const { return backend_.tables; }
   const HttpDoor& http() const { return *http_; }  // from Serve on

@@ -86,6 +86,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
       config_(*setting.config),
       plan_(*setting.memory),
       log_(*setting.log),
+      shrink_engine_cache_(setting.shrink_cache),
       buckets_(std::move(buckets)),
       sizes_(plan_.record_sizes()),
       admission_({.deadline = config_.deadline,
@@ -95,7 +96,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
                  &sizes_, this),
       governor_(plan_.limit, {.resident_bytes = [] { return ResidentBytes().value_or(0); },
                               .return_freed = ReturnFreedMemory,
-                              .shrink_cache = setting.shrink_cache}),
+                              .shrink_cache = std::bind_front(&Shard::ShrinkCaches, this)}),
       trees_(TreesOf(buckets_, partition_bits)),
       changes_({.bytes_max = plan_.changes}, random.Next()),
       store_(setting.loop, setting.engine,
@@ -210,6 +211,9 @@ void Shard::Tick(Now now) {
   tracer_.Tick(now.monotonic);
   keys_.Tick(now.monotonic);
   WatchParcels(now.monotonic);
+  if (const size_t bytes = LargeRecordBytes(); bytes >= Admission::kLargeRecordBytes) {
+    governor_.NoteBorrowed(bytes, now.monotonic);
+  }
   Govern();
   admission_.RefuseExpired(now.monotonic);
   if (now.monotonic - reads_chosen_at_ >= node::ReadChoice::kLookEvery) ChooseReads();
@@ -218,12 +222,13 @@ void Shard::Tick(Now now) {
 void Shard::WatchParcels(MonotonicTime now) {
   constexpr Duration kPeriod = std::chrono::milliseconds(50);
   constexpr uint64_t kRecordsOfBacklog = 100;  // in one period
+  constexpr size_t kCopiesOfParcel = 3;  // as received, decoded, and on its way to the replicas
   if (now < watch_parcels_at_ || node_.parcel_records() == 0) return;
   watch_parcels_at_ = now + kPeriod;
   node_.HoldParcels(store_.NearsStall());
   const uint64_t before = std::exchange(parcel_records_, node_.parcel_records());
   if (parcel_records_ >= before + kRecordsOfBacklog)
-    governor_.NoteRecord(plan_.parcels() / 2, clock());
+    governor_.NoteBorrowed(kCopiesOfParcel * plan_.parcels(), clock());
 }
 
 void Shard::NoteLargeWrite(size_t bytes) {
@@ -237,6 +242,17 @@ void Shard::NoteLargeRead(size_t bytes) {
 
 void Shard::Govern() {
   admission_.AllowLarge(governor_.Tick(clock(), [this] { return store_.IsCompacting(); }));
+}
+
+size_t Shard::LargeRecordBytes() const {
+  return node_.HeldRecordBytes() + admission_.large_read_bytes();
+}
+
+// The block cache goes first, as far as it can, because a miss in the record cache costs more.
+void Shard::ShrinkCaches(size_t bytes) {
+  const size_t of_engine = std::min(bytes, plan_.engine_blocks());
+  shrink_engine_cache_(of_engine);
+  store_.ShrinkCache(bytes - of_engine);
 }
 
 // Without admission, because the writes that wait for eviction may hold all of it.

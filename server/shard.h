@@ -80,7 +80,7 @@ class Shard final : AdmissionStage::Host {
     const MemoryPlan* memory;
     LimitedLog* log;
     const SlowLimits* slow;
-    std::function<void(size_t bytes)> shrink_cache;  // as for MemoryGovernor
+    std::function<void(size_t bytes)> shrink_cache;  // as RocksEngine::ShrinkCache
   };
   // `trees_are_kept`: those of the last stop are good.
   Shard(const Setting& setting, const ring::Member& self, const cluster::View& view,
@@ -147,6 +147,9 @@ class Shard final : AdmissionStage::Host {
   size_t requests_waiting() const { return admission_.waiting(); }
   // Which the sessions of the doors share.
   RequestMemory& memory() { return admission_.memory(); }
+  const AdmissionStage& admission() const { return admission_; }
+  // The account of the records that transactions, scripts and large reads hold.
+  size_t LargeRecordBytes() const;
   uint64_t too_late() const { return too_late_; }
   uint64_t crowded_out() const { return crowded_out_; }
   uint64_t replica_writes_refused() const { return replica_writes_refused_; }
@@ -196,6 +199,7 @@ class Shard final : AdmissionStage::Host {
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
                    const node::AwaitedLast& awaited);
   void Govern();
+  void ShrinkCaches(size_t bytes);
   // Keeps the backlog of a region from taking the memory and the disk that clients need.
   void WatchParcels(MonotonicTime now);
   void Evict();
@@ -213,6 +217,7 @@ class Shard final : AdmissionStage::Host {
   const Config& config_;
   const MemoryPlan& plan_;
   LimitedLog& log_;
+  const std::function<void(size_t bytes)> shrink_engine_cache_;
 
   node::BucketTable buckets_;
   storage::RecordSizes sizes_;

@@ -38,6 +38,13 @@ void RecordCache::Clear() {
   bytes_ = 0;
 }
 
+void RecordCache::Shrink(size_t bytes) {
+  constexpr size_t kEvictedBytesMax = size_t{2} << 20;
+  capacity_ = std::max(bytes_max_ - std::min(bytes, bytes_max_ / 2),
+                       bytes_ - std::min(bytes_, kEvictedBytesMax));
+  EvictFor(0);
+}
+
 uint32_t RecordCache::HashOf(std::string_view key) {
   // The token's upper half says where on the ring the key lies, and this node has a part of it.
   const auto hash = static_cast<uint32_t>(HashOfKey(key));
@@ -127,7 +134,7 @@ void RecordCache::Put(std::string_view key, std::string_view record, uint64_t re
       before.entry->Set(record, remembered_since, is_outline, patches_left);
       return;
     }
-    if (before.entry != nullptr && bytes_ - before.entry->bytes() + wanted <= bytes_max_) {
+    if (before.entry != nullptr && bytes_ - before.entry->bytes() + wanted <= capacity_) {
       // A collection that grows or shrinks keeps its slot.
       bytes_ -= before.entry->bytes();
       ::operator delete(before.entry);
@@ -147,7 +154,7 @@ bool RecordCache::MakeRoom(Part* part, size_t bytes) {
     // Where all is full, what is kept here is exchanged; and once it is smaller than what was here,
     // there is room for a larger table.
     const size_t more = std::max(kSlotsMin, part->slots.size()) * sizeof(Slot);
-    if (bytes_ + more + bytes <= bytes_max_) {
+    if (bytes_ + more + bytes <= capacity_) {
       Grow(part);
     } else if (part->records == 0) {
       return false;
@@ -155,7 +162,11 @@ bool RecordCache::MakeRoom(Part* part, size_t bytes) {
       while (!MoveHand(part)) continue;
     }
   }
-  while (bytes_ + bytes > bytes_max_) {
+  return EvictFor(bytes);
+}
+
+bool RecordCache::EvictFor(size_t bytes) {
+  while (bytes_ + bytes > capacity_) {
     if (records_ == 0) return false;
     next_ = (next_ + 1) % parts_.size();
     if (parts_[next_].records > 0) MoveHand(&parts_[next_]);

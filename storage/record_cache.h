@@ -30,7 +30,7 @@ class RecordCache {
   static constexpr size_t kEntriesMin = 16;
 
   // Keeps nothing when `bytes_max` is too small for anything.
-  explicit RecordCache(size_t bytes_max) : bytes_max_(bytes_max) {}
+  explicit RecordCache(size_t bytes_max) : bytes_max_(bytes_max), capacity_(bytes_max) {}
   ~RecordCache();
   RecordCache(const RecordCache&) = delete;
   RecordCache& operator=(const RecordCache&) = delete;
@@ -51,12 +51,16 @@ class RecordCache {
            bool is_outline = false, uint8_t patches_left = 0);
   void Erase(std::string_view key);
   void Clear();
+  // Gives up so much of its full size, but keeps half. One call evicts a few megabytes at most, so
+  // that the thread does not stall; a repeated call continues.
+  void Shrink(size_t bytes);
 
   // Whether a record of so many bytes is kept under this key.
   bool Takes(std::string_view key, size_t record_bytes) const;
 
   size_t records() const { return records_; }
   size_t bytes() const { return bytes_; }
+  size_t capacity() const { return capacity_; }
   // The most slots in a row of which none is free, which a search goes through. For tests: looks at
   // all of them.
   size_t LongestRun() const;
@@ -110,12 +114,15 @@ class RecordCache {
   static size_t Seek(const Part& part, std::string_view key, uint32_t hash);
   // Makes room for an entry of so many bytes in this part; false: there is none to be made.
   bool MakeRoom(Part* part, size_t bytes);
+  // Evicts until so many more bytes fit. False: they do not even then.
+  bool EvictFor(size_t bytes);
   void Grow(Part* part);
   void EraseSlot(Part* part, size_t slot);
   // To the next slot; true: what was there is forgotten.
   bool MoveHand(Part* part);
 
   const size_t bytes_max_;
+  size_t capacity_;  // less than that after Shrink
   std::array<Part, 1 << kPartBits> parts_;
   size_t records_ = 0;
   size_t bytes_ = 0;

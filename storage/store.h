@@ -139,6 +139,7 @@ class Store {
   size_t waiting() const { return staged_.size() + unsynced_.size(); }
   // Something waits for Commit.
   bool staged() const { return !turn_.empty() || !staged_.empty(); }
+  void ShrinkCache(size_t bytes) { cache_.Shrink(bytes); }
   const RecordCache& cache() const { return cache_; }
   const HintLedger& hints() const { return hints_; }
 

@@ -116,6 +116,7 @@ class Turns {
   }
 
   void UseFormat(uint32_t common_format) { store_->UseFormat(common_format); }
+  void ShrinkCache(size_t bytes) { store_->ShrinkCache(bytes); }
 
   std::string Peek(std::string_view key, Tier tier) { return store_->Peek(key, tier); }
   std::optional<std::string> PeekExactly(std::string_view key, Tier tier) {

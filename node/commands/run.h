@@ -161,6 +161,10 @@ class Run {
   // The key was read, and is held. True: all are. A record beyond the limits sets `error`.
   bool Opened(OpenedKey&& opened);
   size_t keys_awaited() const { return keys_.size() - held_; }
+  // Of the records and chunks that it has read. Records beyond the limit were dropped.
+  size_t held_bytes() const {
+    return std::min(held_bytes_, record_bytes_max) + reads.reached.bytes;
+  }
   // Why a key could not be read.
   const std::optional<Error>& error() const { return error_; }
   // All keys are to be read again.

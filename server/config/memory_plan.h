@@ -12,8 +12,8 @@
 // part that needs less leaves its share unused.
 //
 // Uses that are rare and large have a ceiling instead of a share, because a share would stand idle.
-// They borrow from the two caches (server/memory/memory_governor.h). Only this folder divides the
-// limit.
+// Large records borrow from the two caches (server/memory/memory_governor.h). Only this folder
+// divides the limit.
 #pragma once
 
 #include <cstddef>
@@ -39,8 +39,9 @@ struct MemoryPlan {
   size_t record_sizes() const { return limit / 128; }  // storage/record_sizes.h, in `process`
   size_t script_growth() const { return requests / 8; }
   size_t peer_queues() const { return peers / 2; }
-  size_t store_writes() const { return peers / 2; }  // that wait for the engine
-  size_t store_reads() const { return peers / 4; }   // that wait for the event loop
+  size_t store_writes() const { return peers / 2; }    // that wait for the engine
+  size_t store_reads() const { return peers / 4; }     // that wait for the event loop
+  size_t engine_blocks() const { return engine / 2; }  // memtables may take the rest
 
   // Ceilings.
   size_t large_reads() const { return requests / 2; }

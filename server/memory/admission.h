@@ -95,6 +95,7 @@ class Admission {
   // Whether a request with this Request::order waits.
   bool HasWaiting(uint64_t order) const { return followers_.IsHeld(order); }
   bool holds_orders() const { return followers_.any_held(); }
+  size_t large_write_bytes() const { return QueueOf(Line::kLargeWrites).running_bytes; }
   const WriteCosts& costs() const { return costs_; }
   // For whatever else holds some of it.
   RequestMemory& memory() { return memory_; }

@@ -96,6 +96,10 @@ class AdmissionStage {
   }
   uint32_t read_bytes_max() const { return clients_.read_bytes_max(); }
   RequestMemory& memory() { return clients_.memory(); }
+  // The use of each budget in Options.
+  size_t request_bytes() const { return clients_.memory().bytes() + clients_.large_write_bytes(); }
+  size_t forwarded_bytes() const { return forwarded_.bytes(); }
+  size_t large_read_bytes() const { return large_reads_.running_bytes(); }
 
   size_t waiting() const {
     return clients_.waiting() + forwarded_.waiting() + large_reads_.waiting();

@@ -50,6 +50,8 @@ class ForwardedWrites {
   void HoldWrites(bool held, MonotonicTime now) { admission_.HoldWrites(held, now); }
   void AllowLargeWrites(bool allowed) { admission_.AllowLargeWrites(allowed); }
 
+  // Charged to those that wait or run.
+  size_t bytes() const { return admission_.memory().bytes() + admission_.large_write_bytes(); }
   size_t waiting() const { return admission_.waiting(); }
 
  private:

@@ -40,6 +40,7 @@ class LargeReads {
   [[nodiscard]] std::vector<node::OversizedRead> TakeExpired(MonotonicTime now);
 
   size_t waiting() const { return waiting_.size(); }
+  size_t running_bytes() const { return running_bytes_; }
   bool any_running() const { return !running_.empty(); }
 
  private:

@@ -9,10 +9,15 @@ namespace {
 // At the peak of a write: as stored, as kept for replicas, in their message, in RocksDB's batch and
 // in its memtable.
 constexpr size_t kCopiesAtPeak = 5;
+// Outside RocksDB's cache. A compaction holds a block of each of about five input files, and two of
+// its output, and a flush holds two more. A block is at least one record.
+constexpr size_t kCopiesInEngine = 9;
 // From this size of a record on, the next request waits as long as it may.
 constexpr size_t kFullWaitMib = 16;
 // Returning memory takes milliseconds.
 constexpr Duration kRelieveEvery = std::chrono::milliseconds(50);
+// Or sooner, because many copies of a record are made and freed in that time.
+constexpr size_t kRelieveAfterGrowthBytes = size_t{4} << 20;
 
 }  // namespace
 
@@ -27,28 +32,44 @@ void MemoryGovernor::NoteRequest(size_t bytes, MonotonicTime now, Duration wait_
   waits_until_ = now + wait_max * static_cast<Duration::rep>(mib) / Duration::rep{kFullWaitMib};
 }
 
-size_t MemoryGovernor::Excess() const {
-  const uint64_t needed = parts_.resident_bytes() + kCopiesAtPeak * record_bytes_;
+void MemoryGovernor::NoteBorrowed(size_t bytes, MonotonicTime now) {
+  borrowed_bytes_ = std::max(borrowed_bytes_, bytes);
+  noted_at_ = now;
+}
+
+size_t MemoryGovernor::Excess(uint64_t resident_bytes) const {
+  const uint64_t needed = resident_bytes + kCopiesAtPeak * record_bytes_;
   return needed - std::min(needed, limit_bytes_);
 }
 
+bool MemoryGovernor::Relieve(uint64_t resident_bytes) {
+  if (Excess(resident_bytes) > 0) {
+    parts_.return_freed();
+    resident_bytes = parts_.resident_bytes();
+  }
+  resident_after_relief_ = resident_bytes;
+  const size_t excess = Excess(resident_bytes);
+  const size_t in_advance = borrowed_bytes_ + kCopiesInEngine * record_bytes_;
+  shrunk_by_ = std::min<uint64_t>(std::max(shrunk_by_ + excess, in_advance), limit_bytes_);
+  parts_.shrink_cache(shrunk_by_);
+  return excess == 0;
+}
+
 bool MemoryGovernor::Tick(MonotonicTime now, const std::function<bool()>& is_compacting) {
-  if (record_bytes_ == 0) return true;
+  if (record_bytes_ == 0 && borrowed_bytes_ == 0) return true;
   if (now >= std::max(noted_at_, waits_until_) + kActiveFor) {
-    record_bytes_ = 0;
+    record_bytes_ = borrowed_bytes_ = 0;
     if (std::exchange(shrunk_by_, 0) > 0) parts_.shrink_cache(0);
     return true;
   }
-  if (Excess() == 0) return true;
-  if (now >= relieved_at_ + kRelieveEvery) {
+  const uint64_t resident_bytes = parts_.resident_bytes();
+  bool fits = Excess(resident_bytes) == 0;
+  if (now >= relieved_at_ + kRelieveEvery ||
+      resident_bytes >= resident_after_relief_ + kRelieveAfterGrowthBytes) {
     relieved_at_ = now;
-    parts_.return_freed();
-    const size_t excess = Excess();
-    if (excess == 0) return true;
-    shrunk_by_ = std::min<uint64_t>(shrunk_by_ + excess, limit_bytes_);
-    parts_.shrink_cache(shrunk_by_);
+    fits = Relieve(resident_bytes);
   }
-  return now >= waits_until_ || !is_compacting();
+  return fits || now >= waits_until_ || !is_compacting();
 }
 
 }  // namespace eddy::server

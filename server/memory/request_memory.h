@@ -68,6 +68,7 @@ struct RequestMemory {
   // Likewise, but those that wait apart, so that the others need not: large writes.
   size_t parked_apart = 0;
 
+  size_t bytes() const { return taken.bytes() + under_way.bytes(); }
   // Also while those that wait could be begun: they come first.
   bool crowded() const { return taken.full() || under_way.full() || parked > 0; }
   // More is taken than even both accounts allow.

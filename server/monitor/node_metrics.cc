@@ -191,6 +191,38 @@ void AddBackgroundWork(MetricsPage* page, const MonitoredParts& parts) {
               parts.shard.node().handed_over() ? 0 : 1);
 }
 
+void AddMemoryAccounts(MetricsPage* page, const MonitoredParts& parts) {
+  struct AccountUse {
+    std::string_view name;
+    uint64_t bytes;
+    uint64_t bytes_max;
+  };
+  Shard& shard = parts.shard;
+  const MemoryPlan& plan = shard.plan();
+  const storage::Turns& turns = shard.store().turns();
+  const storage::EngineUsage engine = parts.engine.Usage();
+  const std::vector<AccountUse> accounts = {
+      {"engine", engine.cache_bytes, engine.cache_bytes_max},
+      {"record_cache", turns.cache().bytes(), turns.cache().capacity()},
+      {"changes", shard.changes().bytes(), plan.changes},
+      {"requests", shard.admission().request_bytes(), plan.requests},
+      {"forwarded_writes", shard.admission().forwarded_bytes(), plan.requests},
+      {"large_records", shard.LargeRecordBytes(), plan.program_records() + plan.large_reads()},
+      {"peer_queues", parts.peers.transport().unsent_bytes(), plan.peer_queues()},
+      {"store_writes", turns.bytes_waiting(), plan.store_writes()},
+      {"score_orders", shard.node().score_order_bytes(), plan.score_orders()},
+      {"client_buffers", parts.listeners.tcp().client_memory->bytes(), plan.client_buffers()},
+      {"client_state", parts.listeners.state_memory().bytes(), plan.client_state()}};
+  page->Family("eddy_memory_account_bytes", "gauge",
+               "Memory charged to each account. A running request is charged an estimate, and "
+               "may count in several accounts. Label: account.");
+  for (const AccountUse& each : accounts) page->Sample({{"account", each.name}}, each.bytes);
+  page->Family("eddy_memory_account_limit_bytes", "gauge",
+               "Budget of each account, which large requests may exceed. The caches' budgets fall "
+               "while large records are in use. Label: account.");
+  for (const AccountUse& each : accounts) page->Sample({{"account", each.name}}, each.bytes_max);
+}
+
 }  // namespace
 
 std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& parts,
@@ -233,6 +265,7 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   AddTableSizes(&page, parts);
   page.Gauge("eddy_memory_limit_bytes", "Memory budget of the process (memory_limit).",
              parts.shard.plan().limit);
+  AddMemoryAccounts(&page, parts);
   page.Family("eddy_request_memory_bytes", "gauge",
               "Memory held by client requests. Label: of (taken: received but not started; "
               "under_way: started, until the reply is ready).");

@@ -30,7 +30,7 @@ class MemoryGovernorTest : public testing::Test {
                             .shrink_cache = [this](size_t bytes) { shrunk_by_ = bytes; }}};
 };
 
-TEST_F(MemoryGovernorTest, DoesNothingWithoutLargeRecordsOrWhileTheyFit) {
+TEST_F(MemoryGovernorTest, ReturnsNoMemoryWithoutLargeRecordsOrWhileTheyFit) {
   freed_ = 500 * kMegabyte;
   EXPECT_TRUE(AllowsAfter(1));
   EXPECT_GT(std::exchange(freed_, kMegabyte), 0U);
@@ -39,17 +39,36 @@ TEST_F(MemoryGovernorTest, DoesNothingWithoutLargeRecordsOrWhileTheyFit) {
   EXPECT_EQ(freed_, kMegabyte);
 }
 
-TEST_F(MemoryGovernorTest, ReturnsFreedMemoryBeforeItShrinksTheCache) {
+TEST_F(MemoryGovernorTest, ReturnsFreedMemoryBeforeItShrinksTheCachesFurther) {
   freed_ = 80 * kMegabyte;
   governor_.NoteRequest(10 * kMegabyte, now_, std::chrono::milliseconds(300));
   EXPECT_TRUE(AllowsAfter(1));
-  EXPECT_EQ(freed_ + shrunk_by_, 0U);
+  EXPECT_EQ(freed_, 0U);
+  EXPECT_EQ(shrunk_by_, 90 * kMegabyte) << "for flushes and compactions";
+  freed_ = 80 * kMegabyte;
+  EXPECT_TRUE(AllowsAfter(1));
+  EXPECT_EQ(freed_, 0U) << "at once, because the process has grown";
+  EXPECT_EQ(shrunk_by_, 90 * kMegabyte);
+  used_ = 170 * kMegabyte;
+  EXPECT_FALSE(AllowsAfter(1));
+  EXPECT_EQ(shrunk_by_, 110 * kMegabyte);
+}
+
+TEST_F(MemoryGovernorTest, TheCachesLendWhatRequestsHoldAndNoRequestWaitsForIt) {
+  governor_.NoteBorrowed(30 * kMegabyte, now_);
+  EXPECT_TRUE(AllowsAfter(1));
+  EXPECT_EQ(shrunk_by_, 30 * kMegabyte);
+  used_ = 210 * kMegabyte;
+  EXPECT_TRUE(AllowsAfter(1));
+  EXPECT_EQ(shrunk_by_, 40 * kMegabyte);
+  EXPECT_TRUE(AllowsAfter(5'000));
+  EXPECT_EQ(shrunk_by_, 0U);
 }
 
 TEST_F(MemoryGovernorTest, ARequestWaitsForMemoryButNotForEver) {
   governor_.NoteRequest(30 * kMegabyte, now_, std::chrono::milliseconds(300));
   EXPECT_FALSE(AllowsAfter(1));
-  EXPECT_EQ(shrunk_by_, 50 * kMegabyte);
+  EXPECT_EQ(shrunk_by_, 200 * kMegabyte);
   compacting_ = false;
   EXPECT_TRUE(AllowsAfter(1)) << "no memory is about to come back";
   compacting_ = true;

@@ -39,6 +39,25 @@ TEST(RecordCache, FindsWhatWasPutLastUntilItIsErased) {
   EXPECT_EQ(cache.records(), 0u);
 }
 
+TEST(RecordCache, ShrinksToHalfAtMostAndGrowsBack) {
+  constexpr size_t kFullBytes = 256 * 1024;
+  RecordCache cache(kFullBytes);
+  Random random(1);
+  const auto fill = [&] {
+    for (uint64_t i = 0; i < 1000; ++i) {
+      cache.Put(CachedKeyOf(i, random.Next()), std::string(1000, 'x'), 0);
+    }
+    return cache.bytes();
+  };
+  fill();
+  cache.Shrink(kFullBytes);
+  EXPECT_LE(cache.bytes(), kFullBytes / 2);
+  EXPECT_GT(cache.bytes(), kFullBytes / 4);
+  EXPECT_LE(fill(), kFullBytes / 2);
+  cache.Shrink(0);
+  EXPECT_GT(fill(), kFullBytes / 4 * 3);
+}
+
 // Many keys of few tokens, so that searches meet each other, gaps close, and the table goes round.
 TEST(RecordCache, HoldsWhatWasPutLastOrNothingAndNeverMoreThanItMay) {
   constexpr size_t kBytesMax = 16 * 1024;

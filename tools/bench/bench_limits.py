@@ -168,7 +168,9 @@ def mixed_large_keys(options: argparse.Namespace) -> Iterator[Row]:
         what = f"{clients} clients read and change values of {len(value) // 1_000_000} MB"
         yield f"{what}: errors", load.result()
         yield f"{what}: peak MiB of 192", peak_mib(servers)
-        for account, mib in max(samples, key=lambda sample: sample["resident"]).items():
+        highest = max(samples, key=lambda sample: sample["resident"])
+        charged = sum(mib for name, mib in highest.items() if name != "resident")
+        for account, mib in (*highest.items(), ("in no account", highest["resident"] - charged)):
             yield f"{what}: MiB in the highest sample, {account}", mib
 
 

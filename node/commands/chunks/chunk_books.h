@@ -45,6 +45,8 @@ class ChunkBooks {
   // regions do not show in the key's own record, so all books that follow them are doubted.
   void NoteMissedWrites();
 
+  size_t order_bytes() const { return order_bytes_; }
+
  private:
   static constexpr size_t kCountsBytesMax = size_t{16} << 20;
   static constexpr size_t kChangedChunksMax = 1024;

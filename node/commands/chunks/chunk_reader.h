@@ -56,6 +56,7 @@ class ChunkReader {
   // As in ChunkBooks.
   void NoteChanged(std::string_view chunk_key) { indexes_.NoteChanged(chunk_key); }
   void NoteMissedWrites() { indexes_.NoteMissedWrites(); }
+  size_t order_bytes() const { return indexes_.order_bytes(); }
 
  private:
   size_t ChunksAtOnce() const;
