@@ -48,5 +48,5 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/tests)
   add_subdirectory(tests)
 endif()
 include(tools/cmake/package.cmake)
-# A project of its own, which finds the library where it is installed (tests/cluster/library_test.py).
+# A project of its own, which finds the library where it is installed (tests/cluster/clients/library_test.py).
 install(DIRECTORY client/examples DESTINATION share/doc/libeddy-dev COMPONENT development)

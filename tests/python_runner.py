@@ -2,6 +2,8 @@
 
 usage: python_runner.py SCRIPT [ARGUMENT..]
 
+The file can import the modules of tests/cluster/support, and others by their path from the root.
+
 If the variable EDDY_SKIPPED names a file, each skipped case appends a line with its reason. If every case was skipped, the
 exit code is 77, which ctest shows as "Skipped". A file that runs unittest without any case fails.
 """
@@ -58,6 +60,8 @@ def main():
     del sys.argv[0]
     script = sys.argv[0]
     sys.path[0] = os.path.dirname(os.path.abspath(script))
+    tests = os.path.dirname(os.path.abspath(__file__))
+    sys.path += [os.path.join(tests, "cluster", "support"), os.path.dirname(tests)]
     tally = Tally(script)
     unittest.TextTestRunner.resultclass = result_class(tally)
     try:

@@ -5,7 +5,7 @@ import re
 import sys
 import unittest
 
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 
 import harness  # noqa: E402
 from compose_files import ROOT, services  # noqa: E402

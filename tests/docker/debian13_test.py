@@ -9,7 +9,7 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 import harness  # noqa: E402
 from commands import ROOT, Commands  # noqa: E402
 

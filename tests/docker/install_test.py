@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 BUILD = sys.argv.pop(1)
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 import harness  # noqa: E402
 from commands import Commands  # noqa: E402
 

@@ -7,12 +7,12 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 import harness  # noqa: E402
 from commands import ROOT, Commands  # noqa: E402
 
 must = Commands(harness.daemon_environment()).must
-PROCESS_TESTS = ("types_test", "http_test", "functions_test", "kill_test", "rot_test", "transactions_test")
+PROCESS_TESTS = ("redis/types_test", "clients/http_test", "redis/functions_test", "operations/kill_test", "operations/rot_test", "redis/transactions_test")
 
 
 class ProfileGuidedTest(unittest.TestCase):
@@ -42,7 +42,7 @@ class ProfileGuidedTest(unittest.TestCase):
         tests = Commands(harness.daemon_environment(EDDY_ROOT=ROOT, EDDY_BIN=self.bin))
         for name in PROCESS_TESTS:
             with self.subTest(name):
-                tests.must(sys.executable, f"tests/cluster/{name}.py", seconds=600)
+                tests.must(sys.executable, "tests/python_runner.py", f"tests/cluster/{name}.py", seconds=600)
 
 
 if __name__ == "__main__":

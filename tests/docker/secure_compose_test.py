@@ -7,7 +7,7 @@ import unittest
 
 import redis
 
-sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
 import harness  # noqa: E402
 from commands import Commands  # noqa: E402
 

@@ -11,7 +11,7 @@ import sys
 import time
 import urllib.parse
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster", "support"))
 
 import harness  # noqa: E402
 from harness import RespError, wait_until  # noqa: E402

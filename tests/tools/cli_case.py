@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cluster", "support"))
 
 from harness import BIN, EDDYCTL, Cluster, daemon_environment, wait_until  # noqa: E402, F401
 

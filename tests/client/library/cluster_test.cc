@@ -1,5 +1,5 @@
 // Sessions, transactions, followers and replicas of libeddy, against the real nodes in EDDY_NODE,
-// whose bucket `bank` is linearizable. tests/cluster/library_test.py runs it.
+// whose bucket `bank` is linearizable. tests/cluster/clients/library_test.py runs it.
 #include <sys/wait.h>
 #include <unistd.h>
 

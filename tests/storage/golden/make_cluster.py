@@ -1,7 +1,7 @@
 """Makes the directories of n1 and n2 of a small cluster, as an eddyd of that version leaves them: n1 was stopped in order, n2 was
 killed, and n3 is away, so that the others keep hints for it. `records.json` says what a client reads there.
 
-    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster python3 tests/storage/golden/make_cluster.py DIRECTORY
+    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster/support python3 tests/storage/golden/make_cluster.py DIRECTORY
 """
 
 import json

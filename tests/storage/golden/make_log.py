@@ -1,7 +1,7 @@
 """Makes the directories of two nodes whose Redis database 1 has a replicated log. Both were killed right after a reply, so the last change
 is only in the log's row. `log.json` has commands, and what they answer there.
 
-    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster python3 tests/storage/golden/make_log.py DIRECTORY
+    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster/support python3 tests/storage/golden/make_log.py DIRECTORY
 """
 
 import json

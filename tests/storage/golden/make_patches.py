@@ -1,7 +1,7 @@
 """Makes the directories of two killed nodes with a hash in three parts: its whole record in one table file, a patch in another, and a patch
 in the write-ahead log. `patches.json` has commands, and what they answer there.
 
-    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster python3 tests/storage/golden/make_patches.py DIRECTORY
+    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster/support python3 tests/storage/golden/make_patches.py DIRECTORY
 """
 
 import json

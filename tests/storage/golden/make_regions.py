@@ -1,7 +1,7 @@
 """Makes the directories of two regions of one node each, as an eddyd of that version leaves them. The link was cut, so each has writes in
 its outbox. n1 of eu was stopped in order, and n2 of us was killed. `regions.json` says what both hold once they have met again.
 
-    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster python3 tests/storage/golden/make_regions.py DIRECTORY
+    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster/support python3 tests/storage/golden/make_regions.py DIRECTORY
 """
 
 import json

@@ -1,7 +1,7 @@
 """Makes the directories of two nodes with a table and an index, as an eddyd of that version leaves them. n1 was stopped in order, and n2
 was killed. `tables.json` has requests of DynamoDB's API, and what they answer there.
 
-    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster python3 tests/storage/golden/make_tables.py DIRECTORY
+    EDDY_BIN=FOLDER-OF-ITS-PROGRAMS PYTHONPATH=tests/cluster/support python3 tests/storage/golden/make_tables.py DIRECTORY
 """
 
 import json

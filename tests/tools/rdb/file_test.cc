@@ -114,7 +114,7 @@ std::string Series(std::string_view type, int count, const std::function<std::st
   return fmt::format("{} {}", type, fmt::join(all, ","));
 }
 
-// What tests/cluster/redis_data.py puts into a server.
+// What tests/cluster/support/redis_data.py puts into a server.
 std::map<std::string, std::string> Filled() {
   std::string repeats;
   for (int i = 0; i < 50; ++i) repeats += "apples and pears, ";

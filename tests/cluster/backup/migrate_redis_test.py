@@ -13,7 +13,7 @@ from unittest import mock
 import harness
 import redis_servers
 
-RDB_FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools", "rdb", "data")
+RDB_FILES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "rdb", "data")
 LIBRARY = "#!lua name=shop\nredis.register_function{function_name='price', callback=function() return %d end, flags={'no-writes'}}"
 
 

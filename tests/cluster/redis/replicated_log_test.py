@@ -9,7 +9,7 @@ import unittest
 
 import harness
 import redis
-import regions_test
+from tests.cluster.regions import regions_test
 from harness import OK, STANDALONE, wait_until
 from leader_failure_test import leader_of
 

@@ -321,7 +321,7 @@ class AsyncioTest(unittest.TestCase):
 
 class JavaScriptTest(unittest.TestCase):
     def test_the_cases_of_http_client_mjs(self):
-        program = shutil.copy(ROOT / "tests/cluster/http_client.mjs", cluster.folder)
+        program = shutil.copy(ROOT / "tests/cluster/clients/http_client.mjs", cluster.folder)
         run("node", program, ",".join(nodes), proxy.address, cluster.host(201), cwd=cluster.folder)
 
 

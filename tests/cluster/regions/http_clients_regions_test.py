@@ -44,7 +44,7 @@ class FailoverTest(regions_test.RegionsCase):
         self.check_failover(put)
 
     def test_the_javascript_client_stays_in_its_region_fails_over_and_returns(self):
-        command = ["node", ROOT / "tests/cluster/http_client_regions.mjs", self.nodes]
+        command = ["node", ROOT / "tests/cluster/regions/http_client_regions.mjs", self.nodes]
         program = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         self.addCleanup(program.kill)
 

@@ -18,7 +18,7 @@ import zlib
 
 import harness
 import redis_data
-from types_test import RedisServer
+from tests.cluster.redis.types_test import RedisServer
 
 KEYS = 28  # that redis_data makes
 

@@ -51,7 +51,7 @@ class ChaosTest(unittest.TestCase):
             self.assertIn(text, ended.stderr)
 
     def test_what_docker_lacks_is_named(self):
-        compose_files = os.path.join(os.path.dirname(__file__), "..", "..", "docker")
+        compose_files = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docker")
         with tempfile.TemporaryDirectory() as path:
             def refused(text, *words):
                 ended = subprocess.run([EDDYCTL, "chaos", "--docker", *words], env={"PATH": path}, capture_output=True, timeout=60)

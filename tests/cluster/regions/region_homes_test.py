@@ -7,7 +7,7 @@ import unittest
 
 import harness
 from harness import STANDALONE, RespError, wait_until
-from leader_failure_test import leader_of
+from tests.cluster.redis.leader_failure_test import leader_of
 from regions_test import SECONDS, TWO_REGIONS, RegionsCase, stores
 
 VOTE = {"EDDY_BOOTSTRAP_FAILOVER": "vote", "EDDY_LISTENERS_STANDALONE": str(STANDALONE), "EDDY_LISTENERS_SENTINEL": "26379"}

@@ -14,7 +14,7 @@ import tempfile
 import time
 import unittest
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools"))
 
 import local_cluster  # noqa: E402
 from local_cluster import (END_SECONDS, HTTP, NATIVE, PEER, PORTS, READY_SECONDS, RESP, SHARD, STANDALONE,  # noqa: E402, F401

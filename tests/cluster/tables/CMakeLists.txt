@@ -1,0 +1,5 @@
+eddy_python_test(tables_access_test SCRIPT tables_access_test.py)
+eddy_python_test(tables_test SCRIPT tables_test.py COST 20 QUICK)
+
+eddy_python_test(tables_long_test SCRIPT tables_test.py ARGS -k KilledNode -k FrozenNode TIMEOUT 600 COST 55 LONG)
+eddy_python_test(tables_oracles_test SCRIPT tables_oracles_test.py TIMEOUT 600 COST 60 LONG)
