@@ -19,7 +19,10 @@ def compare(seeds, *modes):
         sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test --extended does")
     ours, theirs = run(OURS, seeds, modes), run(THEIRS, seeds, modes)
     first, last = map(int, seeds.split(".."))
-    assert ours["runs"] == last - first + 1 and ours["operations"] > 170 * ours["runs"], ours
+    # "operations" counts only native clients, and in these modes other clients do most of the work.
+    own_counter = {("--tables",): "table_writes_done", ("--admission",): "redis_done"}.get(modes)
+    operations = ours["operations"] + (ours["counters"][own_counter] if own_counter else 0)
+    assert ours["runs"] == last - first + 1 and operations > 170 * ours["runs"], ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (
         f"{[(name, ours[name], theirs.get(name)) for name in different]} differ."
