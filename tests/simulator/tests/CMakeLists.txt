@@ -6,6 +6,8 @@ eddy_test(simulator_test IN simulator_test
   APART Seeds ChosenSeeds LogSeeds TableSeeds SeedsBySize PlantedBugs All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
+eddy_add_test(simulator_long_test long $<TARGET_FILE:simulator_test> tests/simulator/tests/seeds_test.cc)
+set_tests_properties(simulator_long_test PROPERTIES TIMEOUT 3600 COST 900 ENVIRONMENT EDDY_LONG=1)
 eddy_python_test(log_model_test SCRIPT log_model_test.py)
 # Both builds must be of the same sources: `./dev test --extended` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -17,5 +19,10 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   endforeach()
   foreach(mode admission regions tables)  # their seeds take twice as long
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
+  endforeach()
+  # g++ 12 destroys some temporaries of a co_await twice (server/task.h), which clang's sanitizers cannot see.
+  foreach(mode log tables)
+    eddy_add_test(sim_asan_${mode}_test long ${PROJECT_SOURCE_DIR}/build/asan/bin/eddy-sim --${mode} --seeds 1..20)
+    set_tests_properties(sim_asan_${mode}_test PROPERTIES TIMEOUT 1800 COST 200 PROCESSORS 2)
   endforeach()
 endif()

@@ -4,7 +4,9 @@
 #include <chrono>
 #include <fstream>
 #include <iterator>
+#include <set>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -37,7 +39,12 @@ TEST_P(PlantedBugs, AreFound) {
   without_bug.plan.tables = IsOfTables(GetParam());
   without_bug.plan.log = IsOfLogs(GetParam());
   without_bug.plan.admission = IsOfAdmission(GetParam());
-  EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
+  // Many bugs are found by the same few seeds.
+  static std::set<std::tuple<uint64_t, bool, bool, bool, bool>> checked;
+  const auto& plan = without_bug.plan;
+  if (checked.emplace(plan.seed, plan.regions, plan.tables, plan.log, plan.admission).second) {
+    EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
+  }
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));
 }
 

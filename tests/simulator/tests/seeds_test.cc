@@ -1,6 +1,6 @@
 // Every promise is kept in some hundred worlds. `./dev sim` runs thousands.
 
-#include <numeric>
+#include <cstdlib>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -15,6 +15,20 @@ Report RunSeed(uint64_t seed, std::optional<uint32_t> nodes = std::nullopt) {
   options.plan.seed = seed;
   options.plan.nodes = nodes;
   return RunWorld(options);
+}
+
+// The long tier runs whole sweeps, and CI runs three of every ten seeds.
+bool IsLong() { return std::getenv("EDDY_LONG") != nullptr; }
+bool IsSwept(uint64_t run) { return IsLong() || run % 10 == 1 || run % 10 == 6 || run % 10 == 8; }
+// The part of a whole sweep's count that this tier must reach.
+uint64_t Share(uint64_t count) { return IsLong() ? count : count * 3 / 10; }
+
+std::vector<uint64_t> Sweep(uint64_t first, uint64_t last) {
+  std::vector<uint64_t> runs;
+  for (uint64_t run = first; run <= last; ++run) {
+    if (IsSwept(run)) runs.push_back(run);
+  }
+  return runs;
 }
 
 TEST(TenSeeds, OfEachModeKeepEveryPromise) {
@@ -36,7 +50,7 @@ TEST(TenSeeds, OfEachModeKeepEveryPromise) {
 
 TEST(Seeds, KeepEveryPromise) {
   Report sum;
-  for (uint64_t seed = 1; seed <= 400; ++seed) {
+  for (const uint64_t seed : Sweep(1, 400)) {
     const Report report = RunSeed(seed);
     ASSERT_EQ(report.violation, "") << "eddy-sim --seed " << seed << " --trace";
     sum.done += report.done;
@@ -45,10 +59,10 @@ TEST(Seeds, KeepEveryPromise) {
     for (const auto& [name, value] : report.counters) sum.counters[name] += value;
   }
   // Worlds in which nothing happens keep every promise, too.
-  EXPECT_GT(sum.done, 100'000u);
-  EXPECT_GT(sum.unknown, 1'000u);
+  EXPECT_GT(sum.done, Share(100'000));
+  EXPECT_GT(sum.unknown, Share(1'000));
   for (size_t kind = 0; kind < kFaults; ++kind)
-    EXPECT_GT(sum.faults[kind], 20u) << kFaultNames[kind];
+    EXPECT_GT(sum.faults[kind], Share(20)) << kFaultNames[kind];
   for (const char* name :
        {"forwards", "read_repairs", "hedges", "retries_recognised", "reads_diverged",
         "store_errors", "histories_begun", "late_replies", "digest_reads", "patches_sent",
@@ -62,7 +76,7 @@ TEST(ChosenSeeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 100; ++seed) {
     const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
     if (plan.machine_of.empty() && !plan.claims) continue;
-    ++worlds;
+    if (!IsSwept(++worlds)) continue;
     ASSERT_EQ(RunSeed(seed).violation, "") << "eddy-sim --seed " << seed << " --trace";
   }
 }
@@ -73,17 +87,17 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   for (uint64_t seed = kFirstSeedWithCache; worlds < 30; ++seed) {
     const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
     if (!plan.redis || !plan.redis->cache) continue;
-    ++worlds;
+    if (!IsSwept(++worlds)) continue;
     Report report = RunSeed(seed);
     ASSERT_EQ(report.violation, "") << "eddy-sim --seed " << seed << " --trace";
     evicted += report.counters["keys_evicted"];
   }
-  EXPECT_GT(evicted, 100u);
+  EXPECT_GT(evicted, Share(100));
 }
 
 TEST(ChosenSeeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
   for (const std::string_view focus : {kFocusWrongClock, kFocusFreeze}) {
-    for (uint64_t seed = 1; seed <= 15; ++seed) {
+    for (const uint64_t seed : Sweep(1, 15)) {
       RunOptions options;
       options.plan.seed = seed;
       options.plan.focus = focus;
@@ -112,8 +126,7 @@ TEST(ChosenSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
 
 TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
-  std::vector<uint64_t> seeds(60);
-  std::iota(seeds.begin(), seeds.end(), 1);
+  std::vector<uint64_t> seeds = Sweep(1, 60);
   seeds.push_back(21'015);     // a clock is set back across a restart
   seeds.push_back(700'323);    // a node is frozen while its region hands a bucket over
   seeds.push_back(800'131);    // an outbox for a draining region overflows
@@ -136,7 +149,7 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
 
 TEST(LogSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
-  for (uint64_t run = 1; run <= 80; ++run) {
+  for (const uint64_t run : Sweep(1, 80)) {
     RunOptions options;
     options.plan.seed = run % 2 == 0 ? kFirstSeedWithCache + run / 2 : run;
     options.plan.log = true;
@@ -144,7 +157,7 @@ TEST(LogSeeds, KeepEveryPromise) {
     ASSERT_EQ(report.violation, "") << "eddy-sim --log --seed " << options.plan.seed << " --trace";
     for (const auto& [name, value] : report.counters) counters[name] += value;
   }
-  EXPECT_GT(counters["log_elections"], 200u);
+  EXPECT_GT(counters["log_elections"], Share(200));
   // Leaders come to do without quorum reads.
   EXPECT_LT(counters["log_quorum_reads"], counters["log_votes"]);
   EXPECT_GT(counters["log_quorum_reads"], 0u);
@@ -152,7 +165,7 @@ TEST(LogSeeds, KeepEveryPromise) {
 
 TEST(LogSeeds, KeepEveryPromiseWhileRequestsWaitForAdmission) {
   std::map<std::string, uint64_t> counters;
-  for (uint64_t seed = 1; seed <= 30; ++seed) {
+  for (const uint64_t seed : Sweep(1, 30)) {
     RunOptions options;
     options.plan.seed = seed;
     options.plan.admission = true;
@@ -162,13 +175,13 @@ TEST(LogSeeds, KeepEveryPromiseWhileRequestsWaitForAdmission) {
   }
   for (const char* name : {"admission_waits", "admission_forwarded_waits", "admission_large_reads",
                            "admission_large_writes", "admission_refusals", "redis_done"}) {
-    EXPECT_GT(counters[name], 20u) << name;
+    EXPECT_GT(counters[name], Share(20)) << name;
   }
 }
 
 TEST(TableSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
-  for (uint64_t run = 1; run <= 44; ++run) {
+  for (const uint64_t run : Sweep(1, 44)) {
     RunOptions options;
     // Machines with several cores begin beyond the pinned seeds.
     options.plan.seed = run % 4 == 0 ? kPinnedSeedsMax + run : run;
@@ -183,7 +196,7 @@ TEST(TableSeeds, KeepEveryPromise) {
                            "table_conditions_failed", "table_transactions_done",
                            "table_global_writes_done", "table_reads", "table_index_reads",
                            "table_log_pages", "table_index_changes", "tables_deleted"}) {
-    EXPECT_GT(counters[name], 20u) << name;
+    EXPECT_GT(counters[name], Share(20)) << name;
   }
 }
 
@@ -214,7 +227,7 @@ TEST(TableSeeds, ThatHaveMisledACheckerPass) {
 
 TEST(SeedsBySize, KeepEveryPromiseInClustersOfAnySize) {
   for (const uint32_t nodes : {1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 50}) {
-    for (uint64_t seed = 1'000; seed < 1'005; ++seed) {
+    for (const uint64_t seed : Sweep(1'000, 1'004)) {
       EXPECT_EQ(RunSeed(seed, nodes).violation, "")
           << "eddy-sim --seed " << seed << " --nodes " << nodes << " --trace";
     }
@@ -223,7 +236,7 @@ TEST(SeedsBySize, KeepEveryPromiseInClustersOfAnySize) {
 
 TEST(ChosenSeeds, CommandsHaveOneOrderWhileAllIsWell) {
   uint64_t edits = 0;
-  for (uint64_t seed = 2'000; seed < 2'200; ++seed) {
+  for (const uint64_t seed : Sweep(2'000, 2'199)) {
     RunOptions options{.length = std::chrono::seconds(5), .listener = {}};
     options.plan.seed = seed;
     options.plan.without.fill(true);
@@ -231,7 +244,7 @@ TEST(ChosenSeeds, CommandsHaveOneOrderWhileAllIsWell) {
     ASSERT_EQ(report.violation, "") << "seed " << seed;
     edits += report.counters["edits"];
   }
-  EXPECT_GT(edits, 500u);
+  EXPECT_GT(edits, Share(500));
 }
 
 }  // namespace
