@@ -29,4 +29,7 @@ eddy_library(eddy_node
           regions/far_sends.cc regions/home_reports.cc regions/link_window.cc regions/recent_patches.cc regions/vote_lease.cc
   LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt ${ZSTD_LIBRARY})
 
+# At -O1, g++ 12 mistakes the buffer of a short string in a std::variant for one that is freed.
+set_property(SOURCE ${PROJECT_BINARY_DIR}/units/eddy_node_o1.cc PROPERTY COMPILE_OPTIONS -Wno-free-nonheap-object)
+
 add_subdirectory(cluster)

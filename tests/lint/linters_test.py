@@ -85,7 +85,8 @@ def clang_tidy(root, build):
     flags = ["-std=c++23", "-xc++", "-w", *preprocessor_flags(build)]
 
     def check(group):
-        return complaints(root, command, [group[-1], "--", *flags, *(f"-include{path}" for path in group[:-1])])
+        return complaints(root, command, [group[-1], "--", *flags, *(f"-include{path}" for path in group[:-1])],
+                          GLIBC_TUNABLES="glibc.malloc.hugetlb=1")  # huge pages save a tenth of its time
 
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return sum(pool.map(check, sorted(groups, key=len, reverse=True)), [])

@@ -110,7 +110,7 @@ function(eddy_write_units)
       target_sources(${target} PRIVATE ${file})
       # With a profile, the compiler knows better what is cold.
       if(CMAKE_CXX_FLAGS MATCHES "-O2" AND NOT EDDY_PROFILE AND unit MATCHES "^o([g1])")
-        set_property(SOURCE ${file} TARGET_DIRECTORY ${target} PROPERTY COMPILE_OPTIONS -O${CMAKE_MATCH_1} ${eddy_passes_off})
+        set_property(SOURCE ${file} TARGET_DIRECTORY ${target} APPEND PROPERTY COMPILE_OPTIONS -O${CMAKE_MATCH_1} ${eddy_passes_off})
       endif()
     endforeach()
   endforeach()
