@@ -124,6 +124,9 @@ class VerifierTest(unittest.TestCase):
             self.assertIn(mention, problems)
         for protocol in ("HGETALL", "HTTP", "eddyctl"):
             self.assertIn(f"redis:1/Hash:300:lasting: {protocol}", problems)
+        notes = "\n".join(raised.exception.__notes__)
+        for pattern in ("eddyctl slow:\n.", r"metrics of n3: [1-9]\d* syncs", 'last warnings of n3:\n.*"level"'):
+            self.assertRegex(notes, pattern)
 
 
 if __name__ == "__main__":

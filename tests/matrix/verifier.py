@@ -5,6 +5,7 @@ import json
 
 from data_set import KEYSPACE_EVENTS, LIBRARIES, USERS, database_of, difference, run_steps
 from deployment import RespError, harness, quoted
+from diagnostics import explaining_failure
 from tables import TableError
 from values import Plain, Step, as_map
 
@@ -28,22 +29,25 @@ def verify(deployment, data, degraded=False):
     verify_reads(deployment, data)
     first, second = rotated_nodes(deployment, data)[1:]
     values = [value for value in data.values if not (degraded and data.needs_every_replica(value.bucket))]
-    require_none(change_keys(deployment, data, values, first))
-    with deployment.http(first) as client:
-        for table in data.tables:
-            table.change(client)
-    deployment.wait_for_regions()
-    require_none(read_by_resp(deployment, data, second) + read_tables(deployment, data, second))
+    with explaining_failure(deployment):
+        require_none(change_keys(deployment, data, values, first))
+        with deployment.http(first) as client:
+            for table in data.tables:
+                table.change(client)
+        deployment.wait_for_regions()
+        require_none(read_by_resp(deployment, data, second) + read_tables(deployment, data, second))
 
 
 def verify_reads(deployment, data):
     """Reads everything and changes nothing, although reading finishes transactions and repairs replicas. Raises Damage."""
-    deployment.wait_for_regions()
     data.verifications += 1
     first, second, third = rotated_nodes(deployment, data)
-    require_none(read_by_resp(deployment, data, first) + read_by_http(deployment, data, second) + read_by_native(deployment, data, third)
-                 + list_keys(deployment, data, first, second, third) + check_buckets(deployment, data, third)
-                 + check_users(deployment, second) + check_functions(deployment, data, first) + read_tables(deployment, data, third))
+    with explaining_failure(deployment):
+        deployment.wait_for_regions()
+        require_none(read_by_resp(deployment, data, first) + read_by_http(deployment, data, second)
+                     + read_by_native(deployment, data, third) + list_keys(deployment, data, first, second, third)
+                     + check_buckets(deployment, data, third) + check_users(deployment, second)
+                     + check_functions(deployment, data, first) + read_tables(deployment, data, third))
 
 
 def require_none(problems):
