@@ -134,7 +134,7 @@ bool RangePage::OnStore(OpContext& context, storage::StoreResult result) {
 bool RangePage::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
   const std::optional<size_t> place = AwaitedPlaceOf(from);
   if (!place) return false;
-  if (IsOfTable()) context.peers.Answered(from);
+  if (IsOfTable() || (late_ & PlaceBit(*place)) != 0) context.peers.Answered(from);
   if (reply.error) return Refused(context, *place, *std::move(reply.error));
   const auto is_outside = [&](const std::string& key) {
     return key < range_.from || (!range_.end.empty() && key >= range_.end);
@@ -202,6 +202,13 @@ bool RangePage::OnPeerDown(OpContext& context, PeerIndex peer) {
   return Continue(context);
 }
 
+bool RangePage::MayHedge() const {
+  // Except for tables, only this node's list has records, so the others must not finish without it.
+  const size_t own = coordination_.placement.PlaceOf(kSelf);
+  return IsOfTable() || own >= coordination_.placement.readers ||
+         ((answered_ | failed_) & PlaceBit(own)) != 0;
+}
+
 bool RangePage::OnTick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   if (now >= coordination_.deadline) {
@@ -209,7 +216,7 @@ bool RangePage::OnTick(OpContext& context) {
                 {Code::kTimeout, "the deadline passed before enough replicas had answered"});
   }
   // A page takes longer than a read, so one more replica is asked only after a long wait.
-  if (IsOfTable() && now >= asked_at_ + context.options.hedge_max / 4) {
+  if (MayHedge() && now >= asked_at_ + context.options.hedge_max / 4) {
     const PlaceMask overdue = asked_ & ~answered_ & ~late_;
     for (size_t place = 0; place < coordination_.placement.replicas.size(); ++place) {
       if ((overdue & PlaceBit(place)) == 0) continue;
@@ -253,7 +260,9 @@ bool RangePage::Finish(OpContext& context) {
     range_.from = *std::move(from);
     listing_.horizon.clear();
     earlier_rows_ = listing_.rows.size();
-    asked_ = answered_ = 0;
+    // A late list of this round would be mistaken for a list of the next one.
+    failed_ |= asked_ & ~answered_;
+    asked_ = answered_ = late_ = 0;
     return Continue(context);
   } else {
     reply.result = KeyListOf(range_, std::move(listing_), context.now.wall);

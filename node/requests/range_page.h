@@ -74,6 +74,8 @@ class RangePage {
   std::optional<size_t> AwaitedPlaceOf(PeerIndex peer) const;
   bool Take(OpContext& context, size_t place, std::vector<Row> rows, std::string next);
   bool Refused(OpContext& context, size_t place, Error error);
+  // Whether another replica may be asked in place of a late one.
+  bool MayHedge() const;
   bool Continue(OpContext& context);
   bool Finish(OpContext& context);
   bool Fail(OpContext& context, Error error);

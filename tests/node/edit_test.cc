@@ -71,7 +71,7 @@ class FirstOwner : public ::testing::Test {
     AnswerReads();
     AcknowledgeWrites();
   }
-  void AnswerReads() {
+  void AnswerReadsOfRecords() {
     bench_.Pump();
     for (const auto& digests : bench_.Sent<wire::DigestRequest>(second_)) {
       bench_.Receive(second_, wire::DigestReply{.op = digests.op});
@@ -79,6 +79,9 @@ class FirstOwner : public ::testing::Test {
     for (const auto& read : bench_.Sent<wire::ReadRequest>(second_)) {
       bench_.Receive(second_, wire::ReadReply{.op = read.op, .same = true});
     }
+  }
+  void AnswerReads() {
+    AnswerReadsOfRecords();
     for (const auto& page : bench_.Sent<wire::SegmentRequest>(second_)) {
       bench_.Receive(second_, wire::SegmentReply{.op = page.op});
       ++pages_;
@@ -398,6 +401,17 @@ TEST_F(FirstOwnerOfALargeSet, ReadsPagesOnlyForWhoLooksAtMostChunks) {
   EXPECT_GT(pages_, 0U);
 }
 
+TEST_F(FirstOwnerOfALargeSet, AsksAnotherReplicaForALatePage) {
+  bench_.node().Submit(bench_.now(), ++ticket_, Look("SMEMBERS"));
+  for (int round = 0; round < 10; ++round) AnswerReadsOfRecords();
+  ASSERT_EQ(bench_.Sent<wire::SegmentRequest>(second_).size(), 1U);
+  EXPECT_FALSE(bench_.HasSent<wire::SegmentRequest>(third_));
+  bench_.Advance(NodeOptions().hedge_max / 2);
+  bench_.Receive(third_,
+                 wire::SegmentReply{.op = bench_.Sent<wire::SegmentRequest>(third_).at(0).op});
+  EXPECT_EQ(Agreed(), kMembers);
+}
+
 class FirstOwnerWithLittleRoom : public FirstOwnerOfALargeSet {
  protected:
   // For some tens of chunks.
@@ -472,6 +486,25 @@ TEST_F(FirstOwner, StopsListingLargeCollectionsOnceThePageIsFull) {
   EXPECT_EQ(pages, 3U);
   ASSERT_NE(bench_.Reply(ticket_), nullptr);
   EXPECT_FALSE(bench_.Reply(ticket_)->error);
+}
+
+TEST_F(FirstOwner, ListsKeysWithoutALateReplicaAndIgnoresItsOutdatedPage) {
+  Start();
+  const std::string key = RecordKeyOf(keys_[0]);
+  const wire::ListAction list{.cursor = (storage::TokenOfKey(key) >> 12) + 1};
+  const uint64_t ticket = bench_.Submit({.bucket = "b", .key = "*", .action = list});
+  const uint64_t op = bench_.Sent<wire::SegmentRequest>(second_).at(0).op;
+  bench_.Advance(NodeOptions().hedge_max / 2);
+  ASSERT_EQ(bench_.Sent<wire::SegmentRequest>(third_).size(), 1U);
+  // The page ends among chunks, so a second round follows.
+  bench_.Receive(
+      third_,
+      wire::SegmentReply{.op = op, .rows = {{.key = key}}, .next = storage::KeyOfChunk(key, "c")});
+  bench_.Receive(second_, wire::SegmentReply{.op = op});
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  bench_.Receive(third_, wire::SegmentReply{.op = op});
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_FALSE(bench_.Reply(ticket)->error);
 }
 
 TEST_F(FirstOwner, ListsTheTypeOfAKeyOnlyIfTheOtherReplicaHoldsTheSame) {
