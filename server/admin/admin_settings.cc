@@ -283,8 +283,10 @@ bool ChangesBucketsLike(const SettingsOrder& order, std::string_view prefix) {
 Result<Json> ReviewDatabases(const ProcessSubject& process, const DatabaseFacts& facts,
                              SettingsOrder* order) {
   Json answer = Json::object();
-  // A backup's settings must keep their meaning. Every release of eddyctl marks a restore this way.
-  const bool restores = order->by.starts_with("restore, ") || order->by.starts_with("restore ");
+  // A backup's settings must keep their meaning. Every release of eddyctl marks a restore in `by`,
+  // which AuthorizeCall has put after the caller's name.
+  const bool restores = order->by.contains("(calls itself 'restore, ") ||
+                        order->by.contains("(calls itself 'restore ");
   if (restores || !ChangesBucketsLike(*order, "redis")) return answer;
   const Settings& settings = process.cluster.settings();
   const BucketValues before = BucketValuesInForce(process.config, settings);

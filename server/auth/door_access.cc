@@ -158,9 +158,12 @@ class AdminAccess {
 };
 
 // Everybody shares the user `default`, so there what the client says of itself is worth keeping.
+// So is any user's claim to be a restore, which the review of settings and the next restore read.
 std::string AuthorOf(const Caller& caller, const nlohmann::ordered_json& claim) {
   const bool is_shared = caller.user.empty() || caller.user == kDefaultUser;
-  if (!is_shared || !claim.is_string()) return NameForAudit(caller);
+  if (!claim.is_string() || !(is_shared || claim.get<std::string>().starts_with("restore"))) {
+    return NameForAudit(caller);
+  }
   return fmt::format("{} (calls itself {})", NameForAudit(caller),
                      Quoted(claim.get<std::string>()));
 }
