@@ -1,5 +1,6 @@
 #include "server/admin/admin_router.h"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -111,11 +112,20 @@ void AdminRouter::RunWithDatabaseUse(wire::AdminRequest request, Front::Answered
   }
   const wire::AdminRequest question{
       .id = {}, .call = std::string(kDatabaseUseQuestion), .arguments = {}};
+  // Even a short deadline leaves time for a round that waits for a silent member.
+  const MonotonicTime until = context_.monotonic() + std::max<Duration>(context_.config.deadline,
+                                                                        2 * MemberRounds::kWaitMax);
   rounds_.Begin(
       std::move(members), {question}, context_.clock.Read(),
       std::bind_front(&AdminRouter::AskMember, this),
-      [this, request = std::move(request),
+      [this, until, request = std::move(request),
        answered = std::move(answered)](const std::vector<MemberAnswers>& answers) mutable {
+        if (context_.monotonic() >= until) {
+          return answered(RefusedAdminCall(
+              request.id,
+              {Code::kUnavailable,
+               "not done: this node stalled for longer than the request could wait; try again"}));
+        }
         RunOnProcess(request, std::move(answered), UnwrittenDatabases(Buckets(), answers));
       });
 }

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import os
+import select
 import signal
 import socket
 import unittest
@@ -80,6 +81,23 @@ class LateRequestsTest(unittest.TestCase):
             self.assertEqual(client.ask("GET", "key"), b"kept")
         self.assertEqual(silent.ask("ACL", "USERS"), [b"default"])
         self.assertEqual(node.dynamodb("Scan", {"TableName": "orders"})["Items"], [])
+
+    def test_a_change_that_waited_for_another_member_does_not_run(self):
+        node, silent = self.enterContext(harness.Cluster(2)).nodes
+        link = self.enterContext(contextlib.closing(http.client.HTTPConnection(node.address, harness.HTTP, timeout=30)))
+        body = {"changes": [{"name": "bucket/redis", "value": {"r": 1}}]}
+        try:
+            silent.signal(signal.SIGSTOP)
+            os.waitpid(silent.process.pid, os.WUNTRACED)
+            link.request("POST", "/admin/v1/settings.change", json.dumps(body), {"Content-Type": "application/json"})
+            node.admin("settings.show")  # by now the node has read the change
+            node.signal(signal.SIGSTOP)
+            if select.select([link.sock], [], [], CLIENT_TIMEOUT_SECONDS)[0]:
+                self.skipTest("the node answered before it was frozen")
+        finally:
+            node.signal(signal.SIGCONT)
+            silent.signal(signal.SIGCONT)
+        self.assertIn(STALLED, link.getresponse().read().decode())
 
 
 if __name__ == "__main__":
