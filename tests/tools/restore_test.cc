@@ -243,6 +243,18 @@ TEST_F(LeasedRestoreTest, AStalledRestoreLeavesNoKeyAndTheNextOneSucceeds) {
   ExpectCompleted(next);
 }
 
+TEST_F(LeasedRestoreTest, AnIncompleteKeyInABackupIsNotRestored) {
+  Make().Take(Head());
+  BackupRecord saved = Head();
+  saved.record = std::exchange(own_, Record());
+
+  Restore restore = Make();
+  restore.Take(std::move(saved));
+  restore.Take(PartOfLargeSet(1, "a", false));
+  EXPECT_EQ(restore.counts().expired, 1u);
+  EXPECT_TRUE(own_.empty());
+}
+
 TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {
   const WallTime expiry(std::chrono::seconds(1));
   Record head;

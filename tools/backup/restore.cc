@@ -103,6 +103,8 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
   const WallTime now = Now();
   const Record& record = work.record;
   if (types::HasParts(record)) {
+    // A backup made during a restore has a part of the key, which expires with that lease.
+    if (wire::IsBeingRestored(record.context(), now)) return std::nullopt;
     const bool lives = TypeShown(record, now) != Type::kNone ||
                        (work.chunks_follow && types::ChunkedKey::ShowsChunks(record, now));
     return lives ? std::optional(record) : std::nullopt;
