@@ -255,6 +255,20 @@ TEST_F(LeasedRestoreTest, AnIncompleteKeyInABackupIsNotRestored) {
   EXPECT_TRUE(own_.empty());
 }
 
+TEST_F(LeasedRestoreTest, ALeaseAbandonedBeforeTheBackupDoesNotUndoADelete) {
+  lattice::CausalContext abandoned;
+  abandoned.Add({wire::kRestoreLeaseActor, 0, 1001});
+  BackupRecord saved = Head();
+  saved.record.Join(*Record::FromParts(abandoned, {}));
+  own_ = *Record::FromParts(saved.record.context(), {});
+
+  Restore restore = Make();
+  restore.Take(std::move(saved));
+  restore.Take(PartOfLargeSet(1, "a", false));
+  EXPECT_EQ(restore.counts().deleted, 1u);
+  EXPECT_FALSE(ExistsAt(now_));
+}
+
 TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {
   const WallTime expiry(std::chrono::seconds(1));
   Record head;

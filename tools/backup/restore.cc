@@ -293,7 +293,10 @@ void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContex
   if (there.empty()) return Write(work, KeyOutcome::kRestored);
   // What has ended there is another value, which must not show again as a part of this one.
   const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
-  const bool has_lease_expired = NeedsLease(*work) && wire::RestoreLeaseEnd(there).has_value();
+  // An abandoned lease stays in the context, so one that the backup has seen explains nothing.
+  const bool has_lease_expired =
+      NeedsLease(*work) &&
+      wire::RestoreLeaseEnd(there) > wire::RestoreLeaseEnd(work->record.context());
   if (options_.over_deletes || is_unrelated || has_lease_expired) return Undelete(work, there);
   const bool is_deleted = work->rules.linearizable || HasSeenAllOf(there, work->record);
   if (is_deleted && (NeedsLease(*work) || TypeShown(work->record, Now()) != Type::kNone)) {
