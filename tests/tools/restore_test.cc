@@ -269,6 +269,16 @@ TEST_F(LeasedRestoreTest, ALeaseAbandonedBeforeTheBackupDoesNotUndoADelete) {
   EXPECT_FALSE(ExistsAt(now_));
 }
 
+TEST_F(LeasedRestoreTest, ARestoreFailsIfAnotherHasTakenOverItsLease) {
+  Restore first = Make();
+  first.Take(Head());
+  now_ += std::chrono::seconds(1);
+  Make().Take(Head());
+  first.Take(PartOfLargeSet(1, "a", false));
+  EXPECT_TRUE(IsLeased());
+  EXPECT_EQ(first.counts().failed, 1u);
+}
+
 TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {
   const WallTime expiry(std::chrono::seconds(1));
   Record head;

@@ -484,7 +484,11 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
   if (is_last && !work->error && std::exchange(work->read_back, false) && !work->WasEqual()) {
     const Detail detail = work->before ? Detail::kWholeIfCheap : Detail::kOutline;
     return Read(work, detail, [this, work, bytes](const Result<Found>& after) {
-      if (after) {
+      if (after && NeedsLease(*work) && wire::RestoreLeaseEnd(after->context)) {
+        work->error =
+            Error{Code::kConflict,
+                  "another restore has taken over the key: restore again when it has ended"};
+      } else if (after) {
         JudgeWritten(work.get(), *after);
       } else {
         work->error = after.error();
