@@ -202,6 +202,9 @@ class LeasedRestoreTest : public ::testing::Test {
     } else if (!own_.empty()) {
       reply.context = wire::EncodeContextToken(own_.context(), "b", "k");
       if (ExistsAt(now_)) reply.siblings.emplace_back().left_out_bytes = 1U;
+      const auto* const get = std::get_if<wire::GetAction>(&request.action);
+      if (get != nullptr && get->record && ExistsAt(now_))
+        reply.result = storage::EncodeRecord(own_);
     }
     return reply;
   }
@@ -277,6 +280,18 @@ TEST_F(LeasedRestoreTest, ARestoreFailsIfAnotherHasTakenOverItsLease) {
   first.Take(PartOfLargeSet(1, "a", false));
   EXPECT_TRUE(IsLeased());
   EXPECT_EQ(first.counts().failed, 1u);
+}
+
+TEST_F(LeasedRestoreTest, AKeyWithRemainsOfAnotherBackupDoesNotCountAsRestored) {
+  BackupRecord later = Head();
+  later.record.Put({}, {.dot = {{3, 3}, 1}, .timestamp = {}, .value = "", .field = "slater"}, {});
+  Make().Take(std::move(later));
+
+  Restore restore = Make();
+  restore.Take(Head());
+  restore.Take(PartOfLargeSet(1, "a", false));
+  EXPECT_EQ(restore.counts().back, 0u);
+  EXPECT_EQ(restore.counts().newer, 1u);
 }
 
 TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {

@@ -354,7 +354,8 @@ void Restore::Resume(const WorkPointer& work) {
   if (!work->there.Covers(work->record.context())) return Refuse(work, RestoreWasCutShort());
   work->undelete = UndeleteOf(work->record, work->there);
   if (work->undelete > 0) work->record = UndeletedRecord(work->record, work->undelete);
-  Write(work, KeyOutcome::kRestored);
+  // The chunks there may be of another backup, so it counts as restored only if it reads back equal.
+  Write(work, options_.dry_run ? KeyOutcome::kRestored : KeyOutcome::kNewer);
 }
 
 void Restore::Clear(const WorkPointer& work) {
@@ -482,7 +483,8 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
                      });
   }
   if (is_last && !work->error && std::exchange(work->read_back, false) && !work->WasEqual()) {
-    const Detail detail = work->before ? Detail::kWholeIfCheap : Detail::kOutline;
+    const bool may_differ = work->before || work->outcome == KeyOutcome::kNewer;
+    const Detail detail = may_differ ? Detail::kWholeIfCheap : Detail::kOutline;
     return Read(work, detail, [this, work, bytes](const Result<Found>& after) {
       if (after && NeedsLease(*work) && wire::RestoreLeaseEnd(after->context)) {
         work->error =
