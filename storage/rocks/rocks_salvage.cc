@@ -63,6 +63,7 @@ struct Tables {
   std::vector<rocksdb::LiveFileMetaData> sound;
   std::vector<rocksdb::LiveFileMetaData> bad;
   std::vector<KeyRange> gaps;  // of the bad ones that were reindexed
+  bool all_open = true;
 };
 
 std::string PathOf(const rocksdb::LiveFileMetaData& table) { return table.db_path + table.name; }
@@ -114,8 +115,7 @@ Result<Tables> SortTables(const Families& families, const ReindexingFileSystem& 
       continue;
     }
     if (!verified.ok() && !IsRot(verified)) return std::unexpected(ToError(verified));
-    // Reclaim would drop all older rows in the range of a table that still does not open.
-    if (!opens && space != Space::kMeta) return std::unexpected(ToError(verified));
+    tables.all_open &= opens;
     if (reindexed != nullptr) {
       tables.gaps.insert(tables.gaps.end(), reindexed->gaps.begin(), reindexed->gaps.end());
     }
@@ -175,7 +175,10 @@ Status SalvageSpace(const RocksOptions& options, const ReindexingFileSystem& fil
   for (const KeyRange& gap : tables.gaps) AddRanges(space, gap, lost);
   Status reclaimed;
   for (const KeyRange& range : Disjoint(tables.bad)) {
-    if (reclaimed.has_value()) {
+    if (!tables.all_open) {
+      // Reclaim would fail to read, and so drop the rows of the sound tables too.
+      AddRanges(space, range, lost);
+    } else if (reclaimed.has_value()) {
       reclaimed = Reclaim(db, space, range, tables.bad, old, *fresh, lost);
     }
   }

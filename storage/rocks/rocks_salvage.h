@@ -12,7 +12,8 @@
 //
 // A table that does not open is read through a new index (storage/rocks/rocks_reindex.h). If it has
 // also lost data blocks, no filter says which rows they had. Their ranges count as damaged, and
-// the older rows in them are kept, to be joined with what the other replicas have.
+// the older rows in them are kept, to be joined with what the other replicas have. If it still
+// does not open, the bad tables of its space are dropped, and their ranges count as damaged.
 //
 // A file `SALVAGE` in the directory asks for it at the next opening; it goes when all is done, and
 // a crash at any moment begins anew.
