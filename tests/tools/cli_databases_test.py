@@ -66,6 +66,13 @@ class DatabasesTest(CliTest):
         self.ctl("bucket", "set", "redis:9", "w_regions=2", code=USAGE)
         self.assertIn(b"becomes eventually consistent", self.run_ctl("bucket", "set", "redis:9", "w=1").stderr)
 
+    def test_the_defaults_of_buckets_do_not_reach_the_databases(self):
+        self.start(LOGS)
+        before = self.in_effect("redis:1")
+        self.assertTrue(before["log"])
+        self.ctl("bucket", "defaults", "w=3", "pw=2", "durability=sync", "sloppy=false")
+        self.assertEqual(self.in_effect("redis:1"), before)
+
     def test_more_safety_in_the_file_of_a_new_cluster_keeps_the_log(self):
         self.start(LOGS, "--config", self.folder_file("eddy.toml", b'[bucket."redis:0"]\ndurability = "sync"\n'))
         self.assertGreater(self.redis.ask("EDDY.LOCK", "lock", 100), 0)
