@@ -15,6 +15,7 @@
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "storage/record_codec.h"
 #include "wire/restore_request.h"
 
 namespace eddy::node {
@@ -43,6 +44,15 @@ ring::Layout Alone(ring::Member self, unsigned partition_bits) {
   auto plan = ring::PlanLayout({.members = {std::move(self)}, .partition_bits = partition_bits});
   CHECK(plan.has_value());
   return std::move(plan->layout);
+}
+
+// Such a lease would keep clients from the key long after its restore has stopped.
+bool HasOverlongRestoreLease(const wire::ClientRequest& request, WallTime now) {
+  constexpr std::chrono::minutes kLeaseMax{10};
+  const auto* const restore = std::get_if<wire::RestoreAction>(&request.action);
+  if (restore == nullptr || !restore->chunk.empty()) return false;
+  const auto record = storage::DecodeOutline(restore->record);
+  return record && wire::IsBeingRestored(record->context(), now + kLeaseMax);
 }
 
 }  // namespace
@@ -230,6 +240,10 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     if (bucket.log) return commands_.Begin(context, std::move(coordination), std::move(*get));
     auto& made = operations_.Make<GetOp>(std::move(coordination), std::move(*get));
     return operations_.Settle(op, made, made.Begin(context));
+  }
+  if (bucket.one_order() && HasOverlongRestoreLease(request, context.now.wall)) {
+    return refuse(Error{Code::kInvalidArgument,
+                        "nothing restored: the key's lease is too long; check the nodes' clocks"});
   }
   coordination.origin.answers_retries = !request.id.IsNone();
   if (known != nullptr && !handed_on && RecogniseRetry(context, &coordination, known)) return;

@@ -69,7 +69,7 @@ Result<Writes::Command> Writes::AsCommand(const Coordination& coordination,
             : PackWords(std::vector<std::string_view>{"EDDY.LOAD", "string", expires, put->value});
   } else if (const auto* restore = std::get_if<wire::RestoreAction>(&request.action)) {
     Result<Command> command = RestoreAsCommand(*restore);
-    if (command && coordination.seen && restore->chunk.empty()) {
+    if (command && coordination.seen && (restore->chunk.empty() || coordination.one_order)) {
       // wire::RestoreCondition. What nodes write in the course of a restore is no change.
       command->seen =
           storage::WithReadMark(coordination.seen->context, storage::ReadMark::kNoValue);

@@ -89,6 +89,18 @@ TEST(Restore, WithAConditionLeavesALiveLinearizableKeyAloneAndReplacesAnExpiredO
   EXPECT_EQ(bench.Stored(RecordKeyOf("expired")).siblings(), saved.siblings());
 }
 
+TEST(Restore, RefusesALeaseThatWouldLastForYears) {
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable, .n = 1}));
+  Bench bench(1, {}, buckets);
+  bench.Sync();
+  lattice::CausalContext lease;
+  lease.Add({wire::kRestoreLeaseActor, 0, (uint64_t{1} << 44) + 1});
+  const uint64_t ticket = bench.Submit(RestoreOf("k", *lattice::Record::FromParts(lease, {})));
+  ASSERT_NE(bench.Reply(ticket), nullptr);
+  EXPECT_TRUE(bench.Reply(ticket)->error.value().text.contains("lease is too long"));
+}
+
 TEST(Restore, OfOurOwnOldDotsLeavesOursFreshAndUnclaimed) {
   Bench bench(1);
   const auto put = [&](const std::string& value) {

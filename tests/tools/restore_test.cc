@@ -179,11 +179,13 @@ class LeasedRestoreTest : public ::testing::Test {
  protected:
   static constexpr WallTime kExpiry{std::chrono::hours(24)};
 
-  Restore Make() {
+  Restore Make(RestoreOptions options = {}) {
     BucketSettings::Own buckets;
     buckets["b"]["consistency"] = R"("linearizable")";
+    options.buckets_now = BucketSettings(buckets);
+    options.now = [this] { return now_; };
     return Restore(
-        {.buckets_now = BucketSettings(buckets), .now = [this] { return now_; }},
+        std::move(options),
         [this](const wire::ClientRequest& request, Restore::Done done) { done(Serve(request)); },
         [](const std::string&, const Error&) {});
   }
@@ -198,7 +200,7 @@ class LeasedRestoreTest : public ::testing::Test {
     wire::ClientReply reply;
     if (const auto* const write = std::get_if<wire::RestoreAction>(&request.action)) {
       if (write->chunk.empty()) own_.Join(*storage::DecodeRecord(write->record));
-      EXPECT_TRUE(write->chunk.empty() || IsLeased()) << "a chunk has reached a live key";
+      if (!IsLeased()) ++(write->chunk.empty() ? unleased_parts_ : unleased_chunks_);
     } else if (!own_.empty()) {
       reply.context = wire::EncodeContextToken(own_.context(), "b", "k");
       if (ExistsAt(now_)) reply.siblings.emplace_back().left_out_bytes = 1U;
@@ -212,11 +214,23 @@ class LeasedRestoreTest : public ::testing::Test {
   bool ExistsAt(WallTime time) const { return TypeShown(own_, time) != types::Type::kNone; }
   void ExpectCompleted(const Restore& restore) const {
     EXPECT_EQ(restore.counts().back, 1u);
+    EXPECT_EQ(unleased_chunks_, 0);
     EXPECT_FALSE(IsLeased());
     EXPECT_TRUE(ExistsAt(kExpiry - std::chrono::seconds(1)));
     EXPECT_FALSE(ExistsAt(kExpiry));
   }
+  void WriteAsClient() {
+    own_.Put({}, {.dot = {{3, 3}, 1}, .timestamp = {}, .value = "", .field = "sclient"}, {});
+  }
+  RestoreCounts RestoreWholeKey(RestoreOptions options = {}) {
+    Restore restore = Make(std::move(options));
+    restore.Take(Head());
+    restore.Take(PartOfLargeSet(1, "a", false));
+    return restore.counts();
+  }
 
+  int unleased_parts_ = 0;  // of the key's own record
+  int unleased_chunks_ = 0;
   WallTime now_{std::chrono::hours(1)};
   Record own_;
 };
@@ -272,26 +286,59 @@ TEST_F(LeasedRestoreTest, ALeaseAbandonedBeforeTheBackupDoesNotUndoADelete) {
   EXPECT_FALSE(ExistsAt(now_));
 }
 
-TEST_F(LeasedRestoreTest, ARestoreFailsIfAnotherHasTakenOverItsLease) {
+TEST_F(LeasedRestoreTest, ARenewalByAnotherRestoreDoesNotExpireACompletedKey) {
   Restore first = Make();
   first.Take(Head());
-  now_ += std::chrono::seconds(1);
-  Make().Take(Head());
+  Restore second = Make();
+  second.Take(Head());
   first.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_TRUE(IsLeased());
-  EXPECT_EQ(first.counts().failed, 1u);
+  now_ += std::chrono::seconds(10);
+  second.Take(PartOfLargeSet(1, "a", true));
+  now_ += std::chrono::minutes(2);
+  ExpectCompleted(first);
 }
 
-TEST_F(LeasedRestoreTest, AKeyWithRemainsOfAnotherBackupDoesNotCountAsRestored) {
+TEST_F(LeasedRestoreTest, TheLeaseOfAnotherBackupIsNotTakenOver) {
   BackupRecord later = Head();
   later.record.Put({}, {.dot = {{3, 3}, 1}, .timestamp = {}, .value = "", .field = "slater"}, {});
   Make().Take(std::move(later));
+  const Record before = own_;
+  EXPECT_EQ(RestoreWholeKey().failed, 1u);
+  EXPECT_EQ(RestoreWholeKey({.over_deletes = true, .overwrite = true}).failed, 1u);
+  EXPECT_TRUE(own_ == before);
+}
 
-  Restore restore = Make();
+TEST_F(LeasedRestoreTest, WithOldMembersAClientsWriteNeitherExpiresNorCountsAsRestored) {
+  Restore restore = Make({.has_old_members = true});
   restore.Take(Head());
+  WriteAsClient();
+  EXPECT_TRUE(ExistsAt(now_ + std::chrono::hours(1)));
   restore.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(restore.counts().back, 0u);
   EXPECT_EQ(restore.counts().newer, 1u);
+}
+
+TEST_F(LeasedRestoreTest, ALiveKeyIsRefilledUnlessAClientHasChangedIt) {
+  own_ = Head().record;
+  RestoreWholeKey();
+  EXPECT_EQ(unleased_chunks_, 1);
+  WriteAsClient();
+  EXPECT_EQ(RestoreWholeKey().newer, 1u);
+  EXPECT_EQ(unleased_chunks_, 1);
+}
+
+TEST_F(LeasedRestoreTest, TheLeaseArrivesBeforeEveryPartOfTheOwnRecord) {
+  Make({.part_bytes_max = 1}).Take(Head());
+  EXPECT_TRUE(ExistsAt(now_));
+  EXPECT_EQ(unleased_parts_, 0);
+}
+
+TEST_F(LeasedRestoreTest, AnAbandonedLeaseDoesNotUndoALaterDelete) {
+  Make({.deadline = std::chrono::hours(1)}).Take(Head());
+  now_ += std::chrono::minutes(2);
+  WriteAsClient();
+  own_ = *Record::FromParts(own_.context(), {});
+  EXPECT_EQ(RestoreWholeKey().deleted, 1u);
+  EXPECT_FALSE(ExistsAt(now_));
 }
 
 TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {

@@ -14,7 +14,6 @@
 #include "model/types/reply.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/voted/chunk_log.h"
 #include "tools/backup/record_parts.h"
 #include "tools/backup/returned_record.h"
 #include "wire/context_token.h"
@@ -36,18 +35,22 @@ uint64_t BytesInWindow(const Record& record) {
   return bytes;
 }
 
-// Whether anything but a restore has written to a key of a linearizable bucket since the backup.
-bool IsChangedSince(lattice::CausalContext backup, const lattice::CausalContext& there) {
-  backup.Add({storage::kRestoreActor, 0, UINT64_MAX});
-  return !backup.Covers(there);
-}
-
 // The number of the undelete that has brought `saved` back; 0: none has.
 uint64_t UndeleteOf(const Record& saved, const lattice::CausalContext& there) {
   const uint64_t undelete = UndeletesIn(there);
   const bool is_of_saved = undelete > UndeletesIn(saved.context()) &&
                            HasSeenAllOf(there, UndeletedRecord(saved, undelete));
   return is_of_saved ? undelete : 0;
+}
+
+// Whether a restore has stopped since the backup, and nobody has written to the key after that.
+bool IsLeftByRestore(const Record& saved, const lattice::CausalContext& there) {
+  lattice::CausalContext written = saved.context();
+  if (const uint64_t undelete = UndeleteOf(saved, there); undelete > 0) {
+    written = UndeletedRecord(saved, undelete).context();
+  }
+  return IsRestoreUnfinished(there) && !IsChangedSince(std::move(written), there) &&
+         wire::RestoreLeaseEnd(there) > wire::RestoreLeaseEnd(saved.context());
 }
 
 Error WrittenDuringRestore() {
@@ -104,7 +107,9 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
   const Record& record = work.record;
   if (types::HasParts(record)) {
     // A backup made during a restore has a part of the key, which expires with that lease.
-    if (wire::IsBeingRestored(record.context(), now)) return std::nullopt;
+    if (wire::IsBeingRestored(record.context(), now) && IsRestoreUnfinished(record.context())) {
+      return std::nullopt;
+    }
     const bool lives = TypeShown(record, now) != Type::kNone ||
                        (work.chunks_follow && types::ChunkedKey::ShowsChunks(record, now));
     return lives ? std::optional(record) : std::nullopt;
@@ -198,8 +203,13 @@ bool Restore::RefusesClients(const Work& work) const {
   return work.rules.is_item || IsRefusedAsLost(options_.lost, work.bucket, work.client_key);
 }
 
-bool Restore::NeedsLease(const Work& work) const {
+bool Restore::IsExposedInParts(const Work& work) const {
   return work.large && work.rules.linearizable && !RefusesClients(work);
+}
+
+bool Restore::NeedsLease(const Work& work) const {
+  // A live key must not expire if the restore stops. A lease that exists has to be released.
+  return IsExposedInParts(work) && !work.before && (!options_.has_old_members || work.is_resumed);
 }
 
 std::string Restore::WordsOfRead(const Work& work, std::string_view command) const {
@@ -262,7 +272,7 @@ void Restore::Look(const WorkPointer& work) {
     if (!is_large && found->record) return Compare(work, *found->record);
     work->there = found->context;
     work->read_back = work->rules.linearizable;
-    if (NeedsLease(*work) && wire::IsBeingRestored(work->there, Now())) return Resume(work);
+    if (IsExposedInParts(*work) && wire::IsBeingRestored(work->there, Now())) return Resume(work);
     work->before = found->value;
     if (!found->value) return CompareAbsent(work, found->context);
     if (!is_large && found->context == work->record.context())
@@ -293,10 +303,7 @@ void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContex
   if (there.empty()) return Write(work, KeyOutcome::kRestored);
   // What has ended there is another value, which must not show again as a part of this one.
   const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
-  // An abandoned lease stays in the context, so one that the backup has seen explains nothing.
-  const bool has_lease_expired =
-      NeedsLease(*work) &&
-      wire::RestoreLeaseEnd(there) > wire::RestoreLeaseEnd(work->record.context());
+  const bool has_lease_expired = IsExposedInParts(*work) && IsLeftByRestore(work->record, there);
   if (options_.over_deletes || is_unrelated || has_lease_expired) return Undelete(work, there);
   const bool is_deleted = work->rules.linearizable || HasSeenAllOf(there, work->record);
   if (is_deleted && (NeedsLease(*work) || TypeShown(work->record, Now()) != Type::kNone)) {
@@ -336,26 +343,38 @@ void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalConte
   });
 }
 
-// Writes only to a lost key, where an earlier restore has left a part or an earlier state of the
-// backup's value. Any other key could be changed by a client between two chunks.
+// Completes a key that holds a part or an earlier state of the backup's value.
 void Restore::CompareLinearizable(const WorkPointer& work, const lattice::CausalContext& there) {
-  const lattice::CausalContext& saved = work->record.context();
-  if (!RefusesClients(*work)) return Skip(work, KeyOutcome::kNewer);
-  if (!there.Covers(saved)) {
-    return IsChangedSince(saved, there) ? Skip(work, KeyOutcome::kNewer)
-                                        : Write(work, KeyOutcome::kNewer);
+  const bool is_lost = RefusesClients(*work);
+  // Only a large collection without a log shows every removal in its context. With old members
+  // there are no leases, so this is also the only way to continue a restore into a log.
+  const bool may_complete =
+      work->large && types::ChunkLevels(there) > 0 &&
+      (options_.has_old_members || !options_.buckets_now.HasLog(work->bucket));
+  if (options_.dry_run || (!is_lost && !may_complete)) return Skip(work, KeyOutcome::kNewer);
+  const bool is_changed = IsChangedSince(work->record.context(), there);
+  if (!there.Covers(work->record.context())) {
+    if (is_changed) return Skip(work, KeyOutcome::kNewer);
+    ReplaceReleasedExpiry(there, &work->record);
+    return Write(work, KeyOutcome::kNewer);
   }
-  work->outcome = KeyOutcome::kNewer;
   work->undelete = UndeleteOf(work->record, there);
+  // Without a lease, nothing shows whether an undelete was interrupted.
+  const bool repeats_undelete =
+      work->undelete > 0 && options_.over_deletes && options_.has_old_members;
+  if (is_changed && !is_lost && !repeats_undelete) return Skip(work, KeyOutcome::kNewer);
+  work->outcome = KeyOutcome::kNewer;
+  work->condition = wire::RestoreCondition(there);
   Decide(work, Chunks::kSent);
 }
 
 void Restore::Resume(const WorkPointer& work) {
-  if (!work->there.Covers(work->record.context())) return Refuse(work, RestoreWasCutShort());
   work->undelete = UndeleteOf(work->record, work->there);
   if (work->undelete > 0) work->record = UndeletedRecord(work->record, work->undelete);
-  // The chunks there may be of another backup, so it counts as restored only if it reads back equal.
-  Write(work, options_.dry_run ? KeyOutcome::kRestored : KeyOutcome::kNewer);
+  if (!WasLeasedFor(work->record, work->there)) return Refuse(work, RestoreWasCutShort());
+  work->is_resumed = true;
+  work->before.reset();
+  Write(work, KeyOutcome::kRestored);
 }
 
 void Restore::Clear(const WorkPointer& work) {
@@ -402,11 +421,20 @@ void Restore::Write(const WorkPointer& work, std::optional<KeyOutcome> outcome) 
   work->outcome = outcome;
   const WallTime now = Now();
   if (NeedsLease(*work)) work->lease.emplace(&work->record, work->there, now, options_.deadline);
+  // Others may have written some of the chunks, so it is restored only if it reads back equal.
+  if (IsExposedInParts(*work) && (!work->lease || work->is_resumed)) {
+    work->outcome = KeyOutcome::kNewer;
+  }
   // A lease that is taken over has kept the clients out.
-  if (work->rules.linearizable && !wire::IsBeingRestored(work->there, now)) {
-    work->condition = wire::RestoreCondition(work->record.context());
+  if (work->rules.linearizable && !work->is_resumed) {
+    lattice::CausalContext seen = work->record.context();
+    if (work->before) seen.Join(work->there);
+    work->condition = wire::RestoreCondition(seen);
   }
   std::vector<std::string> parts = PartsToSend(work->record, options_.part_bytes_max);
+  if (work->lease && parts.size() > 1) {
+    parts.push_back(storage::EncodeRecord(RestoreLease::FirstPartOf(work->record)));
+  }
   const bool is_atomic = parts.size() == 1;
   SendParts(work, {}, std::move(parts), [this, work, is_atomic] {
     if (!work->error && work->lease) work->lease->Confirm(work->record.context());
@@ -442,8 +470,14 @@ void Restore::SendChunk(const WorkPointer& work, BackupRecord chunk) {
   if (work->chunks == Chunks::kSkipped) return Close(work, bytes);
   if (work->undelete > 0) chunk.record = UndeletedRecord(chunk.record, work->undelete);
   SendParts(work, std::string(storage::ChunkIn(chunk.key)),
-            PartsToSend(chunk.record, options_.part_bytes_max),
-            [this, work, bytes] { RenewLease(work, [this, work, bytes] { Close(work, bytes); }); });
+            PartsToSend(chunk.record, options_.part_bytes_max), [this, work, bytes] {
+              if (work->before && work->error && work->error->code == Code::kConflict) {
+                // A client has changed the live key, which is newer now.
+                work->error.reset();
+                work->chunks = Chunks::kSkipped;
+              }
+              RenewLease(work, [this, work, bytes] { Close(work, bytes); });
+            });
 }
 
 void Restore::RenewLease(const WorkPointer& work, Then then) {
@@ -486,11 +520,7 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
     const bool may_differ = work->before || work->outcome == KeyOutcome::kNewer;
     const Detail detail = may_differ ? Detail::kWholeIfCheap : Detail::kOutline;
     return Read(work, detail, [this, work, bytes](const Result<Found>& after) {
-      if (after && NeedsLease(*work) && wire::RestoreLeaseEnd(after->context)) {
-        work->error =
-            Error{Code::kConflict,
-                  "another restore has taken over the key: restore again when it has ended"};
-      } else if (after) {
+      if (after) {
         JudgeWritten(work.get(), *after);
       } else {
         work->error = after.error();
@@ -554,9 +584,11 @@ void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action
   request.key = work.client_key;
   request.quorum = options_.quorum;
   request.deadline = options_.deadline;
-  const bool is_own_record =
-      work.chunks == Chunks::kUndecided && std::holds_alternative<wire::RestoreAction>(action);
-  if (is_own_record) request.seen = work.condition;
+  if (work.lease) request.deadline = std::min(options_.deadline, RestoreLease::kDeadlineMax);
+  const bool is_conditional = work.chunks == Chunks::kUndecided || work.before;
+  if (is_conditional && std::holds_alternative<wire::RestoreAction>(action)) {
+    request.seen = work.condition;
+  }
   request.action = std::move(action);
   submit_(std::move(request), std::move(done));
 }

@@ -6,8 +6,8 @@
 // A linearizable key is written only if no client has given it a value since the read.
 //
 // A large collection is one key: its own record decides, and its chunks follow that decision. It
-// counts when the last of them is stored. A linearizable one is written only to an absent key,
-// under a lease (tools/backup/restore_lease.h).
+// counts when the last of them is stored. A linearizable one is written to an absent key under
+// a lease (tools/backup/restore_lease.h), and completes a live key that has not changed since.
 //
 // Knows no socket, file or clock: requests go out through a function, and what failed is told to
 // another. One thread.
@@ -44,6 +44,7 @@ struct RestoreOptions {
   BucketSettings buckets_now = {};     // of the cluster
   std::function<WallTime()> now = {};  // of the cluster; none: nothing has expired
   insight::LostBuckets lost = {};      // they refuse ordinary reads
+  bool has_old_members = false;  // they ignore leases, so a client's write could expire with one
   bool over_deletes = false;
   // Replaces every value that differs from the backup's. A large collection is deleted before its
   // chunks are known, unless it is among the `equal_collections` that a dry run has found.
@@ -135,8 +136,9 @@ class Restore {
     ValueSummary saved = {};                  // of those records
     std::optional<ValueSummary> before = {};  // in the cluster, if either side is large
     lattice::CausalContext there = {};        // of the cluster's record, if either side is large
-    std::string condition = {};               // for the write of the key's own record
+    std::string condition = {};               // for the own record, and a live key's chunks
     std::optional<RestoreLease> lease = {};
+    bool is_resumed = false;  // that lease was taken over
     bool is_cleared = false;  // this restore has deleted the cluster's value
     bool read_back = false;   // only a read can tell whether the key came back
 
@@ -154,6 +156,8 @@ class Restore {
 
   KeyRules RulesOf(std::string_view bucket) const;
   bool RefusesClients(const Work& work) const;
+  // Whether clients could see or change a part of a linearizable value.
+  bool IsExposedInParts(const Work& work) const;
   bool NeedsLease(const Work& work) const;
   // For GetAction::words; `command` may be empty.
   std::string WordsOfRead(const Work& work, std::string_view command) const;

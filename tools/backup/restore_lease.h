@@ -5,7 +5,9 @@
 //   after the last chunk    one write ends the lease, and gives the key its real expiry
 //   if the restore stops    the key expires with the lease, like any other key
 //
-// Pure.
+// The expiries are written by an actor that is derived from the saved record. So a lease names the
+// value that it is for, and the release can cover every renewal, even a later one by another
+// restore of that value. Pure.
 #pragma once
 
 #include <chrono>
@@ -18,8 +20,20 @@
 
 namespace eddy::tools {
 
+// Whether the key's last lease, which may have ended, is for a value that was never completed.
+bool IsRestoreUnfinished(const lattice::CausalContext& there);
+// Whether the key's last lease is for the value whose own record is `own`.
+bool WasLeasedFor(const lattice::Record& own, const lattice::CausalContext& there);
+// Whether the key's own record has seen a write that is neither in `saved` nor made by a restore.
+bool IsChangedSince(lattice::CausalContext saved, const lattice::CausalContext& there);
+// If `own` has an expiry that is new to the key, makes it replace the one that a release wrote.
+void ReplaceReleasedExpiry(const lattice::CausalContext& there, lattice::Record* own);
+
 class RestoreLease {
  public:
+  // Of a request under a lease. It keeps the lease shorter than two minutes.
+  static constexpr Duration kDeadlineMax = std::chrono::seconds(50);
+
   // Replaces the expiry in `own`, the key's own record. `there` is the key's context in the
   // cluster, whose lease is taken over if it still lasts. `deadline` is that of each request.
   RestoreLease(lattice::Record* own, const lattice::CausalContext& there, WallTime now,
@@ -30,6 +44,9 @@ class RestoreLease {
   // The cluster has stored `own` or a renewal, with this context.
   void Confirm(const lattice::CausalContext& stored);
 
+  // The least part of `own` that keeps clients out.
+  static lattice::Record FirstPartOf(const lattice::Record& own);
+
   // These return records to be joined with the key's own.
   std::optional<lattice::Record> RenewIfDue(WallTime now);
   lattice::Record Release() const;
@@ -37,6 +54,7 @@ class RestoreLease {
  private:
   lattice::Record Renew(WallTime now);
 
+  ActorId actor_;  // of the expiries
   std::chrono::milliseconds margin_;
   uint64_t counter_;  // of the newest dot
   WallTime renewed_at_;
