@@ -332,10 +332,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
   }
 }
 
-void Listeners::Follow(const cluster::View& view) {
-  view_ = view;
-  resp_clients_.common_format = view.common_format;
-}
+void Listeners::Follow(const cluster::View& view) { view_ = view; }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
   native_.ReviewConnections(revoked);

@@ -56,12 +56,7 @@ void Gossiper::Receive(Context& context, NodeId from, const wire::GossipState& s
 void Gossiper::ReadClock(Context& context, NodeId peer, const wire::GossipState& state) {
   if (state.wall == WallTime()) return;  // an older version
   std::optional<MonotonicTime> asked_at;
-  if (state.answers && state.asked_at != MonotonicTime()) {
-    asked_at = state.asked_at;
-  } else if (const auto asked = asked_.find(peer); state.answers && asked != asked_.end()) {
-    // Version 0.2 does not say which question it answers.
-    asked_at = context.now.monotonic - std::chrono::abs(context.now.wall - asked->second);
-  }
+  if (state.answers && state.asked_at != MonotonicTime()) asked_at = state.asked_at;
   clock_.Note(context.now, peer, state.wall, asked_at);
   // At once, because the peer may have set its clock together with the others.
   if (!state.answers && clock_.IsToBeAsked(peer) && context.now.monotonic >= ask_back_at_[peer]) {

@@ -289,7 +289,6 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
   if (!command.repeated && write.deadline - write.origin.since > usual / 2) {
     write.deadline = std::max(write.deadline, context.now.monotonic + 2 * usual);
   }
-  if (command.repeated) command_ids_.KeepOutcome(command);
   if (may_be_done) {
     command.repeated = true;
   } else {
@@ -341,10 +340,7 @@ void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply)
     round = std::max(round, origin.position.lane);
   }
   if (!kept_.empty()) kept_.erase(origin.position.serial);
-  if (origin.command && !origin.forwarder()) {
-    if (origin.command.repeated && reply.error) command_ids_.KeepOutcome(origin.command);
-    command_ids_.Close(origin.command);
-  }
+  if (origin.command && !origin.forwarder()) command_ids_.Close(origin.command);
   leadership_.End(origin.ticket);
   lanes_.Leave(origin.position, !reply.error || reply.error->code == Code::kUnknownOutcome);
 }

@@ -3,9 +3,9 @@
 namespace eddy::node {
 
 wire::CommandId CommandIds::Open(uint64_t key_hash) {
-  uint64_t series = first_series_;
+  uint64_t series = 0;
   auto window = windows_.try_emplace({key_hash, series}).first;
-  while (window->second.closed >= kHeldBackMax && series + 1 < first_series_ + kSeriesMax) {
+  while (window->second.closed >= kHeldBackMax && series + 1 < kSeriesMax) {
     window = windows_.try_emplace({key_hash, ++series}).first;
   }
   open_.emplace(++sequence_, window);
@@ -22,11 +22,6 @@ void CommandIds::Close(const wire::CommandId& command) {
     is_closed.erase(is_closed.begin());
   }
   if (is_closed.empty()) windows_.erase(found.mapped());
-}
-
-void CommandIds::KeepOutcome(const wire::CommandId& command) {
-  const uint64_t series = command.id.client - life_;
-  if (series >= first_series_ && series < first_series_ + kSeriesMax) first_series_ += kSeriesMax;
 }
 
 }  // namespace eddy::node

@@ -27,10 +27,6 @@ class CommandIds {
   wire::CommandId Open(uint64_t key_hash);
   // The command is never sent again. Ignores one that is not open.
   void Close(const wire::CommandId& command);
-  // Before Close: a resend of the command may still be on its way, and has to find the outcome. No
-  // later command joins its series, so the key keeps that outcome until it expires. Only leaders
-  // of version 0.2 need that; later ones refuse the resend by their floor (storage::Outcomes).
-  void KeepOutcome(const wire::CommandId& command);
 
  private:
   // A series takes no commands while a slow one holds back so many outcomes, unless it is the last.
@@ -46,7 +42,6 @@ class CommandIds {
 
   const uint64_t life_;
   uint64_t sequence_ = 0;
-  uint64_t first_series_ = 0;  // of the kSeriesMax that take commands
   Windows windows_;
   std::map<uint64_t, Windows::iterator> open_;  // by sequence
 };

@@ -129,7 +129,6 @@ class RespClients {
   std::set<uint32_t> eventual_databases;
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> logged_databases;
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
-  uint32_t common_format = 0;                         // as in cluster::View
   // Scripts from this size on are sent to their key leader by name.
   size_t named_script_bytes_min = SIZE_MAX;
   size_t clients_max = 0;  // of one port, for INFO

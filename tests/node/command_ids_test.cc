@@ -55,19 +55,6 @@ TEST_F(CommandIdsTest, ASlowCommandKeepsItsOutcomeWhileManyOthersPassIt) {
   EXPECT_FALSE(outcomes_.MayHaveEvicted(kNow));
 }
 
-TEST_F(CommandIdsTest, AnOutcomeStaysForAResendThatMayStillArrive) {
-  const wire::CommandId first = RunOnKey();
-  const wire::CommandId second = RunOnKey();
-  for (const wire::CommandId& command : {first, second}) {
-    ids_.KeepOutcome(command);
-    ids_.Close(command);
-    RunMany();
-  }
-  EXPECT_NE(outcomes_.Find(first.id), nullptr);
-  EXPECT_NE(outcomes_.Find(second.id), nullptr);
-  EXPECT_FALSE(outcomes_.MayHaveEvicted(kNow));
-}
-
 TEST_F(CommandIdsTest, NoOutcomeIsDroppedWhileItsCommandIsOpen) {
   Random random(1);
   std::vector<wire::CommandId> open;

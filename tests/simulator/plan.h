@@ -259,7 +259,7 @@ struct Plan {
   }
   // Whether processes are killed, one at a time, and nothing else goes wrong.
   bool OnlyKills() const { return focus == "kill"; }
-  // Whether the first life of node 0 stands for version 0.2.
+  // Whether the first life of node 0 reports no disk format.
   bool MixesVersions() const { return OnlyKills() && seed % 4 == 0; }
   // Whether all running nodes see each other throughout.
   bool AllConnected() const {

@@ -515,7 +515,6 @@ void SimNode::TakeView() {
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }
-  server_->Follow(news.view);
   turns_->UseFormat(news.view.common_format);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();

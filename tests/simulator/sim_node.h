@@ -309,7 +309,7 @@ class SimNode {
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
 
-  // It says that it runs version 0.2, so no node writes a newer format.
+  // It reports no disk format, so no node writes a newer format.
   bool IsOld() const {
     return setting_.plan->MixesVersions() && setting_.index.value == 0 && life_ == 1;
   }

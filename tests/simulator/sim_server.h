@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "base/random.h"
-#include "node/cluster/view.h"
 #include "node/node.h"
 #include "server/changes/change_desk.h"
 #include "server/changes/change_hub.h"
@@ -55,7 +54,6 @@ class SimServer final : public server::Front, server::ChangeHost {
   // Lets the sessions run. True: they have called the node, which may have effects now.
   bool Serve();
   void Tick();
-  void Follow(const cluster::View& view) { clients_.common_format = view.common_format; }
   // Reads no more commands, and ends the subscriptions.
   void BeginStop();
   bool idle() const { return tickets_.empty() && (!admission_ || admission_->idle()); }

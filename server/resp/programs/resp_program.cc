@@ -17,7 +17,6 @@
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_error.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -38,8 +37,7 @@ constexpr size_t kDigestedKeysMax = 256;
 // Null: the client hears of its own writes.
 const RespTrackingMode* NoLoopModeOf(const RespCall& call) {
   const RespTrackingMode* const mode = call.clients.tracking().ModeOf(call.client);
-  const bool is_known = call.clients.common_format >= storage::kFormatOfLogs;
-  return mode != nullptr && mode->no_loop && is_known ? mode : nullptr;
+  return mode != nullptr && mode->no_loop ? mode : nullptr;
 }
 
 RespDigested DigestedFor(const RespCall& call, const RespProgram& program,

@@ -15,7 +15,6 @@
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_handlers.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -35,16 +34,11 @@ RespTransaction& TransactionOf(RespClient* client) {
   return *client->transaction;
 }
 
-// The most exact one that every member knows.
-std::string_view WatchCommandFor(const RespClients& clients) {
-  return clients.common_format >= storage::kFormatOfNotes ? "EDDY.REVISION" : "EDDY.FINGERPRINT";
-}
-
 // The connection may be gone before the keys are read, so it holds the transaction itself.
 RespSteps Watch(RespSteps::Way way, std::shared_ptr<RespTransaction> transaction,
-                std::vector<std::string> keys, std::string_view command) {
+                std::vector<std::string> keys) {
   std::vector<wire::ClientRequest> looks;
-  for (const std::string& key : keys) looks.push_back(way.Command(key, {command}));
+  for (const std::string& key : keys) looks.push_back(way.Command(key, {"EDDY.REVISION"}));
   const auto states = co_await way.Ask(std::move(looks));
   if (way.Failed(states)) co_return;
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -179,8 +173,8 @@ static void RespRunWatch(const RespCall& call) {
   const auto keys = call.arguments.subspan(1);
   TransactionOf(&call.client).watched_in.insert(call.client.database);
   for (const std::string_view key : keys) call.client.transaction->watched_bytes += key.size();
-  RunSteps(call, Watch, call.client.transaction, std::vector<std::string>(keys.begin(), keys.end()),
-           WatchCommandFor(call.clients));
+  RunSteps(call, Watch, call.client.transaction,
+           std::vector<std::string>(keys.begin(), keys.end()));
 }
 
 static void RespRunUnwatch(const RespCall& call) {
