@@ -13,7 +13,9 @@ if(EDDY_SANITIZE MATCHES fuzzer)
             ../../storage/voted/chunk_log.cc ../../storage/voted/voted.cc
     LINKS eddy_dynamodb_requests eddy_expressions eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire eddy_http_parser
           nlohmann_json::nlohmann_json)
-  eddy_program(eddy-fuzz SOURCES ${fuzzers} LINKS fuzz_parsers)
+  add_executable(eddy-fuzz)
+  eddy_sources(eddy-fuzz ${fuzzers})
+  target_link_libraries(eddy-fuzz PRIVATE fuzz_parsers)
   target_compile_definitions(eddy-fuzz PRIVATE EDDY_TESTS_DIR="${PROJECT_SOURCE_DIR}/tests")
   target_link_options(eddy-fuzz PRIVATE -fsanitize=fuzzer)
 endif()

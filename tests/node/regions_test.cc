@@ -61,7 +61,7 @@ TEST(HomeReports, ANodeDoesNotSpeakForANeighbourThatHasRestartedOutOfItsReach) {
     return reports.OfNeighbours(now, peers, view).as_of != MonotonicTime::min();
   };
   peers.Up(neighbour, now);
-  reports.Receive(now, neighbour, {});
+  reports.Receive(now, neighbour, {.homes = HomeSummary{.as_of = now}.ToReport(now)});
   EXPECT_TRUE(is_complete());
 
   // A crash delays no takeover, before gossip has noticed it or afterwards.
@@ -83,7 +83,7 @@ TEST(HomeReports, ANodeDoesNotSpeakForANeighbourThatHasRestartedOutOfItsReach) {
   // Its next crash delays nothing either.
   view.present.insert(Bench::Peer(2));
   peers.Up(neighbour, now);
-  reports.Receive(now, neighbour, {});
+  reports.Receive(now, neighbour, {.homes = HomeSummary{.as_of = now}.ToReport(now)});
   peers.Down(neighbour, /*closed=*/true);
   EXPECT_TRUE(is_complete());
 }

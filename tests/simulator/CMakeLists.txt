@@ -38,3 +38,7 @@ eddy_program(eddy-sim SOURCES eddy_sim.cc
   LINKS eddy_sim CLI11::CLI11 nlohmann_json::nlohmann_json)
 eddy_allocator(eddy-sim)
 eddy_link_optimised_first(eddy-sim eddy_node eddy_storage eddy_types eddy_resp eddy_wire eddy_sim)
+
+if(EDDY_TESTS)
+  add_subdirectory(tests)
+endif()
