@@ -50,19 +50,25 @@ eddy_library(eddy_table_tools
           tables/table_export.cc tables/table_import.cc tables/table_restore.cc tables/table_settings.cc
   LINKS eddy_tools eddy_items ZLIB::ZLIB)
 
-eddy_program(eddyctl
+eddy_library(eddy_commands
   SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/diagnose/chaos_command.cc
           ctl/backup/restored_losses.cc ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_changes.cc
           ctl/backup/restore_pass.cc ctl/backup/restore_plan.cc ctl/backup/restore_report.cc ctl/backup/restore_source.cc
           ctl/cluster/wait_command.cc
-          ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/demo_command.cc ctl/diagnose/doctor_command.cc
-          ctl/eddyctl.cc ctl/diagnose/explain_command.cc ctl/backup/export_command.cc ctl/diagnose/fault_commands.cc ctl/cluster/hint_commands.cc ctl/diagnose/history_command.cc
-          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc ctl/diagnose/inspect_command.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
+          ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/doctor_command.cc
+          ctl/backup/export_command.cc ctl/diagnose/fault_commands.cc ctl/cluster/hint_commands.cc ctl/diagnose/history_command.cc
+          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
           ctl/cluster/compact_command.cc
           ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/diagnose/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
           ctl/data/bucket_list_command.cc ctl/data/bucket_properties.cc ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
-          ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/diagnose/trace_command.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
+          ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
   LINKS eddy_table_tools eddy_tools eddy_access eddy_password eddy_rocks_engine)
+
+# These commands have private names that the library also uses, so they cannot share its unit.
+eddy_program(eddyctl
+  SOURCES ctl/eddyctl.cc ctl/diagnose/demo_command.cc ctl/diagnose/explain_command.cc ctl/diagnose/inspect_command.cc
+          ctl/diagnose/trace_command.cc
+  LINKS eddy_commands)
 eddy_link_optimised_first(eddyctl eddy_tools)
 
 add_subdirectory(bench)

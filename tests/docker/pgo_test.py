@@ -12,7 +12,8 @@ import harness  # noqa: E402
 from commands import ROOT, Commands  # noqa: E402
 
 must = Commands(harness.daemon_environment()).must
-PROCESS_TESTS = ("redis/types_test", "clients/http_test", "redis/functions_test", "operations/kill_test", "operations/rot_test", "redis/transactions_test")
+PROCESS_TESTS = ("redis/types_test", "clients/http_test", "redis/functions_test", "operations/kill_test",
+                 "operations/rot_test", "redis/transactions_test")
 
 
 class ProfileGuidedTest(unittest.TestCase):

@@ -17,7 +17,7 @@ if(EDDY_UNITS)
   eddy_merge(eddy_storage eddy_settings)
   eddy_merge(eddy_node eddy_cluster)
   eddy_merge(eddy_resp eddy_admission eddy_authority eddy_changes eddy_process_figures eddy_tables)
-  eddy_merge(eddy_tools eddy_client eddy_table_tools)
+  eddy_merge(eddy_tools eddy_client eddy_commands eddy_table_tools)
   # The fuzzers link DynamoDB's parser without the server (tests/fuzz/CMakeLists.txt).
   if(NOT EDDY_SANITIZE MATCHES fuzzer)
     eddy_merge(eddy_server eddy_dynamodb eddy_dynamodb_requests)
@@ -35,6 +35,7 @@ eddy_unit(og
   "^server/(admin|config|insight)/"
   "^server/(core_processes|fatal_signals|main|reload|run_node|service_manager|shutdown)[.]cc"
   "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))[.]cc"
+  "^server/dynamodb/(table_|requests/(table_|request_shapes))"
   "^tests/simulator/eddy_sim[.]cc"
   "^tools/(chaos|ctl|tables)/")
 # Code that a Redis GET or SET does not run.
@@ -43,10 +44,13 @@ eddy_unit(o1
   "^node/(core_failures|core_layouts|core_reaping|hang_detector|lease_keeper|caches/evictor)[.]cc"
   "^node/requests/(key_count|key_list)[.]cc"
   "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)[.]cc"
-  "^node/(upkeep|regions)/"
+  "^node/(upkeep/|regions/|cluster/([^s]|settings_book))"  # settings.cc is compiled with the store
   "^server/http/"
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)[.]cc"
   "^server/store/cache_limits[.]cc"
+  "^server/tables/(backfill|catalogue|table_walk)[.]cc"
+  "^server/monitor/(readiness_log|request_history)[.]cc"
+  "^server/resp/(resp_revocation|resp_secrets|pubsub/resp_monitors|commands/(resp_connection|sentinel_names))[.]cc"
   "^server/changes/change_(hub|question)[.]cc"
   "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|lost_records|metrics|monitor|node_events|node_metrics|space_reclaimer)[.]cc"
   "^server/net/(announcement|gossip_door|peer_dialling|tcp_listener)[.]cc"

@@ -39,7 +39,8 @@ Result<uint64_t> TokenFrom(const std::string& text) {
           Quoted(text)));
 }
 
-// Whether a member may be older than version 0.4. One that is down does not count, or every outage would make restores do without leases.
+// Whether a member may be older than version 0.4. One that is down does not count, or every
+// outage would make restores do without leases.
 bool MayHaveOldMembers(const GlobalOptions& global, const wire::NodeStatus& status) {
   const auto is_old = [](const Result<wire::NodeStatus>& answer) {
     return !answer ||
