@@ -197,7 +197,6 @@ void SimNode::MakeServer() {
                                                  setting_.index),
                          .bug = setting_.bug},
       Random(life_));
-  server_->Follow(cluster_->View());
   node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
   const std::optional<TablePlan>& tables = setting_.plan->tables;
   if (!tables) return;
