@@ -2,7 +2,7 @@
 // Each line of input is [client name, options for a new client, key] in JSON. It writes the key, and prints "ok" or the error's code.
 import { createInterface } from "node:readline";
 import { setImmediate } from "node:timers/promises";
-import { Client } from "../../client/javascript/index.js";
+import { Client } from "../../../client/javascript/index.js";
 
 const clients = new Map();
 
