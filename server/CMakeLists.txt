@@ -89,6 +89,7 @@ eddy_library(eddy_server
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
+          net/peer_tunnels.cc net/route_policy.cc net/tunnel_notice.cc net/tunnel_relay.cc
           net/client_memory.cc
           net/announcement.cc
           auth/first_user.cc

@@ -44,7 +44,8 @@ Status ReadPeer(const cluster::Cluster& cluster, const std::string& peer, FaultT
 
 Result<FaultTable::Rule> ReadRule(const cluster::Cluster& cluster, const Json& json) {
   if (!json.is_object()) return Refuse("each of the rules must be an object");
-  if (Status ok = CheckAdminNames(json, {"peer", "way", "drop", "lose_per_mille", "delay_ms"});
+  if (Status ok =
+          CheckAdminNames(json, {"peer", "way", "drop", "lose_per_mille", "delay_ms", "tunnel"});
       !ok) {
     return Refuse(ok.error().text);
   }
@@ -64,6 +65,10 @@ Result<FaultTable::Rule> ReadRule(const cluster::Cluster& cluster, const Json& j
   if (const auto drop = json.find("drop"); drop != json.end()) {
     if (!drop->is_boolean()) return Refuse("drop must be true or false");
     rule.drop = drop->get<bool>();
+  }
+  if (const auto tunnel = json.find("tunnel"); tunnel != json.end()) {
+    if (!tunnel->is_boolean()) return Refuse("tunnel must be true or false");
+    rule.tunnel = tunnel->get<bool>();
   }
   const auto lose = NumberWithin(json, "lose_per_mille", 0, FaultTable::kLosePerMilleMax);
   if (!lose) return std::unexpected(lose.error());
@@ -106,6 +111,7 @@ AdminAnswer ShowFaults(const AdminSubject& subject, const Json& /*none*/) {
                      {"drop", rule.drop},
                      {"lose_per_mille", rule.lose_per_mille},
                      {"delay_ms", rule.delay / std::chrono::milliseconds(1)}});
+    if (!rule.tunnel) rules.back()["tunnel"] = false;
   }
   const FaultTable::Counters& counters = faults.counters();
   return Json{{"rules", std::move(rules)},

@@ -44,6 +44,7 @@ struct ProcessSubject {
   MonotonicTime started_at;
   size_t clients_max = 0;  // at all doors, as the limit of open files allows
   std::map<std::string, ring::Doors> founded_apart;  // see PeerTransport::FoundedApart
+  std::map<std::string, std::string> tunnels = {};   // see PeerTransport::Tunnels
   const Latencies* latencies = nullptr;              // null: it has no clients
   const SlowOperations* slow = nullptr;
   const Authority* authority = nullptr;  // null: users are read from the settings

@@ -649,6 +649,28 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
   }
 }
 
+// One finding for each pair of machines, however many cores they have.
+void ExamineTunnels(Diagnosis* diagnosis) {
+  const auto machine = [](const std::string& name) { return std::string(ring::MachineOf(name)); };
+  std::map<std::pair<std::string, std::string>, std::set<std::string>> links;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.process) continue;
+    const std::string own = machine(node.view.member.name);
+    for (const Json& tunnel : node.process->value("tunnels", Json::array())) {
+      const std::string peer = machine(tunnel.value("peer", ""));
+      links[std::minmax(own, peer)].insert(machine(tunnel.value("relay", "")));
+    }
+  }
+  for (const auto& [ends, relays] : links) {
+    diagnosis->Warning(
+        fmt::format("the link between {} and {} is broken: they use a tunnel through {}",
+                    ends.first, ends.second,
+                    Listed(std::vector<std::string>(relays.begin(), relays.end()))),
+        "check the network and the firewall between them: TCP and UDP on the peer ports; they "
+        "return to the direct link once it has worked for 30 seconds");
+  }
+}
+
 void ExamineCluster(Diagnosis* diagnosis, const std::optional<BucketRules>& rules) {
   if (ConcernsRegions(diagnosis->nodes())) {
     diagnosis->Subject("regions", "", [&](std::string& good) { ExamineRegions(diagnosis, good); });
@@ -657,8 +679,10 @@ void ExamineCluster(Diagnosis* diagnosis, const std::optional<BucketRules>& rule
     diagnosis->Subject("buckets", "",
                        [&](std::string& good) { ExamineBuckets(diagnosis, *rules, good); });
   }
-  diagnosis->Subject("network", "every node reaches every other",
-                     [&](std::string& good) { ExamineNetwork(diagnosis, good); });
+  diagnosis->Subject("network", "every node reaches every other", [&](std::string& good) {
+    ExamineNetwork(diagnosis, good);
+    ExamineTunnels(diagnosis);
+  });
   diagnosis->Subject("speed", "no node is much slower than the others",
                      [&](std::string& good) { ExamineSpeed(diagnosis, good); });
   diagnosis->Subject("keys", "no hot keys",

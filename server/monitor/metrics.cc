@@ -161,6 +161,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "Messages to other nodes dropped for lack of a connection, a full send queue, or their size."},
     {"peer_connections_made", "Connections established with other nodes."},
     {"peer_connections_lost", "Connections with other nodes that were lost."},
+    {"tunnels_opened", "Connections with other nodes that were made through a relay."},
+    {"tunnel_bytes_relayed", "Bytes that this node relayed between other nodes."},
     {"peer_refusals",
      "Handshakes with other nodes that either side refused. The log has the reason."},
     {"peer_bytes_read", "Bytes received over connections with other nodes."},
@@ -195,6 +197,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_out_of_room",
      "1 while the node accepts only deletes because its disk is full or below "
      "disk_reserve_percent."},
+    {"now_tunnels", "Members that this node reaches through a relay because of a broken link."},
+    {"now_tunnels_relayed", "Tunnels between other nodes that this node relays."},
     {"now_founded_apart",
      "Nodes in contact that belong to a separately bootstrapped cluster of the same name."},
     {"now_promoted", "1 while this node serves without the vote, after eddyctl region promote."},

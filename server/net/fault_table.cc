@@ -51,4 +51,10 @@ bool FaultTable::Cuts(std::string_view host, uint16_t port) const {
   });
 }
 
+bool FaultTable::CutsTunnels(std::string_view host, uint16_t port) const {
+  return std::ranges::any_of(rules_, [&](const Rule& rule) {
+    return rule.drop && !rule.tunnel && rule.port == port && rule.host == host;
+  });
+}
+
 }  // namespace eddy::server

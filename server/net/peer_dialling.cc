@@ -15,6 +15,7 @@ struct PeerTransport::Lookup {
   uv_getaddrinfo_t request;
   PeerTransport* transport;
   Target* target;
+  uint64_t dial;  // Target::dials when it began
 };
 
 void PeerTransport::TickDials(MonotonicTime now) {
@@ -23,7 +24,7 @@ void PeerTransport::TickDials(MonotonicTime now) {
     if (!target.is_member || link.connection != nullptr || target.dialling) continue;
     const bool ours = Smaller(id) || now >= std::max(link.down_since, *began_at_) +
                                                 options_.dial_out_of_turn_after;
-    if (ours && now >= target.dial_at) Dial(&target, now);
+    if (ours && now >= target.dial_at) Dial(&target, {}, now);
   }
   for (size_t i = 0; i < seeds_.size(); ++i) {
     Target& seed = seeds_[i];
@@ -46,11 +47,15 @@ void PeerTransport::TickDials(MonotonicTime now) {
       continue;
     }
     const bool is_first = i < options_.seeds_dialled && member == nullptr;
-    if (is_first || now >= *began_at_ + options_.dial_out_of_turn_after) Dial(&seed, now);
+    if (is_first || now >= *began_at_ + options_.dial_out_of_turn_after) Dial(&seed, {}, now);
   }
 }
 
-void PeerTransport::Dial(Target* target, MonotonicTime now) {
+void PeerTransport::Dial(Target* target, const Path& path, MonotonicTime now) {
+  const std::string& host = path.relay != nullptr ? path.relay->doors.host : target->host;
+  const uint16_t port = path.relay != nullptr ? path.relay->doors.peer : target->port;
+  target->path = path;
+  ++target->dials;
   target->dialling = true;
   target->connection = nullptr;
   // Half of the pause is drawn, so that nodes that started together do not dial together.
@@ -59,15 +64,16 @@ void PeerTransport::Dial(Target* target, MonotonicTime now) {
   // Where the members are known, a seed that cannot be reached is nobody that is missed.
   const Duration most = target->is_seed && members_ > 0 ? kSeedRedialMax : options_.redial_max;
   target->backoff = std::min(2 * target->backoff, most);
-  if (options_.faults != nullptr && options_.faults->Cuts(target->host, target->port)) {
+  if (options_.faults != nullptr && options_.faults->Cuts(host, port)) {
     return DialFailed(target, "an injected fault");
   }
 
   sockaddr_storage address{};
-  if (NumericAddress(target->host, target->port, &address)) {
+  if (NumericAddress(host, port, &address)) {
     return DialAddresses(target, {address});
   }
-  auto lookup = std::make_unique<Lookup>(Lookup{.transport = this, .target = target});
+  auto lookup =
+      std::make_unique<Lookup>(Lookup{.transport = this, .target = target, .dial = target->dials});
   lookup->request.data = lookup.get();
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -77,7 +83,8 @@ void PeerTransport::Dial(Target* target, MonotonicTime now) {
         const std::unique_ptr<Lookup> owned(static_cast<Lookup*>(request->data));
         PeerTransport* self = owned->transport;
         --self->lookups_;
-        if (!owned->target->dialling) return uv_freeaddrinfo(found);  // cancelled
+        const bool cancelled = !owned->target->dialling || owned->target->dials != owned->dial;
+        if (cancelled) return uv_freeaddrinfo(found);
         if (status != 0) {
           self->DialFailed(owned->target, uv_strerror(status));
         } else if (!self->closing_) {
@@ -85,7 +92,7 @@ void PeerTransport::Dial(Target* target, MonotonicTime now) {
         }
         uv_freeaddrinfo(found);
       },
-      target->host.c_str(), std::to_string(target->port).c_str(), &hints);
+      host.c_str(), std::to_string(port).c_str(), &hints);
   if (failed != 0) return DialFailed(target, uv_strerror(failed));
   ++lookups_;
   static_cast<void>(lookup.release());  // the callback owns it
@@ -108,11 +115,16 @@ bool PeerTransport::DialNext(Target* target) {
   target->dialling = true;
   target->connection = connection;
   const TlsGate* const tls = options_.tls;
-  if (tls != nullptr && tls->context != nullptr && (tls->required || !target->plainly)) {
-    connection->UseTls(std::make_unique<tls::Session>(*tls->context, tls::Session::Side::kDials));
+  const Path& path = target->path;
+  if (path.has_preamble()) connection->SendPreamble(EncodePreamble(path.ticket));
+  if (has_tls() && (tls->required || !target->plainly)) {
+    // Both ends of a tunnel dial, so their ids decide which is the TLS server.
+    using enum tls::Session::Side;
+    const auto side = path.relay == nullptr || Smaller(*target->node) ? kDials : kAccepts;
+    connection->UseTls(std::make_unique<tls::Session>(*tls->context, side));
   }
-  connection->Connect(reinterpret_cast<const sockaddr*>(&address), MakeSession(connection, target),
-                      handler_->clock());
+  connection->Connect(reinterpret_cast<const sockaddr*>(&address),
+                      MakeSession(connection, target, path), handler_->clock());
   return true;
 }
 
@@ -125,6 +137,7 @@ bool PeerTransport::PrefersOwnDial(NodeId caller) {
   const auto found = links_.find(caller);
   if (found == links_.end() || !Smaller(caller)) return false;
   Link& link = found->second;
+  if (link.target.path.has_preamble()) return false;
   const TcpConnection* const own = link.target.dialling ? link.target.connection : nullptr;
   // Only once, because the caller may have moved from an address that accepts and never answers.
   return own != nullptr && own->open() && !std::exchange(link.ignored, true);
@@ -140,7 +153,7 @@ const PeerTransport::Link* PeerTransport::MemberOf(const Target& seed) const {
 
 void PeerTransport::DialFailed(Target* target, std::string_view why) {
   target->dialling = false;
-  if (closing_) return;
+  if (closing_ || target->path.has_preamble()) return;
   if (target->is_seed && members_ > 0) {
     // A member is dialled as such, too, and whoever is none is not missed: it has left, or never
     // came.

@@ -149,6 +149,10 @@ void PeerNetwork::AddCounters(std::vector<wire::Counter>* counters) const {
   add("peer_refusals", peers.refusals);
   add("peer_bytes_read", transport_.bytes_read());
   add("peer_bytes_written", transport_.bytes_written());
+  add("tunnels_opened", peers.tunnels_opened);
+  add("tunnel_bytes_relayed", transport_.relay().bytes_relayed());
+  add("now_tunnels", transport_.Tunnels().size());
+  add("now_tunnels_relayed", transport_.relay().tunnels());
   add("gossip_datagrams_sent", gossip_.counters().sent);
   add("gossip_datagrams_received", gossip_.counters().received);
   add("gossip_datagrams_dropped", gossip_.counters().dropped);

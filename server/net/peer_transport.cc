@@ -64,12 +64,14 @@ bool WantsAnswer(const wire::PeerMessage& message) {
 class PeerSession final : public Session {
  public:
   // `dialled` is null on a connection that came in: then the other side says hello first.
-  PeerSession(PeerTransport* transport, TcpConnection* connection, PeerTransport::Target* dialled)
-      : transport_(transport), connection_(connection), dialled_(dialled) {
+  PeerSession(PeerTransport* transport, TcpConnection* connection, PeerTransport::Target* dialled,
+              const PeerTransport::Path& path)
+      : transport_(transport), connection_(connection), dialled_(dialled), path_(path) {
     if (dialled != nullptr) transport->SayHello(connection);
   }
 
   size_t Consume(std::string_view input) override {
+    if (link_ != nullptr && !transport_->IsCut(*link_)) link_->policy.NoteHeard();
     size_t used = 0;
     while (!ended_) {
       const size_t payload_max =
@@ -112,13 +114,15 @@ class PeerSession final : public Session {
       const auto hello = wire::DecodeHello(frame.payload);
       if (!hello) return std::unexpected(hello.error());
       // The caller closes the connection when it has the other one, or has waited long enough.
-      ended_ = dialled_ == nullptr && transport_->PrefersOwnDial(hello->node);
+      ended_ = dialled_ == nullptr && !path_.is_probe && transport_->PrefersOwnDial(hello->node);
       if (ended_) return {};
-      auto link = transport_->OnHello(connection_, dialled_, *hello);
+      auto link = transport_->OnHello(connection_, dialled_, path_, *hello);
       if (!link) return std::unexpected(std::move(link.error()));
       link_ = *link;
-      if (link_ == nullptr) {
-        ended_ = true;
+      ended_ = link_ == nullptr;
+      if (path_.is_probe) {
+        connection_->CloseAfterFlush();
+      } else if (ended_) {
         connection_->Close("it has another connection with this node");
       }
       return {};
@@ -132,12 +136,17 @@ class PeerSession final : public Session {
     if (link_ != nullptr && frame.kind == wire::FrameKind::kAdminRequest) {
       auto request = wire::DecodeAdminRequest(frame.payload);
       if (!request) return std::unexpected(std::move(request.error()));
-      transport_->handler_->OnPeerAsks(link_->id, *std::move(request));
+      if (request->id != TunnelNotice::kId) {
+        transport_->handler_->OnPeerAsks(link_->id, *std::move(request));
+      } else if (const auto notice = DecodeTunnelNotice(*request)) {
+        transport_->OnNotice(*link_, *notice);
+      }
       return {};
     }
     if (link_ != nullptr && frame.kind == wire::FrameKind::kAdminReply) {
       auto reply = wire::DecodeAdminReply(frame.payload);
       if (!reply) return std::unexpected(std::move(reply.error()));
+      if (reply->id == TunnelNotice::kId) return {};  // only a sign of life
       transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
       return {};
     }
@@ -149,6 +158,7 @@ class PeerSession final : public Session {
   PeerTransport* const transport_;
   TcpConnection* const connection_;
   PeerTransport::Target* const dialled_;
+  const PeerTransport::Path path_;
   PeerTransport::Link* link_ = nullptr;  // once greeted
   bool ended_ = false;
 };
@@ -162,8 +172,9 @@ PeerTransport::PeerTransport(uv_loop_t* loop, PeerOptions options, PeerHandler* 
       shared_{.loop = loop, .limits = PeerLimits(), .input_age = options_.input_age},
       listener_(
           &shared_, DoorOf(options_),
-          [this](TcpConnection* connection) { return MakeSession(connection, nullptr); },
-          [handler] { return handler->clock(); }) {
+          [this](TcpConnection* connection) { return Accept(connection); },
+          [handler] { return handler->clock(); }),
+      relay_(options_.faults) {
   options_.hello.payload_bytes_max = wire::kPeerPayloadBytesMax;
   options_.hello.answers_nodes = true;
   for (const Seed& seed : options_.seeds) {
@@ -178,8 +189,16 @@ PeerTransport::PeerTransport(uv_loop_t* loop, PeerOptions options, PeerHandler* 
 
 PeerTransport::~PeerTransport() { CHECK(empty()); }
 
-std::unique_ptr<Session> PeerTransport::MakeSession(TcpConnection* connection, Target* dialled) {
-  return std::make_unique<PeerSession>(this, connection, dialled);
+std::unique_ptr<Session> PeerTransport::MakeSession(TcpConnection* connection, Target* dialled,
+                                                    const Path& path) {
+  return std::make_unique<PeerSession>(this, connection, dialled, path);
+}
+
+std::unique_ptr<Session> PeerTransport::Accept(TcpConnection* connection) {
+  connection->ExpectPreamble(EncodePreamble({}), [this, connection](std::string_view bytes) {
+    OnPreamble(connection, bytes);
+  });
+  return MakeSession(connection, nullptr, {});
 }
 
 Status PeerTransport::Listen() {
@@ -189,7 +208,8 @@ Status PeerTransport::Listen() {
 
 void PeerTransport::SetCluster(Digest origin, const std::vector<ring::Member>& members) {
   options_.hello.layout = origin;
-  for (auto& [id, link] : links_) link.target.is_member = false;
+  for (auto& [id, link] : links_) link.target.is_member = link.is_neighbour = false;
+  const auto self = std::ranges::find(members, options_.hello.node, &ring::Member::id);
   members_ = 0;
   for (const ring::Member& member : members) {
     if (member.id == options_.hello.node) continue;
@@ -202,17 +222,19 @@ void PeerTransport::SetCluster(Digest origin, const std::vector<ring::Member>& m
     link.target.port = member.doors.peer;
     link.target.node = member.id;
     link.target.is_member = true;
+    link.is_neighbour = self != members.end() && self->region == member.region;
     if (moved) link.target.backoff = options_.redial_min;
     if (link.connection == nullptr) link.doors = member.doors;
     ++members_;
   }
+  relay_.KeepOnly([this](NodeId node) { return links_.at(node).is_neighbour; });
 }
 
 void PeerTransport::Learn(NodeId node, const std::string& host, uint16_t port) {
   const auto found = links_.find(node);
   if (found == links_.end() || !found->second.target.is_member) return;
   Link& link = found->second;
-  if (link.connection != nullptr) return;
+  if (link.connection != nullptr && link.relay == nullptr) return;
   link.target.host = host;
   link.target.port = port;
   link.target.backoff = options_.redial_min;
@@ -322,6 +344,7 @@ void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::str
   if (link == nullptr) return;
   if (options_.faults != nullptr) {
     wire::PeerMessage copy = message;
+    link->policy.NoteSent();
     if (WantsAnswer(message)) link->asked = true;
     if (!Passes(link, FaultTable::Direction::kOut, &copy)) return;
   }
@@ -347,6 +370,7 @@ void PeerTransport::NoteQueued(Link* link, const wire::PeerMessage& message, siz
                                size_t bytes) {
   link->largest.Note(waiting, bytes);
   ++counters_.messages_sent;
+  link->policy.NoteSent();
   if (WantsAnswer(message)) link->asked = true;
   link->connection->EndMessage();
   link->connection->QueueFlush();
@@ -355,9 +379,7 @@ void PeerTransport::NoteQueued(Link* link, const wire::PeerMessage& message, siz
 Status PeerTransport::Ask(NodeId to, const wire::AdminRequest& request) {
   const auto found = links_.find(to);
   Link* link = found == links_.end() ? nullptr : &found->second;
-  const bool is_cut = link != nullptr && options_.faults != nullptr &&
-                      options_.faults->Cuts(link->doors.host, link->doors.peer);
-  if (link == nullptr || link->connection == nullptr || is_cut || TooMuchWaits(*link)) {
+  if (link == nullptr || link->connection == nullptr || IsCut(*link) || TooMuchWaits(*link)) {
     return Fail(Code::kUnavailable,
                 fmt::format("{} has no connection with it", options_.hello.node_name));
   }
@@ -375,7 +397,7 @@ void PeerTransport::Answer(NodeId to, const wire::AdminReply& reply) {
   const auto found = links_.find(to);
   if (found == links_.end() || found->second.connection == nullptr) return;
   const Link& link = found->second;
-  if (options_.faults != nullptr && options_.faults->Cuts(link.doors.host, link.doors.peer)) return;
+  if (IsCut(link)) return;
   encoder_.AppendAdminReply(reply, link.connection->out());
   link.connection->EndMessage();
   link.connection->QueueFlush();
@@ -383,7 +405,8 @@ void PeerTransport::Answer(NodeId to, const wire::AdminReply& reply) {
 
 bool PeerTransport::Passes(Link* link, FaultTable::Direction direction,
                            wire::PeerMessage* message) {
-  const auto verdict = options_.faults->Judge(link->doors.host, link->doors.peer, direction);
+  const ring::Doors& hop = link->next_hop();
+  const auto verdict = options_.faults->Judge(hop.host, hop.peer, direction);
   FaultGate& gate = direction == FaultTable::Direction::kOut ? link->out : link->in;
   const FaultGate::Way way = gate.Admit(verdict, handler_->clock(), message);
   if (way == FaultGate::Way::kBreak) link->connection->Close("an injected fault");
@@ -404,7 +427,7 @@ void PeerTransport::TickFaults(Link* link, MonotonicTime now) {
     ReceiveNow(link, *std::move(message));
   }
   const bool gap = link->out.has_gap() || link->in.has_gap();
-  if (gap && !options_.faults->Cuts(link->doors.host, link->doors.peer)) {
+  if (gap && !IsCut(*link)) {
     link->connection->Close("an injected fault dropped messages");
   }
 }
@@ -424,6 +447,7 @@ void PeerTransport::Tick(MonotonicTime now) {
     }
   }
   TickDials(now);
+  TickTunnels(now);
   if (now - times_checked_at_ < kCheckPeersEvery) return;
   times_checked_at_ = now;
   listener_.CheckTimes(now);
@@ -431,12 +455,12 @@ void PeerTransport::Tick(MonotonicTime now) {
 }
 
 Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, Target* dialled,
-                                                    const wire::Hello& theirs) {
+                                                    const Path& path, const wire::Hello& theirs) {
   const NodeId self = options_.hello.node;
   if (dialled != nullptr) {
     dialled->dialling = false;
     // Some other node, perhaps this one, has that address as well.
-    if (!IsMeant(*dialled, theirs) && DialNext(dialled)) return nullptr;
+    if (!IsMeant(*dialled, theirs) && (DialNext(dialled) || path.has_preamble())) return nullptr;
   }
   if (dialled != nullptr && dialled->is_seed) {
     dialled->node = theirs.node;
@@ -463,7 +487,13 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   }
   apart_.erase(theirs.node_name);
   // Of what was cut nobody hears a word.
-  if (options_.faults != nullptr && options_.faults->Cuts(theirs.doors.host, theirs.doors.peer)) {
+  if (IsCut(path.relay != nullptr ? path.relay->doors : theirs.doors)) return nullptr;
+  if (path.is_probe) {
+    if (dialled == nullptr) {
+      SayHello(connection);
+    } else {
+      links_.at(*dialled->node).policy.NoteProbeAnswered(handler_->clock());
+    }
     return nullptr;
   }
   if (!links_.contains(theirs.node) && links_.size() >= members_ + kStrangersMax) {
@@ -476,12 +506,21 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   if (!link.target.is_member) link.target.name = theirs.node_name;
   const auto of_smaller = [&](bool ours) { return ours == Smaller(theirs.node); };
   const bool ours = dialled != nullptr;
-  if (link.connection != nullptr && of_smaller(link.ours) && !of_smaller(ours)) return nullptr;
+  const bool both_direct =
+      link.connection != nullptr && link.relay == nullptr && path.relay == nullptr;
+  if (both_direct && of_smaller(link.ours) && !of_smaller(ours)) return nullptr;
   if (!ours) {
     SayHello(connection);
     CancelDial(&link.target);
   }
+  link.ours = ours;
+  if (ours) dialled->backoff = options_.redial_min;
+  Adopt(link, connection, path.relay, theirs);
+  return &link;
+}
 
+void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* relay,
+                          const wire::Hello& theirs) {
   if (link.connection != nullptr) {
     // Theirs is newer: the old one may have died without our kernel knowing yet.
     link.connection->Close("the peer has reconnected");
@@ -489,10 +528,11 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     handler_->OnPeerDown(theirs.node, false);
   }
   link.connection = connection;
-  link.ours = ours;
+  link.relay = relay;
+  link.policy.SetRoute(relay != nullptr ? RoutePolicy::Route::kTunnel
+                                        : RoutePolicy::Route::kDirect);
   link.ignored = false;
   link.target.backoff = options_.redial_min;
-  if (dialled != nullptr) dialled->backoff = options_.redial_min;
   link.asked = false;
   link.silent_since.reset();
   link.out.Reset();
@@ -506,8 +546,14 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   ++counters_.connections_made;
   log_.Log(handler_->clock(), fmt::format("up {}", theirs.node_name), LogLevel::kInfo,
            fmt::format("connected with {} ({})", theirs.node_name, theirs.software));
+  if (relay != nullptr) {
+    ++counters_.tunnels_opened;
+    log_.Log(handler_->clock(), fmt::format("tunnel {}", theirs.node_name), LogLevel::kWarning,
+             fmt::format("the link with {} is broken, so {} relays its traffic: check the network "
+                         "(TCP and UDP on port {})",
+                         theirs.node_name, relay->target.name, theirs.doors.peer));
+  }
   handler_->OnPeerUp(theirs.node);
-  return &link;
 }
 
 bool PeerTransport::IsMeant(const Target& dialled, const wire::Hello& theirs) const {
@@ -543,7 +589,10 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
                              std::string_view reason) {
   if (link == nullptr && dialled != nullptr && dialled->dialling &&
       dialled->connection == connection) {
-    if (connection->sealed() && !options_.tls->required) {
+    // With a tunnel, it is already known whether the peer has TLS.
+    const bool knows_tls = dialled->path.has_preamble();
+    if (knows_tls && DialNext(dialled)) return;
+    if (!knows_tls && connection->sealed() && !options_.tls->required) {
       // It may know no TLS yet.
       dialled->plainly = true;
       dialled->dialling = false;
@@ -555,7 +604,13 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
     return DialFailed(dialled, reason.empty() ? "it closed the connection" : reason);
   }
   if (link == nullptr || link->connection != connection) return;
+  // A relay can end a tunnel, and a peer that moves to a tunnel closes its old connection.
+  const bool peer_ended =
+      connection->closed_by_peer() && link->relay == nullptr && !link->target.JoinsTunnel();
+  if (link->target.path.is_probe) CancelDial(&link->target);
   link->connection = nullptr;
+  link->relay = nullptr;
+  link->policy.SetRoute(RoutePolicy::Route::kNone);
   link->down_since = handler_->clock();
   ++counters_.connections_lost;
   if (!closing_) {
@@ -564,7 +619,7 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
                          "No action is needed unless it stays down",
                          link->target.name, reason.empty() ? "it closed" : reason));
   }
-  handler_->OnPeerDown(link->id, !closing_ && connection->closed_by_peer());
+  handler_->OnPeerDown(link->id, !closing_ && peer_ended);
 }
 
 void PeerTransport::Refused(std::string_view by, std::string_view text) {

@@ -14,6 +14,9 @@
 // one connection before either uses it. If the smaller id's dial has connected, that node leaves
 // the other's hello unanswered. Otherwise it cancels its dial. Where two connections of one pair
 // meet nevertheless, that which the smaller id dialled stays.
+//
+// Two members of a region whose link is broken connect through a third one
+// (server/net/route_policy.h). The handler sees such a tunnel as an ordinary connection.
 #pragma once
 
 #include <uv.h>
@@ -36,8 +39,11 @@
 #include "server/monitor/log_sink.h"
 #include "server/net/fault_gate.h"
 #include "server/net/fault_table.h"
+#include "server/net/route_policy.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tcp_listener.h"
+#include "server/net/tunnel_notice.h"
+#include "server/net/tunnel_relay.h"
 #include "wire/admin.h"
 #include "wire/codec.h"
 #include "wire/hello.h"
@@ -50,7 +56,7 @@ class PeerHandler {
  public:
   virtual ~PeerHandler() = default;
   virtual void OnPeerUp(NodeId peer) = 0;
-  // `closed`: by the peer's machine, as when its process has ended.
+  // `closed`: by the peer's machine, as when its process has ended. Never true for a tunnel.
   virtual void OnPeerDown(NodeId peer, bool closed) = 0;
   virtual void OnPeerMessage(NodeId from, wire::PeerMessage&& message) = 0;
   // An admin call that a node asks for a client of its own, and the answer to one of ours.
@@ -98,6 +104,7 @@ class PeerTransport {
     uint64_t connections_made = 0;
     uint64_t connections_lost = 0;
     uint64_t refusals = 0;  // hellos refused, by us or by them
+    uint64_t tunnels_opened = 0;
   };
 
   // `handler` outlives the transport. The port 0 opens no door.
@@ -123,7 +130,10 @@ class PeerTransport {
   // no connection with it, or it is of a version that takes none; the answer may never come.
   [[nodiscard]] Status Ask(NodeId to, const wire::AdminRequest& request);
   void Answer(NodeId to, const wire::AdminReply& reply);
-  void Flush() { shared_.Flush(); }
+  void Flush() {
+    shared_.Flush();
+    relay_.ResumeReading();
+  }
   // Dials, redials, and ends connections that fell silent.
   void Tick(MonotonicTime now);
 
@@ -138,6 +148,9 @@ class PeerTransport {
   std::string_view GossipKeyOf(NodeId node) const;
   // Nodes of another cluster of the same name that have called lately: their names, and doors.
   std::map<std::string, ring::Doors> FoundedApart(MonotonicTime now) const;
+  // The names of the members that it reaches through tunnels, each with that of the relay.
+  std::map<std::string, std::string> Tunnels() const;
+  const TunnelRelay& relay() const { return relay_; }
   const Counters& counters() const { return counters_; }
   uint64_t bytes_read() const { return shared_.bytes_read; }
   uint64_t bytes_written() const { return shared_.bytes_written; }
@@ -153,6 +166,15 @@ class PeerTransport {
   // Whoever was founded apart and has not called for so long is so no more, or is gone.
   static constexpr Duration kApartSilenceMax = 6 * kSeedRedialMax;
 
+  struct Link;
+  // How a connection runs; by default directly, and for messages.
+  struct Path {
+    const Link* relay = nullptr;
+    TunnelTicket ticket = {};
+    bool is_probe = false;  // it ends after the hellos
+
+    bool has_preamble() const { return relay != nullptr || is_probe; }
+  };
   // An address to dial.
   struct Target {
     std::string name;  // for people
@@ -169,7 +191,10 @@ class PeerTransport {
     TcpConnection* connection = nullptr;    // to the one that is being tried
     MonotonicTime dial_at;
     Duration backoff{};
+    Path path = {};  // of the last dial
+    uint64_t dials = 0;
 
+    bool JoinsTunnel() const { return dialling && path.relay != nullptr; }
     bool HasAddressOf(const Target& other) const {
       return host == other.host && port == other.port;
     }
@@ -183,7 +208,10 @@ class PeerTransport {
     std::string gossip_key;
     size_t payload_bytes_max = 0;  // of the largest message that it takes
     bool answers_nodes = false;    // takes admin calls of nodes
+    bool is_neighbour = false;     // it and this node are members in one region
+    RoutePolicy policy;
     // Set once hellos are exchanged.
+    const Link* relay = nullptr;  // of the connection, if that is a tunnel
     TcpConnection* connection = nullptr;
     bool ours = false;     // we dialled it
     bool ignored = false;  // one of its hellos was left unanswered since the last connection
@@ -195,6 +223,8 @@ class PeerTransport {
     // Used where there is a fault table.
     FaultGate out;
     FaultGate in;
+
+    const ring::Doors& next_hop() const { return relay != nullptr ? relay->doors : doors; }
   };
   struct Lookup;
   struct Apart {
@@ -204,6 +234,12 @@ class PeerTransport {
 
   void SayHello(TcpConnection* connection);
   const Link* Find(NodeId node) const;
+  bool has_tls() const { return options_.tls != nullptr && options_.tls->context != nullptr; }
+  // By an injected fault.
+  bool IsCut(const ring::Doors& doors) const {
+    return options_.faults != nullptr && options_.faults->Cuts(doors.host, doors.peer);
+  }
+  bool IsCut(const Link& link) const { return IsCut(link.next_hop()); }
   bool TooMuchWaits(const Link& link) const;
   bool Smaller(NodeId other) const { return options_.hello.node < other; }
   // Null: the message that was meant for it is dropped, and counted.
@@ -221,11 +257,13 @@ class PeerTransport {
   bool Passes(Link* link, FaultTable::Direction direction, wire::PeerMessage* message);
   void TickFaults(Link* link, MonotonicTime now);
   // `dialled` is null on a connection that came in.
-  std::unique_ptr<Session> MakeSession(TcpConnection* connection, Target* dialled);
+  std::unique_ptr<Session> MakeSession(TcpConnection* connection, Target* dialled,
+                                       const Path& path);
+  std::unique_ptr<Session> Accept(TcpConnection* connection);
 
   // Dialling (peer_dialling.cc).
   void TickDials(MonotonicTime now);
-  void Dial(Target* target, MonotonicTime now);
+  void Dial(Target* target, const Path& path, MonotonicTime now);
   void DialAddresses(Target* target, std::vector<sockaddr_storage> addresses);
   // Dials the next address, if there is one left.
   bool DialNext(Target* target);
@@ -234,11 +272,27 @@ class PeerTransport {
   // The known member that has the seed's name or address; null: there is none.
   const Link* MemberOf(const Target& seed) const;
 
+  // Tunnels (peer_tunnels.cc).
+  bool IsDirectNeighbour(const Link& link) const;
+  bool MayTunnelTo(const Link& link) const;
+  void Tell(const Link& link, const TunnelNotice& notice);
+  void TickTunnels(MonotonicTime now);
+  void SearchRelay(Link* link, MonotonicTime now);
+  void OnNotice(const Link& from, const TunnelNotice& notice);
+  void ActAsRelay(const Link& from, const Link& to, const TunnelNotice& notice);
+  void ActAsEnd(const Link& relay, Link* peer, const TunnelNotice& notice);
+  // Replaces the dial in progress. Where TLS is required, `tls` cannot turn it off.
+  void Redial(Target* target, const Path& path, bool tls);
+  void OnPreamble(TcpConnection* connection, std::string_view bytes);
+
   // From sessions.
   // Whether the hello of a caller is to stay unanswered, because this node's own dial comes first.
   bool PrefersOwnDial(NodeId caller);
-  // Null: this connection is one too many, and is to be closed without a word.
-  Result<Link*> OnHello(TcpConnection* connection, Target* dialled, const wire::Hello& theirs);
+  // Null: this connection is a probe or one too many, and is to be closed.
+  Result<Link*> OnHello(TcpConnection* connection, Target* dialled, const Path& path,
+                        const wire::Hello& theirs);
+  // Makes it the link's connection, in place of any other.
+  void Adopt(Link& link, TcpConnection* connection, const Link* relay, const wire::Hello& theirs);
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;
   void OnMessage(Link* link, wire::PeerMessage&& message);
   void OnClosed(TcpConnection* connection, Link* link, Target* dialled, std::string_view reason);
@@ -251,6 +305,7 @@ class PeerTransport {
   wire::Encoder encoder_;
   TcpShared shared_;
   TcpListener listener_;
+  TunnelRelay relay_;
 
   std::map<NodeId, Link> links_;
   std::vector<Target> seeds_;           // never resized

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include <fmt/core.h>
@@ -163,9 +164,43 @@ void TcpConnection::Connect(const sockaddr* address, std::unique_ptr<Session> se
         TcpConnection* self = ConnectionOf(req->data);
         if (self->closed()) return;
         if (status != 0) return self->Close(uv_strerror(status));
+        if (!self->WritePreamble()) return self->Close("it closed the connection");
         self->Start(std::move(self->session_), self->opened_at_);
       });
   if (failed != 0) Close(uv_strerror(failed));
+}
+
+void TcpConnection::SendPreamble(std::string bytes) {
+  preamble_ = std::make_unique<Preamble>(Preamble{.bytes = std::move(bytes)});
+}
+
+void TcpConnection::ExpectPreamble(std::string sample, OnPreamble on_preamble) {
+  preamble_ = std::make_unique<Preamble>(
+      Preamble{.bytes = std::move(sample), .on_arrival = std::move(on_preamble)});
+}
+
+bool TcpConnection::WritePreamble() {
+  const auto preamble = std::exchange(preamble_, nullptr);
+  if (preamble == nullptr) return true;
+  // A new socket has room for all of it.
+  std::string& bytes = preamble->bytes;
+  const uv_buf_t buffer = uv_buf_init(bytes.data(), static_cast<unsigned>(bytes.size()));
+  return std::cmp_equal(uv_try_write(stream(), &buffer, 1), bytes.size());
+}
+
+size_t TcpConnection::TakePreamble(char* bytes, size_t size) {
+  auto preamble = std::exchange(preamble_, nullptr);
+  if (preamble->arrived == 0 && bytes[0] != preamble->bytes[0]) return size;
+  const size_t taken = std::min(size, preamble->bytes.size() - preamble->arrived);
+  preamble->bytes.replace(preamble->arrived, taken, bytes, taken);
+  preamble->arrived += taken;
+  std::memmove(bytes, bytes + taken, size - taken);  // sessions need aligned input
+  if (preamble->arrived < preamble->bytes.size()) {
+    preamble_ = std::move(preamble);
+  } else {
+    preamble->on_arrival(preamble->bytes);
+  }
+  return size - taken;
 }
 
 void TcpConnection::Start(std::unique_ptr<Session> session, MonotonicTime now) {
@@ -322,7 +357,11 @@ void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
   shared_->bytes_read += static_cast<uint64_t>(size);
   if (stage_ != Stage::kOpen) return;
   read_since_check_ = true;
-  const std::string_view bytes(buffer->base, static_cast<size_t>(size));
+  std::string_view bytes(buffer->base, static_cast<size_t>(size));
+  if (preamble_ != nullptr) {
+    bytes = bytes.substr(0, TakePreamble(buffer->base, bytes.size()));
+    if (bytes.empty() || closed()) return;
+  }
   if (const TlsGate* const gate = std::exchange(gate_, nullptr)) {
     if (tls::BeginsWithTls(bytes)) {
       tls_ = std::make_unique<tls::Session>(*gate->context, tls::Session::Side::kAccepts);

@@ -146,6 +146,12 @@ class TcpConnection final : public Outlet {
   void ExpectTls(const TlsGate* gate) { gate_ = gate; }
   // Before Connect: it is one.
   void UseTls(std::unique_ptr<tls::Session> tls) { tls_ = std::move(tls); }
+  // Before Connect: these few bytes leave first, outside TLS.
+  void SendPreamble(std::string bytes);
+  // Before Start: input that begins with the first byte of `sample` has a preamble of that size.
+  // `on_preamble` gets it, and may close the connection or Start another session for the rest.
+  using OnPreamble = std::function<void(std::string_view)>;
+  void ExpectPreamble(std::string sample, OnPreamble on_preamble);
   bool sealed() const { return tls_ != nullptr; }
   // Null if the other side has shown none.
   X509* peer_certificate() const { return sealed() ? tls_->peer_certificate() : nullptr; }
@@ -161,6 +167,8 @@ class TcpConnection final : public Outlet {
   void Abandon(std::string_view reason);
   // For bytes appended where nothing else can have changed: a Wake that does not ask the session.
   void QueueFlush();
+  // Reads from the socket or does not, as the session and the output that waits allow.
+  void SetReading();
   // Takes no more input, for good: for a daemon that drains.
   void StopConsuming();
   // Closes if a limit of time is over. Call it every second or so.
@@ -208,6 +216,12 @@ class TcpConnection final : public Outlet {
     std::string& bytes() { return shared == nullptr ? own : shared->bytes; }
   };
 
+  struct Preamble {
+    std::string bytes;
+    OnPreamble on_arrival = {};
+    size_t arrived = 0;
+  };
+
   using NameOf = int (*)(const uv_tcp_t*, sockaddr*, int*);
   std::string AddressOf(NameOf name_of) const;
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
@@ -215,6 +229,9 @@ class TcpConnection final : public Outlet {
   // How much more room the message wants whose beginning is `held`.
   size_t RoomFor(std::string_view held) const;
   void OnRead(ssize_t size, const uv_buf_t* buffer);
+  bool WritePreamble();
+  // Removes the preamble's part from what was read, and returns the size of the rest.
+  size_t TakePreamble(char* bytes, size_t size);
   void OnInput(const char* bytes, size_t size);
   // On a TLS connection: what has arrived, and what it says.
   void OnSealed(std::string_view bytes);
@@ -236,8 +253,6 @@ class TcpConnection final : public Outlet {
   void OnWritten(int status);
   // What follows once nothing waits to be written.
   void OnFlushed();
-  // Reads from the socket or does not, as the session and the output that waits allow.
-  void SetReading();
   bool MayConsume() const;
   bool WantsInput() const;
   // Whether this one is not read until memory is less short, or its turn has come.
@@ -275,7 +290,8 @@ class TcpConnection final : public Outlet {
   bool deferred_ = false;  // MayStart has said no because the client is behind
   ReplyWindow window_;
 
-  const TlsGate* gate_ = nullptr;  // until the first bytes have come
+  std::unique_ptr<Preamble> preamble_;  // until it has left or arrived
+  const TlsGate* gate_ = nullptr;       // until the first bytes have come
   std::unique_ptr<tls::Session> tls_;
   std::vector<std::string> unsealed_;  // until both sides know each other
   size_t unsealed_bytes_ = 0;

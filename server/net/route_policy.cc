@@ -1,0 +1,67 @@
+#include "server/net/route_policy.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace eddy::server {
+
+void RoutePolicy::SetRoute(Route route) {
+  // A silent connection that is given up continues its outage.
+  if (route != Route::kNone) NoteHeard();
+  route_ = route;
+  probes_ = {};
+}
+
+bool RoutePolicy::IsReached(MonotonicTime now) const {
+  return outage_ && outage_->reached && now - outage_->reached->last < kReachedFor;
+}
+
+bool RoutePolicy::NoteReached(MonotonicTime now, NodeId relay) {
+  if (!outage_) return false;
+  const MonotonicTime first = IsReached(now) ? outage_->reached->first : now;
+  outage_->reached = {.relay = relay, .first = first, .last = now};
+  if (now - first < kReachedFor) return false;
+  if (route_ != Route::kNone && now - outage_->since < kSilentFor) return false;
+  // If this tunnel fails, the next relay gets its turn.
+  outage_->reached.reset();
+  return true;
+}
+
+void RoutePolicy::NoteProbeAnswered(MonotonicTime now) {
+  probes_.unanswered = false;
+  if (!probes_.good_since) probes_.good_since = now;
+}
+
+RoutePolicy::Steps RoutePolicy::Tick(MonotonicTime now) {
+  Steps steps;
+  if (route_ == Route::kNone || unanswered_) TickOutage(now, &steps);
+  if (route_ == Route::kTunnel) TickProbes(now, &steps);
+  return steps;
+}
+
+void RoutePolicy::TickOutage(MonotonicTime now, Steps* steps) {
+  if (!outage_) outage_ = Outage{.since = now, .asked_at = now};
+  if (now - outage_->asked_at < kAskEvery) return;
+  outage_->asked_at = now;
+  steps->ping = route_ != Route::kNone;
+  // Many messages need no answer, so silence means nothing until a ping has had its time.
+  steps->search = !steps->ping || now - outage_->since >= 3 * kAskEvery;
+}
+
+void RoutePolicy::TickProbes(MonotonicTime now, Steps* steps) {
+  if (now < probes_.next_at) return;
+  probes_.next_at = now + kProbeEvery;
+  if (std::exchange(probes_.unanswered, true)) probes_.good_since.reset();
+  steps->leave = probes_.good_since && now - *probes_.good_since >= kReturnAfter;
+  steps->probe = !steps->leave;
+}
+
+NodeId RoutePolicy::ChooseRelay(MonotonicTime now, std::span<const NodeId> candidates,
+                                uint64_t spread) {
+  if (IsReached(now) && std::ranges::count(candidates, outage_->reached->relay) > 0) {
+    return outage_->reached->relay;
+  }
+  return candidates[(spread + relays_tried_++) % candidates.size()];
+}
+
+}  // namespace eddy::server
