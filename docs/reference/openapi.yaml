@@ -236,6 +236,7 @@ components:
         peer: {type: string}
         way: {type: string, enum: [in, out, both]}
         drop: {type: boolean}
+        tunnel: {type: boolean}
         lose_per_mille: {type: integer}
         delay_ms: {type: integer}
     Event:

@@ -48,7 +48,10 @@ class Peer final : public PeerHandler {
   }
 
   void OnPeerUp(NodeId peer) override { ++up[peer]; }
-  void OnPeerDown(NodeId peer, bool /*closed*/) override { ++down[peer]; }
+  void OnPeerDown(NodeId peer, bool closed) override {
+    ++down[peer];
+    if (closed) ++ended[peer];
+  }
   void OnPeerMessage(NodeId from, wire::PeerMessage&& message) override {
     received.emplace_back(from, std::move(message));
   }
@@ -61,6 +64,7 @@ class Peer final : public PeerHandler {
   TransportLog log;
   std::map<NodeId, int> up;
   std::map<NodeId, int> down;
+  std::map<NodeId, int> ended;
   std::vector<std::pair<NodeId, wire::PeerMessage>> received;
   std::unique_ptr<PeerTransport> transport;
 
@@ -612,6 +616,141 @@ TEST_F(PeerFaultTest, DelayedMessagesComeLaterInTheirOrder) {
   EXPECT_GE(time_ - begin, std::chrono::milliseconds(200));
   EXPECT_EQ(std::get<wire::WriteReply>(b_->received[0].second).op, 1u);
   EXPECT_EQ(a_->down[b_->id], 0);
+}
+
+// The members a and b, and r, which can relay.
+class PeerTunnelTest : public PeerTransportTest {
+ protected:
+  void SetUp() override {
+    PeerTransportTest::SetUp();
+    seeds_.push_back({"r", "127.0.0.1", FreePeerPort(), ""});
+    for (const Seed& seed : seeds_) members_.push_back(MemberOf(seed));
+    a_ = Start(0, {.faults = &faults_});
+    b_ = Start(1);
+    r_ = Start(2, {.faults = &relay_faults_});
+    for (Peer* peer : {a_, b_, r_}) peer->transport->SetCluster(Digest{1, 1}, members_);
+    ASSERT_TRUE(Connect(a_, b_) && Connect(a_, r_) && Connect(b_, r_));
+  }
+  FaultTable::Rule About(size_t seed, FaultTable::Rule rule) {
+    rule.host = seeds_[seed].host;
+    rule.port = seeds_[seed].peer_port;
+    return rule;
+  }
+  void Cut() {
+    ASSERT_TRUE(faults_.Set({About(1, {.drop = true})}).has_value());
+    a_->transport->Send(b_->id, wire::WriteReply{.op = 1});
+  }
+  bool UntilTunnels(size_t count) {
+    return loop_.Until([&] {
+      return a_->transport->Tunnels().size() == count && b_->transport->Tunnels().size() == count;
+    });
+  }
+  void Pass(Duration time) {
+    ASSERT_TRUE(loop_.Until([this, end = time_ + time] { return time_ >= end; }));
+  }
+
+  FaultTable faults_{Random(1)};
+  FaultTable relay_faults_{Random(2)};
+  std::vector<ring::Member> members_;
+  Peer* a_ = nullptr;
+  Peer* b_ = nullptr;
+  Peer* r_ = nullptr;
+};
+
+TEST_F(PeerTunnelTest, StaysUntilTheDirectLinkHasWorkedForThirtySeconds) {
+  Cut();
+  ASSERT_TRUE(UntilTunnels(1));
+  Pass(std::chrono::seconds(40));
+  ASSERT_TRUE(faults_.Set({}).has_value());
+  const MonotonicTime healed = time_;
+  ASSERT_TRUE(UntilTunnels(0) && Connect(a_, b_));
+  EXPECT_GE(time_ - healed, RoutePolicy::kReturnAfter);
+  EXPECT_TRUE(loop_.Until([&] { return r_->transport->relay().tunnels() == 0; }));
+  Pass(std::chrono::seconds(5));
+  EXPECT_EQ(a_->up[b_->id], 3);
+  EXPECT_EQ(a_->ended[b_->id] + b_->ended[a_->id], 0);
+}
+
+TEST_F(PeerTunnelTest, OpensWhenDialsAreRefused) {
+  // Neither knows the other's true address, not even as a seed.
+  Stop(a_);
+  Stop(b_);
+  a_ = Start(1, "test", {seeds_[2], seeds_[0]});
+  b_ = Start(1, "test", {seeds_[2], seeds_[1]});
+  auto wrong = members_;
+  wrong[0].doors.peer = wrong[1].doors.peer = FreePeerPort();
+  for (Peer* peer : {a_, b_}) peer->transport->SetCluster(Digest{1, 1}, wrong);
+  EXPECT_TRUE(UntilTunnels(1));
+}
+
+TEST_F(PeerTunnelTest, TheDeathOfTheRelayIsNotThatOfThePeer) {
+  Cut();
+  ASSERT_TRUE(UntilTunnels(1));
+  Stop(r_);
+  ASSERT_TRUE(UntilTunnels(0));
+  EXPECT_EQ(a_->ended[b_->id] + b_->ended[a_->id], 0);
+}
+
+TEST_F(PeerTunnelTest, TheRelayServesOnlyMembersOfItsRegion) {
+  auto far = members_;
+  far[0].region = "far";
+  Cut();
+  for (const auto& members : {far, {members_[0], members_[2]}, {members_[1], members_[2]}}) {
+    ASSERT_TRUE(UntilTunnels(1));
+    r_->transport->SetCluster(Digest{1, 1}, members);
+    Pass(std::chrono::seconds(10));
+    EXPECT_FALSE(a_->Connected(*b_));
+    r_->transport->SetCluster(Digest{1, 1}, members_);
+  }
+}
+
+TEST_F(PeerTunnelTest, TheRelayRefusesAnUnknownTicket) {
+  time_runs_ = false;
+  TestSocket stranger(seeds_[2].peer_port);
+  for (const char byte : EncodePreamble({1, 2})) {
+    ASSERT_EQ(stranger.SendSome({&byte, 1}), 1u);
+    loop_.Step();
+  }
+  EXPECT_TRUE(loop_.Until([&] {
+    stranger.Receive();
+    return stranger.ended();
+  }));
+  EXPECT_EQ(stranger.received, "");
+}
+
+TEST_F(PeerTunnelTest, ASlowHopHoldsUpTheSenderAndLosesNothing) {
+  Cut();
+  ASSERT_TRUE(UntilTunnels(1));
+  time_runs_ = false;
+  ASSERT_TRUE(relay_faults_.Set({About(1, {.delay = std::chrono::milliseconds(10)})}).has_value());
+  constexpr size_t kMessages = 40;
+  for (uint64_t op = 0; op < kMessages; ++op) {
+    a_->transport->Send(
+        b_->id, wire::WriteRequest{.op = op, .key = "k", .record = std::string(100'000, 'v')});
+  }
+  const TunnelRelay& relay = r_->transport->relay();
+  ASSERT_TRUE(loop_.Until([&] { return relay.bytes_relayed() >= TunnelRelay::kBufferBytes; }));
+  for (int i = 0; i < 100; ++i) loop_.Step();
+  EXPECT_LT(relay.bytes_relayed(), 2 * TunnelRelay::kBufferBytes);
+  EXPECT_TRUE(b_->received.empty());
+
+  ASSERT_TRUE(relay_faults_.Set({}).has_value());
+  time_ += std::chrono::milliseconds(20);
+  ASSERT_TRUE(loop_.Until([&] { return b_->received.size() == kMessages; }));
+  for (uint64_t op = 0; op < kMessages; ++op) {
+    EXPECT_EQ(std::get<wire::WriteRequest>(b_->received[op].second).op, op);
+  }
+}
+
+TEST_F(PeerTunnelTest, ACutOfEitherHopStopsIt) {
+  for (FaultTable* table : {&faults_, &relay_faults_}) {
+    Cut();
+    ASSERT_TRUE(UntilTunnels(1));
+    ASSERT_TRUE(table->Set({About(1, {.drop = true}), About(2, {.drop = true})}).has_value());
+    a_->transport->Send(b_->id, wire::ReadRequest{.op = 1, .key = "k"});
+    ASSERT_TRUE(UntilTunnels(0));
+    EXPECT_TRUE(b_->received.empty());
+  }
 }
 
 }  // namespace

@@ -87,7 +87,7 @@ void AddFaultCommands(Verb app) {
   const auto options = std::make_shared<FaultOptions>();
   set.Take("RULES", &options->rules,
            "JSON list of objects: peer (name, or HOST:PORT of its peer port), way (in, out, both), "
-           "drop, lose_per_mille, delay_ms")
+           "drop, tunnel, lose_per_mille, delay_ms")
       .Required();
   set.Take("--clock-offset", &options->clock_offset_ms,
            "Shift the node's wall clock; negative means behind [0]")
