@@ -90,8 +90,8 @@ AdminAnswer FoundCluster(const AdminSubject& subject, const nlohmann::ordered_js
 
 // What is in the fault table, which the subject must have. Setting it takes the place of all
 // before: `rules`, objects with peer (a member's name, or the HOST:PORT of its peer door), way (in,
-// out, or both, which is the default), and drop, tunnel, lose_per_mille, delay_ms; clock_offset_ms and
-// disk_full of the node itself, 0 and false if they are missing.
+// out, or both, which is the default), and drop, tunnel, lose_per_mille, delay_ms;
+// clock_offset_ms and disk_full of the node itself, 0 and false if they are missing.
 AdminAnswer ShowFaults(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer SetFaults(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 

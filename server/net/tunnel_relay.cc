@@ -1,12 +1,12 @@
 #include "server/net/tunnel_relay.h"
 
+#include <uv.h>
+
 #include <algorithm>
 #include <deque>
 #include <string>
 #include <string_view>
 #include <utility>
-
-#include <openssl/rand.h>
 
 #include "base/check.h"
 
@@ -19,7 +19,7 @@ constexpr Duration kReissueAfter = std::chrono::seconds(1);
 
 TunnelTicket DrawTunnelTicket() {
   TunnelTicket ticket;
-  CHECK(RAND_bytes(reinterpret_cast<unsigned char*>(&ticket), sizeof(ticket)) == 1);
+  CHECK(uv_random(nullptr, nullptr, &ticket, sizeof(ticket), 0, nullptr) == 0);
   return ticket;
 }
 
