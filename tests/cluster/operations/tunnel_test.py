@@ -84,7 +84,8 @@ class TunnelTest(unittest.TestCase):
     def test_the_cores_of_a_third_machine_relay(self):
         with Cluster(3, (*FLAGS, "--cores", "2")) as cluster:
             n1, _, n3 = cluster.nodes
-            wait_until(lambda: n1.ctl("status").returncode == OK, "all cores")
+            wait_until(lambda: len(json.loads(n1.ctl("members", "--json").stdout)["members"]) == 6, "all cores to join", every=0.2)
+            self.done(n1.ctl("cluster", "wait"))
             n1.admin("fault.set", rules=[{"peer": name, "drop": True} for name in ("n3", "n3.core2")])
             wait_until(lambda: len(relays(n1)) == 2, "a tunnel to each core")
             wait_for_tunnel(n1, n3)
