@@ -75,7 +75,7 @@ class CollectionsTest(unittest.TestCase):
         others = {node.name: {other.name for side in sides if node not in side for other in side} for side in sides for node in side}
         nodes = [node for side in sides for node in side]
         for node in nodes:
-            self.done(node.ctl("faults", "set", json.dumps([{"peer": name, "drop": True} for name in others[node.name]])))
+            self.done(node.ctl("faults", "set", json.dumps([{"peer": name, "drop": True, "tunnel": False} for name in others[node.name]])))
         for node in nodes:
             harness.wait_until(lambda node=node: self.missed_by(node) == others[node.name], "%s to notice" % node.name)
 

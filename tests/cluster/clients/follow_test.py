@@ -199,7 +199,7 @@ class FollowTest(unittest.TestCase):
         follower = self.follow([n1], "shop")
         rules = {n1: ["n3"], n2: ["n3"], n3: ["n1", "n2"]}
         for node, others in rules.items():
-            said = node.ctl("faults", "set", json.dumps([{"peer": name, "drop": True} for name in others]))
+            said = node.ctl("faults", "set", json.dumps([{"peer": name, "drop": True, "tunnel": False} for name in others]))
             self.assertEqual(said.returncode, 0, said)
         beyond = {}
         for i in range(20):

@@ -80,7 +80,7 @@ class FaultDoorTest(unittest.TestCase):
             n1, n2, n3 = cluster.nodes
             self.assertEqual(n1.put("k", "v", "-w", "3"), OK)
             for node in (n1, n2):
-                self.faults(node, [{"peer": "n3", "drop": True}])
+                self.faults(node, [{"peer": "n3", "drop": True, "tunnel": False}])
             harness.wait_until(lambda: n1.put("k", "w", "-w", "3", "--timeout", "1s") != OK, "n3 to be missed")
             self.assertEqual(n1.put("k", "x"), OK)
             for node in (n1, n2):

@@ -269,7 +269,8 @@ class LargeCollectionsTest(unittest.TestCase):
             def cut(apart):
                 for side, others in (((n1, n2), (n3, n4)), ((n3, n4), (n1, n2))):
                     for node in side:
-                        self.done(node.ctl("faults", "set", json.dumps([{"peer": o.name, "drop": True} for o in others] if apart else [])))
+                        rules = [{"peer": o.name, "drop": True, "tunnel": False} for o in others] if apart else []
+                        self.done(node.ctl("faults", "set", json.dumps(rules)))
                 for node in cluster.nodes:
                     harness.wait_until(lambda node=node: self.reached_by(node) == (2 if apart else 4), "%s to notice" % node.name)
 

@@ -29,7 +29,7 @@ def cut_off(cluster, node):
     """Drops all messages between this node and the others. None: the network is whole again."""
     for each in cluster.nodes:
         silent = [other for other in cluster.nodes if node in (each, other) and other is not each]
-        ended = each.ctl("faults", "set", json.dumps([{"peer": other.name, "drop": True} for other in silent]))
+        ended = each.ctl("faults", "set", json.dumps([{"peer": other.name, "drop": True, "tunnel": False} for other in silent]))
         assert ended.returncode == OK, ended
 
 
