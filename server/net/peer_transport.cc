@@ -71,7 +71,8 @@ class PeerSession final : public Session {
   }
 
   size_t Consume(std::string_view input) override {
-    if (link_ != nullptr && !transport_->IsCut(*link_)) link_->policy.NoteHeard();
+    const bool has_new_bytes = input.size() > unused_bytes_;
+    if (has_new_bytes && link_ != nullptr && !transport_->IsCut(*link_)) link_->policy.NoteHeard();
     size_t used = 0;
     while (!ended_) {
       const size_t payload_max =
@@ -92,6 +93,7 @@ class PeerSession final : public Session {
       transport_->encoder_.AppendRefusal(ok.error(), connection_->out());
       connection_->CloseAfterFlush();
     }
+    unused_bytes_ = input.size() - used;
     return used;
   }
   size_t MessageBytes(std::string_view left) const override { return wire::FrameBytes(left); }
@@ -160,6 +162,7 @@ class PeerSession final : public Session {
   PeerTransport::Target* const dialled_;
   const PeerTransport::Path path_;
   PeerTransport::Link* link_ = nullptr;  // once greeted
+  size_t unused_bytes_ = 0;              // of an incomplete frame, which Consume is offered again
   bool ended_ = false;
 };
 
@@ -387,10 +390,14 @@ Status PeerTransport::Ask(NodeId to, const wire::AdminRequest& request) {
     return Fail(Code::kUnsupported,
                 "it runs an older version, which does not answer admin calls from other nodes");
   }
-  encoder_.AppendAdminRequest(request, link->connection->out());
-  link->connection->EndMessage();
-  link->connection->QueueFlush();
+  QueueCall(*link, request);
   return {};
+}
+
+void PeerTransport::QueueCall(const Link& link, const wire::AdminRequest& request) {
+  encoder_.AppendAdminRequest(request, link.connection->out());
+  link.connection->EndMessage();
+  link.connection->QueueFlush();
 }
 
 void PeerTransport::Answer(NodeId to, const wire::AdminReply& reply) {
@@ -547,6 +554,7 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
   log_.Log(handler_->clock(), fmt::format("up {}", theirs.node_name), LogLevel::kInfo,
            fmt::format("connected with {} ({})", theirs.node_name, theirs.software));
   if (relay != nullptr) {
+    link.offered_tunnel = false;
     ++counters_.tunnels_opened;
     log_.Log(handler_->clock(), fmt::format("tunnel {}", theirs.node_name), LogLevel::kWarning,
              fmt::format("the link with {} is broken, so {} relays its traffic: check the network "
@@ -606,7 +614,8 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
   if (link == nullptr || link->connection != connection) return;
   // A relay can end a tunnel, and a peer that moves to a tunnel closes its old connection.
   const bool peer_ended =
-      connection->closed_by_peer() && link->relay == nullptr && !link->target.JoinsTunnel();
+      connection->closed_by_peer() && link->relay == nullptr && !link->offered_tunnel;
+  link->offered_tunnel = link->target.JoinsTunnel();
   if (link->target.path.is_probe) CancelDial(&link->target);
   link->connection = nullptr;
   link->relay = nullptr;

@@ -209,6 +209,8 @@ class PeerTransport {
     size_t payload_bytes_max = 0;  // of the largest message that it takes
     bool answers_nodes = false;    // takes admin calls of nodes
     bool is_neighbour = false;     // it and this node are members in one region
+    // This node has dialled a tunnel that the peer may adopt, even if the dial fails at this end.
+    bool offered_tunnel = false;
     RoutePolicy policy;
     // Set once hellos are exchanged.
     const Link* relay = nullptr;  // of the connection, if that is a tunnel
@@ -250,6 +252,7 @@ class PeerTransport {
   void NoteQueued(Link* link, const wire::PeerMessage& message, size_t waiting, size_t bytes);
   // `*frame`: the message as it lies encoded in the output of another connection; empty: in none.
   void SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame);
+  void QueueCall(const Link& link, const wire::AdminRequest& request);
   // The part of SendTo and OnMessage that no fault keeps from its work.
   void SendNow(Link* link, const wire::PeerMessage& message, std::string_view* frame);
   void ReceiveNow(Link* link, wire::PeerMessage&& message);

@@ -28,7 +28,9 @@ bool PeerTransport::MayTunnelTo(const Link& link) const {
 
 void PeerTransport::Tell(const Link& link, const TunnelNotice& notice) {
   // The policy repeats a step that had no effect.
-  static_cast<void>(Ask(link.id, EncodeTunnelNotice(notice)));
+  if (link.connection == nullptr || !link.answers_nodes || IsCut(link)) return;
+  // A notice may join a full queue: without its pings, a busy link would seem broken.
+  QueueCall(link, EncodeTunnelNotice(notice));
 }
 
 void PeerTransport::TickTunnels(MonotonicTime now) {
@@ -102,6 +104,7 @@ void PeerTransport::ActAsEnd(const Link& relay, Link* peer, const TunnelNotice& 
   } else if (notice.kind == kJoin) {
     // If the two ends have asked different relays, both take the one with the smaller id.
     if (target.JoinsTunnel() && target.path.relay->id < relay.id) return;
+    peer->offered_tunnel = true;
     Redial(&target, {.relay = &relay, .ticket = notice.ticket}, notice.tls);
   }
 }

@@ -691,6 +691,21 @@ TEST_F(PeerTunnelTest, TheDeathOfTheRelayIsNotThatOfThePeer) {
   EXPECT_EQ(a_->ended[b_->id] + b_->ended[a_->id], 0);
 }
 
+TEST_F(PeerTunnelTest, AnEndWhoseDialFailedDoesNotTakeTheOldConnectionsEndForDeath) {
+  time_runs_ = false;
+  const TunnelNotice join{.kind = TunnelNotice::Kind::kJoin, .peer = b_->id, .ticket = {1, 2}};
+  ASSERT_TRUE(r_->transport->Ask(a_->id, EncodeTunnelNotice(join)).has_value());
+  r_->transport->Send(a_->id, wire::WriteReply{.op = 1});
+  ASSERT_TRUE(loop_.Until([&] { return !a_->received.empty(); }));
+  for (int i = 0; i < 100; ++i) loop_.Step();  // the relay refuses the ticket
+
+  // To a, this looks the same as b's move to the tunnel.
+  const NodeId b = b_->id;
+  Stop(b_);
+  ASSERT_TRUE(loop_.Until([&] { return a_->down[b] == a_->up[b]; }));
+  EXPECT_EQ(a_->ended[b], 0);
+}
+
 TEST_F(PeerTunnelTest, TheRelayServesOnlyMembersOfItsRegion) {
   auto far = members_;
   far[0].region = "far";
