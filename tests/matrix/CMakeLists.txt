@@ -1,7 +1,7 @@
 # The feature matrix: one data set and one verifier across every operation (docs/internals/feature-matrix.md).
 eddy_python_test(matrix_data_set_test SCRIPT data_set_test.py)
-eddy_python_test(matrix_test SCRIPT matrix_test.py ARGS MatrixTest TIMEOUT 900 COST 70)
-eddy_python_test(matrix_regions_test SCRIPT matrix_test.py ARGS RegionsTest TIMEOUT 900 COST 50)
+eddy_python_test(matrix_test SCRIPT matrix_test.py ARGS MatrixTest TIMEOUT 900 COST 70 PROCESSORS 2)
+eddy_python_test(matrix_regions_test SCRIPT matrix_test.py ARGS RegionsTest TIMEOUT 900 COST 50 PROCESSORS 2)
 eddy_python_test(matrix_regions_long_test SCRIPT matrix_test.py ARGS RegionsTest TIMEOUT 1800 COST 200 LONG)
 eddy_python_test(matrix_each_operation_test SCRIPT long_test.py ARGS EachOperationTest TIMEOUT 1800 COST 250 LONG)
 eddy_python_test(matrix_tls_and_cores_test SCRIPT long_test.py ARGS TlsAndCoresTest TIMEOUT 1800 COST 200 LONG)

@@ -39,8 +39,9 @@ function(eddy_test name)
   eddy_add_test(${name} quick $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=*-${apart} ${folder}/)
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
   foreach(suite ${ARG_APART})
-    eddy_add_test(${name}.${suite} extended $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=${suite}.*)
-    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 900 COST 300 ENVIRONMENT RC_PARAMS=seed=1)
+    # Long computations yield the CPU to tests with real processes, which have deadlines.
+    eddy_add_test(${name}.${suite} extended nice $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=${suite}.*)
+    set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 1800 COST 300 ENVIRONMENT RC_PARAMS=seed=1)
   endforeach()
 endfunction()
 

@@ -12,8 +12,8 @@ eddy_python_test(log_model_test SCRIPT log_model_test.py)
 # Both builds must be of the same sources: `./dev test --extended` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The simulator runs seeds on every core. Machines with several cores begin at seed 1601.
-  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..30 PROCESSORS 2)
-  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1630 PROCESSORS 2)
+  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..30 TIMEOUT 900 COST 100 PROCESSORS 2)
+  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1630 TIMEOUT 900 COST 100 PROCESSORS 2)
   foreach(mode linearizable log)
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
   endforeach()

@@ -10,7 +10,7 @@ THEIRS = os.path.join(os.environ["EDDY_ROOT"], "build", "clang", "bin", "eddy-si
 
 
 def run(program, seeds, modes):
-    done = subprocess.run([program, "--seeds", seeds, *modes, "--json"], check=True, stdout=subprocess.PIPE, text=True)
+    done = subprocess.run(["nice", program, "--seeds", seeds, *modes, "--json"], check=True, stdout=subprocess.PIPE, text=True)
     return json.loads(done.stdout)
 
 
