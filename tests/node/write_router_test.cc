@@ -260,7 +260,7 @@ TEST_F(LinearizableRouting, PassesOnTheSecondUnknownOutcome) {
 }
 
 // The second try may arrive last, and must not run again.
-TEST_F(LinearizableRouting, LeavesTheKeyTheOutcomeOfACommandWhoseResendWasLost) {
+TEST_F(LinearizableRouting, RaisesTheKeysFloorAboveACommandWhoseResendWasLost) {
   bench_.Submit(Push("a"));
   const wire::CommandId command = SentTo(0).at(0).command;
   bench_.PeerDown(replicas_[0]);
@@ -268,7 +268,9 @@ TEST_F(LinearizableRouting, LeavesTheKeyTheOutcomeOfACommandWhoseResendWasLost) 
   bench_.PeerDown(replicas_[1]);
   Confirm(2, SentTo(2).at(0));
   bench_.Submit(Push("b"));
-  EXPECT_NE(SentTo(2).at(0).command.id.client, command.id.client);
+  const wire::CommandId next = SentTo(2).at(0).command;
+  EXPECT_EQ(next.id.client, command.id.client);
+  EXPECT_GT(next.done_below, command.id.sequence);
 }
 
 // A write in a round that another node has outbid would have an unknown outcome.
