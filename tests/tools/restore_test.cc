@@ -265,10 +265,13 @@ TEST_F(LeasedRestoreTest, AnIncompleteKeyInABackupIsNotRestored) {
   BackupRecord saved = Head();
   saved.record = std::exchange(own_, Record());
 
-  Restore restore = Make();
-  restore.Take(std::move(saved));
-  restore.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(restore.counts().expired, 1u);
+  for (const int minutes : {0, 2}) {
+    now_ += std::chrono::minutes(minutes);
+    Restore restore = Make();
+    restore.Take(saved);
+    restore.Take(PartOfLargeSet(1, "a", false));
+    EXPECT_EQ(restore.counts().refused, 1u);
+  }
   EXPECT_TRUE(own_.empty());
 }
 
@@ -332,13 +335,50 @@ TEST_F(LeasedRestoreTest, TheLeaseArrivesBeforeEveryPartOfTheOwnRecord) {
   EXPECT_EQ(unleased_parts_, 0);
 }
 
-TEST_F(LeasedRestoreTest, AnAbandonedLeaseDoesNotUndoALaterDelete) {
+TEST_F(LeasedRestoreTest, AnUnfinishedKeyIsRestoredAfterANodeHasRemovedItsRemains) {
   Make({.deadline = std::chrono::hours(1)}).Take(Head());
   now_ += std::chrono::minutes(2);
   WriteAsClient();
   own_ = *Record::FromParts(own_.context(), {});
+  EXPECT_EQ(RestoreWholeKey().back, 1u);
+  EXPECT_FALSE(HoldsLease(own_));
+
+  own_ = *Record::FromParts(own_.context(), {});
   EXPECT_EQ(RestoreWholeKey().deleted, 1u);
-  EXPECT_FALSE(ExistsAt(now_));
+}
+
+TEST(Restore, AnOverwriteDeletesNoMoreAfterADeletedKeyCouldNotBeWritten) {
+  int deletes = 0;
+  bool is_live = true;
+  const auto serve = [&](const wire::ClientRequest& request, Restore::Done done) {
+    wire::ClientReply reply;
+    if (std::holds_alternative<wire::EditAction>(request.action)) {
+      ++deletes;
+      is_live = false;
+    } else if (request.IsWrite()) {
+      if (request.key == "k") reply.error = Error{Code::kUnavailable, "nothing written: full"};
+    } else if (is_live) {
+      reply.context = wire::EncodeContextToken(types::ContextOfLevels(1), "b", "k");
+      reply.siblings.emplace_back().left_out_bytes = UINT32_MAX;
+    }
+    done(std::move(reply));
+  };
+  std::vector<std::string> errors;
+  Restore restore({.now = [] { return WallTime(std::chrono::hours(1)); },
+                   .overwrite = true,
+                   .command = "again"},
+                  serve,
+                  [&](const std::string&, const Error& error) { errors.push_back(error.text); });
+  for (const uint64_t token : {1u, 2u}) {
+    is_live = true;
+    restore.Take(PartOfLargeSet(token, "", true));
+    restore.Take(PartOfLargeSet(token, "a", false));
+  }
+  EXPECT_EQ(deletes, 1);
+  ASSERT_EQ(errors.size(), 2u);
+  EXPECT_TRUE(errors[0].starts_with("the key was deleted"));
+  EXPECT_TRUE(errors[0].ends_with("be written: full. To get that value back: again"));
+  EXPECT_TRUE(errors[1].starts_with("the key is unchanged"));
 }
 
 TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {

@@ -1,6 +1,7 @@
 #include "tools/backup/restore.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
+#include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tools/backup/record_parts.h"
@@ -43,13 +45,10 @@ uint64_t UndeleteOf(const Record& saved, const lattice::CausalContext& there) {
   return is_of_saved ? undelete : 0;
 }
 
-// Whether a restore has stopped since the backup, and nobody has written to the key after that.
+// Whether a restore has stopped since the backup. Later writes do not count, because a node's
+// cleanup of the expired remains looks like a client that has recreated and deleted the key.
 bool IsLeftByRestore(const Record& saved, const lattice::CausalContext& there) {
-  lattice::CausalContext written = saved.context();
-  if (const uint64_t undelete = UndeleteOf(saved, there); undelete > 0) {
-    written = UndeletedRecord(saved, undelete).context();
-  }
-  return IsRestoreUnfinished(there) && !IsChangedSince(std::move(written), there) &&
+  return IsRestoreUnfinished(there) &&
          wire::RestoreLeaseEnd(there) > wire::RestoreLeaseEnd(saved.context());
 }
 
@@ -63,6 +62,37 @@ Error RestoreWasCutShort() {
   return {Code::kTimeout,
           "an unfinished restore of the key cannot be continued: restore again in two minutes, "
           "when its remains have expired"};
+}
+
+Error IncompleteInBackup() {
+  return {Code::kInvalidArgument,
+          "the key is incomplete in this backup, which was made during an unfinished restore of "
+          "it: restore it from another backup with --backup"};
+}
+
+Error DeletedAndNotWritten(const Error& cause, const std::string& command) {
+  constexpr std::string_view kNothingWritten = "nothing written: ";
+  const size_t begin = cause.text.starts_with(kNothingWritten) ? kNothingWritten.size() : 0;
+  return {cause.code, "the key was deleted, and the backup's value could not be written: " +
+                          cause.text.substr(begin) + ". To get that value back: " + command};
+}
+
+// Another key with the same replicas.
+std::string ProbeKeyFor(std::string_view bucket, std::string_view key) {
+  const auto slot = ring::SlotOf(ring::TokenOf(bucket, key));
+  for (uint64_t number = 0;; ++number) {
+    std::string probe = "eddy-restore-probe-" + std::to_string(number);
+    if (probe != key && ring::SlotOf(ring::TokenOf(bucket, probe)) == slot) return probe;
+  }
+}
+
+// A value, which needs disk space, and its delete, in the order in which Restore::SendParts takes
+// them. The value has expired, so that no client reads it.
+std::vector<std::string> ProbeWrites(WallTime now) {
+  const Sibling expired{.dot = {}, .timestamp = {}, .expires_at = now - std::chrono::minutes(1)};
+  const Record value = ReturnedRecord({}, {expired}, now);
+  return {storage::EncodeRecord(*Record::FromParts(value.context(), {})),
+          storage::EncodeRecord(value)};
 }
 
 // What the cluster holds of a key, as far as the reply shows it.
@@ -106,10 +136,6 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
   const WallTime now = Now();
   const Record& record = work.record;
   if (types::HasParts(record)) {
-    // A backup made during a restore has a part of the key, which expires with that lease.
-    if (wire::IsBeingRestored(record.context(), now) && IsRestoreUnfinished(record.context())) {
-      return std::nullopt;
-    }
     const bool lives = TypeShown(record, now) != Type::kNone ||
                        (work.chunks_follow && types::ChunkedKey::ShowsChunks(record, now));
     return lives ? std::optional(record) : std::nullopt;
@@ -169,6 +195,10 @@ void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   work->record = std::move(record);
   work->is_tombstone = work->record.IsTombstone();
   if (work->is_tombstone) return Write(work, std::nullopt);
+  if (HoldsLease(work->record)) {
+    // A failure in the dry run would keep an overwrite from all other keys.
+    return options_.dry_run ? Skip(work, std::nullopt) : Refuse(work, IncompleteInBackup());
+  }
   auto live = LivePartOf(*work);
   // In a table, only the marks of absent items expire.
   work->is_expired = !live && !work->rules.is_item;
@@ -210,6 +240,16 @@ bool Restore::IsExposedInParts(const Work& work) const {
 bool Restore::NeedsLease(const Work& work) const {
   // A live key must not expire if the restore stops. A lease that exists has to be released.
   return IsExposedInParts(work) && !work.before && (!options_.has_old_members || work.is_resumed);
+}
+
+bool Restore::MayLackData(const Work& work, const Found& found) const {
+  const ring::BucketLoss* const loss = ring::FindLoss(options_.lost.losses, work.bucket);
+  if (work.rules.is_item || loss == nullptr ||
+      !loss->Contains(ring::TokenOf(work.bucket, work.client_key))) {
+    return false;
+  }
+  // It may have lost chunks, or a client has found it absent and created it again.
+  return found.is_large || (work.rules.linearizable && !HasSeenAllOf(found.context, work.record));
 }
 
 std::string Restore::WordsOfRead(const Work& work, std::string_view command) const {
@@ -268,6 +308,7 @@ void Restore::Look(const WorkPointer& work) {
       if (!is_unreadable || options_.overwrite) return Refuse(work, found.error());
       return Write(work, work->rules.is_item ? KeyOutcome::kUnchecked : KeyOutcome::kRestored);
     }
+    work->may_lack_data = MayLackData(*work, *found);
     const bool is_large = work->large || found->is_large;
     if (!is_large && found->record) return Compare(work, *found->record);
     work->there = found->context;
@@ -381,14 +422,41 @@ void Restore::Clear(const WorkPointer& work) {
   if (options_.dry_run || options_.equal_collections.contains(work->key)) {
     return Skip(work, KeyOutcome::kNewer);
   }
-  if (std::exchange(work->is_cleared, true)) return Refuse(work, WrittenDuringRestore());
+  if (work->is_cleared) return Refuse(work, WrittenDuringRestore());
   // It would take the delete, and refuse the value.
   if (options_.buckets_now.Closed(work->bucket)) {
     return Refuse(work, {Code::kInvalidArgument, "its bucket is closed: set closed=false first"});
   }
+  // So would a full disk.
+  const auto probe = std::make_shared<Work>();
+  probe->bucket = work->bucket;
+  probe->client_key = ProbeKeyFor(work->bucket, work->client_key);
+  SendParts(probe, {}, ProbeWrites(Now()), [this, work, probe] {
+    if (!probe->error) return Delete(work);
+    const Error& error = *probe->error;
+    Refuse(work,
+           {error.code == Code::kUnknownOutcome ? Code::kUnavailable : error.code,
+            "the key is unchanged, because a test write to its replicas failed: " + error.text});
+  });
+}
+
+void Restore::Delete(const WorkPointer& work) {
+  if (!may_clear_) {
+    return Refuse(
+        work, {Code::kUnavailable,
+               "the key is unchanged, because another key was deleted and could not be written"});
+  }
   Ask(*work, wire::EditAction{PackWords(std::vector<std::string_view>{"DEL"})},
       [this, work](const wire::ClientReply& reply) {
-        reply.error ? Refuse(work, *reply.error) : Look(work);
+        work->is_cleared = !reply.error;
+        if (!reply.error) return Look(work);
+        Error error = *reply.error;
+        if (error.code == Code::kUnknownOutcome) {
+          may_clear_ = false;
+          error.text = "the key may have been deleted: " + error.text +
+                       ". To get the backup's value: " + options_.command;
+        }
+        Refuse(work, std::move(error));
       });
 }
 
@@ -533,6 +601,7 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
   window_.Remove(bytes);
   // Also before the key is counted, since the restore may be interrupted before that.
   if (work->error && (!first_failed_ || work->key < *first_failed_)) first_failed_ = work->key;
+  if (work->error && work->is_cleared) may_clear_ = false;
   if (is_last) Count(*work);
 }
 
@@ -555,7 +624,8 @@ void Restore::Count(const Work& work) {
         code == Code::kInvalidArgument || code == Code::kTooLarge || code == Code::kConflict;
     counts_.refused += refused ? 1 : 0;
     failures_in_row_ = refused ? 0 : failures_in_row_ + 1;
-    return failed_(work.key, *work.error);
+    return failed_(work.key, work.is_cleared ? DeletedAndNotWritten(*work.error, options_.command)
+                                             : *work.error);
   }
   if (work.is_expired || (work.large && !work.has_elements)) {
     // An overwrite must not delete the live key for it.
@@ -571,6 +641,10 @@ void Restore::Count(const Work& work) {
   if (is_equal && options_.dry_run) equal_collections_.insert(work.key);
   const KeyOutcome outcome = is_equal ? KeyOutcome::kEqual : *work.outcome;
   account_.Add(outcome, name);
+  const bool is_refilled = work.large && work.chunks == Chunks::kSent;
+  if (outcome == KeyOutcome::kNewer && work.may_lack_data && !is_refilled) {
+    unfilled_[work.bucket].Add(outcome, name);
+  }
   ++(outcome == KeyOutcome::kNewer     ? counts_.newer
      : outcome == KeyOutcome::kDeleted ? counts_.deleted
      : work.rules.is_item              ? counts_.items

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -54,6 +55,7 @@ struct RestoreOptions {
   // The cluster's bucket for one of the backup's; none: the same.
   std::function<std::string(std::string_view bucket)> bucket_for = {};
   std::function<std::string(const std::string& key)> name_of = {};  // for examples
+  std::string command = {};  // that repeats this restore, for messages
   size_t part_bytes_max = wire::kRestoreRecordBytesMax;
   // After so many records in a row that could not be stored for want of a cluster, no more are
   // taken.
@@ -73,6 +75,9 @@ struct RestoreCounts {
   uint64_t failed = 0;      // not stored for sure, or not all of it; again is no harm
   uint64_t refused = 0;     // of those, keys for which another attempt would fail as well
 };
+
+// By bucket, the newer keys that may have lost data of the backup, and were not refilled.
+using UnfilledKeys = std::map<std::string, KeyAccount>;
 
 class Restore {
  public:
@@ -94,6 +99,7 @@ class Restore {
   bool gave_up() const { return failures_in_row_ >= options_.failures_in_row_max; }
   const RestoreCounts& counts() const { return counts_; }
   const KeyAccount& account() const { return account_; }
+  const UnfilledKeys& unfilled() const { return unfilled_; }
   // Of a dry run, by encoded key.
   const std::set<std::string>& equal_collections() const { return equal_collections_; }
   // The least key that failed.
@@ -138,9 +144,10 @@ class Restore {
     lattice::CausalContext there = {};        // of the cluster's record, if either side is large
     std::string condition = {};               // for the own record, and a live key's chunks
     std::optional<RestoreLease> lease = {};
-    bool is_resumed = false;  // that lease was taken over
-    bool is_cleared = false;  // this restore has deleted the cluster's value
-    bool read_back = false;   // only a read can tell whether the key came back
+    bool is_resumed = false;     // that lease was taken over
+    bool is_cleared = false;     // this restore has deleted the cluster's value
+    bool read_back = false;      // only a read can tell whether the key came back
+    bool may_lack_data = false;  // a loss may be why the cluster's value differs
 
     bool WasEqual() const { return before && before->Matches(saved); }
   };
@@ -159,6 +166,7 @@ class Restore {
   // Whether clients could see or change a part of a linearizable value.
   bool IsExposedInParts(const Work& work) const;
   bool NeedsLease(const Work& work) const;
+  bool MayLackData(const Work& work, const Found& found) const;
   // For GetAction::words; `command` may be empty.
   std::string WordsOfRead(const Work& work, std::string_view command) const;
   void Read(const WorkPointer& work, Detail detail, TakeFound take);
@@ -171,7 +179,9 @@ class Restore {
   void CompareLinearizable(const WorkPointer& work, const lattice::CausalContext& there);
   // Completes a key whose lease an interrupted restore has left.
   void Resume(const WorkPointer& work);
+  // Deletes the cluster's value if its replicas accept writes, and looks again.
   void Clear(const WorkPointer& work);
+  void Delete(const WorkPointer& work);
   void Undelete(const WorkPointer& work, const lattice::CausalContext& there);
 
   // The decisions: the key's own record and its chunks are sent, or nothing is.
@@ -200,6 +210,8 @@ class Restore {
   RestoreCounts counts_;
   KeyAccount account_;
   std::set<std::string> equal_collections_;
+  UnfilledKeys unfilled_;
+  bool may_clear_ = true;  // until a cleared key fails
   uint64_t failures_in_row_ = 0;
   std::optional<std::string> first_failed_;
 };

@@ -50,6 +50,12 @@ bool IsRestoreUnfinished(const lattice::CausalContext& there) {
   });
 }
 
+bool HoldsLease(const lattice::Record& own) {
+  return std::ranges::any_of(own.siblings(), [](const lattice::Sibling& sibling) {
+    return IsLeaseExpiryActor(sibling.dot.actor) && sibling.dot.counter < kReleasedCounter;
+  });
+}
+
 bool WasLeasedFor(const lattice::Record& own, const lattice::CausalContext& there) {
   const uint64_t last = there.LastOf(LeaseExpiryActorOf(own)).last;
   return IsRestoreUnfinished(there) ? last == there.LastOf(wire::kRestoreLeaseActor).last

@@ -22,6 +22,8 @@ namespace eddy::tools {
 
 // Whether the key's last lease, which may have ended, is for a value that was never completed.
 bool IsRestoreUnfinished(const lattice::CausalContext& there);
+// Whether `own` still has a lease in place of its expiry, and so may lack chunks.
+bool HoldsLease(const lattice::Record& own);
 // Whether the key's last lease is for the value whose own record is `own`.
 bool WasLeasedFor(const lattice::Record& own, const lattice::CausalContext& there);
 // Whether the key's own record has seen a write that is neither in `saved` nor made by a restore.

@@ -153,6 +153,8 @@ ExitCode ExportTable(const GlobalOptions& global, const TableExportOptions& opti
   if (!read || !written) {
     writer.Discard();
     Error error = read ? written.error() : read.error();
+    // The scan is well formed, so it was refused for the table's state, such as a loss.
+    if (!read && error.code == Code::kInvalidArgument) error.code = Code::kConflict;
     error.text = "nothing was exported: " + error.text;
     const ExitCode code = Interrupted() ? ExitCode::kInterrupted : ExitCodeOf(error.code);
     return read ? output.FailOutsideCluster(error, code) : output.Fail(error, code);

@@ -7,7 +7,7 @@ import shutil
 import unittest
 
 import harness
-from harness import OK, UNHEALTHY, RespError
+from harness import OK, REFUSED, UNHEALTHY, RespError
 
 PARTIAL = 7
 LOST = "was lost with all its replicas"
@@ -126,6 +126,11 @@ class LostPartitionsTest(unittest.TestCase):
         (before_loss,) = re.findall(r"from before the loss: .*? --backup (\S+)",
                                     self.said("backup", "restore", self.backups, "--bucket", f"redis:{LOGGED}"))
         self.assert_lost("GET", "invoice")
+
+        self.ctl("table", "export", "orders", os.path.join(self.cluster.folder, "export"), code=REFUSED)
+        self.ctl("cluster", "accept-loss", "redis:99x", "--yes", code=REFUSED)
+        self.assertIn("or restore the lost data",
+                      self.said("backup", "restore", self.backups, "--backup", before_loss, "--table", "orders", "--as", "copy"))
 
         # One node's copy is too little to reopen the database, so the next restore finds the large list in a lost bucket.
         partial = json.loads(self.ctl("backup", "restore", copy, "--bucket", f"redis:{LOGGED}", "--json", code=PARTIAL))

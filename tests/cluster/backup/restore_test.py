@@ -264,6 +264,32 @@ class UndeleteTest(RestoreCase):
                              [LARGE - 1, 1, b"text"])
 
 
+class FullDiskTest(RestoreCase):
+    def test_an_overwrite_deletes_nothing_that_it_cannot_write(self):
+        node = self.enterContext(Cluster(1, ("--enable-fault-injection",))).nodes[0]
+        done(node.ctl("bucket", "set", "redis:1", "consistency=linearizable", "log=true"))
+        done(node.ctl("bucket", "set", "redis:2", "consistency=linearizable", "log=false"))
+        clients = [self.enterContext(node.resp()) for _ in range(3)]
+        for database, redis in enumerate(clients):
+            redis.ask("SELECT", database)
+            redis.ask("RPUSH", "list", *MEMBERS)
+        done(node.ctl("backup", "create", self.folder))
+
+        def ask_all(*command):
+            return [redis.ask(*command) for redis in clients]
+
+        ask_all("RPUSH", "list", "newer")
+        self.assertEqual(self.restore(node, "--overwrite", "--yes")["back"], 3)
+        self.assertEqual((ask_all("KEYS", "*"), ask_all("DBSIZE")), ([[b"list"]] * 3, [1] * 3))
+
+        ask_all("RPUSH", "list", "newer")
+        done(node.ctl("faults", "set", "[]", "--disk-full"))
+        harness.wait_until(lambda: "refuses writes other than deletes" in node.log(), "the full disk")
+        said = self.restore(node, "--overwrite", "--yes", code=PARTIAL)["said"]
+        self.assertEqual(said.count("the key is unchanged, because a test write"), 3, said)
+        self.assertEqual(ask_all("LLEN", "list"), [LARGE + 1] * 3)
+
+
 class DroppedBucketTest(RestoreCase):
     def test_deleting_an_expired_collection_empties_its_chunks(self):
         with Cluster(1) as cluster, cluster.nodes[0].resp() as redis:

@@ -117,6 +117,32 @@ class RotTest(unittest.TestCase):
         with harness.Cluster(1) as cluster:
             self.assert_reports_loss(cluster.nodes[0], "default", "all buckets without properties of their own")
 
+    def test_a_restore_keeps_the_loss_mark_while_a_collection_lacks_elements(self):
+        cluster = self.enterContext(harness.Cluster(1, environment={"EDDY_BOOTSTRAP_DATABASES": "linearizable"}))
+        node, backups = cluster.nodes[0], os.path.join(cluster.folder, "backups")
+        elements = [os.urandom(100) for _ in range(KEYS)]
+        with node.resp() as client:
+            client.ask("SELECT", 1)
+            client.ask("RPUSH", "list", *elements)
+        self.assertEqual(node.ctl("backup", "create", backups).returncode, harness.OK)
+        self.assertEqual(node.stop(), harness.STOPPED)
+        for table in pathlib.Path(node.directory).glob("*.sst"):
+            if (offset := table.read_bytes().find(elements[KEYS // 2][20:60])) >= 0:
+                flip(table, offset)
+        pathlib.Path(node.directory, "SALVAGE").touch()
+        node.restart()
+        harness.wait_until(lambda: node.counter("now_lost_buckets") > 0, "the mark", MEND_SECONDS)
+
+        ended = node.ctl("backup", "restore", backups)
+        self.assertEqual(ended.returncode, harness.PARTIAL, ended)
+        self.assertRegex(ended.stderr.decode(), "May lack data of the backup: 'list'.*\n.*--overwrite.*\n.*accept-loss redis:1")
+        self.assertEqual(node.ctl("status").returncode, harness.UNHEALTHY)
+        self.assertEqual(node.ctl("backup", "restore", backups, "--bucket", "redis:1", "--overwrite", "--yes").returncode, harness.OK)
+        self.assertEqual(node.ctl("status").returncode, harness.OK)
+        with node.resp() as client:
+            client.ask("SELECT", 1)
+            self.assertEqual(client.ask("LRANGE", "list", 0, -1), elements)
+
     def test_a_bad_block_in_a_bucket_with_one_replica_is_a_loss(self):
         with harness.Cluster(2) as cluster:
             self.assertEqual(cluster.nodes[0].ctl("bucket", "create", "single", "n=1").returncode, harness.OK)

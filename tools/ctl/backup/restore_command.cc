@@ -120,6 +120,7 @@ class RestoreWork {
     if (!terms) return std::unexpected(terms.error());
     options.now = [clock = terms->clock] { return clock.Now(); };
     options.buckets_now = terms->buckets;
+    options.command = source_.Again().Text();
     return RestorePass(output_, flags_, *plan_, &source_, from_)
         .Run(client_.get(), std::move(options));
   }
@@ -153,7 +154,7 @@ class RestoreWork {
   ExitCode Complete(RestoredKeys keys) {
     RestoreCompletion completion;
     if (keys.complete && keys.counts.failed == 0 && !source_.LacksMachines(plan_->buckets_then())) {
-      auto losses = plan_->ReopenLostBuckets(keys.withheld > 0);
+      auto losses = plan_->ReopenLostBuckets(keys.withheld > 0, keys.unfilled);
       if (!losses) return output_.Fail(losses.error(), ExitCode::kPartial);
       completion.losses = *std::move(losses);
     }

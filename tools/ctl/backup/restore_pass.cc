@@ -60,6 +60,7 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
   progress_.Hide();
   keys_.counts = restore.counts();
   keys_.account = restore.account();
+  keys_.unfilled = restore.unfilled();
   keys_.equal_collections = restore.equal_collections();
   if (const auto& failed = restore.first_failed()) {
     keys_.continue_from = storage::TokenOfKey(*failed);

@@ -21,6 +21,7 @@ struct RestoredKeys {
   bool complete = false;  // every record was taken
   RestoreCounts counts;
   KeyAccount account;
+  UnfilledKeys unfilled;
   uint64_t withheld = 0;                    // because of their regions
   uint64_t refused_items = 0;               // of tables that are not restored
   std::set<std::string> equal_collections;  // found by a dry run

@@ -42,6 +42,7 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
     if (Status known = source_.CheckBucket(backup_settings_); !known) return known;
   }
   if (!flags_.table.empty()) {
+    if (Status checked = CheckCopyIsNotLost(); !checked) return checked;
     // One table needs no other setting than its parent bucket's.
     scope.bucket = tables_->tables().begin()->second.parent;
     scope.none = scope.bucket.empty();
@@ -53,6 +54,28 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
   if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
   tables_->Plan(cluster_.current(), cluster_.plan());
   return {};
+}
+
+// No backup would cover the new table, so no restore could reopen its bucket.
+Status RestorePlan::CheckCopyIsNotLost() const {
+  const auto& [name, table] = *tables_->tables().begin();
+  const std::string parent(ListedParent(table.parent));
+  if (name == flags_.table || !lost_.Contains(parent) ||
+      TablesIn(cluster_.current()).contains(name)) {
+    return {};
+  }
+  return Fail(
+      Code::kConflict,
+      fmt::format(
+          "nothing was restored: table {} would be in bucket {}, which has lost data. "
+          "First accept the loss with 'eddyctl cluster accept-loss', or restore the lost data: {}",
+          name, Quoted(parent),
+          source_.Again()
+              .Without("--table")
+              .Without("--as")
+              .Without("--overwrite")
+              .Without("--over-deletes")
+              .Text()));
 }
 
 std::optional<ExitCode> RestorePlan::Explain() const {
@@ -114,7 +137,8 @@ std::optional<ExitCode> RestorePlan::ApplyBeforeKeys() {
   return std::nullopt;
 }
 
-Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys) const {
+Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys,
+                                                      const UnfilledKeys& unfilled) const {
   const bool is_one_table = !flags_.table.empty();
   if (lost_.losses.empty() || (is_one_table && tables_->tables().empty())) return RestoredLosses();
   const std::string_view bucket = is_one_table
@@ -123,6 +147,7 @@ Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys) co
   RestoredLosses losses =
       JudgeRestoredLosses({.cluster = cluster_.current(),
                            .backup = backup_settings_,
+                           .unfilled = unfilled,
                            .bucket = std::string(bucket),
                            .is_one_table = is_one_table,
                            .tables = tables_->Names(),

@@ -34,8 +34,9 @@ class RestorePlan {
   std::optional<ExitCode> AskConsent(const std::vector<std::string>& losses) const;
   std::optional<ExitCode> ApplyBeforeKeys();
 
-  // Requires that all keys of the lost partitions are restored, except for withheld ones.
-  [[nodiscard]] Result<RestoredLosses> ReopenLostBuckets(bool has_withheld_keys) const;
+  // Requires that all keys of the lost partitions are restored, except for withheld and unfilled ones.
+  [[nodiscard]] Result<RestoredLosses> ReopenLostBuckets(bool has_withheld_keys,
+                                                         const UnfilledKeys& unfilled) const;
   // Unless the keys are complete, these only say what is left to do.
   [[nodiscard]] Status RebuildIndexes(bool are_keys_complete);
   [[nodiscard]] Status ApplyAfterKeys(bool are_keys_complete);
@@ -49,6 +50,7 @@ class RestorePlan {
  private:
   static std::string BucketInWords(const std::string& bucket);
   std::string RegionsInBackup(const std::string& bucket) const;
+  Status CheckCopyIsNotLost() const;
   std::string KeysOnly() const;
   void SayList(std::string_view heading, const std::vector<std::string>& lines) const;
   std::optional<ExitCode> SayTables() const;

@@ -11,8 +11,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/text.h"
 #include "server/insight/cluster_verdict.h"
-#include "tools/ctl/command_again.h"
 #include "tools/ctl/interrupt.h"
 
 namespace eddy::tools {
@@ -26,17 +26,19 @@ RestoreReport::RestoreReport(const RestoreFlags& flags, const RestoreSource& sou
       keys_(keys),
       completion_(completion),
       account_(keys.account) {
-  const auto with = [&](const char* flag) {
-    return source_.Again().Without("--continue-from").With(flag);
-  };
-  CommandAgain overwrite = with("--overwrite");
-  // Without a terminal nobody could answer its question.
-  if (isatty(STDIN_FILENO) == 0) overwrite.With("--yes");
-  account_.SetCommand(KeyOutcome::kNewer, overwrite.Text());
-  account_.SetCommand(KeyOutcome::kDeleted, with("--over-deletes").Text());
+  account_.SetCommand(KeyOutcome::kNewer, OverwriteCommand().Text());
+  account_.SetCommand(KeyOutcome::kDeleted,
+                      source_.Again().Without("--continue-from").With("--over-deletes").Text());
   if (!keys.continue_from) return;
   token_ = fmt::format("{:016x}", *keys.continue_from);
   account_.SetCommand(KeyOutcome::kFailed, source_.Again().With("--continue-from", *token_).Text());
+}
+
+CommandAgain RestoreReport::OverwriteCommand() const {
+  CommandAgain overwrite = source_.Again().Without("--continue-from").With("--overwrite");
+  // Without a terminal nobody could answer its question.
+  if (isatty(STDIN_FILENO) == 0) overwrite.With("--yes");
+  return overwrite;
 }
 
 ExitCode RestoreReport::Print(const Output& output) const {
@@ -84,6 +86,9 @@ void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) 
                                    {"complete", keys_.complete},
                                    {"elapsed_ms", ms},
                                    {"exit_code", static_cast<int>(code)}};
+  for (const auto& [bucket, keys] : keys_.unfilled) {
+    object["may_lack_data"].push_back(keys.Examples(KeyOutcome::kNewer));
+  }
   if (token_) object["continue_from"] = *token_;
   if (!completion_.settings) object["settings_error"] = completion_.settings.error().text;
   if (!completion_.indexes) object["indexes_error"] = completion_.indexes.error().text;
@@ -131,6 +136,12 @@ void RestoreReport::PrintLosses(const Output& output) const {
   }
   if (completion_.losses.still_lost.empty()) return;
   for (const std::string& reason : completion_.losses.reasons) output.Aside(reason);
+  for (const auto& [bucket, keys] : keys_.unfilled) {
+    output.Aside("May lack data of the backup: " + keys.Examples(KeyOutcome::kNewer));
+    output.Aside("To replace them, and all other newer values of their bucket: " +
+                 OverwriteCommand().With("--bucket", bucket).Text());
+    output.Aside("To keep them as they are: eddyctl cluster accept-loss " + ShellQuoted(bucket));
+  }
   if (!source_.last_before_loss().empty()) {
     output.Aside("To restore the last backup from before the loss: " +
                  CommandAgain(flags_.verb).With("--backup", source_.last_before_loss()).Text());

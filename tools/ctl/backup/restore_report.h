@@ -11,6 +11,7 @@
 #include "tools/ctl/backup/restore_plan.h"
 #include "tools/ctl/backup/restore_source.h"
 #include "tools/ctl/backup/restored_losses.h"
+#include "tools/ctl/command_again.h"
 
 namespace eddy::tools {
 
@@ -34,6 +35,7 @@ class RestoreReport {
   void PrintJson(const Output& output, ExitCode code, uint64_t ms) const;
   void PrintText(const Output& output, uint64_t ms) const;
   void PrintLosses(const Output& output) const;
+  CommandAgain OverwriteCommand() const;
   std::string SayCounts() const;
 
   const RestoreFlags& flags_;

@@ -29,6 +29,12 @@ RestoredLosses JudgeRestoredLosses(const RestoredScope& scope) {
     if (tables_left_out.contains(name)) {
       return "this restore does not cover " + Listed(tables_left_out.at(name));
     }
+    const auto is_under_mark = [&](const auto& keys) {
+      return keys.first == name || (name.empty() && !lost.losses.contains(keys.first));
+    };
+    if (std::ranges::any_of(scope.unfilled, is_under_mark)) {
+      return "some keys may lack data of the backup";
+    }
     if (name == kBuiltInParent) return "";
     if (scope.withholding != nullptr && scope.withholding->Withholds(name)) {
       return "the backup restricts the keys to other regions";

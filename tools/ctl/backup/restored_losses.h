@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/backup/restore.h"
 #include "tools/backup/restore_settings.h"
 
 namespace eddy::tools {
@@ -12,6 +13,7 @@ namespace eddy::tools {
 struct RestoredScope {
   const SettingValues& cluster;  // before the restore
   const SettingValues& backup;
+  const UnfilledKeys& unfilled;
   std::string bucket;  // empty: all; for one table, its listed parent
   bool is_one_table = false;
   std::vector<std::string> tables;            // that were restored, by their names in the cluster

@@ -12,6 +12,7 @@
 #include "server/insight/cluster_verdict.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/data/occupied_buckets.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
 
@@ -40,6 +41,15 @@ Status CheckNamesAreLost(const GlobalOptions& global, const insight::LostBuckets
     if (name.empty() || !lost.Contains(name)) {
       return Fail(Code::kConflict,
                   fmt::format("nothing was changed: bucket {} is not lost", Quoted(name)));
+    }
+    // The mark for all unlisted buckets also matches a mistyped name. If that mark refuses
+    // requests, even a bucket without keys needs reopening.
+    if (!lost.losses.contains(name) && !lost.Of(name).refuses &&
+        WasNeverWritten(global, name).value_or(false)) {
+      return Fail(Code::kConflict,
+                  fmt::format("nothing was changed: bucket {} does not exist, or has no keys left. "
+                              "Check the name, or pass --all",
+                              Quoted(name)));
     }
   }
   return {};
