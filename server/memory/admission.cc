@@ -210,8 +210,11 @@ std::vector<Admission::Request> Admission::TakeIf(const Filter& is_taken) {
 
 std::vector<Admission::Request> Admission::TakeExpired(MonotonicTime now) {
   return TakeIf([&](const Request& request, std::optional<Line> line) {
-    return line ? ExpiryOf(request, *line) <= now
-                : !request.limit.patient && request.limit.until <= now;
+    if (!line) return !request.limit.patient && request.limit.until <= now;
+    if (ExpiryOf(request, *line) > now) return false;
+    // As when it is admitted: it may have waited far longer than those that follow it could.
+    if (IsApart(*line)) followers_.RestartWaits(request.order, now);
+    return true;
   });
 }
 

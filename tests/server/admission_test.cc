@@ -332,6 +332,15 @@ TEST_F(AdmissionInOrderTest, SmallWritesAndReadsFollowALargeWriteOfTheirConnecti
   EXPECT_TRUE(AdmitInOrder(Get(), 7));
 }
 
+TEST_F(AdmissionInOrderTest, AFollowersWaitStartsAgainWhenALargeWriteIsRefused) {
+  admission_.AllowLargeWrites(false);
+  EXPECT_FALSE(AdmitInOrder(Put("payload", 2'000'000), 7));
+  EXPECT_FALSE(AdmitInOrder(Get(), 7));
+  now_ += seconds(12);
+  EXPECT_EQ(admission_.TakeExpired(now_).size(), 1u);
+  EXPECT_GT(admission_.Next(now_).value().limit.until, now_);
+}
+
 TEST_F(AdmissionInOrderTest, AReadStaysBetweenWritesThatWaitForTheDisk) {
   admission_.HoldWrites(true, now_);
   EXPECT_FALSE(AdmitInOrder(Put("first", 1), 7));

@@ -360,6 +360,8 @@ Plan DrawPlanWithAdmission(PlanOptions options) {
   options.admission = false;
   options.log = true;
   Plan plan = DrawPlan(options.focus.empty() ? WithAnyFocus(options) : options);
+  // These clients make so many keys that, at a few rows a page, their KEYS would outlast the run.
+  plan.disk.page_rows_max = Plan().disk.page_rows_max;
   Random random(options.seed ^ 0x61646d69);
   const Duration stall_at = milliseconds(random.Between(4'000, 8'000));
   plan.admission = {.request_bytes = random.Between(8'000, 64'000),
