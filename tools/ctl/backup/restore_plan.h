@@ -34,7 +34,8 @@ class RestorePlan {
   std::optional<ExitCode> AskConsent(const std::vector<std::string>& losses) const;
   std::optional<ExitCode> ApplyBeforeKeys();
 
-  // Requires that all keys of the lost partitions are restored, except for withheld and unfilled ones.
+  // Requires that all keys of the lost partitions are restored, except for withheld and unfilled
+  // ones.
   [[nodiscard]] Result<RestoredLosses> ReopenLostBuckets(bool has_withheld_keys,
                                                          const UnfilledKeys& unfilled) const;
   // Unless the keys are complete, these only say what is left to do.
