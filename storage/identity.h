@@ -43,7 +43,7 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 15;
+inline constexpr uint32_t kFormatVersion = 16;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -71,6 +71,8 @@ inline constexpr uint32_t kFormatOfTables = 13;
 inline constexpr uint32_t kFormatOfLogs = 14;
 // With a row that is stored as a patch (storage/record_patch.h).
 inline constexpr uint32_t kFormatOfPatches = 15;
+// With sections in the row of a replicated log (storage/log/log_row.h).
+inline constexpr uint32_t kFormatOfLogSections = 16;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

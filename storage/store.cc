@@ -532,7 +532,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   const std::string_view key = RecordKeyIn(place.space, place.key);
   if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
   if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);
-  if (IsVoted(record) && IsLogKey(key)) NeedFormat(kFormatOfLogs);
+  if (IsVoted(record) && IsLogKey(key)) NeedFormat(FormatOfLogRow(record));
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
   if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);

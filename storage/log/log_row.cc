@@ -5,9 +5,11 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "storage/identity.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/transaction_buckets.h"
+#include "storage/voted/outcomes.h"
 #include "storage/voted/voted.h"
 
 namespace eddy::storage {
@@ -18,6 +20,28 @@ namespace {
 constexpr lattice::Dot kLogValueDot{.actor = {.high = 0x6c6f670000000000, .low = 0}, .counter = 1};
 // With the byte that follows every key that is no chunk.
 constexpr std::string_view kLogKeyEnd("}log\0", 5);
+constexpr char kLogSectionsMark = '\0';
+
+void AppendLogSections(std::string* value, const LogRow& row) {
+  if (row.time == WallTime() && row.messages.empty() && row.clearings.empty()) return;
+  std::string sections;
+  AppendOutcomeTime(&sections, row.time);
+  AppendBytes(&sections, row.messages);
+  AppendBytes(&sections, row.clearings);
+  value->push_back(kLogSectionsMark);
+  AppendBytes(value, sections);
+}
+
+// False: they are malformed.
+bool ReadLogSections(ByteReader* value, LogRow* row) {
+  if (!value->rest().starts_with(kLogSectionsMark)) return true;
+  value->U8();
+  ByteReader sections(value->Bytes());
+  row->time = ReadOutcomeTime(&sections);
+  row->messages = sections.Bytes();
+  row->clearings = sections.Bytes();
+  return sections.ok();
+}
 
 }  // namespace
 
@@ -31,13 +55,14 @@ bool IsLogKey(std::string_view encoded) {
 }
 
 std::string EncodeLogRow(const LogRow& row) {
-  size_t bytes = row.outcomes.size();
+  size_t bytes = row.outcomes.size() + row.messages.size() + row.clearings.size();
   for (const auto& [key, record] : row.changes) bytes += key.size() + record.size() + 8;
   std::vector<lattice::Sibling> one(1, {.dot = kLogValueDot});
   std::string& value = one.front().value;
-  value.reserve(bytes + 16);
+  value.reserve(bytes + 48);
   AppendVarint(&value, row.lock_number);
   AppendBytes(&value, row.outcomes);
+  AppendLogSections(&value, row);
   for (const auto& [key, record] : row.changes) {
     AppendBytes(&value, key);
     AppendBytes(&value, record);
@@ -58,15 +83,24 @@ Result<LogRow> DecodeLogRow(std::string_view encoded) {
   ByteReader reader(value.value_or(""));
   row.lock_number = reader.Varint();
   row.outcomes = reader.Bytes();
-  bool has_keys = true;
+  bool is_sound = ReadLogSections(&reader, &row);
   while (reader.ok() && !reader.AtEnd()) {
     const std::string_view key = reader.Bytes();
     row.changes.push_back({key, reader.Bytes()});
-    has_keys = has_keys && DecodeKey(key).has_value();
+    is_sound = is_sound && DecodeKey(key).has_value();
   }
-  if (!reader.ok() || !has_keys)
+  if (!reader.ok() || !is_sound)
     return Fail(Code::kCorruption, "malformed row of a replicated log");
   return row;
+}
+
+uint32_t FormatOfLogRow(std::string_view encoded) {
+  const Result<Voted> voted = DecodeVoted(encoded);
+  if (!voted || voted->record.empty()) return kFormatOfLogs;
+  ByteReader reader(OnlyValueIn(voted->record).value_or(""));
+  reader.Varint();
+  reader.Bytes();
+  return reader.rest().starts_with(kLogSectionsMark) ? kFormatOfLogSections : kFormatOfLogs;
 }
 
 Result<std::map<std::string, std::string, std::less<>>> JoinChanges(const LogRow& row) {

@@ -7,8 +7,11 @@
 // A change is a record (DifferenceBetween in storage/record_codec.h), so joining it twice or late
 // does no harm. Pure.
 //
-//   value  = lock-number(varint) outcomes(bytes) change*
-//   change = key(bytes) record(bytes)                       oldest first; a key may occur twice
+//   value    = lock-number(varint) outcomes(bytes) [0x00 sections(bytes)] change*
+//   sections = time(varint) messages(bytes) clearings(bytes)
+//   change   = key(bytes) record(bytes)                     oldest first; a key may occur twice
+//
+// No key is empty, so the zero cannot begin a change.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +23,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/time.h"
 #include "model/record/round.h"
 
 namespace eddy::storage {
@@ -35,6 +39,11 @@ struct LogRow {
   uint64_t lock_number = 0;        // of the last fencing token
   std::string_view outcomes = {};  // storage/log/log_outcomes.h
   std::vector<Change> changes = {};
+
+  // The sections, which must be empty until all members read kFormatOfLogSections.
+  WallTime time = {};              // no later command runs at an earlier time
+  std::string_view messages = {};  // that some member may not have received
+  std::string_view clearings = {};
 };
 
 // The bucket and key of the row. They give it the hash slot and the replicas of the database.
@@ -46,6 +55,8 @@ bool IsLogKey(std::string_view encoded);
 std::string EncodeLogRow(const LogRow& row);
 // A row that is absent, or holds only a promise, has no ballot and no changes.
 [[nodiscard]] Result<LogRow> DecodeLogRow(std::string_view encoded);
+// The oldest disk format that can hold this encoded row.
+uint32_t FormatOfLogRow(std::string_view encoded);
 // One encoded record for each key.
 [[nodiscard]] Result<std::map<std::string, std::string, std::less<>>> JoinChanges(
     const LogRow& row);
