@@ -346,6 +346,7 @@ void Listeners::Deliver(const wire::Publication& publication) {
 
 void Listeners::Receive(NodeId from, const wire::Publication& publication) {
   if (publication.kind != wire::Publication::Kind::kMessage) {
+    subscriber_counts().Receive(from, publication, context_.monotonic());
     return shard_interest().Receive(from, publication, context_.monotonic());
   }
   if (IsReferral(publication)) return resp_clients_.sentinel().NoteReferral(context_.monotonic());
@@ -361,6 +362,9 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
 void Listeners::RunWoken() {
   tcp_.RunWoken();
   for (const wire::Send& send : shard_interest().Review(context_.monotonic())) {
+    backend_.peers->transport().Send(send.to, send.message, send.also_to);
+  }
+  for (const wire::Send& send : subscriber_counts().TakeSends()) {
     backend_.peers->transport().Send(send.to, send.message, send.also_to);
   }
 }

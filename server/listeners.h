@@ -88,6 +88,7 @@ class Listeners {
   // From another node.
   void Receive(NodeId from, const wire::Publication& publication);
   ShardInterest& shard_interest() { return resp_clients_.channels().interest(); }
+  SubscriberCounts& subscriber_counts() { return resp_clients_.channels().counts(); }
 
   // A turn lets the sessions continue that have woken, and ends with one write per connection.
   void RunWoken();

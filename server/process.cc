@@ -426,12 +426,14 @@ bool Process::HasRoomForReply(NodeId forwarder) {
 
 void Process::OnPeerUp(NodeId peer) {
   listeners_->shard_interest().Forget(peer);
+  listeners_->subscriber_counts().PeerUp(peer, now().monotonic);
   cluster_->PeerUp(clock_.ReadOwn(), peer);
   shard_->node().PeerUp(now(), peer);
 }
 
 void Process::OnPeerDown(NodeId peer, bool closed) {
   listeners_->shard_interest().Forget(peer);
+  listeners_->subscriber_counts().PeerDown(peer);
   cluster_->PeerDown(peer);
   shard_->PeerDown(peer, closed);
 }

@@ -438,8 +438,8 @@ inline constexpr size_t kKeysUsedMax = 8192;
 
 // What a client has published, for those who have subscribed elsewhere.
 struct Publication {
-  // The last two belong to server/resp/pubsub/shard_interest.h; wire/eddy.fbs has their format.
-  enum class Kind : uint8_t { kMessage, kInterest, kInterestAck };
+  // All but the first are notices of server/resp/pubsub/; wire/eddy.fbs has their format.
+  enum class Kind : uint8_t { kMessage, kInterest, kInterestAck, kCountsWanted, kCounts };
 
   uint64_t op = 0;
   std::string channel;

@@ -168,8 +168,9 @@ std::optional<ScanPage> BeginScanReply(const Call& call, Type type) {
       const auto count = ParseInteger(call.words[++at]);
       if (!count) return fail(kNotAnInteger);
       if (*count < 1) return fail(kSyntaxError);
-    } else if (WordIs(call.words[at], "NOVALUES")) {
-      page.no_values = true;
+    } else if (WordIs(call.words[at], "NOVALUES") ||
+               (type == Type::kSortedSet && WordIs(call.words[at], "NOSCORES"))) {
+      page.no_values |= type == Type::kHash || WordIs(call.words[at], "NOSCORES");
     } else {
       return fail(kSyntaxError);
     }

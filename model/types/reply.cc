@@ -37,6 +37,11 @@ void ReplyWriter::Size(ReplyKind kind, size_t size) {
   AppendVarint(out_, size);
 }
 
+void ReplyWriter::AddEvent(const ReplyEvent& event) {
+  out_->append({ReplyEvent::kTag, event.letter});
+  Status(event.name);
+}
+
 std::string ErrorReply(std::string_view text) {
   std::string reply;
   ReplyWriter(&reply).Error(text);
@@ -80,6 +85,17 @@ std::optional<ReplyValue> ReplyReader::Next() {
   if (!reader.ok()) return std::nullopt;
   rest_ = reader.rest();
   return value;
+}
+
+std::optional<ReplyEvent> ReplyReader::NextEvent() {
+  while (rest_.size() < 2 || rest_[0] != ReplyEvent::kTag) {
+    if (!Next()) return std::nullopt;
+  }
+  const char letter = rest_[1];
+  rest_.remove_prefix(2);
+  const auto name = Next();
+  if (!name) return std::nullopt;
+  return ReplyEvent{letter, name->text};
 }
 
 }  // namespace eddy::types

@@ -26,6 +26,15 @@ enum class ReplyKind : char {
   kPairs = '=',
 };
 
+// A keyspace event that does not follow from the values of a reply. Events come after the last
+// value, where readers of values stop, those of older versions too.
+struct ReplyEvent {
+  static constexpr char kTag = '@';
+
+  char letter = 0;  // its class in notify-keyspace-events
+  std::string_view name;
+};
+
 class ReplyWriter {
  public:
   // Borrows the string, and appends. Texts that would take it beyond `bytes_max` are left out.
@@ -52,6 +61,8 @@ class ReplyWriter {
   void Pairs(size_t pairs) { Size(ReplyKind::kPairs, pairs); }
 
   void BulkOrNull(std::optional<std::string_view> bytes) { return bytes ? Bulk(*bytes) : Null(); }
+  // No value may follow.
+  void AddEvent(const ReplyEvent& event);
 
  private:
   void Tag(ReplyKind kind) { out_->push_back(static_cast<char>(kind)); }
@@ -79,6 +90,8 @@ class ReplyReader {
   explicit ReplyReader(std::string_view reply) : rest_(reply) {}
   // The next value; nullopt at the end, and at what no ReplyWriter has written.
   std::optional<ReplyValue> Next();
+  // Skips the values that are left; nullopt at the end.
+  std::optional<ReplyEvent> NextEvent();
 
  private:
   std::string_view rest_;

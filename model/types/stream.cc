@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -235,6 +236,53 @@ size_t Stream::Trim(const StreamRange& range) {
   return gone.size();
 }
 
+void Stream::AskForReferences(StreamId first, StreamId last) const {
+  for (const auto& [name, group] : groups_) AskFor({name, {first, last}});
+}
+
+bool Stream::HasReferences(StreamId id) const {
+  return std::ranges::any_of(groups_, [id](const auto& named) {
+    const Group& group = named.second;
+    return group.element != nullptr && (id > group.last || group.pending.contains(id));
+  });
+}
+
+bool Stream::IsReferenced(StreamId id) const {
+  AskForReferences(id, id);
+  return HasReferences(id);
+}
+
+void Stream::RemoveReferences(std::span<const StreamId> ids) {
+  if (ids.empty()) return;
+  AskForReferences(ids.front(), ids.back());
+  for (auto& [name, group] : groups_) {
+    for (const StreamId id : ids) {
+      if (const auto pending = group.pending.extract(id)) key_.Remove(pending.mapped().element);
+    }
+  }
+}
+
+size_t Stream::TrimUnreferenced(StreamRange range) {
+  for (const auto& [name, group] : groups_) {
+    if (group.element != nullptr) range.last = std::min(range.last, group.last);
+  }
+  const size_t wanted = std::min(range.count, size());
+  std::set<const Element*> gone;
+  // The range doubles, so that a long search takes few runs of the command.
+  for (range.count = wanted; gone.size() < wanted; range.count *= 2) {
+    const auto entries = Range(range);
+    if (!entries.empty()) AskForReferences(entries.front().id, entries.back().id);
+    for (const Entry& entry : entries) {
+      if (gone.size() == wanted || HasReferences(entry.id)) continue;
+      if (gone.insert(entry.element).second) key_.Remove(entry.element);
+    }
+    if (entries.size() < range.count) break;
+  }
+  std::erase_if(entries_, [&](const Entry& entry) { return gone.contains(entry.element); });
+  if (!gone.empty()) SaveInfo();
+  return gone.size();
+}
+
 void Stream::SetLast(StreamId last, std::optional<uint64_t> added,
                      std::optional<StreamId> deleted_max) {
   last_ = last;
@@ -266,6 +314,15 @@ void Stream::Save(std::string_view group, StreamId id, const Pending& pending) {
   AppendU64(&value, static_cast<uint64_t>(pending.delivered_ms));
   AppendU64(&value, pending.deliveries);
   key_.Set(Type::kStream, NameOfPending(group, id), std::move(value));
+}
+
+bool Stream::Acknowledge(std::string_view name, StreamId id) {
+  Group* const group = FindGroup(name);
+  if (group == nullptr) return false;
+  AskFor({std::string(name), {id, id}});
+  const auto pending = group->pending.extract(id);
+  if (pending) key_.Remove(pending.mapped().element);
+  return !pending.empty();
 }
 
 void Stream::RemoveGroup(std::string_view name) {

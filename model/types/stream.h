@@ -99,6 +99,12 @@ class Stream {
   size_t Delete(StreamId id);
   // Returns how many have gone.
   size_t Trim(const StreamRange& range);
+  // The same, but it skips the entries that are referenced.
+  size_t TrimUnreferenced(StreamRange range);
+  // Whether some group has not read this id yet, or has not acknowledged it.
+  bool IsReferenced(StreamId id) const;
+  // Removes the pending entries of all groups for these ids, which are ascending.
+  void RemoveReferences(std::span<const StreamId> ids);
   // `added` and `deleted_max`: as they were, if not given.
   void SetLast(StreamId last, std::optional<uint64_t> added, std::optional<StreamId> deleted_max);
 
@@ -107,6 +113,8 @@ class Stream {
   void Save(std::string_view group, std::string_view name, const Consumer& consumer);
   void Save(std::string_view group, StreamId id, const Pending& pending);
   void Remove(const Element* element) { key_.Remove(element); }
+  // False: there is no such group, or the entry is not pending in it.
+  bool Acknowledge(std::string_view name, StreamId id);
   void RemoveGroup(std::string_view name);
 
   // How many had been added when the one with this id was; nullopt: nobody knows any more.
@@ -116,6 +124,9 @@ class Stream {
 
  private:
   void Read(const Element* element);
+  void AskForReferences(StreamId first, StreamId last) const;
+  // Requires that they were asked for.
+  bool HasReferences(StreamId id) const;
   void SaveInfo();
 
   Elements& key_;

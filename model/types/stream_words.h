@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string_view>
 
@@ -22,8 +23,9 @@ std::optional<StreamId> ReadStreamEnd(const Call& call, std::string_view word);
 // An id by itself; answers the error where it is none.
 std::optional<StreamId> ReadStreamId(const Call& call, std::string_view word);
 
-// [id, [field, value, ...]]
-void ShowStreamEntry(const Call& call, const Stream::Entry& entry);
+// [id, [field, value, ...], figure ...]
+void ShowStreamEntry(const Call& call, const Stream::Entry& entry,
+                     std::initializer_list<int64_t> figures = {});
 
 // Null, and the error is answered: there is no such group.
 Stream::Group* FindStreamGroup(const Call& call, Stream* stream, std::string_view name,

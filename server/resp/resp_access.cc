@@ -299,10 +299,9 @@ std::vector<RespKey> RespKeysOf(const RespCommand& command,
     const auto rest = words.subspan(counted_at + 1);
     // Where the number makes no sense, nothing is done.
     const auto given = types::ParseInteger(words[counted_at]).value_or(0);
-    const auto size = static_cast<int64_t>(rest.size());
-    for (const std::string_view key :
-         rest.first(static_cast<size_t>(std::clamp<int64_t>(given, 0, size)))) {
-      keys.push_back({.key = key});
+    const auto step = static_cast<size_t>(std::max(command.key_step, 1));
+    for (size_t at = 0; at < rest.size() && std::cmp_less(at / step, given); at += step) {
+      keys.push_back({.key = rest[at]});
     }
   }
   if (const auto stored = RespStoredKey(command, words)) keys.push_back({.key = *stored});

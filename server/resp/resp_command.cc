@@ -89,7 +89,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"CLUSTER|FORGET", kWhyNoLayout},
     {"CLUSTER|LINKS", kWhyNoShards},
     {"CLUSTER|MEET", kWhyNoLayout},
-    {"CLUSTER|MYSHARDID", kWhyNoShards},
     {"CLUSTER|REPLICAS", kWhyNoShards},
     {"CLUSTER|REPLICATE", kWhyNoLayout},
     {"CLUSTER|RESET", kWhyNoLayout},

@@ -12,9 +12,9 @@ namespace {
 constexpr std::string_view kOtherCommands =
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
     "armset arnext arop arring arscan arseek arset client|capa client|import-source "
-    "cluster|migration cluster|slot-stats cluster|syncslots commandlog hgetdel hgetex host: "
-    "hotkeys hsetex increx msetex post script|show sflush stralgo trimslots vadd vcard vdim vemb "
-    "vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xackdel xcfgset xdelex "
+    "cluster|migration cluster|slot-stats cluster|syncslots commandlog host: "
+    "hotkeys increx post script|show sflush stralgo trimslots vadd vcard vdim vemb "
+    "vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset "
     "xidmprecord xnack ";
 
 bool IsListedAsOther(const std::string& name) {

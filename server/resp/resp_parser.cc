@@ -12,6 +12,8 @@ namespace {
 
 // '*' or '$', the digits of a 64-bit number, its sign, and CR LF, with room to spare.
 constexpr size_t kHeaderBytesMax = 32;
+// A connection does not keep the memory for more arguments after their command.
+constexpr size_t kArgumentsKeptMax = 64 * 1024;
 
 Error ProtocolError(std::string text) {
   return Error{Code::kInvalidArgument, "Protocol error: " + std::move(text)};
@@ -96,6 +98,10 @@ size_t ReadQuoted(std::string_view line, size_t at, char quote, std::string* out
 
 Result<size_t> RespParser::Next(std::string_view input) {
   if (stage_ == Stage::kStart) {
+    if (pieces_.size() > kArgumentsKeptMax) {
+      pieces_ = std::vector<Piece>();
+      arguments_ = std::vector<std::string_view>();
+    }
     if (input.empty()) return 0;
     position_ = 0;
     pieces_.clear();

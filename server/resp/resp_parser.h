@@ -17,7 +17,7 @@
 namespace eddy::server {
 
 struct RespParserLimits {
-  size_t arguments_max = 64 * 1024;
+  size_t arguments_max = 1024 * 1024;
   size_t bulk_bytes_max = kValueBytesMax;
   size_t inline_bytes_max = 64 * 1024;
   // Of a whole command, framing included: what the connection must be able to buffer.

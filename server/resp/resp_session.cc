@@ -169,6 +169,13 @@ class RespSession final : public Session {
       reject();
       return call.WrongArity();
     }
+    // Each key is an operation of the node, which would refuse some and leave the command half done.
+    constexpr size_t kCommandKeysMax = 65'536;
+    if (words.size() > kCommandKeysMax && RespKeysOf(*command, words).size() > kCommandKeysMax) {
+      reject();
+      return call.Error(
+          fmt::format("ERR a command takes up to {} keys; send several", kCommandKeysMax));
+    }
     // A client that has not logged in is `default` as soon as that needs no password.
     if (client_.user.empty()) client_.user = options_.authority->UserOf({});
     std::string denied = RespDenial(options_.authority, RespAskerOf(client_), *command, words);

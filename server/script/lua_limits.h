@@ -33,6 +33,7 @@ class LuaLimits {
   // Lua's allocator, whose data is a LuaLimits. It only counts.
   static void* Allocate(void* data, void* block, size_t before, size_t after);
   size_t bytes() const { return bytes_; }
+  MonotonicTime now() const { return clock_(); }
 
   // The limits hold between these two calls.
   void Begin(lua_State* lua, Duration time);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cmath>
 #include <expected>
 #include <string>
@@ -33,7 +34,7 @@ local pcall, rawset, insert, setmetatable = pcall, rawset, table.insert, setmeta
 redis.LOG_DEBUG, redis.LOG_VERBOSE, redis.LOG_NOTICE, redis.LOG_WARNING = 0, 1, 2, 3
 redis.REPL_NONE, redis.REPL_AOF, redis.REPL_REPLICA, redis.REPL_ALL = 0, 1, 2, 3
 redis.REPL_SLAVE = redis.REPL_REPLICA
-redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = '7.0.15', 0x07000f
+redis.REDIS_VERSION, redis.REDIS_VERSION_NUM = '7.4.0', 0x070400
 function redis.breakpoint() return false end
 
 local function caught(ok, ...)
@@ -73,6 +74,7 @@ for name, library in pairs(globals) do
     globals[name] = facade(library, sealed)
   end
 end
+globals.server = redis  -- Valkey's name
 getmetatable('').__metatable = sealed
 _G = facade(globals, sealed)
 setmetatable(globals, {__index = function(_, name)
@@ -258,6 +260,15 @@ constexpr auto kRedisFunctions = std::to_array<luaL_Reg>({
     {nullptr, nullptr},
 });
 
+int PushClockSeconds(lua_State* lua) {
+  lua_pushnumber(
+      lua, std::chrono::duration<double>(LuaContext::Of(lua).now().time_since_epoch()).count());
+  return 1;
+}
+
+constexpr auto kOsFunctions =
+    std::to_array<luaL_Reg>({{"clock", PushClockSeconds}, {nullptr, nullptr}});
+
 constexpr auto kSafeLibraries = std::to_array<luaL_Reg>({{"", luaopen_base},
                                                          {"table", luaopen_table},
                                                          {"string", luaopen_string},
@@ -301,7 +312,8 @@ void OpenSandbox(lua_State* lua) {
   OpenLuaMessagePack(lua);
   OpenLuaStruct(lua);
   luaL_register(lua, "redis", kRedisFunctions.data());
-  lua_pop(lua, 1);
+  luaL_register(lua, "os", kOsFunctions.data());
+  lua_pop(lua, 2);
   lua_pushvalue(lua, LUA_GLOBALSINDEX);
   lua_setfield(lua, LUA_REGISTRYINDEX, kGlobalsName);
   CHECK(luaL_loadbuffer(lua, kPrelude.data(), kPrelude.size(), "=prelude") == 0);

@@ -71,6 +71,9 @@ std::optional<Range> ReadBitRange(const Call& call, size_t at, size_t bytes) {
       return std::nullopt;
     }
   }
+  if (WordIs(call.name(), "BITCOUNT") && start < 0 && stop < start) return Range();
+  // Unlike in LRANGE, an end before the string means its first byte or bit.
+  stop = std::max(stop, -static_cast<int64_t>(in_bits ? 8 * bytes : bytes));
   if (in_bits) return RangeOf(start, stop, 8 * bytes);
   const Range range = RangeOf(start, stop, bytes);
   return range.size() == 0 ? Range() : Range{8 * range.first, 8 * range.last + 7};
@@ -79,8 +82,6 @@ std::optional<Range> ReadBitRange(const Call& call, size_t at, size_t bytes) {
 void RunBitCount(const Call& call) {
   if (!call.Is(Type::kString)) return;
   if (call.key.type() == Type::kNone) return call.reply.Integer(0);
-  // An end is needed where there is a start.
-  if (call.words.size() == 2) return call.SyntaxError();
   const std::string_view value = call.key.text();
   const auto range = ReadBitRange(call, 1, value.size());
   if (!range) return;

@@ -141,6 +141,17 @@ std::optional<std::span<const std::string_view>> ReadFields(const Call& call, si
   return fields;
 }
 
+// A time that has passed deletes the field.
+void SetFieldExpiry(const Call& call, const Elements::Element* field, WallTime when) {
+  if (when <= call.key.now()) return call.key.Remove(field);
+  call.key.ExpireField(field, when);
+}
+
+void AddFieldExpiryEvent(const Call& call, WallTime when) {
+  if (when == kNever) return call.reply.AddEvent({'h', "hpersist"});
+  call.reply.AddEvent({'h', when <= call.key.now() ? "hdel" : "hexpire"});
+}
+
 void ExpireFields(const Call& call, ExpiryUnit unit) {
   Conditions conditions;
   size_t at = 2;
@@ -150,6 +161,7 @@ void ExpireFields(const Call& call, ExpiryUnit unit) {
   const auto when = ReadExpiry(call.name(), call.words[1], unit, ExpirySign::kAny, call.key.now());
   if (!when) return call.reply.Error(when.error());
   if (!call.Is(Type::kHash)) return;
+  bool changed = false;
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
     const Elements::Element* const element = call.key.Find(field);
@@ -157,14 +169,13 @@ void ExpireFields(const Call& call, ExpiryUnit unit) {
       call.reply.Integer(kNoKey);
     } else if (!conditions.Allow(element->expires_at, *when)) {
       call.reply.Integer(0);
-    } else if (*when <= call.key.now()) {
-      call.reply.Integer(2);
-      call.key.Remove(element);
     } else {
-      call.reply.Integer(1);
-      call.key.ExpireField(element, *when);
+      call.reply.Integer(*when <= call.key.now() ? 2 : 1);
+      SetFieldExpiry(call, element, *when);
+      changed = true;
     }
   }
+  if (changed) AddFieldExpiryEvent(call, *when);
 }
 
 void RunHExpire(const Call& call) { ExpireFields(call, {.seconds = true, .absolute = false}); }
@@ -175,6 +186,7 @@ void RunHPExpireAt(const Call& call) { ExpireFields(call, {.seconds = false, .ab
 void RunHPersist(const Call& call) {
   const auto fields = ReadFields(call, 1);
   if (!fields || !call.Is(Type::kHash)) return;
+  bool changed = false;
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
     const Elements::Element* const element = call.key.Find(field);
@@ -185,8 +197,10 @@ void RunHPersist(const Call& call) {
     } else {
       call.reply.Integer(1);
       call.key.ExpireField(element, kNever);
+      changed = true;
     }
   }
+  if (changed) AddFieldExpiryEvent(call, kNever);
 }
 
 void ShowFieldExpiry(const Call& call, WallTime origin, bool in_seconds) {
@@ -197,7 +211,8 @@ void ShowFieldExpiry(const Call& call, WallTime origin, bool in_seconds) {
     const Elements::Element* const element = call.key.Find(field);
     const int64_t ms =
         ExpirySince(origin, element != nullptr, element == nullptr ? kNever : element->expires_at);
-    call.reply.Integer(in_seconds ? InSeconds(ms) : ms);
+    // Redis rounds up here, unlike in TTL.
+    call.reply.Integer(in_seconds && ms > 0 ? (ms - 1) / 1000 + 1 : ms);
   }
 }
 
@@ -205,6 +220,103 @@ void RunHTtl(const Call& call) { ShowFieldExpiry(call, call.key.now(), true); }
 void RunHPTtl(const Call& call) { ShowFieldExpiry(call, call.key.now(), false); }
 void RunHExpireTime(const Call& call) { ShowFieldExpiry(call, {}, true); }
 void RunHPExpireTime(const Call& call) { ShowFieldExpiry(call, {}, false); }
+
+// The arguments of HGETEX and HSETEX.
+struct FieldOptions {
+  std::span<const std::string_view> fields;  // of HSETEX: with their values
+  std::optional<WallTime> expires_at;
+  bool keeps_expiry = false;
+  std::optional<bool> must_exist;
+};
+
+std::expected<FieldOptions, std::string> ParseFieldOptions(const Call& call, bool sets) {
+  using Refusal = std::unexpected<std::string>;
+  const std::string_view timeless = sets ? "KEEPTTL" : "PERSIST";
+  const size_t field_words = sets ? 2 : 1;
+  FieldOptions options;
+  for (size_t at = 1; at < call.words.size(); ++at) {
+    const std::string_view word = call.words[at];
+    const size_t left = call.words.size() - at - 1;
+    const auto unit = ExpiryUnitOf(word);
+    if ((unit || WordIs(word, timeless)) && (options.expires_at || options.keeps_expiry)) {
+      return Refusal(fmt::format(
+          "ERR Only one of EX, PX, EXAT, PXAT or {} arguments can be specified", timeless));
+    }
+    if (WordIs(word, "FIELDS") && left > 0 && options.fields.empty()) {
+      const int64_t count = ParseInteger(call.words[++at]).value_or(0);
+      if (count < 1) return Refusal("ERR invalid number of fields");
+      if (std::cmp_greater(count, (left - 1) / field_words))
+        return Refusal("ERR wrong number of arguments");
+      options.fields = call.words.subspan(at + 1, static_cast<size_t>(count) * field_words);
+      at += options.fields.size();
+    } else if (unit && left > 0) {
+      const auto when =
+          ReadExpiry(call.name(), call.words[++at], *unit, ExpirySign::kAny, call.key.now());
+      if (!when) return Refusal(when.error());
+      if (call.words[at].starts_with('-')) return Refusal("ERR invalid expire time, must be >= 0");
+      options.expires_at = *when;
+    } else if (WordIs(word, timeless)) {
+      options.keeps_expiry = sets;
+      if (!sets) options.expires_at = kNever;
+    } else if (sets && (WordIs(word, "FNX") || WordIs(word, "FXX"))) {
+      if (options.must_exist.has_value())
+        return Refusal("ERR Only one of FXX or FNX arguments can be specified");
+      options.must_exist = WordIs(word, "FXX");
+    } else {
+      return Refusal(fmt::format("ERR unknown argument: {}", word.substr(0, 128)));
+    }
+  }
+  if (options.fields.empty()) return Refusal("ERR missing FIELDS argument");
+  return options;
+}
+
+void ShowAndExpireFields(const Call& call, std::span<const std::string_view> fields,
+                         std::optional<WallTime> when) {
+  if (!call.Is(Type::kHash)) return;
+  bool changed = false;
+  call.reply.Array(fields.size());
+  for (const std::string_view field : fields) {
+    const Elements::Element* const element = call.key.Find(field);
+    element == nullptr ? call.reply.Null() : call.reply.Bulk(element->value);
+    if (element == nullptr || !when || element->expires_at == *when) continue;
+    SetFieldExpiry(call, element, *when);
+    changed = true;
+  }
+  if (changed) AddFieldExpiryEvent(call, *when);
+}
+
+void RunHGetDel(const Call& call) {
+  if (const auto fields = ReadFields(call, 1)) ShowAndExpireFields(call, *fields, WallTime::min());
+}
+
+void RunHGetEx(const Call& call) {
+  const auto options = ParseFieldOptions(call, false);
+  if (!options) return call.reply.Error(options.error());
+  ShowAndExpireFields(call, options->fields, options->expires_at);
+}
+
+void RunHSetEx(const Call& call) {
+  const auto options = ParseFieldOptions(call, true);
+  if (!options) return call.reply.Error(options.error());
+  if (!call.Is(Type::kHash)) return;
+  const auto pairs = options->fields;
+  for (size_t at = 0; options->must_exist.has_value() && at < pairs.size(); at += 2) {
+    if ((call.key.Find(pairs[at]) != nullptr) != *options->must_exist) return call.reply.Integer(0);
+  }
+  for (size_t at = 0; at < pairs.size(); at += 2) {
+    const Elements::Element* const old = call.key.Find(pairs[at]);
+    const WallTime when = options->keeps_expiry && old != nullptr
+                              ? old->expires_at
+                              : options->expires_at.value_or(kNever);
+    if (when > call.key.now()) {
+      call.key.Set(Type::kHash, pairs[at], std::string(pairs[at + 1]), when);
+    } else if (old != nullptr) {
+      call.key.Remove(old);
+    }
+  }
+  call.reply.Integer(1);
+  if (options->expires_at) AddFieldExpiryEvent(call, *options->expires_at);
+}
 
 }  // namespace
 
@@ -229,6 +341,10 @@ std::span<const Command> KeyCommands() {
        RunHExpireAt, "hash", "7.4.0", "Sets the expiry of fields to a Unix time in seconds."},
       {"HEXPIRETIME", -5, kRead, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunHExpireTime,
        "hash", "7.4.0", "Returns the expiry of fields as a Unix time in seconds."},
+      {"HGETDEL", -5, kWrite | kFast | kShows, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent,
+       RunHGetDel, "hash", "8.0.0", "Returns the values of fields and deletes them."},
+      {"HGETEX", -5, kWrite | kFast | kShows, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent,
+       RunHGetEx, "hash", "8.0.0", "Returns the values of fields and changes their expiry."},
       {"HPERSIST", -5, kWrite | kFast, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunHPersist,
        "hash", "7.4.0", "Removes the expiry of fields."},
       {"HPEXPIRE", -6, kWrite | kFast, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunHPExpire,
@@ -239,6 +355,9 @@ std::span<const Command> KeyCommands() {
        "hash", "7.4.0", "Returns the expiry of fields as a Unix time in milliseconds."},
       {"HPTTL", -5, kRead, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunHPTtl, "hash",
        "7.4.0", "Returns the time to live of fields, in milliseconds."},
+      {"HSETEX", -6, kStore | kFast, kOneKey, Scope::kArguments, kAddsElements,
+       Event('h', "hset", kUnlessZero), RunHSetEx, "hash", "8.0.0",
+       "Sets fields and their expiry."},
       {"HTTL", -5, kRead, kOneKey, Scope::kArguments, kNoGrowth, kNoEvent, RunHTtl, "hash", "7.4.0",
        "Returns the time to live of fields, in seconds."},
       {"PERSIST", 2, kWrite | kFast, kOneKey, Scope::kSize, kNoGrowth,

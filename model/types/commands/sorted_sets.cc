@@ -348,10 +348,10 @@ void RunZRandMember(const Call& call) {
 void RunZScan(const Call& call) {
   const auto page = BeginScanReply(call, Type::kSortedSet);
   if (!page) return;
-  call.reply.Array(2 * page->found.size());
+  call.reply.Array(page->found.size() * (page->no_values ? 1 : 2));
   for (const Element* element : page->found) {
     call.reply.Bulk(element->name);
-    call.reply.Bulk(FormatScore(element->score));
+    if (!page->no_values) call.reply.Bulk(FormatScore(element->score));
   }
 }
 

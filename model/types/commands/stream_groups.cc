@@ -168,6 +168,7 @@ void RunXGroupDelConsumer(const Call& call) {
 }
 
 // --- XREADGROUP, as the door makes it for one key: key group consumer id count NOACK | ACK
+// With CLAIM, the id ">" is followed by the idle time, so that an older leader refuses it.
 
 size_t MostOf(int64_t count) {
   return static_cast<size_t>(count > 0 ? std::min(count, kStreamDeliveredMax)
@@ -199,17 +200,51 @@ void ShowHistory(const Call& call, Stream* stream, Group* group, StreamId after,
   }
 }
 
-// What nobody of the group was given yet; false: there is nothing.
+// The first entries that have been pending for so long, and have not been deleted.
+std::vector<Stream::Entry> FindIdleEntries(const Call& call, const Stream& stream,
+                                           const Group& group, int64_t idle_min_ms, size_t most) {
+  std::vector<Stream::Entry> idle;
+  size_t skipped = 0;
+  for (const auto& [id, pending] : group.pending) {
+    if (idle.size() == most) break;
+    const auto found = IsIdleFor(call, pending, idle_min_ms) ? stream.Range({id, id})
+                                                             : std::span<const Stream::Entry>();
+    if (found.empty()) {
+      ++skipped;
+    } else {
+      idle.push_back(found.front());
+    }
+  }
+  AskForPending(call, {.count = most + 2 * skipped});
+  return idle;
+}
+
+void Redeliver(const Call& call, Stream* stream, const Stream::Entry& entry, Pending* pending) {
+  const int64_t idle_ms = std::max<int64_t>(StreamNowMs(call) - pending->delivered_ms, 0);
+  ShowStreamEntry(call, entry, {idle_ms, static_cast<int64_t>(pending->deliveries)});
+  pending->consumer = call.words[3];
+  pending->delivered_ms = StreamNowMs(call);
+  ++pending->deliveries;
+  stream->Save(call.words[2], entry.id, *pending);
+}
+
+// The idle entries that it claims, then those that the group has not read; false: there are none.
 bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool acknowledged) {
-  const auto first = NextOf(group->last);
-  if (!first) return false;
-  const auto range = stream->Range({.first = *first, .count = most});
-  if (range.empty()) return false;
-  // They move as the stream is written to.
-  const std::vector<Stream::Entry> entries(range.begin(), range.end());
-  call.reply.Array(entries.size());
+  const auto idle_min_ms = ParseInteger(call.words[4].substr(1));
+  std::vector<Stream::Entry> claimed;
+  if (idle_min_ms) claimed = FindIdleEntries(call, *stream, *group, *idle_min_ms, most);
+  // A copy, because they move as the stream is written to.
+  std::vector<Stream::Entry> entries;
+  if (const auto first = NextOf(group->last)) {
+    const auto range = stream->Range({.first = *first, .count = most - claimed.size()});
+    entries.assign(range.begin(), range.end());
+  }
+  if (claimed.empty() && entries.empty()) return false;
+  call.reply.Array(claimed.size() + entries.size());
+  for (const Stream::Entry& entry : claimed)
+    Redeliver(call, stream, entry, &group->pending[entry.id]);
   for (const Stream::Entry& entry : entries) {
-    ShowStreamEntry(call, entry);
+    idle_min_ms ? ShowStreamEntry(call, entry, {0, 0}) : ShowStreamEntry(call, entry);
     if (group->read && !stream->HasGapsFrom(entry.id)) {
       ++*group->read;
     } else if (stream->added() > 0) {
@@ -233,7 +268,7 @@ void RunXReadGroup(const Call& call) {
   const std::string_view name = call.words[2];
   Group* const group = FindStreamGroup(call, &stream, name, " in XREADGROUP with GROUP option");
   if (group == nullptr) return;
-  const bool is_new = call.words[4] == ">";
+  const bool is_new = call.words[4].starts_with('>');
   const auto after = is_new ? StreamId() : ReadStreamId(call, call.words[4]);
   if (!after) return;
   Stream::Consumer& consumer = SeeConsumer(call, group, call.words[3]);
@@ -256,17 +291,8 @@ void RunXAck(const Call& call) {
   }
   if (!call.Is(Type::kStream)) return;
   Stream stream(&call.key);
-  Group* const group = stream.FindGroup(call.words[2]);
-  if (group == nullptr) return call.reply.Integer(0);
   int64_t acknowledged = 0;
-  for (const StreamId id : ids) {
-    AskForPending(call, {id, id});
-    const auto entry = group->pending.find(id);
-    if (entry == group->pending.end()) continue;
-    stream.Remove(entry->second.element);
-    group->pending.erase(entry);
-    ++acknowledged;
-  }
+  for (const StreamId id : ids) acknowledged += stream.Acknowledge(call.words[2], id) ? 1 : 0;
   call.reply.Integer(acknowledged);
 }
 

@@ -41,18 +41,31 @@ std::optional<StreamId> ReadStreamEnd(const Call& call, std::string_view word) {
   return before;
 }
 
-void ShowStreamEntry(const Call& call, const Stream::Entry& entry) {
-  const auto fields = UnpackWords(entry.element->value);
-  call.reply.Array(2);
+void ShowStreamEntry(const Call& call, const Stream::Entry& entry,
+                     std::initializer_list<int64_t> figures) {
+  const auto fields = UnpackWords(entry.element->value).value_or(std::vector<std::string_view>());
+  call.reply.Array(2 + figures.size());
   call.reply.Bulk(TextOf(entry.id));
-  call.reply.Array(fields ? fields->size() : 0);
-  if (!fields) return;
-  for (const std::string_view field : *fields) call.reply.Bulk(field);
+  call.reply.Array(fields.size());
+  for (const std::string_view field : fields) call.reply.Bulk(field);
+  for (const int64_t figure : figures) call.reply.Integer(figure);
 }
 
 int64_t StreamNowMs(const Call& call) { return call.key.now().time_since_epoch().count(); }
 
 namespace {
+
+// What a deletion does about the groups that have not acknowledged an entry.
+enum class GroupReferences : uint8_t { kKeep, kDelete, kRespect };
+
+// False: the word is no such option, or there has been one.
+bool TakeGroupReferences(std::string_view word, std::optional<GroupReferences>* references) {
+  if (references->has_value()) return false;
+  if (WordIs(word, "KEEPREF")) *references = GroupReferences::kKeep;
+  if (WordIs(word, "DELREF")) *references = GroupReferences::kDelete;
+  if (WordIs(word, "ACKED")) *references = GroupReferences::kRespect;
+  return references->has_value();
+}
 
 // How much of its beginning a stream is to lose.
 struct StreamTrim {
@@ -60,6 +73,7 @@ struct StreamTrim {
   std::optional<StreamId> first;
   std::optional<uint64_t> limit;
   bool about = false;  // '~': may leave more
+  std::optional<GroupReferences> references;
 
   bool given() const { return entries_max || first; }
   StreamRange EntriesOf(const Stream& stream) const {
@@ -70,6 +84,18 @@ struct StreamTrim {
     return {.count = std::min(count, stream.size() - std::min(stream.size(), *entries_max))};
   }
 };
+
+// Returns how many entries have gone.
+size_t ApplyStreamTrim(const StreamTrim& trim, Stream* stream) {
+  const StreamRange range = trim.EntriesOf(*stream);
+  if (trim.references == GroupReferences::kRespect) return stream->TrimUnreferenced(range);
+  if (trim.references == GroupReferences::kDelete) {
+    std::vector<StreamId> ids;
+    for (const Stream::Entry& entry : stream->Range(range)) ids.push_back(entry.id);
+    stream->RemoveReferences(ids);
+  }
+  return stream->Trim(range);
+}
 
 // MAXLEN | MINID [= | ~] threshold, or LIMIT count, at `*at`, which then is at the last word of it.
 // False: the error was answered.
@@ -159,6 +185,7 @@ void RunXAdd(const Call& call) {
   bool makes = true;
   size_t at = 2;
   for (; at < call.words.size(); ++at) {
+    if (TakeGroupReferences(call.words[at], &trim.references)) continue;
     if (WordIs(call.words[at], "NOMKSTREAM")) {
       makes = false;
     } else if (!IsStreamTrim(call.words[at])) {
@@ -182,13 +209,14 @@ void RunXAdd(const Call& call) {
   const auto id = NewStreamId(call, stream, *wanted);
   if (!id) return;
   stream.Add(*id, fields, &call.random);
-  if (trim.given()) stream.Trim(trim.EntriesOf(stream));
   call.reply.Bulk(TextOf(*id));
+  if (trim.given() && ApplyStreamTrim(trim, &stream) > 0) call.reply.AddEvent({'t', "xtrim"});
 }
 
 void RunXTrim(const Call& call) {
   StreamTrim trim;
   for (size_t at = 2; at < call.words.size(); ++at) {
+    if (TakeGroupReferences(call.words[at], &trim.references)) continue;
     if (!IsStreamTrim(call.words[at])) return call.SyntaxError();
     if (!ReadStreamTrim(call, &at, &trim)) return;
   }
@@ -197,7 +225,7 @@ void RunXTrim(const Call& call) {
   }
   if (!CheckStreamLimit(call, trim) || !call.Is(Type::kStream)) return;
   Stream stream(&call.key);
-  call.reply.Integer(static_cast<int64_t>(stream.Trim(trim.EntriesOf(stream))));
+  call.reply.Integer(static_cast<int64_t>(ApplyStreamTrim(trim, &stream)));
 }
 
 void RunXLen(const Call& call) {
@@ -232,15 +260,17 @@ void RunXRevRange(const Call& call) { ShowStreamRange(call, true); }
 
 // key id count: what the door makes of XREAD for one key. Nothing for a count of 0 means all.
 void RunXRead(const Call& call) {
-  const auto after = ReadStreamId(call, call.words[2]);
+  const bool wants_last = call.words[2] == "+";
+  const auto after = wants_last ? StreamId() : ReadStreamId(call, call.words[2]);
   if (!after) return;
   const auto count = call.Integer(call.words[3]);
   if (!count || !call.Is(Type::kStream)) return;
   const Stream stream(&call.key);
   const auto first = NextOf(*after);
   if (!first) return call.reply.NoArray();
+  const size_t most = *count > 0 ? static_cast<size_t>(*count) : SIZE_MAX;
   const auto range =
-      stream.Range({.first = *first, .count = *count > 0 ? static_cast<size_t>(*count) : SIZE_MAX});
+      stream.Range(wants_last ? kLastEntry : StreamRange{.first = *first, .count = most});
   if (range.empty()) return call.reply.NoArray();
   call.reply.Array(range.size());
   for (const Stream::Entry& entry : range) ShowStreamEntry(call, entry);
@@ -264,6 +294,62 @@ void RunXDel(const Call& call) {
   for (const StreamId id : ids) deleted += stream.Delete(id);
   call.reply.Integer(static_cast<int64_t>(deleted));
 }
+
+struct EntryDeletion {
+  // The replies for an id.
+  static constexpr int64_t kNotFound = -1;
+  static constexpr int64_t kDeleted = 1;
+  static constexpr int64_t kReferenced = 2;
+
+  std::optional<GroupReferences> references;
+  std::vector<StreamId> ids;
+};
+
+// [KEEPREF | DELREF | ACKED] IDS count id ... from `at` on; nullopt: the error was answered.
+std::optional<EntryDeletion> ReadEntryDeletion(const Call& call, size_t at) {
+  const auto fail = [&](std::string_view error) {
+    call.reply.Error(error);
+    return std::nullopt;
+  };
+  EntryDeletion deletion;
+  for (; at < call.words.size(); ++at) {
+    if (TakeGroupReferences(call.words[at], &deletion.references)) continue;
+    if (!WordIs(call.words[at], "IDS") || ++at == call.words.size()) return fail(kSyntaxError);
+    int64_t count = ParseInteger(call.words[at]).value_or(0);
+    if (count < 1) return fail("ERR Number of IDs must be a positive integer");
+    if (std::cmp_greater_equal(count, call.words.size() - at)) {
+      return fail("ERR The `numids` parameter must match the number of arguments");
+    }
+    for (; count > 0; --count) {
+      const auto id = ReadStreamId(call, call.words[++at]);
+      if (!id) return std::nullopt;
+      deletion.ids.push_back(*id);
+    }
+  }
+  return deletion;
+}
+
+void DeleteStreamEntries(const Call& call, bool acknowledges) {
+  const auto deletion = ReadEntryDeletion(call, acknowledges ? 3 : 2);
+  if (!deletion || !call.Is(Type::kStream)) return;
+  Stream stream(&call.key);
+  const size_t before = stream.size();
+  call.reply.Array(deletion->ids.size());
+  for (const StreamId id : deletion->ids) {
+    if (acknowledges && !stream.Acknowledge(call.words[2], id)) {
+      call.reply.Integer(EntryDeletion::kNotFound);
+    } else if (deletion->references == GroupReferences::kRespect && stream.IsReferenced(id)) {
+      call.reply.Integer(EntryDeletion::kReferenced);
+    } else {
+      if (deletion->references == GroupReferences::kDelete) stream.RemoveReferences({&id, 1});
+      const bool found = stream.Delete(id) > 0 || acknowledges;
+      call.reply.Integer(found ? EntryDeletion::kDeleted : EntryDeletion::kNotFound);
+    }
+  }
+  if (stream.size() < before) call.reply.AddEvent({'t', "xdel"});
+}
+void RunXDelEx(const Call& call) { DeleteStreamEntries(call, false); }
+void RunXAckDel(const Call& call) { DeleteStreamEntries(call, true); }
 
 // key id [ENTRIESADDED n] [MAXDELETEDID id]
 void RunXSetId(const Call& call) {
@@ -315,10 +401,14 @@ std::span<const Command> StreamCommands() {
   using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
       Step("EDDY.LAST", 2, kReadOnly, Scope::kEntries, kNoGrowth, kNoEvent, RunXLast),
+      {"XACKDEL", -6, kWrite | kFast | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXAckDel, "stream", "8.2.0", "Acknowledges entries and deletes them."},
       {"XADD", -5, kStore | kFast | kSeesKey | kSharesView, kOneKey, Scope::kEntries, kAddsElements,
        Event('t', "xadd", kUnlessEmpty), RunXAdd, "stream", "5.0.0", "Adds an entry at the end."},
       {"XDEL", -3, kWrite | kFast | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth,
        Event('t', "xdel", kUnlessZero), RunXDel, "stream", "5.0.0", "Deletes entries."},
+      {"XDELEX", -5, kWrite | kFast | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
+       RunXDelEx, "stream", "8.2.0", "Deletes entries, with regard to consumer groups."},
       {"XLEN", 2, kRead | kSeesKey | kSharesView, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent,
        RunXLen, "stream", "5.0.0", "Returns the number of entries."},
       {"XRANGE", -4, kReadOnly | kSeesKey, kOneKey, Scope::kEntries, kNoGrowth, kNoEvent, RunXRange,

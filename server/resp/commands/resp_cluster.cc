@@ -296,6 +296,8 @@ std::span<const RespCommand> RespClusterCommands() {
        "Returns the hash slot of a key."},
       {"CLUSTER|MYID", 2, kDoor, kNoKeys, RespRunClusterMyId, "cluster", "3.0.0",
        "Returns the id of this node."},
+      {"CLUSTER|MYSHARDID", 2, kDoor, kNoKeys, RespRunClusterMyId, "cluster", "7.2.0",
+       "Returns the id of this node, because every node is the master of a shard."},
       {"CLUSTER|NODES", 2, kDoor, kNoKeys, RespRunClusterNodes, "cluster", "3.0.0",
        "Lists the nodes and the hash slots that each leads."},
       {"CLUSTER|SHARDS", 2, kDoor, kNoKeys, RespRunClusterShards, "cluster", "7.0.0",

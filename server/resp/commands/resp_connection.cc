@@ -56,13 +56,16 @@ struct KillFilter {
   std::optional<std::string_view> local_address;
   std::optional<std::string_view> user = {};
   std::optional<ClientType> type = {};
+  int64_t age_seconds_min = 0;
   bool skip_self = true;
 
   bool Matches(const RespClient& client, const RespCall& call) const {
+    const auto age = std::chrono::duration_cast<std::chrono::seconds>(call.front.now().monotonic -
+                                                                      client.connected_at);
     return (!id || client.id == *id) && (!address || client.peer_address == *address) &&
            (!local_address || client.local_address == *local_address) &&
            (!user || (client.user.empty() ? kDefaultUser : client.user) == *user) &&
-           (!type || TypeOfClient(call, client) == *type) &&
+           (!type || TypeOfClient(call, client) == *type) && age.count() >= age_seconds_min &&
            !(skip_self && &client == &call.client);
   }
 };
@@ -84,6 +87,9 @@ std::optional<KillFilter> ParseKillFilter(const RespCall& call) {
       filter.address = value;
     } else if (WordIs(words[at], "LADDR")) {
       filter.local_address = value;
+    } else if (WordIs(words[at], "MAXAGE")) {
+      filter.age_seconds_min = types::ParseInteger(value).value_or(0);
+      if (filter.age_seconds_min <= 0) return std::nullopt;
     } else if (WordIs(words[at], "USER")) {
       filter.user = value;
     } else if (WordIs(words[at], "TYPE") && ParseClientType(value)) {

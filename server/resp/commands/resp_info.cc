@@ -321,7 +321,7 @@ static void RespRunInfo(const RespCall& call) {
     return WordIs(section, kKeyspace) || WordIs(section, kMemory);
   });
   call.clients.keyspace().Tell(
-      &call.front, is_named,
+      &call.front, is_named || counts_bytes,
       [front = &call.front, clients = &call.clients, port = call.client.port, is_healthy,
        is_sentinel, database, answer = call.pipeline.AnswerLater(),
        names = std::vector<std::string>(sections.begin(), sections.end())](

@@ -12,7 +12,7 @@
 namespace eddy::server {
 
 // The Redis whose protocol and commands this door follows; clients choose by it what to send.
-inline constexpr std::string_view kRespRedisVersion = "7.0.15";
+inline constexpr std::string_view kRespRedisVersion = "7.4.0";
 
 struct RespInfoFacts {
   const wire::NodeStatus& status;

@@ -83,7 +83,7 @@ void WriteInfo(const RespCommand& command, RespWriter* writer) {
   WriteFlags(command, writer);
   writer->Integer(command.first_key);
   writer->Integer(command.last_key);
-  writer->Integer(command.key_step);
+  writer->Integer(command.first_key == 0 ? 0 : command.key_step);
   WriteCategories(command, writer);
   writer->Array(0);  // tips
   writer->Array(0);  // key specifications
@@ -153,17 +153,28 @@ void RespRunCommandDocs(const RespCall& call) {
   for (const RespCommand* command : commands) WriteDocs(*command, &writer);
 }
 
+bool IsInCategory(const RespCommand& command, std::string_view name) {
+  for (size_t i = 0; i < access::kCategoryNames.size(); ++i) {
+    if (name == access::kCategoryNames[i]) return ((AccessOf(command).categories >> i) & 1U) != 0;
+  }
+  return false;
+}
+
 void RespRunCommandList(const RespCall& call) {
-  auto commands = TopCommands();
-  if (call.arguments.size() > 2) {
-    if (call.arguments.size() != 5 || !WordIs(call.arguments[2], "FILTERBY") ||
-        !WordIs(call.arguments[3], "PATTERN")) {
-      return call.SyntaxError();
+  const auto filter = call.arguments.subspan(2);
+  const auto is_by = [&](std::string_view kind) {
+    return filter.size() == 3 && WordIs(filter[0], "FILTERBY") && WordIs(filter[1], kind);
+  };
+  if (!filter.empty() && !is_by("PATTERN") && !is_by("ACLCAT") && !is_by("MODULE")) {
+    return call.SyntaxError();
+  }
+  const std::string wanted = LowerCase(call.arguments.back());
+  std::vector<const RespCommand*> commands;
+  for (const RespCommand& command : RespCommands()) {
+    if (filter.empty() || (is_by("PATTERN") && GlobMatches(wanted, command.LowerName())) ||
+        (is_by("ACLCAT") && IsInCategory(command, wanted))) {
+      commands.push_back(&command);
     }
-    const std::string pattern = LowerCase(call.arguments[4]);
-    std::erase_if(commands, [&](const RespCommand* command) {
-      return !GlobMatches(pattern, command->LowerName());
-    });
   }
   RespWriter writer = call.pipeline.Answer();
   writer.Array(commands.size());

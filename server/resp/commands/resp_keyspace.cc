@@ -38,7 +38,8 @@ void RespKeyspace::Tell(Front* front, bool wants_fresh, Told told) {
   state_->since = now;
   for (uint32_t database = 0; database < state_->counting.size(); ++database) {
     RespCountKeys(front, database, [=, state = state_](std::optional<RespKeyCount> count) {
-      state->counting[database] = count;
+      // After a failure, the previous count is nearer to the truth than none.
+      if (count) state->counting[database] = count;
       if (--state->left == 0) state->End(front->now().monotonic);
     });
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "model/types/expiry.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
 #include "server/resp/programs/resp_atomic.h"
@@ -81,21 +82,35 @@ RespSteps Copy(Way way, std::string from, std::string to, CopyOptions options) {
   if (!way.Failed(loaded)) way.Integer(1);
 }
 
-RespSteps SetAllIfNone(Way way, Keys pairs) {
-  Keys keys;
-  for (size_t i = 0; i < pairs.size(); i += 2) keys.push_back(pairs[i]);
-  const auto found = co_await way.Ask(OfEach(&way, keys, "EXISTS"));
-  if (way.Failed(found)) co_return;
-  if (std::ranges::any_of(found, [](const auto& reply) { return NumberIn(reply) != 0; })) {
-    way.Integer(0);
-    co_return;
+struct SetAllOptions {
+  std::optional<bool> must_exist;
+  std::vector<std::string> expiry = {};  // as options of SET
+};
+
+RespSteps SetAllIf(Way way, Keys pairs, SetAllOptions options) {
+  // A single key does not run as a program, so SET itself has to test the condition.
+  const bool is_single = options.must_exist.has_value() && pairs.size() == 2;
+  if (options.must_exist.has_value() && !is_single) {
+    Keys keys;
+    for (size_t i = 0; i < pairs.size(); i += 2) keys.push_back(pairs[i]);
+    const auto found = co_await way.Ask(OfEach(&way, keys, "EXISTS"));
+    if (way.Failed(found)) co_return;
+    if (std::ranges::count(found, *options.must_exist ? 0 : 1, NumberIn) > 0) {
+      way.Integer(0);
+      co_return;
+    }
   }
   std::vector<wire::ClientRequest> sets;
   for (size_t i = 0; i < pairs.size(); i += 2) {
-    sets.push_back(way.Command(pairs[i], {"SET", pairs[i + 1]}));
+    std::vector<std::string_view> words = {"SET", pairs[i + 1]};
+    for (const std::string& word : options.expiry) words.emplace_back(word);
+    if (is_single) words.emplace_back(*options.must_exist ? "XX" : "NX");
+    sets.push_back(way.Command(pairs[i], words));
   }
   const auto set = co_await way.Ask(std::move(sets));
-  if (!way.SomeFailed(set)) way.Integer(1);
+  if (way.SomeFailed(set)) co_return;
+  const auto first = types::ReplyReader(set[0].result).Next();
+  way.Integer(first && first->kind == types::ReplyKind::kNull ? 0 : 1);
 }
 
 // --- From one to another
@@ -336,24 +351,59 @@ std::optional<std::span<const std::string_view>> CountedKeys(const RespCall& cal
 
 // --- Bits
 
-enum class BitOperation { kAnd, kOr, kXor, kNot };
+enum class BitOperation { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 
-// The shorter one continues with zeros.
-void CombineBits(BitOperation operation, std::string next, std::string* bits) {
-  bits->resize(std::max(bits->size(), next.size()));
-  next.resize(bits->size());
-  std::ranges::transform(*bits, next, bits->begin(), [operation](char a, char b) {
-    return static_cast<char>(operation == BitOperation::kAnd   ? a & b
-                             : operation == BitOperation::kOr  ? a | b
-                             : operation == BitOperation::kXor ? a ^ b
-                                                               : ~b);
-  });
-}
+// Combines the sources of BITOP one at a time. Shorter ones continue with zeros.
+class BitCombiner {
+ public:
+  explicit BitCombiner(BitOperation operation) : operation_(operation) {}
+
+  void Add(std::string next) {
+    using enum BitOperation;
+    if (std::exchange(is_first_, false) && operation_ != kNot && operation_ != kOne) {
+      (operation_ == kDiff1 || operation_ == kAndOr ? mask_ : bits_) = std::move(next);
+      return;
+    }
+    const size_t size = std::max({bits_.size(), mask_.size(), next.size()});
+    for (std::string* each : {&bits_, &mask_, &next}) each->resize(size);
+    for (size_t i = 0; i < size; ++i) {
+      if (operation_ == kOne) mask_[i] = static_cast<char>(mask_[i] | (bits_[i] & next[i]));
+      bits_[i] = static_cast<char>(Combine(bits_[i], next[i], mask_[i]));
+    }
+  }
+  const std::string& bits() const { return bits_; }
+
+ private:
+  int Combine(char before, char next, char mask) const {
+    switch (operation_) {
+      case BitOperation::kAnd:
+        return before & next;
+      case BitOperation::kOr:
+        return before | next;
+      case BitOperation::kXor:
+        return before ^ next;
+      case BitOperation::kNot:
+        return ~next;
+      case BitOperation::kDiff:
+        return before & ~next;
+      case BitOperation::kAndOr:
+        return (before | next) & mask;
+      case BitOperation::kDiff1:
+      case BitOperation::kOne:
+        return (before | next) & ~mask;
+    }
+    return 0;
+  }
+
+  BitOperation operation_;
+  bool is_first_ = true;
+  std::string bits_;
+  std::string mask_;  // DIFF1 and ANDOR: the first source; ONE: the bits of several sources
+};
 
 RespSteps StoreBits(Way way, BitOperation operation, std::string to, Keys from) {
-  std::string bits;
+  BitCombiner combiner(operation);
   for (RespReads reads = way.ReadWhole(from); !reads.done();) {
-    const bool copies = reads.taken() == 0 && operation != BitOperation::kNot;
     const wire::ClientReply found = co_await reads.Next();
     if (way.Failed(found)) co_return;
     WholeKey key = WholeKeyIn(found);
@@ -362,8 +412,9 @@ RespSteps StoreBits(Way way, BitOperation operation, std::string to, Keys from) 
       co_return;
     }
     key.elements.resize(1);
-    CombineBits(copies ? BitOperation::kOr : operation, std::move(key.elements[0]), &bits);
+    combiner.Add(std::move(key.elements[0]));
   }
+  const std::string& bits = combiner.bits();
   WholeKey whole{.type = "string"};
   if (!bits.empty()) whole.elements.push_back(bits);
   wire::ClientRequest load = LoadWhole(way.database(), to, whole);
@@ -438,7 +489,34 @@ void RespRunCopy(const RespCall& call) {
 void RespRunMSetNx(const RespCall& call) {
   const auto pairs = call.arguments.subspan(1);
   if (pairs.size() % 2 != 0) return call.WrongArity();
-  RunAtomically(call, SetAllIfNone, KeysOf(pairs));
+  RunAtomically(call, SetAllIf, KeysOf(pairs), SetAllOptions{.must_exist = false});
+}
+
+// numkeys key value ... [NX | XX] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL]
+void RespRunMSetEx(const RespCall& call) {
+  const int64_t count = types::ParseInteger(call.arguments[1]).value_or(0);
+  if (count < 1) return call.Error("ERR invalid numkeys value");
+  const auto words = call.arguments.subspan(2);
+  if (std::cmp_greater(count, words.size() / 2))
+    return call.Error("ERR wrong number of key-value pairs");
+  const auto pairs = words.first(2 * static_cast<size_t>(count));
+  SetAllOptions options;
+  for (size_t at = pairs.size(); at < words.size(); ++at) {
+    const auto unit = types::ExpiryUnitOf(words[at]);
+    if ((WordIs(words[at], "NX") || WordIs(words[at], "XX")) && !options.must_exist.has_value()) {
+      options.must_exist = WordIs(words[at], "XX");
+    } else if (WordIs(words[at], "KEEPTTL") && options.expiry.empty()) {
+      options.expiry.emplace_back(words[at]);
+    } else if (unit && options.expiry.empty() && at + 1 < words.size()) {
+      options.expiry = KeysOf(words.subspan(at, 2));
+      const auto when = types::ReadExpiry(call.command.name, words[++at], *unit,
+                                          types::ExpirySign::kPositive, call.front.now().wall);
+      if (!when) return call.Error(when.error());
+    } else {
+      return call.SyntaxError();
+    }
+  }
+  RunAtomically(call, SetAllIf, KeysOf(pairs), std::move(options));
 }
 
 void RespRunSMove(const RespCall& call) {
@@ -475,13 +553,21 @@ void RespRunBitOp(const RespCall& call) {
       std::to_array<std::pair<std::string_view, BitOperation>>({{"AND", BitOperation::kAnd},
                                                                 {"OR", BitOperation::kOr},
                                                                 {"XOR", BitOperation::kXor},
-                                                                {"NOT", BitOperation::kNot}});
+                                                                {"NOT", BitOperation::kNot},
+                                                                {"DIFF", BitOperation::kDiff},
+                                                                {"DIFF1", BitOperation::kDiff1},
+                                                                {"ANDOR", BitOperation::kAndOr},
+                                                                {"ONE", BitOperation::kOne}});
   const auto operation = std::ranges::find_if(
       kOperations, [&](const auto& each) { return WordIs(call.arguments[1], each.first); });
   if (operation == kOperations.end()) return call.SyntaxError();
   const auto from = call.arguments.subspan(3);
   if (operation->second == BitOperation::kNot && from.size() != 1) {
     return call.Error("ERR BITOP NOT must be called with a single source key.");
+  }
+  if (from.size() == 1 && (operation->first.starts_with("DIFF") || operation->first == "ANDOR")) {
+    return call.Error("ERR BITOP " + std::string(operation->first) +
+                      " must be called with at least two source keys.");
   }
   RunAtomically(call, StoreBits, operation->second, std::string(call.arguments[2]), KeysOf(from));
 }
@@ -520,6 +606,8 @@ std::span<const RespCommand> RespMultiKeyCommands() {
       {"COPY", -3, kStore | kHandsOn, kTwoKeys, RespRunCopy, "generic", "6.2.0", "Copies a key."},
       {"LMPOP", -4, kWrite | kShows, KeyPlaces(0, 0, 0, 1), RespRunMPop, "list", "7.0.0",
        "Pops elements from the first non-empty list."},
+      {"MSETEX", -4, kStore, KeyPlaces(0, 0, 2, 1), RespRunMSetEx, "string", "8.4.0",
+       "Sets several keys and their expiry."},
       {"MSETNX", -3, kStore, KeyPlaces(1, -1, 2, 0), RespRunMSetNx, "string", "1.0.1",
        "Sets several keys if none of them exists."},
       {"RENAME", 3, kWrite | kHandsOn | kShows, kTwoKeys, RespRunRename, "generic", "1.0.0",

@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "model/types/stream_words.h"
 #include "server/resp/commands/stream_failures.h"
 #include "server/resp/programs/resp_atomic.h"
 #include "server/resp/programs/resp_blocking.h"
@@ -31,6 +32,7 @@ struct StreamRead {
   std::string consumer = {};
   std::string count = "0";  // all
   bool acknowledges = false;
+  std::string claim_idle_ms = {};  // empty: without CLAIM
   std::optional<Duration> wait_max = {};
   std::vector<std::string> keys = {};
   std::vector<std::string> ids = {};
@@ -64,11 +66,16 @@ bool ReadStreams(const RespCall& call, std::span<const std::string_view> words, 
   const auto keys = words.first(words.size() / 2);
   const auto ids = words.last(words.size() / 2);
   for (const std::string_view id : ids) {
-    if (in_group && id == "$") {
-      call.Error(
-          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-          "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-          "ID would just return an empty result set.");
+    if (in_group && (id == "$" || id == "+")) {
+      call.Error(fmt::format(
+          "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the "
+          "history of this consumer by specifying a proper ID, or use the > ID to get new "
+          "messages. The {0} ID would just return an empty result set.",
+          id));
+      return false;
+    }
+    if (id.starts_with('>') && id != ">") {
+      call.Error(types::kNotAStreamId);
       return false;
     }
     if (!in_group && id == ">") {
@@ -117,6 +124,13 @@ std::optional<StreamRead> ReadStreamRead(const RespCall& call) {
     } else if (WordIs(words[at], "GROUP") && left > 1 && in_group) {
       read.group = words[++at];
       read.consumer = words[++at];
+    } else if (WordIs(words[at], "CLAIM") && left > 0 && in_group) {
+      read.claim_idle_ms = words[++at];
+      if (const auto ms = types::ParseInteger(words[at]); !ms || *ms < 0) {
+        call.Error(ms ? "ERR min-idle-time must be a positive integer"
+                      : "ERR min-idle-time is not an integer or out of range");
+        return std::nullopt;
+      }
     } else if (WordIs(words[at], "NOACK") && in_group) {
       read.acknowledges = true;
     } else {
@@ -130,7 +144,7 @@ std::optional<StreamRead> ReadStreamRead(const RespCall& call) {
 std::optional<wire::ClientRequest> RequestOfStream(uint32_t database, const StreamRead& read,
                                                    size_t index) {
   const std::string& key = read.keys[index];
-  const std::string& id = read.ids[index];
+  const std::string id = read.ids[index] == ">" ? ">" + read.claim_idle_ms : read.ids[index];
   // Nothing is newer than the newest now.
   if (id == "$") return std::nullopt;
   if (read.group.empty())

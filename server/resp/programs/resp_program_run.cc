@@ -125,7 +125,11 @@ class RespProgramDoor final : public Front, public Outlet {
   wire::ClientReply Get(const std::string& key) {
     const std::string result = keys_->Run(key, PackWords(std::array<std::string_view, 1>{"GET"}));
     const auto value = types::ReplyReader(result).Next();
-    if (value && value->kind == types::ReplyKind::kError) return Refusal(std::string(value->text));
+    if (value && value->kind == types::ReplyKind::kError) {
+      wire::ClientReply refusal = Refusal(std::string(value->text));
+      if (value->text == types::kWrongType) refusal.error->reason = Reason::kWrongType;
+      return refusal;
+    }
     wire::ClientReply reply;
     if (value && value->kind == types::ReplyKind::kBulk) {
       reply.siblings.push_back({.value = std::string(value->text)});
@@ -237,7 +241,9 @@ class ProgramRun final : LuaHost {
     door_.Publish({.channel = RespChannels::PublishedAs(client_, channel),
                    .message = std::string(call.arguments[2]),
                    .sharded = sharded});
-    call.pipeline.Answer().Integer(host_.clients->channels().Receivers(channel, sharded));
+    const RespChannels& channels = host_.clients->channels();
+    call.pipeline.Answer().Integer(channels.Receivers(channel, sharded) +
+                                   channels.RemoteReceivers(client_, channel, sharded));
   }
 
   std::string TypeOf(std::string_view key) {

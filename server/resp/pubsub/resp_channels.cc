@@ -84,6 +84,7 @@ bool RespChannels::Subscribe(RespClient* client, Kind kind, std::string_view nam
   names_[at][std::string(name)].insert(client);
   if (!of_[at][client].emplace(name).second) return false;
   if (kind == Kind::kSharded) interest_.Add(name);
+  if (client->port != RespPort::kSentinel) counts_.Change(kind, name, 1);
   bytes_of_[client] += SubscriptionBytes(name);
   return true;
 }
@@ -94,6 +95,7 @@ bool RespChannels::Unsubscribe(RespClient* client, Kind kind, std::string_view n
   if (mine == of_[at].end() || mine->second.erase(std::string(name)) == 0) return false;
   if (mine->second.empty()) of_[at].erase(mine);
   if (kind == Kind::kSharded) interest_.Remove(name);
+  if (client->port != RespPort::kSentinel) counts_.Change(kind, name, -1);
   if ((bytes_of_[client] -= SubscriptionBytes(name)) == 0) bytes_of_.erase(client);
   const auto channel = names_[at].find(name);
   channel->second.erase(client);
@@ -134,6 +136,14 @@ int64_t RespChannels::Receivers(std::string_view channel, bool sharded) const {
         clients, [&](const RespClient* client) { return Hears(*client, channel); }));
   }
   return static_cast<int64_t>(receivers);
+}
+
+int64_t RespChannels::RemoteReceivers(const RespClient& by, std::string_view channel,
+                                      bool sharded) const {
+  // A script's leader knows only the database of its client, and Redis Cluster has only database 0.
+  const bool is_one_server =
+      by.port == RespPort::kStandalone || (by.is_forwarded && by.database != 0);
+  return is_one_server ? counts_.CountRemote(channel, sharded) : 0;
 }
 
 bool RespChannels::IsReserved(std::string_view channel, bool sharded) {

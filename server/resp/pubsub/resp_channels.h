@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/resp/pubsub/shard_interest.h"
+#include "server/resp/pubsub/subscriber_counts.h"
 
 namespace eddy::server {
 
@@ -19,8 +20,7 @@ struct RespClient;
 
 class RespChannels {
  public:
-  // Channels by name, by pattern, and those of SPUBLISH, which are others.
-  enum class Kind : uint8_t { kChannel, kPattern, kSharded };
+  using Kind = SubscriptionKind;
   static constexpr size_t kKinds = 3;
 
   // Keyspace events of the standalone port's database 0 travel under this number, because the other
@@ -57,6 +57,8 @@ class RespChannels {
 
   // How many Deliver would tell.
   int64_t Receivers(std::string_view channel, bool sharded) const;
+  // Those at other nodes, as far as this client's PUBLISH counts them: Redis Cluster does not.
+  int64_t RemoteReceivers(const RespClient& by, std::string_view channel, bool sharded) const;
   // Tells the subscribers; to how many it went.
   int64_t Deliver(std::string_view channel, std::string_view message, bool sharded);
   // The same for some of them; null: for all.
@@ -71,6 +73,7 @@ class RespChannels {
   size_t channels() const { return names_[static_cast<size_t>(Kind::kChannel)].size(); }
   size_t patterns() const { return names_[static_cast<size_t>(Kind::kPattern)].size(); }
   ShardInterest& interest() { return interest_; }
+  SubscriberCounts& counts() { return counts_; }
 
  private:
   using Names = std::map<std::string, std::set<RespClient*>, std::less<>>;
@@ -79,6 +82,7 @@ class RespChannels {
   std::map<const RespClient*, std::set<std::string>> of_[kKinds];
   std::map<const RespClient*, size_t> bytes_of_;
   ShardInterest interest_;
+  SubscriberCounts counts_;
 };
 
 }  // namespace eddy::server

@@ -121,13 +121,13 @@ std::vector<wire::Publication> RespEvents::Of(const wire::ClientRequest& request
   const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
   if (!words) return published;
   const types::Command* const command = types::FindCommand(words->front());
-  if (command == nullptr || command->event.name.empty() ||
-      !Shows(command->event.when, *words, reply)) {
-    return published;
-  }
-  add(command->event.letter, command->event.name);
+  const bool shows = command != nullptr && !command->event.name.empty() &&
+                     Shows(command->event.when, *words, reply);
+  if (shows) add(command->event.letter, command->event.name);
+  types::ReplyReader reader(reply);
+  while (const auto event = reader.NextEvent()) add(event->letter, event->name);
   const bool sets_expiry =
-      command->name == "SET" && std::ranges::any_of(*words, [](std::string_view word) {
+      shows && command->name == "SET" && std::ranges::any_of(*words, [](std::string_view word) {
         return WordIs(word, "EX") || WordIs(word, "PX") || WordIs(word, "EXAT") ||
                WordIs(word, "PXAT");
       });

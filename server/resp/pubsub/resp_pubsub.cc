@@ -117,25 +117,28 @@ void RespRunPublish(const RespCall& call) {
   }
   const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
   const std::string_view message = call.arguments[2];
+  const int64_t remote =
+      call.clients.channels().RemoteReceivers(call.client, call.arguments[1], sharded);
   // A subscriber of one Redis server finds what the publisher has written before.
   if (call.client.port == RespPort::kStandalone && call.pipeline.Awaits()) {
-    return call.pipeline.RunAlone(
-        [front = &call.front, channels = &call.clients.channels(),
-         publication = wire::Publication{.channel = channel,
-                                         .message = std::string(message),
-                                         .sharded = sharded}](RespPipeline::Finish finish) {
-          if (const auto late = front->RefuseIfLate()) {
-            return finish(
-                [&](RespWriter* writer) { writer->Error(RespErrorText({.error = late}, false)); });
-          }
-          front->Publish(publication);
-          const auto receivers =
-              channels->Deliver(publication.channel, publication.message, publication.sharded);
-          finish([receivers](RespWriter* writer) { writer->Integer(receivers); });
-        });
+    return call.pipeline.RunAlone([remote, front = &call.front, channels = &call.clients.channels(),
+                                   publication = wire::Publication{.channel = channel,
+                                                                   .message = std::string(message),
+                                                                   .sharded = sharded}](
+                                      RespPipeline::Finish finish) {
+      if (const auto late = front->RefuseIfLate()) {
+        return finish(
+            [&](RespWriter* writer) { writer->Error(RespErrorText({.error = late}, false)); });
+      }
+      front->Publish(publication);
+      const auto receivers =
+          remote + channels->Deliver(publication.channel, publication.message, publication.sharded);
+      finish([receivers](RespWriter* writer) { writer->Integer(receivers); });
+    });
   }
   call.front.Publish({.channel = channel, .message = std::string(message), .sharded = sharded});
-  call.pipeline.Answer().Integer(call.clients.channels().Deliver(channel, message, sharded));
+  call.pipeline.Answer().Integer(remote +
+                                 call.clients.channels().Deliver(channel, message, sharded));
 }
 
 // PUBSUB CHANNELS, SHARDCHANNELS, NUMSUB, SHARDNUMSUB and NUMPAT: of this node.

@@ -330,7 +330,7 @@ class TransactionsTest(unittest.TestCase):
                             ("redis.call('SET', 'half', 1) local t = {} for i = 1, 1e9 do t[i] = 'x' .. i end", "nothing written"),
                             ("while true do pcall(function() while true do end end) end", "nothing written.*took longer"),
                             ("local function loop() while true do end end xpcall(loop, loop)", "took longer"),
-                            ("return (", "Error compiling"), ("x = 1", "readonly table"), ("return os.time()", "nonexistent global"),
+                            ("return (", "Error compiling"), ("x = 1", "readonly table"), ("return io.read()", "nonexistent global"),
                             ("return redis.call('FLUSHALL')", "not allowed"), ("return loadstring('return 1')", "nonexistent global"),
                             ("error(_G)", "has failed"), ("error(setmetatable({}, {__index = error}))", "has failed"),
                             ("redis.call('SET', 'half', 1) local t = {} t[1], t[2] = t, t return t", "nothing written"),

@@ -381,6 +381,27 @@ TEST(ChunkedKey, AStreamAnswersWhatOneRecordWouldAlsoAfterReplicasWereApart) {
   }
 }
 
+TEST(ChunkedKey, ClaimsAndDeletesWithRegardToGroupsAsOneRecordWould) {
+  for (uint64_t seed = 0; seed < 10; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked(1);
+    ChunkedReplica whole(1, {.elements = 0});
+    for (uint64_t step = 1; step < 400; ++step) {
+      const std::string id = std::to_string(random.Below(step));
+      const std::string references = Words{"KEEPREF", "DELREF", "ACKED"}[random.Below(3)];
+      const std::vector<Words> commands = {{"XDELEX", "s", references, "IDS", "1", id},
+                                           {"XACKDEL", "s", "g", references, "IDS", "1", id},
+                                           {"XTRIM", "s", "MAXLEN", "30", references},
+                                           {"XREADGROUP", "s", "g", "bob", ">0", "7", "ACK"},
+                                           {"XREAD", "s", "+", "0"}};
+      const Words words = random.Chance(1, 4) ? commands[random.Below(commands.size())]
+                                              : RandomStreamCommand(&random, step);
+      ASSERT_EQ(chunked.Run(words), whole.Run(words))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
+    }
+  }
+}
+
 Words RandomGroupCommand(Random* random, uint64_t newest) {
   const auto id = [&] { return std::to_string(random->Below(newest + 2)); };
   const auto few = [&] { return std::to_string(1 + random->Below(12)); };

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "model/types/command.h"
 #include "model/types/reply.h"
 
 namespace eddy::server {
@@ -39,6 +40,19 @@ TEST(RespEvents, LettersAreThoseOfRedis) {
   EXPECT_EQ(RespEvents::Parse("")->Letters(), "");
   EXPECT_FALSE(RespEvents::Parse("q").has_value());
   EXPECT_FALSE(RespEvents::Parse("A")->any()) << "neither channel was asked for";
+}
+
+TEST(RespEvents, IncludeThoseThatTheHandlerAdds) {
+  const auto events_of = [](const std::vector<std::string_view>& words) {
+    lattice::Record record;
+    return Told("KA", Edit(words), types::Edit(words, types::kScratchTerms, &record));
+  };
+  EXPECT_THAT(events_of({"XADD", "k", "MAXLEN", "1", "1", "f", "v"}),
+              ElementsAre("__keyspace@0__:k xadd"));
+  EXPECT_THAT(events_of({"XADD", "k", "MAXLEN", "0", "1", "f", "v"}),
+              ElementsAre("__keyspace@0__:k xadd", "__keyspace@0__:k xtrim"));
+  EXPECT_THAT(events_of({"HSETEX", "EXAT", "9", "FIELDS", "1", "f", "v"}),
+              ElementsAre("__keyspace@0__:k hset", "__keyspace@0__:k hexpire"));
 }
 
 TEST(RespEvents, TellTheKeyAndTheEventOfTheDatabase) {

@@ -116,11 +116,11 @@ TEST_F(RespSessionTest, RunsAtOnceWhatNeedsNoKey) {
 TEST_F(RespSessionTest, ChangesTheProtocolForTheCommandsThatFollow) {
   EXPECT_EQ(Send("GET none\r\nHELLO 3\r\nGET none\r\nHELLO 2\r\nGET none\r\n"),
             "$-1\r\n"
-            "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n"
+            "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n"
             "$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$7\r\ncluster\r\n"
             "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"
             "_\r\n"
-            "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n"
+            "*14\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n"
             "$5\r\nproto\r\n:2\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$7\r\ncluster\r\n"
             "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n"
             "$-1\r\n");
@@ -481,7 +481,7 @@ TEST_F(RespSessionTest, DescribesEveryCommandInTheFormOfRedis) {
             "*0\r\n*0\r\n*0\r\n$-1\r\n");
   const std::string count = Ask({"COMMAND", "COUNT"});
   EXPECT_EQ("*" + count.substr(1), Ask({"COMMAND"}).substr(0, count.size()));
-  EXPECT_EQ("*" + count.substr(1), Ask({"COMMAND", "LIST"}).substr(0, count.size()));
+  EXPECT_TRUE(Ask({"COMMAND", "LIST"}).contains("client|kill"));
   EXPECT_EQ(Ask({"COMMAND", "LIST", "FILTERBY", "PATTERN", "eddy.*"}),
             "*4\r\n$8\r\neddy.del\r\n$8\r\neddy.get\r\n$9\r\neddy.lock\r\n$8\r\neddy.put\r\n");
   EXPECT_EQ(Ask({"COMMAND", "DOCS", "del"}),
@@ -496,7 +496,7 @@ TEST_F(RespSessionTest, DescribesEveryCommandInTheFormOfRedis) {
 
 TEST_F(RespSessionTest, InfoHasTheSectionsThatWereAskedFor) {
   const std::string all = Ask({"INFO"});
-  for (const char* part : {"# Server\r\n", "redis_version:7.0.15\r\n", "loading:0\r\n",
+  for (const char* part : {"# Server\r\n", "redis_version:7.4.0\r\n", "loading:0\r\n",
                            "role:master\r\n", "cluster_enabled:1\r\n", "# Eddy\r\n"}) {
     EXPECT_THAT(all, HasSubstr(part));
   }
