@@ -71,6 +71,8 @@ inline constexpr uint32_t kFormatOfTables = 13;
 inline constexpr uint32_t kFormatOfLogs = 14;
 // With a row that is stored as a patch (storage/record_patch.h).
 inline constexpr uint32_t kFormatOfPatches = 15;
+// Older versions let clients write to a key that is being restored (wire/restore_request.h).
+inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 

@@ -57,6 +57,7 @@ class Cluster {
 
   // What nodes go by now; and a number that changes whenever it does.
   cluster::View View() const;
+  uint32_t common_format() const { return format_.value(); }
   uint64_t views() const { return views_; }
   // How far this process's nodes have come: the least of what they report.
   void Follow(const Report& report);

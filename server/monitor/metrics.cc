@@ -216,6 +216,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the certificate files are invalid and the node still uses the previous certificate."},
     {"now_damaged_partitions",
      "Partitions with corrupt data on this node that are not repaired yet."},
+    {"now_common_format", "Newest disk format that every member reads; 0 if not known yet."},
     {"now_lost_buckets",
      "Buckets with data that was lost with all its replicas, until it is restored or the loss is "
      "accepted."},

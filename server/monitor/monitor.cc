@@ -276,6 +276,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
     for (const auto& [name, value] : certificates->Gauges()) add(std::string(name), value);
   }
   add("now_damaged_partitions", shard.node().damaged_partitions());
+  add("now_common_format", parts_.cluster.common_format());
   add("now_lost_buckets", shard.node().buckets().CountLost());
   add("now_damaged_ranges", shard.node().damaged_ranges());
   return counters;

@@ -91,6 +91,8 @@ rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileS
 
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormatVersion;
+  table.block_size = kDataBlockBytes;
+  table.block_restart_interval = static_cast<int>(kEntriesPerRestart);
   table.checksum = rocksdb::kXXH3;
   table.block_cache = cache;
   table.cache_index_and_filter_blocks = true;

@@ -14,6 +14,11 @@ namespace eddy::storage {
 // The newest that RocksDB 7.8 reads. The default is 6 from RocksDB 9.0 on.
 inline constexpr uint32_t kTableFormatVersion = 5;
 
+// The scan of a table without its index relies on these. A block ends with the entry that reaches
+// the size, or earlier.
+inline constexpr size_t kDataBlockBytes = 4096;
+inline constexpr size_t kEntriesPerRestart = 16;
+
 // A table ends with a footer, whose last fields are the format version and the magic number.
 inline constexpr size_t kTableFooterBytes = 53;
 inline constexpr size_t kTableFooterVersionAt = 41;

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "storage/rocks/rocks_table_format.h"
 
 namespace eddy::storage {
 
@@ -12,9 +13,6 @@ namespace {
 
 constexpr size_t kKeyTagBytes = 8;
 constexpr size_t kBlockTrailerBytes = 5;
-// RocksDB's defaults. A block ends with the entry that reaches the size, or earlier.
-constexpr size_t kDataBlockBytes = 4096;
-constexpr size_t kEntriesPerRestart = 16;
 
 struct BlockKeys {
   std::string first;

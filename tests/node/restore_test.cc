@@ -1,6 +1,8 @@
 // Promises of a record that is restored from a backup: it is joined everywhere, as one from another
 // replica is.
 #include "base/words.h"
+#include "model/types/chunks/chunked_fields.h"
+#include "model/types/chunks/chunks.h"
 #include "tests/node/bench.h"
 #include "wire/restore_request.h"
 
@@ -99,6 +101,37 @@ TEST(Restore, RefusesALeaseThatWouldLastForYears) {
   const uint64_t ticket = bench.Submit(RestoreOf("k", *lattice::Record::FromParts(lease, {})));
   ASSERT_NE(bench.Reply(ticket), nullptr);
   EXPECT_TRUE(bench.Reply(ticket)->error.value().text.contains("lease is too long"));
+}
+
+TEST(Restore, ALeasedKeyRefusesTheReadOfAnOlderRestore) {
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("b", {.consistency = Consistency::kLinearizable, .n = 1}));
+  Bench bench(1, {}, buckets);
+  const auto error_of = [&](wire::ClientRequest request) {
+    const uint64_t ticket = bench.Submit(std::move(request));
+    for (int syncs = 0; syncs < 10; ++syncs) bench.Sync();
+    const wire::ClientReply* const reply = bench.Reply(ticket);
+    return reply == nullptr ? std::string("no reply") : reply->error ? reply->error->text : "";
+  };
+  const WallTime end = bench.now().wall + std::chrono::minutes(1);
+  lattice::CausalContext lease = types::ContextOfLevels(1);
+  lease.Add(
+      {wire::kRestoreLeaseActor, 0, 2 * static_cast<uint64_t>(end.time_since_epoch().count()) + 1});
+  lattice::Record own;
+  own.Put(lease, {.dot = {{2, 2}, 1}, .timestamp = {}, .value = "", .field = "smember"}, {});
+  own.Put({},
+          {.dot = {{2, 2}, 2},
+           .timestamp = {},
+           .value = "index",
+           .field = std::string(types::kBookField)},
+          {});
+  ASSERT_EQ(error_of(RestoreOf("k", own)), "");
+
+  wire::ClientRequest read = GetOf("k");
+  read.action = wire::GetAction{.values = false};
+  EXPECT_TRUE(error_of(read).contains("is being restored"));
+  read.action = wire::GetAction{.all_siblings = true, .values = false};
+  EXPECT_EQ(error_of(read), "");
 }
 
 TEST(Restore, OfOurOwnOldDotsLeavesOursFreshAndUnclaimed) {

@@ -27,6 +27,11 @@ class DatabasesTest(CliTest):
         self.node.admin("settings.change", changes=[change], by=by, unused=list(unused), wait=True)
         return stored().get("value")
 
+    def test_a_refused_change_of_redis_names_the_database_that_has_keys(self):
+        self.start({})
+        self.ctl("put", "user", "ada", "--bucket", "redis:3")
+        self.assertIn(b"'redis:3'", self.run_ctl("bucket", "set", "redis", "consistency=linearizable").stderr)
+
     def test_closing_and_dropping_redis_leave_the_databases_as_they_are(self):
         for environment in ({}, LOGS):
             with self.subTest(environment):

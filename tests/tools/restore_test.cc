@@ -9,6 +9,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include "base/ordered_bucket.h"
+#include "model/tables/stored_item.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
 #include "ring/token.h"
@@ -205,7 +207,7 @@ class LeasedRestoreTest : public ::testing::Test {
       reply.context = wire::EncodeContextToken(own_.context(), "b", "k");
       if (ExistsAt(now_)) reply.siblings.emplace_back().left_out_bytes = 1U;
       const auto* const get = std::get_if<wire::GetAction>(&request.action);
-      if (get != nullptr && get->record && ExistsAt(now_))
+      if (get != nullptr && get->record && !own_.IsTombstone())
         reply.result = storage::EncodeRecord(own_);
     }
     return reply;
@@ -335,12 +337,57 @@ TEST_F(LeasedRestoreTest, TheLeaseArrivesBeforeEveryPartOfTheOwnRecord) {
   EXPECT_EQ(unleased_parts_, 0);
 }
 
-TEST_F(LeasedRestoreTest, AnUnfinishedKeyIsRestoredAfterANodeHasRemovedItsRemains) {
+TEST_F(LeasedRestoreTest, AnUnfinishedKeyIsRestoredWhileItsRemainsAreStored) {
+  Make().Take(Head());
+  lattice::CausalContext of_node;
+  of_node.Add({{4, 4}, 0, 1});
+  own_.Join(*Record::FromParts(of_node, {}));
+  now_ += std::chrono::minutes(2);
+  EXPECT_EQ(RestoreWholeKey().back, 1u);
+}
+
+TEST_F(LeasedRestoreTest, AfterCorruptionACollectionThatReadsAsDeletedMayLackData) {
+  own_ = *Record::FromParts(Head().record.context(), {});
+  RestoreOptions options;
+  options.lost.losses["b"] = ring::BucketLoss::ToCorruption();
+  Restore restore = Make(options);
+  restore.Take(Head());
+  restore.Take(PartOfLargeSet(1, "a", false));
+  EXPECT_EQ(restore.counts().deleted, 1u);
+  EXPECT_TRUE(restore.unfilled().contains("b"));
+}
+
+TEST(Restore, AfterCorruptionAnItemThatWasCreatedAgainMayLackData) {
+  const std::string items = OrderedBucket{.id = 1, .parent = ""}.Name();
+  const auto stored = [](std::string_view item) {
+    return tables::StoredItem::Encode(0, {}, tables::Value(item));
+  };
+  Record created;
+  created.Put({}, {.dot = {{3, 3}, 1}, .timestamp = {}, .value = stored("new")}, {});
+  Record saved;
+  saved.Put({}, {.dot = {{1, 1}, 1}, .timestamp = {}, .value = stored("old")}, {});
+  const auto serve = [&](const wire::ClientRequest& request, Restore::Done done) {
+    wire::ClientReply reply;
+    reply.context = wire::EncodeContextToken(created.context(), request.bucket, request.key);
+    reply.result = storage::EncodeRecord(created);
+    done(std::move(reply));
+  };
+  RestoreOptions options;
+  options.lost.losses[std::string(kBuiltInParent)] = ring::BucketLoss::ToCorruption();
+  Restore restore(options, serve, [](const std::string&, const Error&) {});
+  restore.Take(
+      {.key = storage::EncodeKey({.token = 1, .bucket = items, .key = "\1k"}), .record = saved});
+  EXPECT_TRUE(restore.unfilled().contains(std::string(kBuiltInParent)));
+}
+
+TEST_F(LeasedRestoreTest, AnUnfinishedKeyThatAClientHasCreatedAndDeletedIsNotRevived) {
   Make({.deadline = std::chrono::hours(1)}).Take(Head());
   now_ += std::chrono::minutes(2);
   WriteAsClient();
   own_ = *Record::FromParts(own_.context(), {});
-  EXPECT_EQ(RestoreWholeKey().back, 1u);
+  EXPECT_EQ(RestoreWholeKey().refused, 1u);
+  EXPECT_FALSE(ExistsAt(now_));
+  EXPECT_EQ(RestoreWholeKey({.over_deletes = true}).back, 1u);
   EXPECT_FALSE(HoldsLease(own_));
 
   own_ = *Record::FromParts(own_.context(), {});

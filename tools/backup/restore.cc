@@ -45,8 +45,7 @@ uint64_t UndeleteOf(const Record& saved, const lattice::CausalContext& there) {
   return is_of_saved ? undelete : 0;
 }
 
-// Whether a restore has stopped since the backup. Later writes do not count, because a node's
-// cleanup of the expired remains looks like a client that has recreated and deleted the key.
+// Whether a restore has stopped since the backup.
 bool IsLeftByRestore(const Record& saved, const lattice::CausalContext& there) {
   return IsRestoreUnfinished(there) &&
          wire::RestoreLeaseEnd(there) > wire::RestoreLeaseEnd(saved.context());
@@ -62,6 +61,12 @@ Error RestoreWasCutShort() {
   return {Code::kTimeout,
           "an unfinished restore of the key cannot be continued: restore again in two minutes, "
           "when its remains have expired"};
+}
+
+Error MayBeDeletedSinceRestore() {
+  return {Code::kConflict,
+          "an earlier restore left the key unfinished, and a client may have created and deleted "
+          "it since: to restore it anyway, pass --over-deletes"};
 }
 
 Error IncompleteInBackup() {
@@ -115,6 +120,12 @@ std::vector<std::string> PartsToSend(const Record& record, size_t bytes_max) {
   std::vector<std::string> parts = PartsOf(record, bytes_max);
   std::ranges::reverse(parts);
   return parts;
+}
+
+// The bucket whose mark of loss covers this one.
+std::string_view MarkedBucketOf(std::string_view bucket) {
+  const auto table = OrderedBucket::Parse(bucket);
+  return table ? ListedParent(table->parent) : bucket;
 }
 
 // Whether the key takes only the requests of a restore, and so holds nothing that a client wrote.
@@ -243,9 +254,9 @@ bool Restore::NeedsLease(const Work& work) const {
 }
 
 bool Restore::MayLackData(const Work& work, const Found& found) const {
-  const ring::BucketLoss* const loss = ring::FindLoss(options_.lost.losses, work.bucket);
-  if (work.rules.is_item || loss == nullptr ||
-      !loss->Contains(ring::TokenOf(work.bucket, work.client_key))) {
+  const ring::BucketLoss* const loss =
+      ring::FindLoss(options_.lost.losses, MarkedBucketOf(work.bucket));
+  if (loss == nullptr || !loss->Contains(ring::TokenOf(work.bucket, work.client_key))) {
     return false;
   }
   // It may have lost chunks, or a client has found it absent and created it again.
@@ -263,8 +274,11 @@ void Restore::Read(const WorkPointer& work, Detail detail, TakeFound take) {
   // More would hold up the clients of the key leader.
   constexpr uint32_t kCheapBytesMax = 8 << 20;
   const bool outline = detail != Detail::kWhole;
-  const wire::GetAction get{
-      .values = !outline, .words = WordsOfRead(*work, ""), .record = !outline};
+  // A key under a lease shows its outline only to a read of all siblings.
+  const wire::GetAction get{.all_siblings = outline && work->rules.linearizable,
+                            .values = !outline,
+                            .words = WordsOfRead(*work, ""),
+                            .record = !outline};
   Ask(*work, get,
       [this, work, detail, outline,
        then = std::move(take)](const wire::ClientReply& reply) mutable {
@@ -345,6 +359,9 @@ void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContex
   // What has ended there is another value, which must not show again as a part of this one.
   const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
   const bool has_lease_expired = IsExposedInParts(*work) && IsLeftByRestore(work->record, there);
+  // Nodes also write to the key, so only its expired remains prove that no client has replaced it.
+  work->needs_remains =
+      has_lease_expired && !options_.over_deletes && IsChangedSince(work->record.context(), there);
   if (options_.over_deletes || is_unrelated || has_lease_expired) return Undelete(work, there);
   const bool is_deleted = work->rules.linearizable || HasSeenAllOf(there, work->record);
   if (is_deleted && (NeedsLease(*work) || TypeShown(work->record, Now()) != Type::kNone)) {
@@ -433,7 +450,9 @@ void Restore::Clear(const WorkPointer& work) {
   probe->client_key = ProbeKeyFor(work->bucket, work->client_key);
   SendParts(probe, {}, ProbeWrites(Now()), [this, work, probe] {
     if (!probe->error) return Delete(work);
-    const Error& error = *probe->error;
+    Error& error = *probe->error;
+    if (error.code == Code::kDenied)
+      error.text += "; allow this user the keys eddy-restore-probe-*";
     Refuse(work,
            {error.code == Code::kUnknownOutcome ? Code::kUnavailable : error.code,
             "the key is unchanged, because a test write to its replicas failed: " + error.text});
@@ -474,6 +493,7 @@ void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& th
     if (reply.error && reply.error->code != Code::kTooLarge) return Refuse(work, *reply.error);
     if (!reply.siblings.empty()) return Skip(work, KeyOutcome::kNewer);
     if (!reply.error && storage::SiblingsIn(reply.result) == 0) {
+      if (work->needs_remains) return Refuse(work, MayBeDeletedSinceRestore());
       return Write(work, KeyOutcome::kRestored);
     }
     // The key has expired. Its chunks keep their elements, which must not show again.
@@ -642,8 +662,11 @@ void Restore::Count(const Work& work) {
   const KeyOutcome outcome = is_equal ? KeyOutcome::kEqual : *work.outcome;
   account_.Add(outcome, name);
   const bool is_refilled = work.large && work.chunks == Chunks::kSent;
-  if (outcome == KeyOutcome::kNewer && work.may_lack_data && !is_refilled) {
-    unfilled_[work.bucket].Add(outcome, name);
+  // A collection that has lost all its chunks reads as deleted.
+  const bool differs =
+      outcome == KeyOutcome::kNewer || (outcome == KeyOutcome::kDeleted && work.large);
+  if (differs && work.may_lack_data && !is_refilled) {
+    unfilled_[std::string(MarkedBucketOf(work.bucket))].Add(KeyOutcome::kNewer, name);
   }
   ++(outcome == KeyOutcome::kNewer     ? counts_.newer
      : outcome == KeyOutcome::kDeleted ? counts_.deleted

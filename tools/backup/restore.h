@@ -76,7 +76,8 @@ struct RestoreCounts {
   uint64_t refused = 0;     // of those, keys for which another attempt would fail as well
 };
 
-// By bucket, the newer keys that may have lost data of the backup, and were not refilled.
+// The keys that may have lost data of the backup and were not refilled, all counted as newer. By
+// bucket, which for an item is its table's parent.
 using UnfilledKeys = std::map<std::string, KeyAccount>;
 
 class Restore {
@@ -146,6 +147,7 @@ class Restore {
     std::optional<RestoreLease> lease = {};
     bool is_resumed = false;     // that lease was taken over
     bool is_cleared = false;     // this restore has deleted the cluster's value
+    bool needs_remains = false;  // it is undeleted only if its expired value is still stored
     bool read_back = false;      // only a read can tell whether the key came back
     bool may_lack_data = false;  // a loss may be why the cluster's value differs
 

@@ -101,10 +101,11 @@ std::optional<wire::ClientReply> RunSeveralOnLargeKey(std::span<const std::strin
   return all;
 }
 
-// Listings of keys and the restore itself need these reads, which show no element.
+// Listings of keys and the restore itself need these reads, which show no element. The restore of
+// version 0.3 would take the key for complete, and is refused because it omits `all_siblings`.
 bool IsAllowedDuringRestore(const EditQueue::Edit& edit, std::span<const std::string_view> words) {
   if (!edit.look) return words.size() == 1 && words.front() == types::kSeveral;  // only a vote
-  return words.empty() ? !edit.look->values : words.front() == "TYPE";
+  return words.empty() ? !edit.look->values && edit.look->all_siblings : words.front() == "TYPE";
 }
 
 }  // namespace

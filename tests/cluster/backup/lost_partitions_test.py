@@ -121,6 +121,7 @@ class LostPartitionsTest(unittest.TestCase):
         for words in (("backup", "create", self.backups), ("keys", "--bucket", "carts")):
             self.assertIn("this result lacks them", self.said(*words))
         self.assertIn("cannot be listed", self.said("export", "--bucket", VOTED))
+        self.ctl("keys", "--bucket", VOTED, code=REFUSED)
         self.assertIn("stays linearizable", self.said("bucket", "set", f"redis:{LOGGED}", "log=false"))
         self.ctl("backup", "prune", self.backups, "--keep", "1")
         (before_loss,) = re.findall(r"from before the loss: .*? --backup (\S+)",

@@ -1,6 +1,5 @@
 // backup restore: its options, and the order of its steps.
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -12,6 +11,7 @@
 
 #include "base/figures.h"
 #include "base/text.h"
+#include "storage/identity.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/backup/restore_pass.h"
@@ -39,20 +39,10 @@ Result<uint64_t> TokenFrom(const std::string& text) {
           Quoted(text)));
 }
 
-// Whether a member may be older than version 0.4. One that is down does not count, or every
-// outage would make restores do without leases.
-bool MayHaveOldMembers(const GlobalOptions& global, const wire::NodeStatus& status) {
-  const auto is_old = [](const Result<wire::NodeStatus>& answer) {
-    return !answer ||
-           std::ranges::any_of(std::array{"eddyd 0.1.", "eddyd 0.2.", "eddyd 0.3."},
-                               [&](const char* old) { return answer->software.starts_with(old); });
-  };
-  std::vector<client::Address> others;
-  for (const wire::MemberStatus& member : status.members) {
-    if (member.reachable && member.id != status.node) others.push_back(AddressOf(member));
-  }
-  return is_old(status) ||
-         (!others.empty() && std::ranges::any_of(AskStatusOfAll(global, others), is_old));
+// Whether any member, even one that is down, may ignore leases. An old node reports no format.
+bool MayHaveOldMembers(const wire::NodeStatus& status) {
+  const auto format = std::ranges::find(status.counters, "now_common_format", &wire::Counter::name);
+  return format == status.counters.end() || format->value < storage::kFormatOfRestoreLeases;
 }
 
 class RestoreWork {
@@ -89,7 +79,7 @@ class RestoreWork {
     if (Status found = source_.Find(); !found) return output_.FailOutsideCluster(found.error());
     const auto status = ReachCluster();
     if (!status) return output_.Fail(status.error());
-    flags_.options.has_old_members = MayHaveOldMembers(global_, *status);
+    flags_.options.has_old_members = MayHaveOldMembers(*status);
     CatchInterrupt();
     if (const auto ended = source_.Verify()) return ended;
     if (Status opened = source_.Open(); !opened) return output_.Fail(opened.error());

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "server/insight/cluster_verdict.h"
 #include "tools/ctl/interrupt.h"
@@ -138,8 +139,12 @@ void RestoreReport::PrintLosses(const Output& output) const {
   for (const std::string& reason : completion_.losses.reasons) output.Aside(reason);
   for (const auto& [bucket, keys] : keys_.unfilled) {
     output.Aside("May lack data of the backup: " + keys.Examples(KeyOutcome::kNewer));
-    output.Aside("To replace them, and all other newer values of their bucket: " +
-                 OverwriteCommand().With("--bucket", bucket).Text());
+    if (bucket == kBuiltInParent) {
+      output.Aside("To replace them, and all other newer values: " + OverwriteCommand().Text());
+    } else {
+      output.Aside("To replace them, and all other newer values of their bucket: " +
+                   OverwriteCommand().With("--bucket", bucket).Text());
+    }
     output.Aside("To keep them as they are: eddyctl cluster accept-loss " + ShellQuoted(bucket));
   }
   if (!source_.last_before_loss().empty()) {

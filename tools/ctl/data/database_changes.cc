@@ -73,7 +73,10 @@ Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, cons
   }
   const auto occupied = OccupiedBuckets(global, buckets);
   if (!occupied) return std::unexpected(occupied.error());
-  if (!occupied->empty()) buckets.clear();
+  // The node's refusal names the first bucket that would change and is not listed here.
+  std::erase_if(buckets, [&](const std::string& name) {
+    return occupied->contains(bucket) || occupied->contains(name);
+  });
   return std::vector(buckets.begin(), buckets.end());
 }
 

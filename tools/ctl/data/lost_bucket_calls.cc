@@ -34,7 +34,7 @@ Result<bool> CheckForLostKeys(const GlobalOptions& global, const wire::NodeStatu
   if (const auto lost = AskLostBuckets(global); lost && !bucket.empty()) {
     if (!lost->Contains(bucket)) return false;
     if (lost->Of(bucket).refuses) {
-      return Fail(Code::kInvalidArgument,
+      return Fail(Code::kConflict,
                   "this bucket has lost keys with all their replicas, and cannot be listed until "
                   "it is restored or an operator accepts the loss: 'eddyctl doctor' says how");
     }

@@ -20,7 +20,7 @@ Result<insight::LostBuckets> AskLostBuckets(const GlobalOptions& global);
 inline constexpr const char* kLostReplicas = "the lost replicas";
 
 // For a command that reads the members' disks, where lost keys are simply missing. Returns whether
-// some are, after a warning. `bucket` is empty for all buckets; kInvalidArgument if it names one
+// some are, after a warning. `bucket` is empty for all buckets; kConflict if it names one
 // that refuses listings.
 [[nodiscard]] Result<bool> CheckForLostKeys(const GlobalOptions& global,
                                             const wire::NodeStatus& status,
