@@ -34,6 +34,9 @@ struct OrderedBucket {
 
 // The name of a table's parent in lists of buckets, where the empty name has another meaning.
 inline constexpr std::string_view kBuiltInParent = "~tables";
+// The setting of that bucket places the tables only if it has this property, because earlier
+// releases let operators create an ordinary bucket with the same name.
+inline constexpr const char* kHoldsTables = "holds_tables";
 inline std::string_view ListedParent(std::string_view parent) {
   return parent.empty() ? kBuiltInParent : parent;
 }

@@ -187,6 +187,7 @@ void BucketTable::Complete(std::string_view name, BucketProperties* properties) 
   }
   if (!name.empty())
     tables_of_.insert_or_assign(std::string(name), PropertiesOfTables(*properties));
+  if (properties->holds_tables) tables_of_.insert_or_assign("", PropertiesOfTables(*properties));
   const std::string suffix = storage::TransactionSuffixOf(name);
   transactions_of_.erase(suffix);
   // Also without `regions`, because records may be left from the time when it had them.
@@ -202,8 +203,9 @@ void BucketTable::Complete(std::string_view name, BucketProperties* properties) 
 
 std::string BucketTable::TransactionSuffix(std::string_view bucket) const {
   const BucketProperties& properties = Find(bucket);
-  if (properties.regions.empty()) return {};
-  if (const auto table = OrderedBucket::Parse(bucket)) bucket = table->parent;
+  // A record must survive every failure that the transaction's keys survive.
+  if (properties.regions.empty() && properties.n <= transactions_.n) return {};
+  if (const auto table = OrderedBucket::Parse(bucket)) bucket = ListedParent(table->parent);
   if (&properties == &default_) return storage::TransactionSuffixOf("");
   return storage::TransactionSuffixOf(named_.contains(bucket) ? bucket : kRedisBucket);
 }
@@ -406,6 +408,7 @@ Digest BucketTable::ReplicasDigest() const {
     std::string bytes(1, static_cast<char>(bucket.n | (bucket.one_order() ? kOneOrder : 0)));
     if (replicas.changed()) AppendU8(&bytes, replicas.before());
     if (replicas.spread() != 0) AppendU64(&bytes, replicas.spread());
+    if (bucket.holds_tables) bytes += kHoldsTables;
     return bytes;
   };
   std::string counts = kept(default_);

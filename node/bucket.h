@@ -56,6 +56,8 @@ struct BucketProperties {
   bool log = false;
   // Of the bucket "redis": the colocated databases have a log unless they say otherwise.
   bool log_databases = false;
+  // Of kBuiltInParent: the tables that name no bucket have its n and regions.
+  bool holds_tables = false;
   uint8_t n = 3;
   // In the layouts before the one that n counts from (BucketTable::replicas_since); n where not
   // given.

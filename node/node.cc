@@ -311,6 +311,12 @@ Node::BucketMembers Node::MembersOf(std::string_view bucket) const {
   return found;
 }
 
+std::optional<NodeId> Node::LeaderOfDatabase(const std::string& database) const {
+  const auto placed = core_->PlaceNow({.bucket = database});
+  const auto leader = placed ? core_->LeaderOf(placed->placement) : std::nullopt;
+  return leader ? std::optional(core_->peers.IdOf(*leader)) : std::nullopt;
+}
+
 bool Node::IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const {
   const ReplicaCount replicas = core_->buckets.Find(bucket).replicas();
   for (const PeerIndex replica : core_->topology.Readers(partition, replicas)) {

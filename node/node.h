@@ -346,6 +346,8 @@ class Node {
     size_t replicas = 0;
   };
   BucketMembers MembersOf(std::string_view bucket) const;
+  // The member to which this node sends the commands of a database with a log, if it reaches one.
+  std::optional<NodeId> LeaderOfDatabase(const std::string& database) const;
   // Whether this node is the first reachable replica of the bucket's keys in that partition.
   bool IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const;
   // Whether several regions run the bucket's commands, each for its own clients.

@@ -73,6 +73,8 @@ inline constexpr uint32_t kFormatOfLogs = 14;
 inline constexpr uint32_t kFormatOfPatches = 15;
 // Older versions let clients write to a key that is being restored (wire/restore_request.h).
 inline constexpr uint32_t kFormatOfRestoreLeases = 16;
+// With a setting that places the tables that name no bucket (base/ordered_bucket.h).
+inline constexpr uint32_t kFormatOfTablePlacement = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 

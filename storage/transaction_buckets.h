@@ -1,6 +1,6 @@
 // The buckets that hold the records of transactions (node/commands/transactions/transaction_op.h).
-// A record names its transaction's keys, and decides about them. So a bucket with `regions` has its
-// records in a bucket of their own, which the same regions store. Pure functions.
+// A record names its transaction's keys, and decides about them. So a bucket with `regions` or more
+// than three replicas has its records in a bucket with the same placement. Pure functions.
 //
 //   record: <time>-<boot>-<number>{<tag>}<suffix>      bucket: ~transactions<suffix>
 #pragma once

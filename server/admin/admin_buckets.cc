@@ -108,14 +108,14 @@ class BucketCounter {
     if (!key) return true;
     const auto table = OrderedBucket::Parse(key->bucket);
     const bool is_item = table && table->kind == OrderedBucket::Kind::kItems &&
-                         table->id != OrderedBucket::kSystemId && !table->parent.empty();
+                         table->id != OrderedBucket::kSystemId;
     if (!is_item && !node::BucketTable::IsOfClients(key->bucket)) return true;
     std::string encoded(row);
     if (!storage::UnsealRecord(place, &encoded)) return true;
     const auto record = storage::DecodeRecord(encoded);
     if (!record) return true;
     if (is_item) {
-      CountItem(table->parent, *record);
+      CountItem(ListedParent(table->parent), *record);
     } else {
       Count(*key, *record, place.size() + encoded.size());
     }
@@ -191,7 +191,7 @@ class BucketCounter {
   size_t bytes_ = 0;
   std::optional<std::string> next_row_;
   std::map<std::string, Usage> usage_;
-  std::map<std::string, Usage> items_;  // of the tables that name a parent bucket, by that
+  std::map<std::string, Usage> items_;  // of tables, by their parent bucket
 };
 
 Result<std::set<std::string, std::less<>>> ReadBucketNames(

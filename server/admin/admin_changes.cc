@@ -305,7 +305,12 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
   WarnOfRegions(before, after, subject.node.buckets(), &warnings);
   Json described = Json::array();
   for (const LayoutChange& change : changes) described.push_back(Describe(before, change));
-  const node::BucketProperties usual{.n = kShownReplicas};
+  node::BucketProperties usual{.n = kShownReplicas};
+  if (auto move = SayMoveOfFirstRegion(before, after, subject.node.buckets()); !move.empty()) {
+    warnings.push_back(std::move(move));
+    // The other regions have the eventually consistent data already.
+    usual.consistency = node::Consistency::kLinearizable;
+  }
   Json answer = {
       {"version", after.version()},
       {"partitions", after.partition_count()},

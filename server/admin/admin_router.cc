@@ -234,7 +234,8 @@ void AdminRouter::RunOnMembers(wire::AdminRequest request, Front::Answered answe
         answered(AnswerOfMembers({.status = status,
                                   .layout = shard.node().layout(),
                                   .buckets = shard.buckets(),
-                                  .layouts = parts_.cluster.layouts()},
+                                  .layouts = parts_.cluster.layouts(),
+                                  .router = &shard.node()},
                                  request, answers));
       });
 }

@@ -19,6 +19,7 @@
 #include "server/auth/door_access.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
+#include "server/insight/bucket_rules.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
@@ -214,7 +215,7 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
     for (const auto& [name, properties] : table->named()) names.insert(name);
   }
   for (const std::string_view name : names) {
-    const node::BucketProperties& is = before.Find(name);
+    const node::BucketProperties& is = FormerPropertiesOf(before, after, name);
     const node::BucketProperties& wanted = after.Find(name);
     const bool stays = is.one_order() == wanted.one_order() && is.log == wanted.log;
     if (stays || unused.contains(std::string(name))) continue;
@@ -327,13 +328,15 @@ Result<Json> PlanReplicas(const ProcessSubject& process,
   const ring::Layout& newest = process.cluster.layouts()->newest();
   Json buckets = Json::array();
   for (const auto& [name, before] : changed) {
-    const node::BucketProperties& was = PropertiesNamed(process.buckets, name);
-    const node::BucketProperties& is = PropertiesNamed(after, name);
+    const node::BucketProperties& was = FormerPropertiesOf(process.buckets, after, name);
+    const node::BucketProperties& is = after.Find(name);
+    const auto only = insight::OnlyPartitionOf(newest, name);
     buckets.push_back({{"name", name},
                        {"n_before", before},
                        {"n", is.n},
-                       {"moves", MovesOf(newest, was, plan->layout, is)},
-                       {"drops", DropsOf(newest, was, plan->layout, is)}});
+                       {"moves", MovesOf(newest, was, plan->layout, is, only)},
+                       {"drops", DropsOf(newest, was, plan->layout, is, only)}});
+    if (only) buckets.back()["colocated"] = true;
     if (was.regions == is.regions) continue;
     buckets.back()["regions_before"] = node::FormatRegionShares(was.regions);
     buckets.back()["regions"] = node::FormatRegionShares(is.regions);

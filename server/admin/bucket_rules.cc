@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "node/node.h"
 #include "server/admin/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/health.h"
@@ -71,11 +72,15 @@ std::vector<insight::ReplicaGroup> GroupsOfBucket(const ring::Layout& layout,
 insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
                                    const node::BucketTable& table, const std::string& name) {
   const node::BucketProperties& bucket = PropertiesNamed(table, name);
-  insight::BucketClass rules{.linearizable = bucket.one_order(),
+  insight::BucketClass rules{.n = bucket.n,
+                             .linearizable = bucket.one_order(),
+                             .has_log = bucket.log,
+                             .names_regions = !bucket.regions.empty(),
                              .sloppy = bucket.sloppy && !bucket.one_order(),
                              .has_home = node::BucketTable::HasHome(name, bucket),
                              .closed = bucket.closed,
-                             .w_regions = bucket.w_regions};
+                             .w_regions = bucket.w_regions,
+                             .partition = insight::OnlyPartitionOf(layouts.back(), name)};
   if (const ring::BucketLoss* const loss = table.LossOf(name)) rules.loss = *loss;
   rules.needs_vote = rules.has_home && bucket.failover == node::Failover::kVote &&
                      layouts.back().regions().size() > 1;
@@ -89,25 +94,16 @@ insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
   return rules;
 }
 
-}  // namespace
-
-BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments) {
-  const auto names = arguments.find("bucket_names");
-  return names != arguments.end() && *names == false ? BucketNaming::kHidden : BucketNaming::kShown;
-}
-
-std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
-                                                  uint64_t reading, const node::BucketTable& table,
-                                                  BucketNaming naming) {
-  if (layouts == nullptr) return std::nullopt;
-  insight::BucketRules rules;
-  for (const ring::Layout& layout : layouts->live()) {
-    if (layout.version() <= reading) rules.reading = rules.layouts.size();
-    rules.layouts.push_back(layout);
-  }
+insight::BucketRules WithBucketClasses(insight::BucketRules rules, const node::BucketTable& table,
+                                       BucketNaming naming, const node::Node* router) {
   std::map<std::string, size_t> class_index;  // by the text of its rules
   for (const std::string& name : DistinctBuckets(table)) {
     insight::BucketClass own = ClassOfBucket(rules.layouts, table, name);
+    const auto leader =
+        own.has_log && router != nullptr ? router->LeaderOfDatabase(name) : std::nullopt;
+    const ring::Member* const member =
+        leader ? rules.layouts[rules.reading].Find(*leader) : nullptr;
+    if (member != nullptr) own.leader = member->name;
     const auto [known, is_new] =
         class_index.emplace(insight::ToJson(own).dump(), rules.classes.size());
     if (is_new) rules.classes.push_back(std::move(own));
@@ -118,10 +114,33 @@ std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* lay
   return rules;
 }
 
+}  // namespace
+
+BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments) {
+  const auto names = arguments.find("bucket_names");
+  return names != arguments.end() && *names == false ? BucketNaming::kHidden : BucketNaming::kShown;
+}
+
+std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
+                                                  uint64_t reading, const node::BucketTable& table,
+                                                  BucketNaming naming, const node::Node* router) {
+  if (layouts == nullptr) return std::nullopt;
+  insight::BucketRules rules;
+  for (const ring::Layout& layout : layouts->live()) {
+    if (layout.version() <= reading) rules.reading = rules.layouts.size();
+    rules.layouts.push_back(layout);
+  }
+  return WithBucketClasses(std::move(rules), table, naming, router);
+}
+
+insight::BucketRules BucketRulesIn(const ring::Layout& layout, const node::BucketTable& table) {
+  return WithBucketClasses({.layouts = {layout}}, table, BucketNaming::kShown, nullptr);
+}
+
 AdminAnswer ShowBucketRules(const ProcessSubject& process,
                             const nlohmann::ordered_json& arguments) {
   const auto rules = BucketRulesOf(process.cluster.layouts(), process.node.layout().version(),
-                                   process.buckets, BucketNamingOf(arguments));
+                                   process.buckets, BucketNamingOf(arguments), &process.node);
   if (rules) return insight::ToJson(*rules);
   return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
 }

@@ -17,10 +17,15 @@ enum class BucketNaming : uint8_t { kShown, kHidden };
 // By the argument `bucket_names`, which the port sets for a user who may not see them.
 BucketNaming BucketNamingOf(const nlohmann::ordered_json& arguments);
 
-// `reading`: the version of the layout that reads use. nullopt without `layouts`. A pure function.
+// `reading`: the version of the layout that reads use. nullopt without `layouts`. The rules name
+// the leaders that `router` uses, if it is given.
 std::optional<insight::BucketRules> BucketRulesOf(const ring::LayoutHistory* layouts,
                                                   uint64_t reading, const node::BucketTable& table,
-                                                  BucketNaming naming);
+                                                  BucketNaming naming,
+                                                  const node::Node* router = nullptr);
+
+// The rules if this layout were the only live one, for plans.
+insight::BucketRules BucketRulesIn(const ring::Layout& layout, const node::BucketTable& table);
 
 AdminAnswer ShowBucketRules(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 

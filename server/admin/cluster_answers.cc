@@ -103,7 +103,7 @@ constexpr const char* kFiguresOfProcess[] = {"disk", "resident_bytes", "processo
 std::optional<insight::BucketRules> RulesOfSubject(const ClusterSubject& subject,
                                                    const Json& arguments) {
   return BucketRulesOf(subject.layouts, subject.layout.version(), subject.buckets,
-                       BucketNamingOf(arguments));
+                       BucketNamingOf(arguments), subject.router);
 }
 
 AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
@@ -127,9 +127,7 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
                        {"kept", insight::SayKept(safety)},
                        {"proven", insight::SayProven(safety)},
                        {"hints", insight::SayHints(view.hints)}};
-  if (insight::SpansRegions(view.members)) {
-    said["sentences"]["lag"] = insight::SayLags(insight::DescribeRegions(view.members));
-  }
+  if (!verdict.lag.empty()) said["sentences"]["lag"] = verdict.lag;
   for (size_t i = 0; i < answers.size(); ++i) {
     Json& node = said["nodes"][i];
     for (const char* figure : kFiguresOfProcess) {

@@ -18,6 +18,7 @@
 
 #include "base/status.h"
 #include "node/bucket.h"
+#include "node/node.h"
 #include "ring/layout.h"
 #include "ring/layout_history.h"
 #include "server/admin/admin_table.h"
@@ -42,6 +43,7 @@ struct ClusterSubject {
   const ring::Layout& layout;
   const node::BucketTable& buckets;
   const ring::LayoutHistory* layouts = nullptr;  // null: the node knows no cluster
+  const node::Node* router = nullptr;            // null: leaders are not named
 };
 
 // The handler of a call about the whole cluster. `merge` gets each member's answers in the order of

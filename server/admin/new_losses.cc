@@ -11,6 +11,7 @@
 #include "base/figures.h"
 #include "server/admin/replica_moves.h"
 #include "server/config/cluster_buckets.h"
+#include "server/insight/bucket_rules.h"
 
 namespace eddy::server {
 
@@ -116,9 +117,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   if (before.is_whole()) return std::nullopt;
   const ReplicaHistory replicas(layouts, table, name);
   const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
-  if (name.starts_with(ring::kTogetherPrefix)) {
-    const bool is_lost =
-        replicas.LostIn(newest.PartitionOf(ring::TokenOf(name, ""))) > recorded.layout;
+  if (const auto only = insight::OnlyPartitionOf(newest, name)) {
+    const bool is_lost = replicas.LostIn(*only) > recorded.layout;
     return is_lost ? std::optional(ring::BucketLoss::Whole(refuses)) : std::nullopt;
   }
   ring::BucketLoss loss{.partition_bits = newest.partition_bits(), .refuses = refuses};

@@ -1,6 +1,7 @@
 #include "server/admin/region_checks.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <utility>
 
@@ -9,8 +10,10 @@
 
 #include "base/figures.h"
 #include "base/text.h"
+#include "server/admin/bucket_rules.h"
 #include "server/admin/replica_moves.h"
 #include "server/config/cluster_buckets.h"
+#include "server/insight/region_risks.h"
 
 namespace eddy::server {
 
@@ -141,30 +144,6 @@ Status CheckFormerRegion(const ring::Layout& before, const ring::Layout& after,
   return {};
 }
 
-void WarnOfLostRegion(const ring::Layout& before, const ring::Layout& after,
-                      const ring::Layout::Region& region, const node::BucketTable& buckets,
-                      std::vector<std::string>* warnings) {
-  const std::string shown = ShownRegionName(region.name());
-  for (const auto& [name, bucket] : AllBucketsOf(buckets)) {
-    const size_t replicas = ReplicasIn(before, region, *bucket);
-    if (replicas == 0) continue;
-    if (CountRegionsOf(before, *bucket) == 1) {
-      warnings->push_back(
-          fmt::format("{} is stored only in region {}, and all its keys are lost. It will refuse "
-                      "requests until "
-                      "you restore it from a backup or run 'eddyctl region accept-loss'.",
-                      SayBucket(name), shown));
-    } else if (bucket->one_order() && 2 * replicas > bucket->QuorumSizeIn(region.name())) {
-      warnings->push_back(
-          fmt::format("{} has most of its replicas in region {}, and may lose acknowledged writes.",
-                      SayBucket(name), shown));
-    } else if (CountRegionsOf(after, *bucket) < bucket->w_regions) {
-      warnings->push_back(
-          fmt::format("{} refuses writes until you lower its w_regions.", SayBucket(name)));
-    }
-  }
-}
-
 }  // namespace
 
 RegionChanges JoinsOfRegion(const ring::Layout& layout, std::span<const ring::Member> waiting,
@@ -248,7 +227,7 @@ std::vector<std::string> BucketsToRename(const ring::Layout& before, const ring:
 Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable& before,
                              const node::BucketTable& after) {
   for (const auto& [name, bucket] : AllBucketsOf(after)) {
-    const BucketProperties& was = PropertiesNamed(before, name);
+    const BucketProperties& was = FormerPropertiesOf(before, after, name);
     const bool is_same = was.regions == bucket->regions && was.n == bucket->n &&
                          was.home == bucket->home && was.w_regions == bucket->w_regions;
     if (is_same) continue;
@@ -269,13 +248,32 @@ Status CheckRegionsOfLayout(const ring::Layout& before, const ring::Layout& afte
   return {};
 }
 
+std::string SayMoveOfFirstRegion(const ring::Layout& before, const ring::Layout& after,
+                                 const node::BucketTable& buckets) {
+  const ring::RegionId first = before.first_region().id();
+  if (first == after.first_region().id() || after.FindRegion(first) == nullptr) return "";
+  const insight::BucketRules rules = BucketRulesIn(before, buckets);
+  insight::BucketNames moved;
+  for (const insight::BucketClass& each : rules.classes) {
+    if (each.linearizable && !each.names_regions) moved.Add(each);
+  }
+  if (moved.count == 0) return "";
+  return insight::AsSentence(fmt::format("{} will move to region {}", moved.Say(),
+                                         ShownRegionName(after.first_region().name())));
+}
+
 void WarnOfRegions(const ring::Layout& before, const ring::Layout& after,
                    const node::BucketTable& buckets, std::vector<std::string>* warnings) {
   for (const ring::Layout::Region& region : before.regions()) {
     if (after.FindRegion(region.id()) != nullptr) continue;
-    WarnOfLostRegion(before, after, region, buckets, warnings);
+    std::ranges::copy(insight::WarnOfRegionLoss(BucketRulesIn(before, buckets), region.name()),
+                      std::back_inserter(*warnings));
   }
   if (after.regions().size() <= before.regions().size()) return;
+  if (const auto risk = insight::FindRegionRisk(BucketRulesIn(after, buckets))) {
+    warnings->push_back(
+        fmt::format("{} Afterwards, {}.", insight::AsSentence(risk->text), risk->advice.text()));
+  }
   if (after.regions().size() == 2) {
     warnings->push_back(fmt::format(
         "With two regions, members and settings can change only while {} is up. A third region "

@@ -37,6 +37,9 @@ Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable
 // have followed (server/admin/region_rename.h).
 Status CheckRegionsOfLayout(const ring::Layout& before, const ring::Layout& after,
                             const node::BucketTable& buckets);
+// A sentence about the linearizable data that leaves a drained first region; empty: none does.
+std::string SayMoveOfFirstRegion(const ring::Layout& before, const ring::Layout& after,
+                                 const node::BucketTable& buckets);
 // Appends what an operator should know before the regions change like that.
 void WarnOfRegions(const ring::Layout& before, const ring::Layout& after,
                    const node::BucketTable& buckets, std::vector<std::string>* warnings);

@@ -64,11 +64,13 @@ size_t ReplicasIn(const ring::Layout& layout, const ring::Layout::Region& region
 }
 
 nlohmann::ordered_json MovesOf(const ring::Layout& before, const node::BucketProperties& was,
-                               const ring::Layout& after, const node::BucketProperties& is) {
+                               const ring::Layout& after, const node::BucketProperties& is,
+                               std::optional<ring::PartitionId> only) {
   std::map<std::pair<std::string, std::string>, uint64_t> moves;
   for (const ring::Layout::Region& region : after.regions()) {
     for (ring::PartitionId partition; partition.value < before.partition_count();
          ++partition.value) {
+      if (only && partition != *only) continue;
       std::vector<NodeId> had = FormerOwnersOf(before, after, region.id(), partition, was);
       if (had.empty()) continue;  // there is nobody to copy it from
       const std::vector<NodeId> has = OwnersOf(after, region.id(), partition, is);
@@ -95,11 +97,13 @@ nlohmann::ordered_json MovesOf(const ring::Layout& before, const node::BucketPro
 }
 
 nlohmann::ordered_json DropsOf(const ring::Layout& before, const node::BucketProperties& was,
-                               const ring::Layout& after, const node::BucketProperties& is) {
+                               const ring::Layout& after, const node::BucketProperties& is,
+                               std::optional<ring::PartitionId> only) {
   std::map<std::string, uint64_t> drops;
   for (const ring::Layout::Region& region : before.regions()) {
     for (ring::PartitionId partition; partition.value < before.partition_count();
          ++partition.value) {
+      if (only && partition != *only) continue;
       for (const NodeId id : Without(OwnersOf(before, region.id(), partition, was),
                                      OwnersOf(after, region.id(), partition, is))) {
         ++drops[before.Find(id)->name];

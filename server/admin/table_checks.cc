@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/table_definition.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -34,6 +35,28 @@ Status CheckChangedTable(const insight::Table& table, const cluster::Settings::V
                   table.name));
 }
 
+bool PlacesTables(const node::BucketTable& buckets) {
+  return buckets.Find(kBuiltInParent).holds_tables;
+}
+
+Status CheckBuiltInParent(const ProcessSubject& process, const node::BucketTable& after) {
+  if (PlacesTables(process.buckets) == PlacesTables(after)) return {};
+  if (!PlacesTables(after)) {
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("bucket '{0}' holds the tables that name no bucket, and cannot be removed. To "
+                    "restore its defaults: eddyctl bucket set '{0}' n= regions=",
+                    kBuiltInParent));
+  }
+  if (process.cluster.View().common_format < storage::kFormatOfTablePlacement) {
+    return Fail(Code::kUnavailable,
+                "nothing was changed: n and regions of tables can change only when all members run "
+                "this release. Finish the upgrade first; 'eddyctl status' shows the versions");
+  }
+  // The tables must not take part in a move of an ordinary bucket with that name.
+  return process.buckets.Find(kBuiltInParent).n_before ? process.cluster.MayMoveData() : Status();
+}
+
 }  // namespace
 
 Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
@@ -43,6 +66,10 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
   const auto was_dropped = [&](uint64_t id) { return before.Contains(id); };
   if (after.next_id < before.next_id || std::ranges::any_of(after.live, was_dropped)) {
     return Fail(Code::kInvalidArgument, "the id of a deleted table or index cannot be used again");
+  }
+  if (Status ok = CheckBuiltInParent(process, buckets); !ok) return ok;
+  if (PlacesTables(buckets) && process.buckets.uses_built_in_parent()) {
+    unused->erase(std::string(kBuiltInParent));
   }
   size_t count = 0;
   for (const auto& [name, value] : next.values()) {
@@ -58,6 +85,12 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
         return ok;
     }
     if (table.parent.empty()) continue;
+    if (table.parent == kBuiltInParent && PlacesTables(buckets)) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("table {} names the bucket '{}', which is for the tables that name "
+                              "none: create the table without the tag eddy:bucket",
+                              table.name, kBuiltInParent));
+    }
     const bool is_new = table.id >= before.next_id;
     if (next.Find(std::string(kBucketPrefixName) + table.parent) == nullptr) {
       return Fail(Code::kInvalidArgument,

@@ -23,13 +23,28 @@ std::string TextOf(const Json& value) {
   return value.is_string() ? value.get<std::string>() : value.dump();
 }
 
+// Takes kHoldsTables out of `*set`. Tables inherit nothing from the defaults.
+Status StartFromBuiltInParent(Json* set, node::BucketProperties* properties) {
+  set->erase(kHoldsTables);
+  *properties = {.consistency = node::Consistency::kLinearizable, .holds_tables = true};
+  if (set->size() == set->count("n") + set->count("regions")) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("bucket '{}' holds the tables that name no bucket, and only its n and "
+                          "regions can change. For other properties, create a bucket and name it "
+                          "in the tag eddy:bucket of CreateTable",
+                          kBuiltInParent));
+}
+
 // The keys of a bucket that are set, over what it has otherwise.
 Status Apply(std::string_view name, const cluster::Settings::Value& value,
              node::BucketProperties* properties) {
-  const Json set = Json::parse(value.text, nullptr, false);
+  Json set = Json::parse(value.text, nullptr, false);
   if (!set.is_object()) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} must be a JSON object, such as {{\"r\":1}}", name));
+  }
+  if (name == SettingOfBucket(kBuiltInParent) && set.value(kHoldsTables, Json()) == true) {
+    if (Status ok = StartFromBuiltInParent(&set, properties); !ok) return ok;
   }
   const std::vector<Field> fields = BucketFields(properties);
   std::vector<std::string> known;
@@ -269,7 +284,7 @@ std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
   if (moves(before.defaults(), after.defaults())) changed.emplace("", before.defaults().n);
   for (const auto* table : {&before, &after}) {
     for (const auto& [name, properties] : table->named()) {
-      const node::BucketProperties& was = before.Find(name);
+      const node::BucketProperties& was = FormerPropertiesOf(before, after, name);
       if (moves(was, after.Find(name)) && !unused.contains(name)) changed.emplace(name, was.n);
     }
   }
@@ -278,18 +293,21 @@ std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
 
 const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
                                               const std::string& name) {
-  if (name == kBuiltInParent && !table.named().contains(name)) {
-    return table.Find(OrderedBucket().Name());
-  }
-  return name.empty() ? table.defaults() : table.Find(name);
+  return table.Find(name == kBuiltInParent ? OrderedBucket().Name() : name);
+}
+
+const node::BucketProperties& FormerPropertiesOf(const node::BucketTable& before,
+                                                 const node::BucketTable& after,
+                                                 std::string_view name) {
+  return after.Find(name).holds_tables ? before.Find(OrderedBucket().Name()) : before.Find(name);
 }
 
 std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
                                   const node::BucketTable& before, const node::BucketTable& after) {
   Json setting = Json::object();
   for (const auto& [name, n] : changed) {
-    const node::RegionShares& regions = PropertiesNamed(before, name).regions;
-    setting[name] = regions == PropertiesNamed(after, name).regions
+    const node::RegionShares& regions = FormerPropertiesOf(before, after, name).regions;
+    setting[name] = regions == after.Find(name).regions
                         ? Json(n)
                         : Json{{"n", n}, {"regions", node::FormatRegionShares(regions)}};
   }

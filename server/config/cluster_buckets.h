@@ -3,6 +3,7 @@
 //
 //   bucket_defaults   {"r":1}
 //   bucket/carts      {"n":5,"conflict":"lww"}
+//   bucket/~tables    {"holds_tables":true,"n":5}           the tables that name no bucket
 //   replicas_before   {"carts":3}              what n was before it was changed last; by the empty
 //                                              name that of bucket_defaults
 //                     {"carts":{"n":3,"regions":"eu"}}      where its regions have changed
@@ -50,9 +51,13 @@ BucketValues BucketSettingsOf(const Config& config);
 std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
                                                const node::BucketTable& after,
                                                const std::set<std::string>& unused);
-// Of the bucket, or by the empty name the defaults.
+// Of the bucket. The empty name stands for the defaults, and kBuiltInParent for its tables.
 const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,
                                               const std::string& name);
+// The properties in `before` of the data that has the properties `after.Find(name)` afterwards.
+const node::BucketProperties& FormerPropertiesOf(const node::BucketTable& before,
+                                                 const node::BucketTable& after,
+                                                 std::string_view name);
 // The value of replicas_before for these buckets.
 std::string ReplicasBeforeSetting(const std::map<std::string, uint8_t>& changed,
                                   const node::BucketTable& before, const node::BucketTable& after);

@@ -234,25 +234,33 @@ class BucketRoute {
   bool lacks_vote_ = false;
 };
 
+std::vector<ring::PartitionId> PartitionsWithKeys(const BucketRules& rules,
+                                                  const BucketClass& buckets) {
+  if (buckets.partition) return {*buckets.partition};
+  std::vector<ring::PartitionId> all(rules.layouts[rules.reading].partition_count());
+  for (uint32_t i = 0; i < all.size(); ++i) all[i].value = i;
+  return all;
+}
+
 std::vector<PartitionService> ServiceFrom(const std::set<Vantage>& vantages,
                                           const BucketRules& rules, const BucketClass& buckets) {
-  const uint32_t partitions = rules.layouts[rules.reading].partition_count();
-  std::vector<PartitionService> services(partitions);
+  const std::vector<ring::PartitionId> partitions = PartitionsWithKeys(rules, buckets);
+  std::vector<PartitionService> services(partitions.size());
   if (buckets.groups[rules.reading].empty()) {
-    services.assign(partitions, {.reads = Service::kRefused, .writes = Service::kRefused});
+    services.assign(partitions.size(), {.reads = Service::kRefused, .writes = Service::kRefused});
     return services;
   }
   for (const Vantage& vantage : vantages) {
     const BucketRoute route(rules, buckets, vantage);
-    for (uint32_t i = 0; i < partitions; ++i) {
-      const PartitionService service = route.Serve({i});
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      const PartitionService service = route.Serve(partitions[i]);
       services[i].reads = std::max(services[i].reads, service.reads);
       services[i].writes = std::max(services[i].writes, service.writes);
     }
   }
-  for (uint32_t i = 0; i < partitions; ++i) {
+  for (size_t i = 0; i < partitions.size(); ++i) {
     const ring::Token token =
-        ring::TokensOf({i}, rules.layouts[rules.reading].partition_bits()).first;
+        ring::TokensOf(partitions[i], rules.layouts[rules.reading].partition_bits()).first;
     services[i].is_lost = buckets.loss.Contains(token);
     if (buckets.loss.Refuses(token)) services[i].reads = services[i].writes = Service::kRefused;
   }
@@ -275,13 +283,28 @@ void JudgeTolerance(const BucketRules& rules, const std::vector<NodeView>& views
   for (const ReplicaGroup& group : verdict->buckets.groups[rules.reading]) {
     // The clients of a region that is down use the other regions.
     if (!verdict->buckets.linearizable && !regions.contains(RegionOfGroup(group))) continue;
-    for (uint32_t i = 0; i < layout.partition_count(); ++i) {
-      const ReplicaSet replicas(layout, group, verdict->buckets.sloppy, {i});
+    for (const ring::PartitionId partition : PartitionsWithKeys(rules, verdict->buckets)) {
+      const ReplicaSet replicas(layout, group, verdict->buckets.sloppy, partition);
       if (std::exchange(is_first, false)) {
         verdict->serving = verdict->kept = {.nodes = UINT32_MAX, .zones = UINT32_MAX};
       }
       verdict->serving.Lower(replicas.Serving(writable));
       verdict->kept.Lower(replicas.Kept(ready));
+    }
+  }
+}
+
+void DescribePlacement(const BucketRules& rules, BucketVerdict* verdict) {
+  const ring::Layout& layout = rules.layouts[rules.reading];
+  const BucketClass& buckets = verdict->buckets;
+  verdict->shares = SharesOf(rules, buckets);
+  if (verdict->is_stored) verdict->region_loss = RegionLoss::kNothing;
+  for (const ReplicaGroup::Share& share : verdict->shares) {
+    verdict->region_loss = std::max(verdict->region_loss, LossWith(rules, buckets, share.region));
+    if (!buckets.partition) continue;
+    const auto walk = layout.FindRegion(share.region)->Walk(*buckets.partition);
+    for (const ring::MemberIndex member : walk.first(share.replicas)) {
+      verdict->replicas.push_back(layout.member(member).name);
     }
   }
 }
@@ -307,7 +330,8 @@ std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
       if (service.is_impaired()) ++verdict.partitions_impaired;
       verdict.is_partial |= !service.is_impaired();
     }
-    if (!buckets.is_standard && buckets.loss.region.empty()) JudgeTolerance(rules, views, &verdict);
+    DescribePlacement(rules, &verdict);
+    if (buckets.loss.region.empty()) JudgeTolerance(rules, views, &verdict);
     if (verdict.worst.is_impaired()) verdict.serving = {};
     verdicts.push_back(std::move(verdict));
   }
@@ -326,9 +350,9 @@ bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>
   for (const BucketClass& buckets : rules.classes) {
     const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
     if (groups.empty()) continue;
-    for (uint32_t i = 0; i < layout.partition_count(); ++i) {
+    for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
       const auto has_replica = [&](const ReplicaGroup& group) {
-        return ReplicaSet(layout, group, false, {i}).HasPrimaryAmong(answering);
+        return ReplicaSet(layout, group, false, partition).HasPrimaryAmong(answering);
       };
       if (std::ranges::none_of(groups, has_replica)) return true;
     }

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "server/insight/bucket_rules.h"
 #include "server/insight/health.h"
+#include "server/insight/region_risks.h"
 #include "server/insight/safety.h"
 
 namespace eddy::insight {
@@ -30,8 +32,8 @@ struct PartitionService {
   }
 };
 
-// By partition. `views` are the current members, and all others count as down. It disregards
-// whether the bucket is closed.
+// For each partition that has keys of the buckets, ascending. `views` are the current members, and
+// all others count as down. It disregards whether the bucket is closed.
 std::vector<PartitionService> ServiceOf(const BucketRules& rules, const BucketClass& buckets,
                                         const std::vector<NodeView>& views);
 
@@ -41,9 +43,13 @@ struct BucketVerdict {
   PartitionService worst;  // of all partitions
   uint32_t partitions_impaired = 0;
   bool is_partial = false;  // some partitions are not impaired
-  // As in Safety. Not computed for standard buckets, because Safety describes those.
+  // As in Safety.
   Tolerance serving = {};
   Tolerance kept = {};
+  // By the layout that reads use.
+  std::vector<ReplicaGroup::Share> shares = {};
+  std::vector<std::string> replicas = {};         // the members that store a colocated database
+  RegionLoss region_loss = RegionLoss::kAllKeys;  // of the region that it needs most
 };
 
 std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,

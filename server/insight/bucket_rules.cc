@@ -53,13 +53,21 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
                                            const std::vector<ring::Layout>& layouts) {
   BucketClass buckets{.names = json.at("names").get<std::vector<std::string>>(),
                       .count = json.at("count").get<size_t>(),
+                      .n = json.value("n", size_t{0}),
                       .is_standard = json.at("standard").get<bool>(),
                       .linearizable = json.at("linearizable").get<bool>(),
+                      .has_log = json.value("log", false),
+                      .names_regions = json.value("names_regions", false),
                       .sloppy = json.at("sloppy").get<bool>(),
                       .has_home = json.at("has_home").get<bool>(),
                       .needs_vote = json.value("needs_vote", false),
                       .closed = json.at("closed").get<bool>(),
-                      .w_regions = json.at("w_regions").get<size_t>()};
+                      .w_regions = json.at("w_regions").get<size_t>(),
+                      .leader = json.value("leader", "")};
+  if (json.contains("partition")) {
+    buckets.partition = ring::PartitionId{json.at("partition").get<uint32_t>()};
+    if (buckets.partition->value >= layouts.front().partition_count()) return std::nullopt;
+  }
   if (const auto region = json.at("lost_with").get<std::string>();
       !region.empty() && region != kRegionOfLostPartitions) {
     buckets.loss = ring::BucketLoss::WithRegion(region);
@@ -82,6 +90,20 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
 
 }  // namespace
 
+std::vector<ReplicaGroup::Share> SharesOf(const BucketRules& rules, const BucketClass& buckets) {
+  std::vector<ReplicaGroup::Share> shares;
+  for (const ReplicaGroup& group : buckets.groups[rules.reading]) {
+    shares.insert(shares.end(), group.shares.begin(), group.shares.end());
+  }
+  return shares;
+}
+
+std::optional<ring::PartitionId> OnlyPartitionOf(const ring::Layout& layout,
+                                                 std::string_view bucket) {
+  if (!bucket.starts_with(ring::kTogetherPrefix)) return std::nullopt;
+  return layout.PartitionOf(ring::TokenOf(bucket, ""));
+}
+
 Json ToJson(const BucketClass& buckets) {
   Json by_layout = Json::array();
   for (const std::vector<ReplicaGroup>& groups : buckets.groups) {
@@ -93,7 +115,10 @@ Json ToJson(const BucketClass& buckets) {
                {"sloppy", buckets.sloppy},         {"has_home", buckets.has_home},
                {"closed", buckets.closed},         {"w_regions", buckets.w_regions},
                {"lost_with", buckets.loss.region}, {"groups", std::move(by_layout)},
-               {"needs_vote", buckets.needs_vote}};
+               {"needs_vote", buckets.needs_vote}, {"n", buckets.n},
+               {"log", buckets.has_log},           {"names_regions", buckets.names_regions}};
+  if (buckets.partition) json["partition"] = buckets.partition->value;
+  if (!buckets.leader.empty()) json["leader"] = buckets.leader;
   if (buckets.loss.empty()) return json;
   json["lost_partitions"] = LostPartitionsJson(buckets.loss);
   if (buckets.loss.region.empty()) json["lost_with"] = kRegionOfLostPartitions;

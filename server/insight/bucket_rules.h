@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <nlohmann/json_fwd.hpp>
@@ -40,15 +41,20 @@ struct BucketClass {
   // the user may not see them.
   std::vector<std::string> names = {};
   size_t count = 0;
+  size_t n = 0;  // the property, which a small cluster may not meet; 0 from older nodes
   // It has three replicas in every region and majority quorums, as insight::Judge assumes.
   bool is_standard = false;
   bool linearizable = false;
+  bool has_log = false;
+  bool names_regions = false;  // the operator has chosen its regions
   bool sloppy = false;
   bool has_home = false;    // the first available group serves the clients of all regions
   bool needs_vote = false;  // and only on the side of a cut that holds the vote
   bool closed = false;
   size_t w_regions = 1;
   ring::BucketLoss loss = {};
+  std::optional<ring::PartitionId> partition = {};  // as OnlyPartitionOf
+  std::string leader = {};                          // of a database with a log; empty: unknown
   // For each live layout, in the order of preference. None: no region stores the bucket.
   std::vector<std::vector<ReplicaGroup>> groups = {};
 };
@@ -58,6 +64,12 @@ struct BucketRules {
   size_t reading = 0;                      // the index of the layout that reads use
   std::vector<BucketClass> classes = {};
 };
+
+// The regions that store the buckets in the layout that reads use, the preferred one first.
+std::vector<ReplicaGroup::Share> SharesOf(const BucketRules& rules, const BucketClass& buckets);
+// The partition with all keys of a colocated database; nullopt for a spread bucket.
+std::optional<ring::PartitionId> OnlyPartitionOf(const ring::Layout& layout,
+                                                 std::string_view bucket);
 
 nlohmann::ordered_json ToJson(const BucketClass& buckets);
 nlohmann::ordered_json ToJson(const BucketRules& rules);

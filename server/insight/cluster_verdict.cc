@@ -1,11 +1,9 @@
 #include "server/insight/cluster_verdict.h"
 
 #include <algorithm>
-#include <cctype>
 #include <functional>
 #include <map>
 #include <string_view>
-#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -19,24 +17,6 @@
 namespace eddy::insight {
 
 namespace {
-
-constexpr size_t kBucketNamesShownMax = 5;
-
-struct BucketNames {
-  void Add(const BucketClass& buckets) {
-    names.insert(names.end(), buckets.names.begin(), buckets.names.end());
-    count += buckets.count;
-  }
-  bool is_one() const { return count == 1 && (names.empty() || !names.front().empty()); }
-  std::string Say() const { return count == 0 ? "" : SayBuckets(names, count); }
-  // As the argument of a proposed command.
-  std::string Argument() const {
-    return is_one() && !names.empty() && !names.front().starts_with('-') ? names.front() : "NAME";
-  }
-
-  std::vector<std::string> names;
-  size_t count = 0;
-};
 
 // Buckets with equal symptoms are reported together.
 struct BucketSymptom {
@@ -108,11 +88,6 @@ BucketTrouble DescribeSymptom(const BucketSymptom& symptom, const BucketNames& b
            Command("eddyctl bucket list")}};
 }
 
-std::string AsSentence(std::string text) {
-  text.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(text.front())));
-  return text + ".";
-}
-
 bool HasStandardBuckets(const std::vector<BucketVerdict>& verdicts) {
   return std::ranges::any_of(verdicts, [](const auto& each) { return each.buckets.is_standard; });
 }
@@ -133,7 +108,10 @@ void RefineSafety(ClusterVerdict* verdict) {
   Safety& safety = verdict->safety;
   if (!HasStandardBuckets(verdict->buckets)) {
     const auto best = [&](Tolerance BucketVerdict::* figure) {
-      const auto nodes = [&](const BucketVerdict& each) { return (each.*figure).nodes; };
+      // A colocated database says nothing about the nodes that do not store it.
+      const auto nodes = [&](const BucketVerdict& each) {
+        return std::pair(!each.buckets.partition, (each.*figure).nodes);
+      };
       return (*std::ranges::max_element(verdict->buckets, {}, nodes)).*figure;
     };
     safety.serving = best(&BucketVerdict::serving);
@@ -218,29 +196,37 @@ void AdviseOnBuckets(ClusterVerdict* verdict) {
   }
 }
 
+void AdviseOnRegions(const BucketRules& rules, ClusterVerdict* verdict) {
+  if (verdict->lag.empty()) return;
+  if (const std::string uncopied = BucketsInOneRegion(rules).Say(); !uncopied.empty()) {
+    verdict->lag += "; not copied: " + uncopied;
+  }
+  const std::optional<RegionRisk> risk = FindRegionRisk(rules);
+  if (!risk) return;
+  verdict->health.headline += " " + AsSentence(risk->text);
+  verdict->health.advice.push_back(AsSentence(risk->advice.text()));
+}
+
+std::string SayReplicas(const BucketVerdict& verdict) {
+  std::vector<std::string> shares;
+  shares.reserve(verdict.shares.size());
+  for (const ReplicaGroup::Share& share : verdict.shares) {
+    const bool is_unnamed = share.region.empty() && verdict.shares.size() == 1;
+    shares.push_back(
+        is_unnamed ? std::to_string(share.replicas)
+                   : fmt::format("{} in {}", share.replicas, ring::ShownRegionName(share.region)));
+  }
+  if (shares.empty()) return "none";
+  if (verdict.replicas.empty()) return Listed(shares);
+  return fmt::format("{} ({})", Listed(shares), fmt::join(verdict.replicas, ", "));
+}
+
 std::string_view ServiceName(Service service) {
   if (service == Service::kServed) return "served";
   return service == Service::kFallback ? "fallback" : "refused";
 }
 
 }  // namespace
-
-std::string SayBuckets(std::vector<std::string> names, size_t count) {
-  if (names.empty()) return fmt::format("{} bucket{}", count, count == 1 ? "" : "s");
-  const bool has_defaults = std::erase(names, "") > 0;
-  // The numbered Redis databases exist whether they are used or not, so they come last.
-  std::ranges::sort(names, {}, [](const std::string& name) {
-    const bool is_database = name.starts_with("redis:");
-    return std::tuple(is_database, is_database ? name.size() : 0, std::string_view(name));
-  });
-  const size_t named = names.size();
-  names.resize(std::min(named, kBucketNamesShownMax));
-  for (std::string& name : names) name = Quoted(name);
-  if (named > names.size()) names.push_back(fmt::format("{} more", named - names.size()));
-  if (named > 0) names.front().insert(0, named == 1 ? "bucket " : "buckets ");
-  if (has_defaults) names.emplace_back("all buckets without properties of their own");
-  return Listed(names);
-}
 
 std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
                                       bool with_standard) {
@@ -276,27 +262,62 @@ ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeVi
                             const std::optional<BucketRules>& rules) {
   ClusterVerdict verdict{
       .health = Judge(layout, views), .safety = JudgeSafety(layout, views), .buckets = {}};
+  if (SpansRegions(views)) verdict.lag = SayLags(DescribeRegions(views));
   if (!rules || rules->classes.empty() || IsLoneAndNotReady(views)) return verdict;
   verdict.buckets = JudgeBuckets(*rules, views);
   RefineSafety(&verdict);
   RefineHealth(views, &verdict);
   AdviseOnBuckets(&verdict);
+  AdviseOnRegions(*rules, &verdict);
   return verdict;
+}
+
+const BucketVerdict* FindVerdict(const std::vector<BucketVerdict>& verdicts,
+                                 const std::string& name) {
+  const BucketVerdict* defaults = nullptr;
+  for (const BucketVerdict& verdict : verdicts) {
+    if (std::ranges::count(verdict.buckets.names, name) > 0) return &verdict;
+    if (std::ranges::count(verdict.buckets.names, std::string()) > 0) defaults = &verdict;
+  }
+  return defaults;
+}
+
+nlohmann::ordered_json ToJson(const BucketVerdict& verdict) {
+  const BucketClass& buckets = verdict.buckets;
+  const std::string consistency = buckets.linearizable ? "linearizable" : "eventual";
+  auto regions = nlohmann::ordered_json::array();
+  for (const ReplicaGroup::Share& share : verdict.shares) {
+    regions.push_back({{"region", ring::ShownRegionName(share.region)}, {"n", share.replicas}});
+  }
+  nlohmann::ordered_json json = {
+      {"names", buckets.names},
+      {"count", buckets.count},
+      {"reads", ServiceName(verdict.worst.reads)},
+      {"writes", ServiceName(buckets.closed ? Service::kRefused : verdict.worst.writes)},
+      {"partitions_impaired", verdict.partitions_impaired},
+      {"consistency", consistency},
+      {"log", buckets.has_log},
+      {"regions", std::move(regions)},
+      {"survives", {{"nodes", verdict.serving.nodes}, {"zones", verdict.serving.zones}}},
+      {"region_loss", RegionLossName(verdict.region_loss)}};
+  if (buckets.n > 0) json["n"] = buckets.n;
+  if (buckets.partition) json["replicas"] = verdict.replicas;
+  if (!buckets.leader.empty() && !verdict.worst.is_impaired()) json["leader"] = buckets.leader;
+  if (!buckets.loss.region.empty()) json["lost_with"] = buckets.loss.region;
+  if (!buckets.loss.empty()) json["lost_partitions"] = LostPartitionsJson(buckets.loss);
+  const uint32_t nodes = verdict.serving.nodes;
+  json["text"] = {{"consistency", buckets.has_log ? consistency + " (log)" : consistency},
+                  {"replicas", SayReplicas(verdict)},
+                  {"survives", verdict.worst.is_impaired() ? std::string("impaired now")
+                                                           : fmt::format("{} node failure{}", nodes,
+                                                                         nodes == 1 ? "" : "s")},
+                  {"region_loss", SayRegionLoss(verdict.region_loss)}};
+  return json;
 }
 
 nlohmann::ordered_json ToJson(const std::vector<BucketVerdict>& verdicts) {
   auto list = nlohmann::ordered_json::array();
-  for (const BucketVerdict& verdict : verdicts) {
-    const BucketClass& buckets = verdict.buckets;
-    list.push_back(
-        {{"names", buckets.names},
-         {"count", buckets.count},
-         {"reads", ServiceName(verdict.worst.reads)},
-         {"writes", ServiceName(buckets.closed ? Service::kRefused : verdict.worst.writes)},
-         {"partitions_impaired", verdict.partitions_impaired}});
-    if (!buckets.loss.region.empty()) list.back()["lost_with"] = buckets.loss.region;
-    if (!buckets.loss.empty()) list.back()["lost_partitions"] = LostPartitionsJson(buckets.loss);
-  }
+  for (const BucketVerdict& verdict : verdicts) list.push_back(ToJson(verdict));
   return list;
 }
 

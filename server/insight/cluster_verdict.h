@@ -10,6 +10,7 @@
 
 #include "ring/layout.h"
 #include "server/insight/bucket_health.h"
+#include "server/insight/bucket_names.h"
 #include "server/insight/bucket_rules.h"
 #include "server/insight/diagnosis.h"
 #include "server/insight/health.h"
@@ -21,6 +22,7 @@ struct ClusterVerdict {
   Health health;
   Safety safety;
   std::vector<BucketVerdict> buckets;
+  std::string lag = {};  // between the regions, in words; empty with one region
 };
 
 // Without `rules`, which older nodes do not report, all buckets count as standard ones.
@@ -37,9 +39,12 @@ struct BucketTrouble {
 std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
                                       bool with_standard);
 
-// "bucket 'a'", "buckets 'a', 'b' and 'c'" or, with hidden names, "3 buckets".
-std::string SayBuckets(std::vector<std::string> names, size_t count);
+// Of the bucket, by its listed name. Null if the user may not see the names.
+const BucketVerdict* FindVerdict(const std::vector<BucketVerdict>& verdicts,
+                                 const std::string& name);
 
+// The description that every tool shows. `text` has the same in words.
+nlohmann::ordered_json ToJson(const BucketVerdict& verdict);
 nlohmann::ordered_json ToJson(const std::vector<BucketVerdict>& verdicts);
 
 }  // namespace eddy::insight

@@ -40,8 +40,16 @@ class Advice {
 
  private:
   static std::string TextOf(const Command& command) { return command.text(); }
+  static std::string TextOf(const std::vector<Command>& commands) {
+    std::string text;
+    for (const Command& command : commands) text += (text.empty() ? "" : " && ") + command.text();
+    return text;
+  }
   static std::string TextOf(const auto& part) { return fmt::to_string(part); }
   void Remember(const Command& command) { commands_.push_back(command.text()); }
+  void Remember(const std::vector<Command>& commands) {
+    for (const Command& command : commands) Remember(command);
+  }
   void Remember(const auto&) {}
 
   std::string text_;

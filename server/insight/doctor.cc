@@ -19,6 +19,7 @@
 #include "server/insight/doctor_config.h"
 #include "server/insight/doctor_keys.h"
 #include "server/insight/doctor_regions.h"
+#include "server/insight/region_risks.h"
 #include "wire/hello.h"
 
 namespace eddy::insight {
@@ -452,6 +453,7 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
       diagnosis->Problem(trouble.text, trouble.advice);
     }
   }
+  if (const auto risk = FindRegionRisk(rules)) diagnosis->Warning(risk->text, risk->advice);
   // A region that is down has its own finding.
   const auto is_region_down = [&](const NodeView& view) {
     return IsRegionSilent(diagnosis->nodes(), view.member.region);

@@ -101,6 +101,27 @@ TEST(ClusterBuckets, RememberHowManyReplicasTheyHadInOlderLayouts) {
   EXPECT_NE(buckets->ReplicasDigest(), wanted->ReplicasDigest());
 }
 
+TEST(ClusterBuckets, TablesAndTheirTransactionsFollowTheBuiltInParent) {
+  const auto buckets = BucketsOf(SettingsWith({{"bucket_defaults", R"({"n":2,"r":1})"},
+                                               {"bucket/~tables", R"({"holds_tables":true,"n":5})"},
+                                               {"replicas_before", R"({"~tables":3})"}}));
+  ASSERT_TRUE(buckets.has_value()) << buckets.error().text;
+  const std::string items = OrderedBucket().Name();
+  EXPECT_TRUE(buckets->Find(items).one_order());
+  EXPECT_EQ(buckets->Find(items).replicas(), node::ReplicaCount(3, 5));
+  EXPECT_EQ(buckets->Find("~transactions" + buckets->TransactionSuffix(items)).n, 5);
+  EXPECT_FALSE(
+      BucketsOf(SettingsWith({{"bucket/~tables", R"({"holds_tables":true,"r":1})"}})).has_value());
+}
+
+TEST(ClusterBuckets, AnOrdinaryBucketWithTheNameOfTheBuiltInParentPlacesNoTable) {
+  const auto before = BucketsOf(SettingsWith({{"bucket/~tables", R"({"n":5})"}}));
+  const auto after =
+      BucketsOf(SettingsWith({{"bucket/~tables", R"({"holds_tables":true,"n":5})"}}));
+  EXPECT_EQ(PropertiesNamed(before.value(), "~tables").n, 3);
+  EXPECT_THAT(ReplicasChanged(before.value(), after.value(), {}), ElementsAre(Pair("~tables", 3)));
+}
+
 TEST(ClusterBuckets, WhatANewerVersionSaysLeavesThoseBefore) {
   Config config;
   std::string wrong;

@@ -12,6 +12,7 @@
 #include "base/database_properties.h"
 #include "base/hash.h"
 #include "base/ids.h"
+#include "base/ordered_bucket.h"
 #include "tools/backup/backup_manifest.h"
 #include "tools/json_input.h"
 
@@ -53,6 +54,16 @@ BucketSettings::Values BuiltInRedisProperties() {
   BucketSettings::Values values = BuiltInProperties();
   values["conflict"] = R"("lww")";
   return values;
+}
+
+// Nor do the tables that name no bucket.
+const BucketSettings::Values& BuiltInTableProperties() {
+  static const BucketSettings::Values kValues = [] {
+    BucketSettings::Values values = BuiltInProperties();
+    values["consistency"] = R"("linearizable")";
+    return values;
+  }();
+  return kValues;
 }
 
 // Whether the bucket inherits from Redis database 0, by the rule of node/bucket.cc.
@@ -120,7 +131,8 @@ BucketSettings::BucketSettings(const Own& own) : defaults_(BuiltInProperties()) 
   named_.emplace(kRedisBucket, BuiltInRedisProperties());
   // In the order of names, each bucket follows the one that it inherits from.
   for (const auto& [bucket, properties] : own) {
-    Values values = Overlaid(Of(bucket), properties);
+    const bool is_ordinary = bucket == kBuiltInParent && !properties.contains(kHoldsTables);
+    Values values = Overlaid(is_ordinary ? defaults_ : Of(bucket), properties);
     const auto is_given = [&](std::string_view name) {
       return properties.contains(std::string(name));
     };
@@ -218,6 +230,7 @@ bool BucketSettings::HasLog(std::string_view bucket) const {
 
 const BucketSettings::Values& BucketSettings::Of(std::string_view bucket) const {
   auto found = named_.find(bucket);
+  if (found == named_.end() && bucket == kBuiltInParent) return BuiltInTableProperties();
   if (found == named_.end() && IsRedisDatabase(bucket)) {
     if (!logged_.empty()) return logged_;
     found = named_.find(kRedisBucket);

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "node/cluster/settings.h"
 #include "ring/region.h"
 #include "server/auth/acl/user.h"
@@ -231,7 +232,8 @@ bool IsTableSetting(std::string_view name) {
 
 bool SettingsPlan::Withholds(std::string_view bucket) const {
   auto found = withheld.find(bucket);
-  if (found == withheld.end()) found = withheld.find(BucketSettings::ParentOf(bucket));
+  if (found == withheld.end() && bucket != kBuiltInParent)
+    found = withheld.find(BucketSettings::ParentOf(bucket));
   return found != withheld.end() && found->second;
 }
 

@@ -31,6 +31,11 @@ std::vector<Result<nlohmann::ordered_json>> AskEachJson(const GlobalOptions& glo
 Result<nlohmann::ordered_json> AskJson(const GlobalOptions& global, const client::Address& node,
                                        const std::string& call,
                                        const nlohmann::ordered_json& arguments) {
+  // A node that has left does not find its own address among the members.
+  if (node.host.empty()) {
+    return Fail(Code::kUnavailable,
+                "this node is not a member of the cluster: name a member with --node");
+  }
   return std::move(AskEachJson(global, {node}, call, arguments).front());
 }
 

@@ -13,9 +13,12 @@
 
 #include "base/base64.h"
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/table.h"
 #include "model/tables/item_key.h"
 #include "model/tables/number.h"
+#include "server/insight/cluster_verdict.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/json_parts.h"
 #include "tools/tables/table_api.h"
@@ -148,18 +151,43 @@ ExitCode ListTables(const GlobalOptions& global) {
   return ExitCode::kOk;
 }
 
+// The description of the table's bucket. nullopt if the user may not see the settings.
+std::optional<Json> AskTablePlacement(const GlobalOptions& global, const std::string& name) {
+  const auto status = AskStatus(global);
+  if (!status) return std::nullopt;
+  const auto defined = AskTables(global, *status);
+  if (!defined || !defined->contains(name)) return std::nullopt;
+  const std::string bucket(ListedParent(defined->at(name).parent));
+  const std::vector<insight::BucketVerdict> verdicts = AskBucketVerdicts(global);
+  const insight::BucketVerdict* const verdict = insight::FindVerdict(verdicts, bucket);
+  if (verdict == nullptr) return std::nullopt;
+  Json placement = insight::ToJson(*verdict);
+  placement["bucket"] = bucket;
+  return std::make_optional(std::move(placement));
+}
+
 ExitCode ShowTable(const GlobalOptions& global, const TableOptions& options) {
   const Output& output = global.output;
   auto api = TableApi::Open(global);
   const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
+  const std::optional<Json> placement = AskTablePlacement(global, options.table);
   if (output.json()) {
-    output.Json(*table);
+    Json shown = *table;
+    if (placement) shown["EddyPlacement"] = *placement;
+    output.Json(shown);
     return ExitCode::kOk;
   }
   output.Line("table        " + options.table);
   output.Line("keys         " + SayKeySchema(KeysOf(*table, *table)));
   output.Line("consistency  " + table->value("EddyConsistency", ""));
+  if (placement) {
+    const Json& text = placement->at("text");
+    output.Line("bucket       " + placement->value("bucket", ""));
+    output.Line("replicas     " + text.value("replicas", ""));
+    output.Line("survives     " + text.value("survives", ""));
+    output.Line("region loss  " + text.value("region_loss", ""));
+  }
   output.Line(fmt::format("items        about {}, {}",
                           FormatCount(table->value("ItemCount", uint64_t{0})),
                           FormatBytes(table->value("TableSizeBytes", uint64_t{0}))));

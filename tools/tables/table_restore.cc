@@ -76,7 +76,7 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
   std::erase_if(tables_, [&](const auto& named) {
     const auto& [name, saved] = named;
     const auto there = present.find(name);
-    if (!saved.parent.empty() && settings.Withholds(saved.parent)) {
+    if (settings.Withholds(ListedParent(saved.parent))) {
       refused_.push_back({saved.name, "its bucket is restricted to other regions"});
       return true;
     }

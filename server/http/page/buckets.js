@@ -85,6 +85,16 @@ function showCountProgress(run) {
   say($('count-progress'), run.running ? `${plural(run.records, 'record')} read` : run.stopped ? '' : `Counted at ${clockTime(run.at)}.`);
 }
 
+// One row for the buckets that follow the same rules. Their names need a login.
+function showPlacement(status) {
+  const nameOf = (name) => (name === '' ? '(all others)' : visible(name));
+  const rows = status.buckets.filter((each) => each.text).slice(0, kBucketRowsMax).map((each) => [
+    each.names.map(nameOf).join(', ') || plural(each.count, 'bucket'), each.text.consistency, each.text.replicas, each.leader ?? '–',
+    each.text.survives, each.text.region_loss]);
+  render($('bucket-placement'), rows, () =>
+    table([['Bucket', 'name'], ['Consistency'], ['Replicas'], ['Leader'], ['Survives'], ['If a region is lost']], rows));
+}
+
 function showBuckets() {
   const run = buckets.count;
   if (run?.running) return;

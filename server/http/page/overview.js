@@ -204,6 +204,7 @@ function showAll() {
   const status = seen.status;
   if (!status) return;
   showSafety(status);
+  showPlacement(status);
   showRing(status.nodes);
   showNodes(status);
   showRegions(status);

@@ -72,6 +72,22 @@ class ReplicasTest(unittest.TestCase):
             records += sum(bucket["records"] for bucket in json.loads(shown.stdout)["buckets"] if bucket["bucket"] == "carts")
         self.assertEqual(records, 2 * (KEYS + 1))
 
+    def test_one_command_lets_everything_survive_two_failures(self):
+        self.ask(self.n1, "bucket", "create", "carts", "n=2", "--yes", "--wait")
+        self.n1.dynamodb("CreateTable", {"TableName": "orders", "BillingMode": "PAY_PER_REQUEST",
+                                         "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+                                         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
+        items = [{"id": {"S": str(number)}} for number in range(20)]
+        for item in items:
+            self.n1.dynamodb("PutItem", {"TableName": "orders", "Item": item})
+        self.assertIn("~tables: n = 5 (was 3)", self.ask(self.n1, "bucket", "defaults", "n=5", "--all", "--yes", "--wait"))
+        self.assertEqual({each["n"] for each in json.loads(self.ask(self.n1, "bucket", "list", "--json"))["placement"]}, {5})
+        for node in self.cluster.nodes[3:]:
+            node.kill()
+        harness.wait_until(lambda: self.n1.ctl("status").stdout.startswith(b"DEGRADED"), "the failures to be noticed")
+        for item in items:
+            self.assertEqual(self.n1.dynamodb("GetItem", {"TableName": "orders", "Key": item}), {"Item": item})
+
     def test_a_member_that_is_down_holds_it_up_and_the_next_one_waits(self):
         self.fill()
         self.cluster.nodes[4].kill()

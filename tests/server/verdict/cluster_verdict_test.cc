@@ -27,6 +27,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 constexpr const char* kDrawnBucket = "drawn";
+constexpr const char* kDrawnDatabase = "redis:1";
 constexpr unsigned kDrawnPartitionBits = 2;
 
 ring::Layout PlanOfMembers(std::vector<ring::Member> members) {
@@ -77,13 +78,25 @@ node::BucketProperties DrawProperties(const ring::Layout& layout, Random* random
   return bucket;
 }
 
+// The bucket that requests name for this listed one.
+std::string RequestedBucket(const std::string& listed) {
+  return listed == kBuiltInParent ? OrderedBucket().Name() : listed;
+}
+
 // Only what the cluster would accept.
-node::BucketTable DrawBuckets(const ring::Layout& layout, Random* random) {
+node::BucketTable DrawBuckets(const ring::Layout& layout, const std::string& name, Random* random) {
   for (;;) {
     node::BucketTable table;
     table.UseRegions(layout.has_regions());
-    if (table.Set(kDrawnBucket, DrawProperties(layout, random)) &&
-        CheckRegionsOfBuckets(layout, {}, table)) {
+    node::BucketProperties bucket = DrawProperties(layout, random);
+    if (name != kDrawnBucket) {
+      bucket = {.consistency = node::Consistency::kLinearizable,
+                .log = name == kDrawnDatabase,
+                .holds_tables = name == kBuiltInParent,
+                .n = bucket.n,
+                .regions = bucket.regions};
+    }
+    if (table.Set(name, bucket) && CheckRegionsOfBuckets(layout, {}, table)) {
       return table;
     }
   }
@@ -117,16 +130,16 @@ std::optional<size_t> DrawFailures(const ring::Layout& layout, Random* random,
   return kind > 3 ? std::optional(stopped.size()) : std::nullopt;
 }
 
-std::string KeyInPartition(const ring::Layout& layout, uint32_t partition,
-                           std::string_view prefix) {
+std::string KeyInPartition(const ring::Layout& layout, uint32_t partition, std::string_view prefix,
+                           const std::string& bucket) {
   for (int i = 0;; ++i) {
     std::string key = fmt::format("{}{}", prefix, i);
-    if (layout.PartitionOf(ring::TokenOf(kDrawnBucket, key)).value == partition) return key;
+    if (layout.PartitionOf(ring::TokenOf(bucket, key)).value == partition) return key;
   }
 }
 
-wire::ClientRequest PutInDrawn(const std::string& key) {
-  return {.bucket = kDrawnBucket, .key = key, .action = wire::PutAction{.value = "v"}};
+wire::ClientRequest PutInDrawn(const std::string& bucket, const std::string& key) {
+  return {.bucket = bucket, .key = key, .action = wire::PutAction{.value = "v"}};
 }
 
 // Through JSON, as eddyctl gets them.
@@ -153,37 +166,42 @@ struct Observed {
   bool failed() const { return !read_error.empty() || !write_error.empty() || missed_key; }
 };
 
-Observed TryPartition(const ring::Layout& layout, uint32_t partition, NodeNetwork* network) {
+Observed TryPartition(const ring::Layout& layout, uint32_t partition, NodeNetwork* network,
+                      const std::string& bucket = kDrawnBucket) {
   Observed observed;
   for (const insight::NodeView& view : network->Views()) {
     if (!view.ready()) continue;
     const std::string& name = view.member.name;
-    const auto read = network->Ask(view.member.id, {.bucket = kDrawnBucket,
-                                                    .key = KeyInPartition(layout, partition, "old"),
-                                                    .action = wire::GetAction{}});
+    const auto read =
+        network->Ask(view.member.id, {.bucket = bucket,
+                                      .key = KeyInPartition(layout, partition, "old", bucket),
+                                      .action = wire::GetAction{}});
     if (read.error) observed.read_error = name + ": " + read.error->text;
     observed.missed_key |= !read.error && read.siblings.empty();
-    const auto write =
-        network->Ask(view.member.id, PutInDrawn(KeyInPartition(layout, partition, name + "-")));
+    const auto write = network->Ask(
+        view.member.id, PutInDrawn(bucket, KeyInPartition(layout, partition, name + "-", bucket)));
     if (write.error) observed.write_error = name + ": " + write.error->text;
   }
   return observed;
 }
 
-void CheckDrawnCase(uint64_t seed, std::map<Service, int>* seen) {
+void CheckDrawnCase(uint64_t seed, const std::string& name, std::map<Service, int>* seen) {
   Random random(seed);
   const ring::Layout layout = DrawLayout(&random);
-  const node::BucketTable table = DrawBuckets(layout, &random);
+  const node::BucketTable table = DrawBuckets(layout, name, &random);
   const insight::BucketRules rules = RulesAsSent(layout, table);
-  const insight::BucketClass& drawn = *std::ranges::find_if(rules.classes, [](const auto& each) {
-    return std::ranges::count(each.names, kDrawnBucket) > 0;
-  });
+  const insight::BucketClass& drawn = *std::ranges::find_if(
+      rules.classes, [&](const auto& each) { return std::ranges::count(each.names, name) > 0; });
   NodeNetwork network(layout, table);
   const insight::ClusterVerdict before = VerdictOf(layout, rules, network);
+  const std::string bucket = RequestedBucket(name);
+  const uint32_t first = drawn.partition.value_or(ring::PartitionId()).value;
+  const uint32_t partitions = drawn.partition ? 1 : layout.partition_count();
   bool is_written = true;
-  for (uint32_t i = 0; i < layout.partition_count(); ++i) {
+  for (uint32_t i = 0; i < partitions; ++i) {
     const auto reply =
-        network.Ask(layout.members().front().id, PutInDrawn(KeyInPartition(layout, i, "old")));
+        network.Ask(layout.members().front().id,
+                    PutInDrawn(bucket, KeyInPartition(layout, first + i, "old", bucket)));
     is_written &= !reply.error;
   }
   network.Pass(std::chrono::seconds(1));
@@ -195,8 +213,8 @@ void CheckDrawnCase(uint64_t seed, std::map<Service, int>* seen) {
   const insight::Health health = VerdictOf(layout, rules, network).health;
   SCOPED_TRACE(fmt::format("seed {}: {} {}", seed, health.headline, insight::ToJson(drawn).dump()));
   const std::vector<insight::PartitionService> predicted = ServiceOf(rules, drawn, views);
-  for (uint32_t i = 0; i < layout.partition_count(); ++i) {
-    Observed observed = TryPartition(layout, i, &network);
+  for (uint32_t i = 0; i < partitions; ++i) {
+    Observed observed = TryPartition(layout, first + i, &network, bucket);
     observed.missed_key &= is_written;
     ++(*seen)[predicted[i].reads];
     // A read that needs fallback nodes has no guarantee either way.
@@ -211,7 +229,7 @@ void CheckDrawnCase(uint64_t seed, std::map<Service, int>* seen) {
     ASSERT_EQ(health.verdict, insight::Verdict::kImpaired);
     ASSERT_THAT(health.headline, Not(HasSubstr("All keys are readable")));
     if (stopped && *stopped <= before.health.failures_tolerated) {
-      ASSERT_THAT(before.health.headline, HasSubstr(kDrawnBucket));
+      ASSERT_THAT(before.health.headline, HasSubstr(name));
     }
   }
 }
@@ -219,9 +237,19 @@ void CheckDrawnCase(uint64_t seed, std::map<Service, int>* seen) {
 TEST(ClusterVerdict, AgreesWithRequestsForDrawnLayoutsBucketsAndFailures) {
   constexpr uint64_t kSeeds = 300;
   std::map<Service, int> seen;
-  for (uint64_t seed = 1; seed <= kSeeds; ++seed) CheckDrawnCase(seed, &seen);
+  for (uint64_t seed = 1; seed <= kSeeds; ++seed) CheckDrawnCase(seed, kDrawnBucket, &seen);
   for (const Service service : {Service::kServed, Service::kFallback, Service::kRefused}) {
     EXPECT_GT(seen[service], 20) << "too few cases of one kind";
+  }
+}
+
+TEST(ClusterVerdict, AgreesWithRequestsForDatabasesWithLogsAndTables) {
+  constexpr uint64_t kSeeds = 60;
+  for (const std::string& name : {std::string(kDrawnDatabase), std::string(kBuiltInParent)}) {
+    std::map<Service, int> seen;
+    for (uint64_t seed = 1; seed <= kSeeds; ++seed) CheckDrawnCase(seed, name, &seen);
+    EXPECT_GT(seen[Service::kServed], 3) << name;
+    EXPECT_GT(seen[Service::kRefused], 3) << name;
   }
 }
 
@@ -308,6 +336,36 @@ TEST_F(BucketVerdictTest, AnEventualBucketStaysWritableAndItsLossIsNamed) {
   EXPECT_THAT(Judge(0).health.headline,
               HasSubstr("NOT SAFE: all 3 nodes are ready. Bucket 'drawn' lost all replicas of 1 of "
                         "4 partitions, and their keys read as absent."));
+}
+
+TEST_F(BucketVerdictTest, NamesTheDataThatASecondRegionLacksAndTheCommandsThatCopyIt) {
+  layout_ = PlanOfMembers({{.name = "n1", .region = "eu"}, {.name = "n2", .region = "us"}});
+  table_.UseRegions(true);
+  table_.UseBuiltInParent();
+  ASSERT_TRUE(table_.Set("redis", {.log_databases = true}));
+  ASSERT_TRUE(table_.Set("patients", {.regions = {{.region = "eu", .n = 1}}}));
+  const insight::ClusterVerdict verdict = Judge(0);
+  EXPECT_THAT(verdict.health.headline, HasSubstr("Buckets '~tables', 'redis:0', "));
+  EXPECT_THAT(verdict.lag, HasSubstr("not copied: buckets 'patients', '~tables', 'redis:0'"));
+  EXPECT_THAT(insight::FindRegionRisk(RulesAsSent(layout_, table_)).value().advice.commands(),
+              testing::ElementsAre(HasSubstr("bucket set redis regions="), HasSubstr("~tables")));
+}
+
+TEST_F(BucketVerdictTest, ALinearizableBucketNeedsThreeRegionsToStayAvailable) {
+  layout_ = PlanOfMembers({{.name = "n1", .region = "eu"},
+                           {.name = "n2", .region = "us"},
+                           {.name = "n3", .region = "za"}});
+  table_.UseRegions(true);
+  const auto loss_with = [&](std::string_view regions) {
+    EXPECT_TRUE(table_.Set("bank", {.consistency = node::Consistency::kLinearizable,
+                                    .n = 1,
+                                    .regions = node::ParseRegionShares(regions).value()}));
+    const insight::ClusterVerdict verdict = Judge(0);
+    return insight::FindVerdict(verdict.buckets, "bank")->region_loss;
+  };
+  EXPECT_EQ(loss_with("eu"), insight::RegionLoss::kAllKeys);
+  EXPECT_EQ(loss_with("eu,us"), insight::RegionLoss::kAvailability);
+  EXPECT_EQ(loss_with("eu,us,za"), insight::RegionLoss::kNothing);
 }
 
 TEST(BucketRules, AMalformedAnswerIsRefused) {

@@ -8,6 +8,7 @@
 #include "node/commands/transactions/transaction_pause.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "storage/transaction_buckets.h"
 #include "storage/voted/intent.h"
 #include "storage/voted/voted.h"
 
@@ -16,8 +17,8 @@ namespace eddy::sim {
 namespace {
 
 std::string KeyOfVerdict(std::string_view transaction) {
-  constexpr std::string_view kBucket = node::BucketTable::kTransactionsBucket;
-  return storage::EncodeKey({ring::TokenOf(kBucket, transaction).value, kBucket, transaction});
+  const std::string bucket = storage::BucketOfTransaction(transaction);
+  return storage::EncodeKey({ring::TokenOf(bucket, transaction).value, bucket, transaction});
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/hash.h"
+#include "base/ordered_bucket.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
@@ -79,7 +80,7 @@ Status ClusterRestore::Plan(const SettingValues& backup, const SettingsScope& sc
   if (!occupied) return std::unexpected(occupied.error());
   target_.occupied = *std::move(occupied);
   for (const auto& [name, table] : TablesIn(target_.settings))
-    target_.occupied.insert(table.parent);
+    target_.occupied.emplace(ListedParent(table.parent));
   // A bucket that an interrupted restore created has its keys, and only remains to be closed.
   SettingValues closes = resumes_ ? plan_.after_keys : SettingValues();
   plan_ = PlanSettings(backup, target_, in_use);

@@ -53,15 +53,9 @@ Result<ClusterView> Look(const GlobalOptions& global) {
   if (!first) return std::unexpected(first.error());
   auto layout = client::LayoutOf(*first);
   if (!layout) return std::unexpected(layout.error());
-  std::vector<wire::MemberStatus> members = MembersByName(*first);
-  std::vector<client::Address> addresses;
-  for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
-  std::vector<Result<wire::NodeStatus>> answers = AskStatusOfAll(global, addresses);
   ClusterView view{
       .first = std::move(*first), .layout = std::move(*layout), .members = {}, .hints = {}};
-  for (size_t i = 0; i < members.size(); i++) {
-    view.members.push_back({std::move(members[i]), std::move(answers[i])});
-  }
+  view.members = AskMemberViews(global, view.first);
   // Everything else is shown without a login, so that health checks need none.
   const auto hints = AskHints(global, view.members);
   view.hints_refused = !hints;
@@ -98,7 +92,7 @@ void ShowCluster(const Output& output, const ClusterView& view,
                                            : insight::SayHints(view.hints)));
   const bool has_regions = insight::SpansRegions(view.members);
   if (has_regions) {
-    output.Paragraph("region lag    " + insight::SayLags(insight::DescribeRegions(view.members)));
+    output.Paragraph("region lag    " + verdict.lag);
   }
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   output.Line("");

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "server/insight/cluster_verdict.h"
+#include "server/insight/region_risks.h"
 #include "server/insight/regions.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/accept_loss.h"
@@ -21,6 +23,7 @@
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 
@@ -44,22 +47,16 @@ struct RegionOptions {
 struct RegionsSeen {
   wire::NodeStatus first;  // of the node that was asked
   std::vector<RegionView> regions;
+  std::optional<insight::BucketRules> rules;
 };
 
 Result<RegionsSeen> AskRegions(const GlobalOptions& global) {
   auto first = AskStatus(global);
   if (!first) return std::unexpected(first.error());
-  std::vector<wire::MemberStatus> members = MembersByName(*first);
-  std::vector<client::Address> addresses;
-  addresses.reserve(members.size());
-  for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
-  std::vector<Result<wire::NodeStatus>> answers = AskStatusOfAll(global, addresses);
-  std::vector<insight::NodeView> views;
-  views.reserve(members.size());
-  for (size_t i = 0; i < members.size(); ++i) {
-    views.push_back({.member = std::move(members[i]), .status = std::move(answers[i])});
-  }
-  return RegionsSeen{.first = *std::move(first), .regions = insight::DescribeRegions(views)};
+  const std::vector<insight::NodeView> views = AskMemberViews(global, *first);
+  return RegionsSeen{.first = *first,
+                     .regions = insight::DescribeRegions(views),
+                     .rules = AskBucketRules(global, *first, views)};
 }
 
 // The nodes that wait, by the region that they would add. Empty if the user may not ask.
@@ -109,11 +106,20 @@ ExitCode ListRegions(const GlobalOptions& global) {
   const auto seen = AskRegions(global);
   if (!seen) return output.Fail(seen.error());
   const auto waiting = AskWaitingRegions(global, *seen);
+  const auto uncopied =
+      seen->rules ? insight::BucketsInOneRegion(*seen->rules) : insight::BucketNames();
   if (output.json()) {
-    output.Json({{"regions", insight::ToJson(seen->regions)}, {"waiting", waiting}});
+    output.Json({{"regions", insight::ToJson(seen->regions)},
+                 {"waiting", waiting},
+                 {"not_copied", uncopied.names}});
     return ExitCode::kOk;
   }
   PrintRegions(output, seen->regions);
+  if (uncopied.count > 0)
+    output.Line(fmt::format("Not copied between regions: {}.", uncopied.Say()));
+  if (const auto risk = seen->rules ? insight::FindRegionRisk(*seen->rules) : std::nullopt) {
+    output.Advice(insight::AsSentence(risk->text) + " " + insight::AsSentence(risk->advice.text()));
+  }
   for (const auto& [region, names] : waiting) {
     output.Advice(fmt::format("Region {0} waits with {1}: 'eddyctl region add {0}' adds it.",
                               region, Listed(names)));
@@ -204,8 +210,9 @@ std::string SayMissingWrites(const RegionView& lost, std::string_view fate) {
         name);
   }
   return fmt::format(
-      "Writes that {} acknowledged in the last {} {}; all earlier ones have arrived.", name,
-      insight::SayLag(lag_ms), fate);
+      "Writes that {} acknowledged in the last {} {}; all earlier ones have arrived, in the "
+      "buckets that are copied between regions.",
+      name, insight::SayLag(lag_ms), fate);
 }
 
 // Why the region cannot be given up like that; empty: it can.
@@ -265,6 +272,14 @@ std::string WhyNotPromoted(const RegionsSeen& seen, const std::string& name) {
          "there, or move a bucket with 'eddyctl bucket set BUCKET home=REGION'";
 }
 
+void NoteRegionOutage(const Output& output, const RegionsSeen& seen, const RegionView& down) {
+  output.Note(SayMissingWrites(down, "are missing until it returns"));
+  if (!seen.rules) return;
+  for (const std::string& warning : insight::WarnOfRegionOutage(*seen.rules, down.name)) {
+    output.Aside("Warning: " + warning);
+  }
+}
+
 ExitCode PromoteRegion(const GlobalOptions& global, const RegionOptions& options) {
   const Output& output = global.output;
   auto seen = AskRegions(global);
@@ -275,8 +290,7 @@ ExitCode PromoteRegion(const GlobalOptions& global, const RegionOptions& options
   // The regions that it reaches have to agree on the home.
   std::set<std::string> side = {ring::StoredRegionName(options.region)};
   for (const RegionView& region : seen->regions) {
-    if (region.answering == 0 && !region.is_arbiter)
-      output.Note(SayMissingWrites(region, "are missing until it returns"));
+    if (region.answering == 0 && !region.is_arbiter) NoteRegionOutage(output, *seen, region);
     for (const RegionView::Link& link : region.links) {
       if (region.can_vote && !link.is_cut && link.to == ring::StoredRegionName(options.region))
         side.insert(region.name);

@@ -9,11 +9,16 @@
 #include <fmt/ranges.h>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/table.h"
 #include "ring/token.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/change_commands.h"
 #include "tools/ctl/cluster/member_calls.h"
+#include "tools/ctl/data/bucket_properties.h"
+#include "tools/ctl/data/bucket_usage.h"
+#include "tools/ctl/data/database_changes.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -36,12 +41,17 @@ struct Sample {
 };
 
 std::optional<Sample> SampleKeys(const GlobalOptions& global, const wire::NodeStatus& status,
-                                 const std::string& bucket,
-                                 const std::function<bool(const std::string&)>& is_meant) {
+                                 const std::string& bucket, const Json& settings) {
   constexpr uint64_t kEnough = 2000;
   auto client = OpenClient(global, Routing::kReplicas, 256);
   if (!client) return std::nullopt;
   KeysOfCluster keys(global, CurrentMembers(status), bucket);
+  const auto has_defaults = [&](const std::string& name) {
+    return name != "redis" && BucketSettings::ParentOf(name).empty() &&
+           !FindSetting(settings, SettingOf(name)).there;
+  };
+  // The tokens of a colocated database differ only below the slot.
+  const unsigned shared_bits = bucket.starts_with(ring::kTogetherPrefix) ? ring::kSlotBits : 0;
   Sample sample;
   const auto enough = [&] {
     sample.whole = sample.keys < kEnough;
@@ -49,13 +59,28 @@ std::optional<Sample> SampleKeys(const GlobalOptions& global, const wire::NodeSt
   };
   const LivePass pass = keys.ReadLive(
       client->get(), {.enough = enough}, [&](const ListedKey& key, const wire::ClientReply& found) {
-        if (!is_meant(key.bucket)) return;
+        if (bucket.empty() && !has_defaults(key.bucket)) return;
         ++sample.keys;
         sample.bytes += key.key.size() + insight::ValueBytesOf(found);
-        sample.up_to = std::max(sample.up_to, ring::TokenOf(key.bucket, key.key).value);
+        sample.up_to =
+            std::max(sample.up_to, ring::TokenOf(key.bucket, key.key).value << shared_bits);
       });
   if (pass.error) return std::nullopt;
   return sample;
+}
+
+// Listings leave out items, so the members count the buckets with tables.
+std::optional<Sample> MeasureBucket(const GlobalOptions& global, const wire::NodeStatus& status,
+                                    const std::string& bucket, const Json& settings) {
+  const TablesByName defined = AskTables(global, status).value_or(TablesByName());
+  const auto is_in_bucket = [&](const auto& each) {
+    return ListedParent(each.second.parent) == bucket;
+  };
+  if (std::ranges::none_of(defined, is_in_bucket))
+    return SampleKeys(global, status, bucket, settings);
+  auto usage = EstimateUsage(global, status, BucketSettings(BucketsAfter(settings)));
+  if (!usage) return std::nullopt;
+  return Sample{.keys = (*usage)[bucket].keys, .bytes = (*usage)[bucket].bytes};
 }
 
 void AddBytes(Json* list, uint64_t bytes, uint32_t partitions) {
@@ -66,16 +91,13 @@ void AddBytes(Json* list, uint64_t bytes, uint32_t partitions) {
 
 }  // namespace
 
-Result<Json> PlanSetting(const GlobalOptions& global, const std::string& name,
-                         const SettingSeen& seen, const Json& value,
-                         const std::function<bool(const std::string&)>& is_meant,
-                         const std::vector<std::string>& unused) {
+Result<Json> PlanReplicaMoves(const GlobalOptions& global, const Json& settings,
+                              const Json& changes, const std::vector<std::string>& unused) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
-  const Json change = {{"name", name}, {"value", value}, {"seen", seen.version}};
   const auto answer =
       AskJson(global, AddressOfSelf(*status), "settings.change",
-              {{"changes", Json::array({change})}, {"unused", unused}, {"plan", true}});
+              {{"changes", ListOfChanges(settings, changes)}, {"unused", unused}, {"plan", true}});
   if (!answer) return std::unexpected(answer.error());
   try {
     Json plan = {{"buckets", answer->at("replicas")}};
@@ -86,12 +108,13 @@ Result<Json> PlanSetting(const GlobalOptions& global, const std::string& name,
     std::map<std::string, uint64_t> received;
     for (Json& bucket : plan.at("buckets")) {
       const auto sample =
-          SampleKeys(global, *status, bucket.at("name").get<std::string>(), is_meant);
+          MeasureBucket(global, *status, bucket.at("name").get<std::string>(), settings);
       bucket["keys"] = sample ? Json(sample->InAll(sample->keys)) : Json();
       if (!sample) continue;
       const uint64_t bytes = sample->InAll(sample->bytes);
-      AddBytes(&bucket.at("moves"), bytes, status->partitions);
-      AddBytes(&bucket.at("drops"), bytes, status->partitions);
+      const uint32_t partitions = bucket.contains("colocated") ? 1 : status->partitions;
+      AddBytes(&bucket.at("moves"), bytes, partitions);
+      AddBytes(&bucket.at("drops"), bytes, partitions);
       for (const Json& move : bucket.at("moves")) {
         received[move.at("to").get<std::string>()] += move.at("bytes").get<uint64_t>();
       }
@@ -109,9 +132,14 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
   const auto about = [](const Json& part) {
     return part.contains("bytes") ? FormatBytes(part.at("bytes").get<uint64_t>()) : "-";
   };
+  size_t empty_databases = 0;
   for (const Json& bucket : plan.at("buckets")) {
     const std::string name = bucket.at("name").get<std::string>();
     const Json& keys = bucket.at("keys");
+    if (bucket.contains("colocated") && keys == 0 && plan.at("buckets").size() > 1) {
+      ++empty_databases;
+      continue;
+    }
     output.Line(fmt::format(
         "{}: n = {} (was {}){}", name.empty() ? "all other buckets" : name,
         bucket.at("n").get<uint64_t>(), bucket.at("n_before").get<uint64_t>(),
@@ -140,6 +168,8 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
     }
     if (wan_bytes > 0) output.Line(SayWanTransfer(wan_bytes));
   }
+  if (empty_databases > 0)
+    output.Line(fmt::format("Empty databases that change too: {}.", empty_databases));
   const Json& seconds = plan.at("seconds_least");
   if (seconds.is_number() && seconds.get<uint64_t>() > 0) {
     output.Line(fmt::format("This takes at least {}, at {} a second per node (bytes_per_second).",

@@ -2,7 +2,6 @@
 // drops what.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,14 +14,12 @@
 
 namespace eddy::tools {
 
-// Of the setting with that value, as ChangeSetting would make it: `buckets`, each with its `moves`
-// and `drops`, in bytes where a sample of the keys says so. Empty: no data moves. `is_meant`: whose
-// keys it is about.
-Result<nlohmann::ordered_json> PlanSetting(const GlobalOptions& global, const std::string& name,
-                                           const SettingSeen& seen,
-                                           const nlohmann::ordered_json& value,
-                                           const std::function<bool(const std::string&)>& is_meant,
-                                           const std::vector<std::string>& unused);
+// Of these `changes` to `settings`, as in BucketsAfter: `buckets`, each with its `moves` and
+// `drops`, in bytes where a sample of the keys says so. Empty: no data moves.
+Result<nlohmann::ordered_json> PlanReplicaMoves(const GlobalOptions& global,
+                                                const nlohmann::ordered_json& settings,
+                                                const nlohmann::ordered_json& changes,
+                                                const std::vector<std::string>& unused);
 
 void PrintReplicaPlan(const Output& output, const nlohmann::ordered_json& plan);
 

@@ -2,7 +2,6 @@
 // a bucket with all its keys.
 #include <algorithm>
 #include <chrono>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -17,6 +16,7 @@
 
 #include "base/database_properties.h"
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "ring/region.h"
 #include "tools/backup/export/key_source.h"
@@ -61,6 +61,7 @@ struct BucketOptions {
   bool yes = false;
   bool wait = false;
   bool creates = false;
+  bool all = false;
 };
 
 BucketChange ChangeOf(const wire::NodeStatus& status, const Json& settings, const Json& changes) {
@@ -165,18 +166,17 @@ auto AskUntilConvertible(const GlobalOptions& global, const Json& settings, cons
   }
 }
 
-// Shows what is lost and what moves, and asks before it has the setting changed. `is_meant`: the
-// buckets whose keys move.
+// Shows what is lost and what moves, and asks before it has the setting changed. `values`: other
+// settings that change with it.
 ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options,
                        const Json& settings, const std::string& setting, const Json& wanted,
-                       const std::function<bool(const std::string&)>& is_meant,
-                       const std::vector<std::string>& unused = {}) {
+                       const std::vector<std::string>& unused = {}, Json values = Json::object()) {
   const Output& output = global.output;
   const SettingSeen seen = FindSetting(settings, setting);
   if (Status known = CheckRemovedProperties(global, seen.value, options.properties); !known) {
     return output.Fail(known.error());
   }
-  Json values = {{setting, wanted}};
+  values[setting] = wanted;
   auto preview = AskUntilConvertible(global, settings, values, [&] {
     return PreviewAmendments(global, settings, unused, &values);
   });
@@ -194,10 +194,16 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   bool has_keys = true;
   std::set<std::string> regions_left;
   const auto changes = [&](const char* key) {
-    return properties.value(key, Json()) != seen.value.value(key, Json());
+    for (const auto& [name, value] : values.items()) {
+      const Json was = FindSetting(settings, name).value;
+      if (value.value(key, Json()) != was.value(key, Json())) return true;
+      if (value.contains(key) && value.contains(kHoldsTables) != was.contains(kHoldsTables))
+        return true;
+    }
+    return false;
   };
   if (options.plan || !losses.empty() || ((changes("n") || changes("regions")) && unused.empty())) {
-    auto plan = PlanSetting(global, setting, seen, properties, is_meant, unused);
+    auto plan = PlanReplicaMoves(global, settings, values, unused);
     if (!plan) return output.Fail(plan.error());
     moves = !plan->at("buckets").empty();
     has_keys = changes("n") || std::ranges::any_of(plan->at("buckets"), [](const Json& bucket) {
@@ -235,7 +241,9 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
   }
   if (moves && (options.wait || changes("regions"))) return FinishMove(global, regions_left);
-  const std::string bucket = options.bucket.empty() ? "all other buckets" : options.bucket;
+  const std::string unnamed =
+      options.all ? "all buckets, databases and tables" : "all other buckets";
+  const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;
   const ExitCode shown = ShowChanged(output, bucket, *version, properties);
   if (moves) {
     output.Note(
@@ -288,7 +296,33 @@ bool OnlyAddsToDatabase(const std::string& bucket, const Json& before, const Jso
   return bucket == "redis" || !BucketSettings::ParentOf(bucket).empty();
 }
 
+// The setting that places the tables that name no bucket, as it is or would begin.
+Result<Json> AskTableProperties(const GlobalOptions& global, const Json& settings) {
+  const std::string bucket(kBuiltInParent);
+  const Json stored = FindSetting(settings, SettingOf(bucket)).value;
+  if (stored.contains(kHoldsTables)) return stored;
+  const auto empty = IsUnused(global, bucket);
+  if (!empty) return std::unexpected(empty.error());
+  if (*empty) return Json::object({{kHoldsTables, true}});
+  return Fail(Code::kConflict,
+              fmt::format("nothing was changed: the name '{}' stands for tables, but a bucket with "
+                          "that name has keys. Copy them to another bucket with 'eddyctl export' "
+                          "and 'eddyctl import', and drop it",
+                          bucket));
+}
+
+ExitCode PlaceTables(const GlobalOptions& global, const BucketOptions& options) {
+  const auto settings = AskSettings(global);
+  if (!settings) return global.output.Fail(settings.error());
+  const auto stored = AskTableProperties(global, *settings);
+  if (!stored) return global.output.Fail(stored.error());
+  const auto properties = WithProperties(*stored, options.properties);
+  if (!properties) return global.output.Fail(properties.error());
+  return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties);
+}
+
 ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
+  if (options.bucket == kBuiltInParent) return PlaceTables(global, options);
   options.creates = true;
   const Output& output = global.output;
   const auto settings = AskSettings(global);
@@ -315,12 +349,11 @@ ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
     if (!empty) return output.Fail(empty.error());
     if (*empty) unused.push_back(options.bucket);
   }
-  return ChangeBuckets(
-      global, options, *settings, SettingOf(options.bucket), *properties,
-      [&](const std::string& bucket) { return bucket == options.bucket; }, unused);
+  return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties, unused);
 }
 
 ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
+  if (options.bucket == kBuiltInParent) return PlaceTables(global, options);
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
@@ -351,9 +384,43 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);
   }
-  return ChangeBuckets(
-      global, options, *settings, SettingOf(options.bucket), *properties,
-      [&](const std::string& bucket) { return bucket == options.bucket; }, unused);
+  return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties, unused);
+}
+
+// Gives everything at least n replicas in one change, so that the data moves once.
+ExitCode RaiseAllReplicas(const GlobalOptions& global, const BucketOptions& options,
+                          const Json& settings) {
+  const Output& output = global.output;
+  const Json n = WithProperties(Json::object(), options.properties)->value("n", Json());
+  if (options.properties.size() != 1 || !n.is_number_unsigned()) {
+    return output.Fail(
+        {Code::kInvalidArgument, "--all takes only n, as in: eddyctl bucket defaults n=5 --all"});
+  }
+  const auto of_tables = AskTableProperties(global, settings);
+  if (!of_tables) return output.Fail(of_tables.error());
+  Json values = Json::object();
+  values[kBucketDefaults] = FindSetting(settings, kBucketDefaults).value;
+  values[SettingOf(std::string(kBuiltInParent))] = *of_tables;
+  BucketSettings::Own buckets = BucketsAfter(settings, values);
+  buckets.try_emplace("");
+  buckets.try_emplace("redis");
+  const BucketSettings before(buckets);
+  for (const auto& [bucket, own] : buckets) {
+    if (before.NumberOf(bucket, "n") >= n.get<uint64_t>()) continue;
+    const std::string setting = bucket.empty() ? kBucketDefaults : SettingOf(bucket);
+    const bool counts_by_region = own.contains("regions") && own.at("regions").contains(':');
+    if (counts_by_region || own.contains("r") || own.contains("w")) {
+      output.Aside(fmt::format("{} keeps its own {}: check that they suit n={}.", setting,
+                               counts_by_region ? "numbers of replicas in regions" : "quorums",
+                               n.dump()));
+    }
+    const bool inherits = !own.contains("n") && bucket != "redis" && !values.contains(setting);
+    if (inherits) continue;
+    if (!values.contains(setting)) values[setting] = FindSetting(settings, setting).value;
+    values[setting]["n"] = n;
+  }
+  return ChangeBuckets(global, options, settings, kBucketDefaults, values.at(kBucketDefaults), {},
+                       values);
 }
 
 ExitCode SetDefaults(const GlobalOptions& global, const BucketOptions& options) {
@@ -363,10 +430,8 @@ ExitCode SetDefaults(const GlobalOptions& global, const BucketOptions& options) 
   const SettingSeen seen = FindSetting(*settings, kBucketDefaults);
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
-  return ChangeBuckets(
-      global, options, *settings, kBucketDefaults, *properties, [&](const std::string& bucket) {
-        return bucket != "redis" && !FindSetting(*settings, SettingOf(bucket)).there;
-      });
+  if (options.all) return RaiseAllReplicas(global, options, *settings);
+  return ChangeBuckets(global, options, *settings, kBucketDefaults, *properties);
 }
 
 }  // namespace
@@ -393,10 +458,14 @@ void AddBucketCommands(Verb app) {
                 "Do not ask for confirmation when data would be lost or moved");
       verb.Flag("--wait", &options->wait, "Wait until the data has moved");
     }
+    if (name == "defaults") {
+      verb.Flag("--all", &options->all,
+                "Raise n of every bucket, Redis database and table that has fewer replicas");
+    }
     verb.Does([options, run](const GlobalOptions& global) { return run(global, *options); });
   };
   add("create", "Create a bucket with its own properties", CreateBucket);
-  add("set", "Change properties of a bucket", SetBucket);
+  add("set", "Change properties of a bucket, or of tables (~tables)", SetBucket);
   add("defaults", "Change the default properties of all buckets", SetDefaults);
   add("drop", "Delete a bucket and all its keys; run it again to resume after an interruption",
       [](const GlobalOptions& global, const BucketOptions& options) {

@@ -12,11 +12,14 @@
 
 #include "base/base64.h"
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/table.h"
 #include "base/text.h"
+#include "server/insight/cluster_verdict.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_properties.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"
@@ -109,6 +112,33 @@ ExitCode ListStaleness(const GlobalOptions& global) {
   return ExitCode::kOk;
 }
 
+// Of the `listed` buckets, of tables, and of the default database if it has a log.
+void PrintPlacements(const Output& output, const std::vector<insight::BucketVerdict>& verdicts,
+                     const std::map<std::string, Json>& listed) {
+  std::set<std::string> names;
+  for (const auto& [name, properties] : listed) names.insert(name);
+  for (const insight::BucketVerdict& verdict : verdicts) {
+    for (const std::string& name : verdict.buckets.names) {
+      if (name == kBuiltInParent || (name == "redis:0" && verdict.buckets.has_log))
+        names.insert(name);
+    }
+  }
+  std::vector<std::vector<std::string>> rows = {
+      {"bucket", "consistency", "replicas", "leader", "survives", "if a region is lost"}};
+  for (const std::string& name : names) {
+    const insight::BucketVerdict* const verdict = insight::FindVerdict(verdicts, name);
+    if (verdict == nullptr) continue;
+    const Json described = insight::ToJson(*verdict);
+    const Json& text = described.at("text");
+    rows.push_back({IsUtf8(name) ? name : Quoted(name), text.value("consistency", ""),
+                    text.value("replicas", ""), described.value("leader", "-"),
+                    text.value("survives", ""), text.value("region_loss", "")});
+  }
+  if (rows.size() == 1) return;
+  output.Line("");
+  for (const std::string& line : FormatTable(rows)) output.Line(line);
+}
+
 ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   if (options.staleness) return ListStaleness(global);
   const Output& output = global.output;
@@ -165,10 +195,12 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   if (output.json()) {
     Json answer = {{"defaults", defaults}, {"buckets", std::move(listed)}};
     if (!options.usage) answer["with_data"] = JsonOf(with_data);
+    answer["placement"] = insight::ToJson(AskBucketVerdicts(global));
     output.Json(answer);
     return ExitCode::kOk;
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
+  if (!options.usage) PrintPlacements(output, AskBucketVerdicts(global), buckets);
   if (!with_data.complete) {
     output.Note(
         "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "

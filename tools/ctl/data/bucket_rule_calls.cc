@@ -1,12 +1,29 @@
 #include "tools/ctl/data/bucket_rule_calls.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <nlohmann/json.hpp>
 
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/session.h"
 
 namespace eddy::tools {
+
+std::vector<insight::NodeView> AskMemberViews(const GlobalOptions& global,
+                                              const wire::NodeStatus& first) {
+  std::vector<wire::MemberStatus> members = MembersByName(first);
+  std::vector<client::Address> addresses;
+  addresses.reserve(members.size());
+  for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
+  std::vector<Result<wire::NodeStatus>> answers = AskStatusOfAll(global, addresses);
+  std::vector<insight::NodeView> views;
+  views.reserve(members.size());
+  for (size_t i = 0; i < members.size(); ++i) {
+    views.push_back({.member = std::move(members[i]), .status = std::move(answers[i])});
+  }
+  return views;
+}
 
 std::optional<insight::BucketRules> AskBucketRules(const GlobalOptions& global,
                                                    const wire::NodeStatus& first,
@@ -20,6 +37,15 @@ std::optional<insight::BucketRules> AskBucketRules(const GlobalOptions& global,
     if (answer) return insight::BucketRulesFromJson(*answer);
   }
   return std::nullopt;
+}
+
+std::vector<insight::BucketVerdict> AskBucketVerdicts(const GlobalOptions& global) {
+  const auto first = AskStatus(global);
+  if (!first) return {};
+  const std::vector<insight::NodeView> views = AskMemberViews(global, *first);
+  const auto rules = AskBucketRules(global, *first, views);
+  if (!rules) return {};
+  return insight::JudgeBuckets(*rules, views);
 }
 
 }  // namespace eddy::tools

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "server/insight/bucket_health.h"
 #include "server/insight/bucket_rules.h"
 #include "server/insight/health.h"
 #include "tools/ctl/command.h"
@@ -11,10 +12,17 @@
 
 namespace eddy::tools {
 
+// Asks every member of `first` for its status. In the order of their names.
+std::vector<insight::NodeView> AskMemberViews(const GlobalOptions& global,
+                                              const wire::NodeStatus& first);
+
 // As the node of `first` knows them, or else another ready member. nullopt: none reports them,
 // because they run an older version.
 std::optional<insight::BucketRules> AskBucketRules(const GlobalOptions& global,
                                                    const wire::NodeStatus& first,
                                                    std::vector<insight::NodeView> members);
+
+// Describes all buckets, databases and tables. Empty if no member reports its rules.
+std::vector<insight::BucketVerdict> AskBucketVerdicts(const GlobalOptions& global);
 
 }  // namespace eddy::tools
