@@ -357,6 +357,12 @@ Option AddItemOptions(Verb verb, Option bucket, ItemOptions* item) {
 Result<std::string> ResolveKey(const GlobalOptions& global, ItemOptions* item, std::string* bucket,
                                std::string* key) {
   const std::string& table = item->table;
+  // ACL rules and change feeds name tables like that, but it may also be an ordinary bucket.
+  if (constexpr std::string_view kPrefix = "table:"; bucket->starts_with(kPrefix)) {
+    global.output.Aside(
+        fmt::format("--bucket does not look into tables: for an item, use --table {}.",
+                    ShellQuoted(bucket->substr(kPrefix.size()))));
+  }
   if (table.empty()) return fmt::format("{} in bucket {}", Quoted(*key), Quoted(*bucket));
   item->key = {*key};
   if (item->sort) item->key.push_back(*item->sort);
