@@ -16,6 +16,7 @@
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/voted.h"
 #include "wire/restore_request.h"
 
 namespace eddy::node {
@@ -55,6 +56,11 @@ bool HasOverlongRestoreLease(const wire::ClientRequest& request, WallTime now) {
   return record && wire::IsBeingRestored(record->context(), now + kLeaseMax);
 }
 
+bool HasVotedRecord(const wire::WriteRequest& request) {
+  const auto is_voted = [](const wire::KeyedRecord& each) { return storage::IsVoted(each.record); };
+  return storage::IsVoted(request.record) || std::ranges::any_of(request.more, is_voted);
+}
+
 }  // namespace
 
 Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member self,
@@ -72,7 +78,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       random_(random),
       operations_(options_, static_cast<uint32_t>(random_.Next()),
                   [this](const std::string& key) { commands_.room().Change(key); }),
-      leases_(services_, std::move(identity.witnessed)),
+      leases_(services_, identity.node, std::move(identity.witnessed)),
       recovery_(services_, identity.resend) {
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
   background.caches().SetLogs(&logs_);
@@ -279,6 +285,7 @@ void Node::Core::List(OpContext& context, const Origin& origin, wire::ClientRequ
 
 void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& bucket,
                                  Coordination&& coordination, wire::ClientRequest&& request) {
+  if (bucket.one_order()) leases_.NoteVote();
   if (bucket.closed && !Writes::OnlyDeletes(request)) {
     return AnswerError(context, coordination.origin,
                        {Code::kInvalidArgument,
@@ -369,7 +376,8 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
                  wire::FailureNotice{.kind = wire::FailureNotice::Kind::kHung, .node = from});
   }
   hangs.Heard(now.monotonic, *peer);
-  if (recovery_.active() && RefusesWhileRecovering(context, *peer, message)) return;
+  const bool is_early = recovery_.active() || (!leases_.MayVote() && AsksForVote(message));
+  if (is_early && RefusesWhileRecovering(context, *peer, message)) return;
   std::visit(
       [&]<class Body>(Body& body) {
         if constexpr (cluster::kIsOfCluster<Body> || std::is_same_v<Body, wire::Publication>) {
@@ -412,7 +420,10 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& 
                                        .same = false,
                                        .record = {}});
   } else {
-    if (request.promise) logs_.NotePromise(request.key);
+    if (request.promise) {
+      leases_.NoteVote();
+      logs_.NotePromise(request.key);
+    }
     const uint64_t op = operations_.NextId();
     std::vector<NodeId> hint_owners =
         request.as_owner ? std::vector<NodeId>() : HintOwnersOf(context, *key);
@@ -438,6 +449,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::WriteRequest&&
     context.Send(from, wire::WriteReply{.op = request.op,
                                         .error = Error{Code::kBusy, "too many operations"}});
   } else {
+    if (HasVotedRecord(request)) leases_.NoteVote();
     commands_.transactions().NoteWrite(context.now.monotonic, request);
     std::optional<WrittenTo> to;
     if (request.hint_for.IsNone()) to = background.handover().NoteWrite(request.key);
@@ -633,7 +645,7 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
   FollowReadiness();
   router.Reset(peer);
   commands_.blocking().NoteNewLeaders();
-  if (topology.IsMember(peer)) leases_.Announce(context, peer);
+  if (topology.IsMember(peer)) leases_.PeerUp(context, peer);
   background.PeerUp(context, peer);
   Resume(context);
 }

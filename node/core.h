@@ -208,7 +208,9 @@ class Node::Core final : public Router {
     if (!operations_.With<Op>(id, handler)) counters.Add(Count::kLateReplies);
   }
 
-  // Whether a message must not be served before the crash recovery has ended; refuses it then.
+  // Whether the answer could count towards the majority of a linearizable key.
+  bool AsksForVote(const wire::PeerMessage& message) const;
+  // Whether a message must not be served while the stored records are in doubt; refuses it then.
   bool RefusesWhileRecovering(OpContext& context, PeerIndex from, const wire::PeerMessage& message);
   // Background work and leadership wait until the node is ready.
   void FollowReadiness();

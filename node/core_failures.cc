@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "node/core.h"
+#include "storage/key.h"
 
 namespace eddy::node {
 
@@ -32,6 +33,23 @@ void Node::Core::TickHangs(OpContext& context) {
 void Node::Core::Retake(MonotonicTime now) {
   stalled_from_ = MonotonicTime::max();
   router.leadership().Retake(now);
+}
+
+bool Node::Core::AsksForVote(const wire::PeerMessage& message) const {
+  const auto is_linearizable = [&](std::string_view key) {
+    return buckets.Find(storage::BucketIn(key)).one_order();
+  };
+  if (const auto* read = std::get_if<wire::ReadRequest>(&message)) {
+    return read->promise || (!read->as_owner && is_linearizable(read->key));
+  }
+  if (const auto* write = std::get_if<wire::WriteRequest>(&message)) {
+    return !write->background && is_linearizable(write->key);
+  }
+  if (const auto* segment = std::get_if<wire::SegmentRequest>(&message)) {
+    if (segment->chunks) return is_linearizable(segment->from);
+    return !segment->bucket.empty() && buckets.Find(segment->bucket).one_order();
+  }
+  return std::holds_alternative<wire::DigestRequest>(message);
 }
 
 bool Node::Core::RefusesWhileRecovering(OpContext& context, PeerIndex from,

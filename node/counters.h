@@ -35,6 +35,7 @@ enum class Count : uint8_t {
   kLeasesGranted,
   kLeasesRefused,
   kActorsTaken,
+  kOutdatedDisksFound,
   kHintsSent,
   kHintsKept,
   kHintsDelivered,
@@ -77,7 +78,7 @@ enum class Count : uint8_t {
   kLogQuorumReads,
 };
 
-inline constexpr std::array<std::string_view, 64> kCountNames = {
+inline constexpr auto kCountNames = std::to_array<std::string_view>({
     "gets",
     "puts",
     "deletes",
@@ -102,6 +103,7 @@ inline constexpr std::array<std::string_view, 64> kCountNames = {
     "leases_granted",
     "leases_refused",
     "actors_taken",
+    "outdated_disks_found",
     "hints_sent",
     "hints_kept",
     "hints_delivered",
@@ -142,7 +144,7 @@ inline constexpr std::array<std::string_view, 64> kCountNames = {
     "log_elections",
     "log_votes",
     "log_quorum_reads",
-};
+});
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;
 

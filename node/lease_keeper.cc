@@ -5,8 +5,12 @@
 
 namespace eddy::node {
 
-LeaseKeeper::LeaseKeeper(const Services& services, std::map<ActorId, storage::Lease> witnessed)
-    : node_(services), announcement_(services.random.Next()), witnessed_(std::move(witnessed)) {}
+LeaseKeeper::LeaseKeeper(const Services& services, NodeId self,
+                         std::map<ActorId, storage::Lease> witnessed)
+    : node_(services),
+      generation_(services, self, witnessed),
+      announcement_(services.random.Next()),
+      witnessed_(std::move(witnessed)) {}
 
 void LeaseKeeper::Renew(OpContext& context) {
   if (node_.operations.full()) return;
@@ -21,6 +25,11 @@ void LeaseKeeper::Renew(OpContext& context) {
           storage::PutMetaVerb{.value = storage::ActorRowValue(*block), .actor = block->actor}});
 }
 
+void LeaseKeeper::PeerUp(OpContext& context, PeerIndex member) {
+  generation_.Announce(context, member);
+  Announce(context, member);
+}
+
 void LeaseKeeper::Announce(OpContext& context, PeerIndex to) {
   if (!node_.lease.HasBlock()) return;
   const storage::Lease& held = node_.lease.lease();
@@ -33,6 +42,7 @@ void LeaseKeeper::Announce(OpContext& context, PeerIndex to) {
 }
 
 void LeaseKeeper::Stored(OpContext& context, const storage::Lease& block, bool is_durable) {
+  if (generation_.Owns(block)) return generation_.Stored(context, block, is_durable);
   if (!is_durable) return node_.lease.ExtendFailed();
   node_.lease.Extend(block);
   ++announcement_;
@@ -56,7 +66,7 @@ void LeaseKeeper::Confirm(OpContext& context) {
   bool all = true;
   bool all_reachable = true;
   for (const auto& [member, witness] : witnesses_) {
-    if (witness.granted) continue;
+    if (witness.granted && !generation_.Awaits(member)) continue;
     all = false;
     if (context.peers.Reachable(member)) all_reachable = false;
   }
@@ -88,12 +98,15 @@ void LeaseKeeper::Receive(OpContext& context, PeerIndex from,
   const storage::Lease lease_of_peer{announced.actor, announced.begin, announced.end,
                                      announced.boot};
   const auto known = witnessed_.find(announced.actor);
-  const bool free =
-      announced.actor != node_.lease.actor() &&
-      LeaseIsFree(known == witnessed_.end() ? nullptr : &known->second, lease_of_peer);
+  const storage::Lease* const before = known == witnessed_.end() ? nullptr : &known->second;
+  // A later announcement of the same run has overtaken this one.
+  if (before != nullptr && before->boot == announced.boot && before->end > announced.end) return;
+  const bool free = announced.actor != node_.lease.actor() && LeaseIsFree(before, lease_of_peer);
   if (!free) {
     context.counters.Add(Count::kLeasesRefused);
-    context.Send(from, wire::LeaseAnswer{.op = announced.op, .granted = false});
+    context.Send(from, wire::LeaseAnswer{.op = announced.op,
+                                         .granted = false,
+                                         .witnessed_end = before == nullptr ? 0 : before->end});
     return;
   }
   // Without room to remember there is no answer: the peer goes on after a while without this
@@ -110,6 +123,10 @@ void LeaseKeeper::Receive(OpContext& context, PeerIndex from,
 
 void LeaseKeeper::Receive(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer) {
   RaiseRoundFloor(context, answer.round_floor);
+  if (generation_.Owns(answer)) {
+    // The counters and Paxos rounds of an outdated disk may have been continued as well.
+    return generation_.Receive(context, from, answer) ? LoseActor(context) : Confirm(context);
+  }
   if (answer.op != announcement_) return context.counters.Add(Count::kLateReplies);
   if (!answer.granted) return LoseActor(context);
   witnesses_[from].granted = true;
@@ -136,6 +153,7 @@ void LeaseKeeper::FollowMembers(OpContext& context) {
 void LeaseKeeper::Tick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   if (!started_at_ && node_.view.member) started_at_ = now;
+  generation_.Tick(context);
   Renew(context);
   for (const auto& [member, witness] : witnesses_) {
     const bool due = !witness.granted && now >= witness.announced_at + kAnnounceEvery;

@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 
+#include "node/disk_generation.h"
 #include "node/services.h"
 #include "storage/identity.h"
 
@@ -18,10 +19,15 @@ class LeaseKeeper {
  public:
   static constexpr size_t kWitnessedMax = 4096;
 
-  LeaseKeeper(const Services& services, std::map<ActorId, storage::Lease> witnessed);
+  LeaseKeeper(const Services& services, NodeId self, std::map<ActorId, storage::Lease> witnessed);
 
   // Whether the node may serve: the members have granted its lease, or were waited for long enough.
   bool confirmed() const { return confirmed_; }
+  // False while the disk may lack votes that the node has given, and the store does not know that.
+  bool MayVote() const {
+    return (confirmed_ || !generation_.NeedsCheck()) && !generation_.is_unmarked();
+  }
+  void NoteVote() { generation_.NoteVote(); }
   size_t witnessed() const { return witnessed_.size(); }
 
   void Receive(OpContext& context, PeerIndex from, const wire::LeaseAnnouncement& announced);
@@ -30,7 +36,7 @@ class LeaseKeeper {
   void Stored(OpContext& context, const storage::Lease& block, bool is_durable);
   // Another node writes under our actor's name.
   void LoseActor(OpContext& context);
-  void Announce(OpContext& context, PeerIndex to);
+  void PeerUp(OpContext& context, PeerIndex member);
   void FollowMembers(OpContext& context);
   // See ActorLease::round_floor.
   void RaiseRoundFloor(OpContext& context, uint64_t round);
@@ -45,12 +51,14 @@ class LeaseKeeper {
 
   static constexpr Duration kAnnounceEvery = std::chrono::milliseconds(250);
 
+  void Announce(OpContext& context, PeerIndex to);
   void Renew(OpContext& context);
   void Confirm(OpContext& context);
   // There are other regions, and none of their members has granted the lease.
   bool LacksFarWitness() const;
 
   const Services node_;
+  DiskGeneration generation_;
   std::map<PeerIndex, Witness> witnesses_;
   uint64_t announcement_;  // names the lease announced last; an answer to another one says nothing
   std::optional<MonotonicTime> started_at_;  // as a member

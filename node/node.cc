@@ -230,6 +230,7 @@ const ring::Layout& Node::layout() const { return core_->topology.layout(); }
 size_t Node::fills() const { return core_->background.anti_entropy().fills(); }
 size_t Node::filled() const { return core_->background.anti_entropy().filled(); }
 size_t Node::damaged_partitions() const { return core_->background.mender().partitions(); }
+bool Node::has_outdated_disk() const { return core_->background.mender().catches_up(); }
 size_t Node::damaged_ranges() const { return core_->background.mender().ranges(); }
 bool Node::handed_over() const { return core_->background.handover().done(); }
 std::vector<std::string> Node::QueueDatabases() const {

@@ -307,6 +307,8 @@ class Node {
   // something that it is being brought back from the others.
   size_t damaged_partitions() const;
   size_t damaged_ranges() const;
+  // They are damaged because the node has started from an old copy of its data directory.
+  bool has_outdated_disk() const;
   NodeFilling Filling() const;
   // Partitions still to be looked through for what others should hold; and whether nothing is held
   // here any more that they should.

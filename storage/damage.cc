@@ -35,6 +35,16 @@ FoundDamage Damage::Found(std::string_view key, bool* to_write) {
   return {token, range.number};
 }
 
+FoundDamage Damage::FoundEverywhere() {
+  ++number_;
+  for (TokenRange name = 0; name < kTokenRanges; ++name) {
+    Range& range = ranges_[name];
+    range.number = number_;
+    range.written = true;
+  }
+  return {.number = number_, .is_everywhere = true};
+}
+
 void Damage::Replaced(std::string_view key) {
   const auto found = ranges_.find(TokenRangeOf(TokenOfKey(key)));
   if (found != ranges_.end()) found->second.bad.erase(std::string(key));

@@ -26,6 +26,7 @@ namespace eddy::storage {
 // One of 2^14 equal ranges of tokens: each partition is some of them, whatever the cluster's count.
 using TokenRange = uint16_t;
 inline constexpr unsigned kTokenRangeBits = 14;
+inline constexpr TokenRange kTokenRanges = 1U << kTokenRangeBits;
 constexpr TokenRange TokenRangeOf(uint64_t token) {
   return static_cast<TokenRange>(token >> (64 - kTokenRangeBits));
 }
@@ -34,6 +35,7 @@ constexpr TokenRange TokenRangeOf(uint64_t token) {
 struct FoundDamage {
   uint64_t token = 0;
   uint64_t number = 0;
+  bool is_everywhere = false;  // the whole disk is outdated
 };
 
 class Damage {
@@ -56,6 +58,8 @@ class Damage {
   // The row of this record key is bad. `*to_write`: the range's own row has to be written, with the
   // same batch as anything that takes the bad row's place.
   FoundDamage Found(std::string_view key, bool* to_write);
+  // Any record may be outdated. The rows of all ranges have to be written.
+  FoundDamage FoundEverywhere();
   // The row was written anew, or has gone.
   void Replaced(std::string_view key);
   // A batch was lost: the rows of ranges have to be written again before they count as written.

@@ -17,6 +17,7 @@
 //   common-format     the newest format that all members read (node/cluster/common_format.h)
 //   round-floor       u64: the greatest Paxos round of any removed key (node/actor_lease.h)
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
+//   witness/<node>    the generation of a member's disk, or of this one (node/disk_generation.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
 //   journal/<page>, revoked/<node>, single/<bucket>: see storage/resend_rows.h
@@ -75,6 +76,8 @@ inline constexpr uint32_t kFormatOfPatches = 15;
 inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 // With a setting that places the tables that name no bucket (base/ordered_bucket.h).
 inline constexpr uint32_t kFormatOfTablePlacement = 16;
+// Older versions do not say which generation they have witnessed (node/disk_generation.h).
+inline constexpr uint32_t kFormatOfGenerations = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 

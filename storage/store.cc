@@ -143,6 +143,12 @@ bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   const Durability durability =
       call.verb->durability == Durability::kOs ? Durability::kOs : Durability::kSync;
   staged_.push_back(Waiting{call.verb->id, durability, {}, {}, {}, {}});
+  if (meta->damages_all) {
+    staged_.back().damage = damage_.FoundEverywhere();
+    for (TokenRange range = 0; range < kTokenRanges; ++range) {
+      StageMeta(DamageRowKey(range), DamageRowValue(range));
+    }
+  }
   return true;
 }
 

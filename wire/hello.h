@@ -38,6 +38,8 @@ struct Hello {
   bool answers_nodes = false;
   // Where clients reach it, if not at `doors` (server/net/announcement.h).
   std::optional<ring::Doors> announced;
+  // When the node's process started, by its own clock (server/net/second_copy.h); zero: unknown.
+  uint64_t started_ms = 0;
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

@@ -29,9 +29,10 @@ void Encoder::AppendHello(const Hello& hello, std::string* out) {
   const auto gossip_key = ToBytes(builder_.get(), hello.gossip_key);
   const flat::Id node = ToId(hello.node);
   const flat::Digest layout = ToDigest(hello.layout);
-  const auto root = flat::CreateHello(
-      *builder_, hello.version, hello.version_oldest, cluster, software, &node, node_name, doors,
-      &layout, hello.payload_bytes_max, gossip_key, hello.answers_nodes, announced);
+  const auto root =
+      flat::CreateHello(*builder_, hello.version, hello.version_oldest, cluster, software, &node,
+                        node_name, doors, &layout, hello.payload_bytes_max, gossip_key,
+                        hello.answers_nodes, announced, hello.started_ms);
   Finish(FrameKind::kHello, root.o, out);
 }
 
@@ -53,6 +54,7 @@ Result<Hello> DecodeHello(std::string_view payload) {
   hello.gossip_key = FromBytes(flat.gossip_key());
   hello.answers_nodes = flat.answers_nodes();
   if (flat.announced() != nullptr) hello.announced = FromDoors(flat.announced());
+  hello.started_ms = flat.started_ms();
   return hello;
 }
 

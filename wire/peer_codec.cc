@@ -188,7 +188,8 @@ Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAn
   return flat::CreateLeaseAnnouncement(*builder, &actor, lease.begin, lease.end, lease.boot);
 }
 Offset<flat::LeaseAnswer> ToBody(FlatBufferBuilder* builder, const LeaseAnswer& answer) {
-  return flat::CreateLeaseAnswer(*builder, answer.granted, answer.revoked_life, answer.round_floor);
+  return flat::CreateLeaseAnswer(*builder, answer.granted, answer.revoked_life, answer.round_floor,
+                                 answer.witnessed_end);
 }
 Offset<flat::OutcomeRequest> ToBody(FlatBufferBuilder* builder, const OutcomeRequest& request) {
   Offset<flatbuffers::Vector<const flat::Id*>> replicas;
@@ -481,7 +482,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnswer& flat) {
   return LeaseAnswer{.op = op,
                      .granted = flat.granted(),
                      .revoked_life = flat.revoked_life(),
-                     .round_floor = flat.round_floor()};
+                     .round_floor = flat.round_floor(),
+                     .witnessed_end = flat.witnessed_end()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::OutcomeRequest& flat) {
   constexpr size_t kReplicasMax = 64;

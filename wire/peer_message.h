@@ -178,7 +178,8 @@ struct LeaseAnswer {
   bool granted = false;
   // The last life of the receiver whose unreplicated batches the sender has revoked; 0: none.
   uint64_t revoked_life = 0;
-  uint64_t round_floor = 0;  // of the sender (node/actor_lease.h)
+  uint64_t round_floor = 0;    // of the sender (node/actor_lease.h)
+  uint64_t witnessed_end = 0;  // of the lease that is granted, or of the one that prevents that
 
   friend bool operator==(const LeaseAnswer&, const LeaseAnswer&) = default;
 };

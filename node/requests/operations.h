@@ -27,7 +27,7 @@
 
 namespace eddy::node {
 
-// A new block of this node's lease on its way to the disk.
+// A new block of this node's lease, or a new generation, on its way to the disk.
 struct LeaseRow {
   storage::Lease lease;
 };

@@ -119,7 +119,7 @@ bool ServedWrite::OnStore(OpContext& context, const storage::StoreResult& result
 
 ServedLease::ServedLease(OpContext& context, uint64_t op, PeerIndex from,
                          const wire::LeaseAnnouncement& announced, uint64_t round_floor)
-    : from_(from), their_op_(announced.op), round_floor_(round_floor) {
+    : from_(from), their_op_(announced.op), round_floor_(round_floor), end_(announced.end) {
   context.effects.verbs.push_back(
       storage::StoreVerb{.id = op,
                          .key = storage::WitnessRowKey(announced.actor),
@@ -135,7 +135,8 @@ bool ServedLease::OnStore(OpContext& context, const storage::StoreResult& result
                           .op = their_op_,
                           .granted = true,
                           .revoked_life = context.receipts.RevokedLife(context.peers.IdOf(from_)),
-                          .round_floor = round_floor_});
+                          .round_floor = round_floor_,
+                          .witnessed_end = end_});
   return true;
 }
 

@@ -72,6 +72,7 @@ class ServedLease {
   PeerIndex from_;
   uint64_t their_op_;
   uint64_t round_floor_;
+  uint64_t end_;
 };
 
 }  // namespace eddy::node

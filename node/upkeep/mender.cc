@@ -1,5 +1,6 @@
 #include "node/upkeep/mender.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/trees/hash_tree.h"
@@ -25,7 +26,18 @@ uint32_t Mender::PartitionOf(uint64_t token) const {
   return partition_bits_ == 0 ? 0 : static_cast<uint32_t>(token >> (64 - partition_bits_));
 }
 
+void Mender::FoundEverywhere(MonotonicTime now, uint64_t number) {
+  catches_up_ = true;
+  for (TokenRange range = 0; range < storage::kTokenRanges; ++range) ranges_.insert(range);
+  for (uint32_t partition = 0; partition < (1U << partition_bits_); ++partition) {
+    State& state = partitions_[partition];
+    state.number = std::max(state.number, number);
+    Compare(now, partition);
+  }
+}
+
 void Mender::Found(OpContext& context, const storage::FoundDamage& damage) {
+  if (damage.is_everywhere) return FoundEverywhere(context.now.monotonic, damage.number);
   const auto [found, fresh] = partitions_.try_emplace(PartitionOf(damage.token));
   State& state = found->second;
   if (!fresh && damage.number <= state.number) return;
@@ -79,6 +91,7 @@ bool Mender::IsMended(uint32_t partition, const storage::StoreResult& result) {
   const uint64_t as_of = std::exchange(state.as_of, 0);
   if (!result.record || state.number != as_of) return false;
   partitions_.erase(found);
+  if (partitions_.empty()) catches_up_ = false;
   std::erase_if(ranges_, [&](TokenRange range) {
     return PartitionOf(uint64_t{range} << (64 - storage::kTokenRangeBits)) == partition;
   });

@@ -35,6 +35,8 @@ class Mender final : public Activity {
   bool Holds(uint64_t token) const {
     return !ranges_.empty() && ranges_.contains(storage::TokenRangeOf(token));
   }
+  // The damage is that of an outdated disk (node/disk_generation.h).
+  bool catches_up() const { return catches_up_; }
   size_t ranges() const { return ranges_.size(); }
   size_t partitions() const { return partitions_.size(); }
 
@@ -52,6 +54,7 @@ class Mender final : public Activity {
   };
 
   uint32_t PartitionOf(uint64_t token) const;
+  void FoundEverywhere(MonotonicTime now, uint64_t number);
   // Has the partition compared with all its other owners.
   void Compare(MonotonicTime now, uint32_t partition);
   // Where one has been brought level, once.
@@ -65,6 +68,7 @@ class Mender final : public Activity {
   const unsigned partition_bits_;
   std::map<uint32_t, State> partitions_;
   std::set<storage::TokenRange> ranges_;
+  bool catches_up_ = false;
 };
 
 }  // namespace eddy::node

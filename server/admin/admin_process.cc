@@ -62,6 +62,10 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   for (const auto& [name, doors] : process.founded_apart) {
     apart.push_back({{"name", name}, {"host", doors.host}, {"native", doors.native}});
   }
+  Json copies = Json::array();
+  for (const auto& [name, host] : process.second_copies) {
+    copies.push_back({{"name", name}, {"host", host}});
+  }
   Json tunnels = Json::array();
   for (const auto& [peer, relay] : process.tunnels) {
     tunnels.push_back({{"peer", peer}, {"relay", relay}});
@@ -90,6 +94,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
                                ? std::vector<std::string>()
                                : process.skipped_rows->Tables(process.now.monotonic)},
       {"founded_apart", std::move(apart)},
+      {"second_copies", std::move(copies)},
       {"tunnels", std::move(tunnels)},
       {"log_level", process.levels == nullptr ? Json() : LogLevelName(process.levels->least())},
   };

@@ -43,9 +43,10 @@ struct ProcessSubject {
   Now now;
   MonotonicTime started_at;
   size_t clients_max = 0;  // at all doors, as the limit of open files allows
-  std::map<std::string, ring::Doors> founded_apart;  // see PeerTransport::FoundedApart
-  std::map<std::string, std::string> tunnels = {};   // see PeerTransport::Tunnels
-  const Latencies* latencies = nullptr;              // null: it has no clients
+  std::map<std::string, ring::Doors> founded_apart;       // see PeerTransport::FoundedApart
+  std::map<std::string, std::string> second_copies = {};  // see PeerTransport::SecondCopies
+  std::map<std::string, std::string> tunnels = {};        // see PeerTransport::Tunnels
+  const Latencies* latencies = nullptr;                   // null: it has no clients
   const SlowOperations* slow = nullptr;
   const Authority* authority = nullptr;  // null: users are read from the settings
   const KeySamples* keys = nullptr;

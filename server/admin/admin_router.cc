@@ -146,6 +146,7 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .started_at = parts_.monitor.started_at(),
                       .clients_max = parts_.clients_max,
                       .founded_apart = parts_.transport.FoundedApart(now.monotonic),
+                      .second_copies = parts_.transport.SecondCopies(now.monotonic),
                       .tunnels = parts_.transport.Tunnels(),
                       .latencies = &shard.latencies(),
                       .slow = &shard.slow(),

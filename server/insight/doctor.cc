@@ -137,6 +137,35 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
   }
 }
 
+void ExamineCopiedDirectories(Diagnosis* diagnosis) {
+  std::map<std::string, std::string> copies;  // their hosts, by name
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const std::string& name = node.view.member.name;
+    if (CounterOf(node.view, "now_outdated_disk") > 0U) {
+      diagnosis->Problem(fmt::format("{} runs on an old snapshot or copy of its data directory, "
+                                     "and does not vote until it has caught up",
+                                     name),
+                         "it catches up by itself once all other replicas are up: start them, or "
+                         "replace those that are lost");
+    } else if (CounterOf(node.view, "outdated_disks_found") > 0U) {
+      diagnosis->Warning(
+          fmt::format("{} ran on an old snapshot or copy of its data directory, and has caught up",
+                      name),
+          "writes that only this node had are lost; its next restart clears this warning");
+    }
+    if (!node.process) continue;
+    for (const Json& copy : node.process->value("second_copies", Json::array())) {
+      copies[copy.value("name", "")] = copy.value("host", "");
+    }
+  }
+  for (const auto& [name, host] : copies) {
+    diagnosis->Problem(
+        fmt::format("a second copy of {} runs at {}, and the members refuse it", name, host),
+        "stop the process that started later; to add it as a node, give it an empty data directory "
+        "and a name of its own");
+  }
+}
+
 // Whom the nodes meet and belong to no cluster with: of each side only some may be asked here.
 void ExamineClusters(Diagnosis* diagnosis, std::string&) {
   std::map<std::string, std::string> apart;  // where each answers, by name
@@ -722,7 +751,10 @@ void TakeProcess(Json process, milliseconds asked, milliseconds answered, NodeFa
 std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version,
                               const std::optional<BucketRules>& rules) {
   Diagnosis diagnosis(nodes);
-  diagnosis.Subject("nodes", "", [&](std::string& good) { ExamineNodes(&diagnosis, good); });
+  diagnosis.Subject("nodes", "", [&](std::string& good) {
+    ExamineNodes(&diagnosis, good);
+    ExamineCopiedDirectories(&diagnosis);
+  });
   // Before a node has bootstrapped or joined a cluster, there is none to examine.
   if (nodes.size() != 1 || !IsLoneAndNotReady({nodes.front().view}))
     ExamineCluster(&diagnosis, rules);

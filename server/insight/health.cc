@@ -74,8 +74,13 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
                       "the two do not share data. 'eddyctl doctor' says what to do.",
                       view.member.name));
     }
-    if (const uint64_t damaged = CounterOf(view, "now_damaged_partitions").value_or(0);
-        damaged > 0) {
+    if (CounterOf(view, "now_outdated_disk") > 0U) {
+      health->advice.push_back(
+          fmt::format("{} runs on an old snapshot of its disk. It neither votes nor serves reads "
+                      "until it has caught up, which needs all other replicas to be up.",
+                      view.member.name));
+    } else if (const uint64_t damaged = CounterOf(view, "now_damaged_partitions").value_or(0);
+               damaged > 0) {
       health->advice.push_back(
           fmt::format("{} has corrupt records in {}. It does not serve them until it has repaired "
                       "them, which needs all other replicas to be up. Check its disk.",

@@ -84,6 +84,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"leases_granted", "Leases of write counters that this node recorded for other nodes."},
     {"leases_refused",
      "Leases of write counters refused to other nodes: a sign of a copied data directory."},
+    {"outdated_disks_found", "Times this node found that its data directory is an old copy."},
     {"actors_taken",
      "Times this node took a new actor id because its write counters were already in use."},
     {"hints_sent", "Writes sent to a fallback node because a primary replica was unreachable."},
@@ -216,6 +217,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the certificate files are invalid and the node still uses the previous certificate."},
     {"now_damaged_partitions",
      "Partitions with corrupt data on this node that are not repaired yet."},
+    {"now_outdated_disk", "1 while this node catches up after a start from an old disk snapshot."},
     {"now_common_format", "Newest disk format that every member reads; 0 if not known yet."},
     {"now_lost_buckets",
      "Buckets with data that was lost with all its replicas, until it is restored or the loss is "

@@ -164,8 +164,22 @@ void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& droppe
   if (rules) disk_.NoteUnrepairable(FindUnrepairable(*rules, node.id(), dropped));
 }
 
+void Monitor::CheckOutdatedDisk() {
+  const bool is_outdated = parts_.shard.node().has_outdated_disk();
+  if (std::exchange(has_outdated_disk_, is_outdated) == is_outdated) return;
+  const std::string kind = is_outdated ? "outdated_disk" : "caught_up";
+  const std::string text =
+      is_outdated ? "runs on an old snapshot or copy of its data directory: it neither votes nor "
+                    "serves reads until it has caught up, which needs all other replicas to be up"
+                  : "has caught up with the other replicas, and votes again";
+  events_.Note(kind, text);
+  context_.limited_log.Log(context_.monotonic(), kind,
+                           is_outdated ? LogLevel::kError : LogLevel::kInfo, "this node " + text);
+}
+
 void Monitor::Tick(MonotonicTime now) {
-  CheckCorruptRecords({});
+  CheckOutdatedDisk();
+  if (!has_outdated_disk_) CheckCorruptRecords({});
   // Not left to Sample, because writes use up the released ballast in less than a second.
   if (parts_.compactor != nullptr && parts_.compactor->NeedsRemainingSpace() != disk_.exhausted()) {
     MeasureDisk();
@@ -190,6 +204,7 @@ void Monitor::UpdateWriteRefusal() {
 
 std::optional<std::string> Monitor::WhyNotReady() const {
   if (!parts_.shutdown.serving()) return "stopping";
+  if (parts_.peers.transport().is_second_copy()) return std::string(kSecondCopyRefusal);
   if (const auto& failure = parts_.shard.store().turns().failure()) return failure->text;
   if (const auto health = parts_.engine.Health(); health.refuses_writes) {
     return health.refuses_writes->text;
@@ -276,6 +291,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
     for (const auto& [name, value] : certificates->Gauges()) add(std::string(name), value);
   }
   add("now_damaged_partitions", shard.node().damaged_partitions());
+  add("now_outdated_disk", shard.node().has_outdated_disk() ? 1 : 0);
   add("now_common_format", parts_.cluster.common_format());
   add("now_lost_buckets", shard.node().buckets().CountLost());
   add("now_damaged_ranges", shard.node().damaged_ranges());

@@ -66,6 +66,7 @@ class Monitor {
   void MeasureDisk();
   // `dropped`: as for FindUnrepairable.
   void CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped);
+  void CheckOutdatedDisk();
   void UpdateWriteRefusal();
   std::vector<wire::Counter> Counters() const;
 
@@ -79,6 +80,7 @@ class Monitor {
   ReadinessLog readiness_;
   Refusals refusals_;
   RequestHistory request_history_;
+  bool has_outdated_disk_ = false;
   uint64_t memory_returns_ = 0;
   // Samples in which the engine took no writes although there was space. Refused writes are not
   // store errors, so this keeps a failing disk visible.

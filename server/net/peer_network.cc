@@ -55,6 +55,7 @@ void PeerNetwork::Serve(NodeId self, cluster::Cluster* cluster) {
   self_ = self;
   cluster_ = cluster;
   transport_.SetSelf(self);
+  transport_.SetStart(clock_.ReadOwn().wall);
   FollowLayouts();
 }
 
@@ -103,6 +104,7 @@ void PeerNetwork::Follow(const gossip::Event& sighting) {
 // While TLS is optional, datagrams are sent plain, and sealed ones are accepted too. A peer that
 // refuses plain ones is probed over its connection instead.
 void PeerNetwork::SendDatagram(const gossip::SendPacket& packet) {
+  if (transport_.is_second_copy()) return;
   if (!tls_.required) return gossip_.Send(packet.to, packet.bytes);
   gossip_.Send(packet.to, seal_.Seal(self_, packet.bytes));
 }

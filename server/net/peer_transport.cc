@@ -109,6 +109,9 @@ class PeerSession final : public Session {
       if (!refusal) return std::unexpected(refusal.error());
       ended_ = true;
       transport_->Refused(dialled_ != nullptr ? dialled_->name : "a peer", refusal->text);
+      if (refusal->text == kSecondCopyRefusal && (link_ != nullptr || dialled_ != nullptr)) {
+        transport_->BecomeSecondCopy();
+      }
       connection_->CloseAfterFlush();
       return {};
     }
@@ -495,6 +498,8 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   apart_.erase(theirs.node_name);
   // Of what was cut nobody hears a word.
   if (IsCut(path.relay != nullptr ? path.relay->doors : theirs.doors)) return nullptr;
+  if (is_second_copy()) return nullptr;
+  if (Status ok = CheckIsNoCopy(theirs); !ok) return std::unexpected(ok.error());
   if (path.is_probe) {
     if (dialled == nullptr) {
       SayHello(connection);
@@ -515,7 +520,9 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   const bool ours = dialled != nullptr;
   const bool both_direct =
       link.connection != nullptr && link.relay == nullptr && path.relay == nullptr;
-  if (both_direct && of_smaller(link.ours) && !of_smaller(ours)) return nullptr;
+  if (both_direct && !link.processes.IsOther(theirs.started_ms) && of_smaller(link.ours) &&
+      !of_smaller(ours))
+    return nullptr;
   if (!ours) {
     SayHello(connection);
     CancelDial(&link.target);
@@ -535,6 +542,7 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
     handler_->OnPeerDown(theirs.node, false);
   }
   link.connection = connection;
+  link.processes.NoteConnected(theirs.started_ms);
   link.relay = relay;
   link.policy.SetRoute(relay != nullptr ? RoutePolicy::Route::kTunnel
                                         : RoutePolicy::Route::kDirect);
@@ -575,6 +583,28 @@ std::map<std::string, ring::Doors> PeerTransport::FoundedApart(MonotonicTime now
     if (now < node.called_at + kApartSilenceMax) apart.emplace(name, node.doors);
   }
   return apart;
+}
+
+Status PeerTransport::CheckIsNoCopy(const wire::Hello& theirs) {
+  const Link* const link = Find(theirs.node);
+  if (link == nullptr || !link->processes.IsCopy(theirs.started_ms)) return {};
+  copies_.insert_or_assign(theirs.node, Apart{theirs.doors, handler_->clock()});
+  return Fail(Code::kConflict, std::string(kSecondCopyRefusal));
+}
+
+void PeerTransport::BecomeSecondCopy() {
+  options_.hello.started_ms = kStartOfSecondCopy;
+  for (auto& [id, link] : links_) {
+    if (link.connection != nullptr) link.connection->Close("this process is a second copy");
+  }
+}
+
+std::map<std::string, std::string> PeerTransport::SecondCopies(MonotonicTime now) const {
+  std::map<std::string, std::string> hosts;
+  for (const auto& [id, copy] : copies_) {
+    if (now < copy.called_at + kApartSilenceMax) hosts[links_.at(id).target.name] = copy.doors.host;
+  }
+  return hosts;
 }
 
 void PeerTransport::OnMessage(Link* link, wire::PeerMessage&& message) {
@@ -618,6 +648,7 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
   link->offered_tunnel = link->target.JoinsTunnel();
   if (link->target.path.is_probe) CancelDial(&link->target);
   link->connection = nullptr;
+  link->processes.NoteClosed();
   link->relay = nullptr;
   link->policy.SetRoute(RoutePolicy::Route::kNone);
   link->down_since = handler_->clock();

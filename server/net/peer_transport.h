@@ -40,6 +40,7 @@
 #include "server/net/fault_gate.h"
 #include "server/net/fault_table.h"
 #include "server/net/route_policy.h"
+#include "server/net/second_copy.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tcp_listener.h"
 #include "server/net/tunnel_notice.h"
@@ -118,6 +119,9 @@ class PeerTransport {
   [[nodiscard]] Status Listen();
   // Who this node is: before the loop runs, where the options did not say it yet.
   void SetSelf(NodeId self) { options_.hello.node = self; }
+  void SetStart(WallTime start) {
+    options_.hello.started_ms = static_cast<uint64_t>(start.time_since_epoch().count());
+  }
   // The cluster that it belongs to from now on (ring/layout.h, origin), and its members, this node
   // included or not.
   void SetCluster(Digest origin, const std::vector<ring::Member>& members);
@@ -148,6 +152,10 @@ class PeerTransport {
   std::string_view GossipKeyOf(NodeId node) const;
   // Nodes of another cluster of the same name that have called lately: their names, and doors.
   std::map<std::string, ring::Doors> FoundedApart(MonotonicTime now) const;
+  // A peer has refused this process as a second copy of its node. It keeps no connections then.
+  bool is_second_copy() const { return options_.hello.started_ms == kStartOfSecondCopy; }
+  // Second copies of other nodes that have called lately: their names, and hosts.
+  std::map<std::string, std::string> SecondCopies(MonotonicTime now) const;
   // The names of the members that it reaches through tunnels, each with that of the relay.
   std::map<std::string, std::string> Tunnels() const;
   const TunnelRelay& relay() const { return relay_; }
@@ -212,6 +220,7 @@ class PeerTransport {
     // This node has dialled a tunnel that the peer may adopt, even if the dial fails at this end.
     bool offered_tunnel = false;
     RoutePolicy policy;
+    SecondCopyDetector processes;
     // Set once hellos are exchanged.
     const Link* relay = nullptr;  // of the connection, if that is a tunnel
     TcpConnection* connection = nullptr;
@@ -299,6 +308,8 @@ class PeerTransport {
   bool IsMeant(const Target& dialled, const wire::Hello& theirs) const;
   void OnMessage(Link* link, wire::PeerMessage&& message);
   void OnClosed(TcpConnection* connection, Link* link, Target* dialled, std::string_view reason);
+  Status CheckIsNoCopy(const wire::Hello& theirs);
+  void BecomeSecondCopy();
   void Refused(std::string_view by, std::string_view text);
 
   PeerOptions options_;
@@ -313,6 +324,7 @@ class PeerTransport {
   std::map<NodeId, Link> links_;
   std::vector<Target> seeds_;           // never resized
   std::map<std::string, Apart> apart_;  // by name, kStrangersMax at the most
+  std::map<NodeId, Apart> copies_;      // of nodes in `links_`
   size_t members_ = 0;
   std::optional<MonotonicTime> began_at_;
   std::unordered_map<TcpConnection*, std::unique_ptr<TcpConnection>> dialled_;

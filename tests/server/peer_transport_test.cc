@@ -140,6 +140,39 @@ TEST_F(PeerTransportTest, ConnectsEachPairOnceAndLearnsDoors) {
   EXPECT_EQ(b->DoorsOf(*a).native, 1234);
 }
 
+TEST_F(PeerTransportTest, OfTwoCopiesOfANodeTheLaterOneIsRefused) {
+  const auto start = [&](size_t self, const std::vector<Seed>& seeds, int second) {
+    Peer* const peer = Start(self, "test", seeds);
+    peer->transport->SetStart(WallTime(std::chrono::seconds(second)));
+    peer->transport->SetCluster(Digest{1, 1}, {MemberOf(seeds_[0]), MemberOf(seeds_[1])});
+    return peer;
+  };
+  Peer* a = start(0, seeds_, 1);
+  Peer* b = start(1, seeds_, 1);
+  ASSERT_TRUE(Connect(a, b));
+  std::vector<Seed> elsewhere = seeds_;
+  elsewhere[1].peer_port = FreePeerPort();
+  Peer* copy = start(1, elsewhere, 2);
+
+  ASSERT_TRUE(loop_.Until([&] { return copy->transport->is_second_copy(); }));
+  ASSERT_TRUE(Connect(a, b));
+  EXPECT_FALSE(b->transport->is_second_copy());
+  EXPECT_TRUE(a->transport->SecondCopies(time_).contains("b"));
+  const PeerTransport::Counters before = a->transport->counters();
+  ASSERT_TRUE(loop_.Until([&] { return a->transport->counters().refusals > before.refusals; }));
+  EXPECT_EQ(a->transport->counters().connections_made, before.connections_made);
+}
+
+TEST(SecondCopyDetector, ARestartIsNoCopyEvenIfAnOldHelloArrivesLate) {
+  SecondCopyDetector processes;
+  processes.NoteConnected(1);
+  EXPECT_FALSE(processes.IsCopy(2));
+  processes.NoteConnected(2);
+  processes.NoteConnected(1);
+  processes.NoteClosed();
+  EXPECT_FALSE(processes.IsCopy(2));
+}
+
 // A connection that replaces another one fails the requests that are under way.
 TEST_F(PeerTransportTest, AMemberThatIsAlsoASeedIsConnectedOnce) {
   const std::vector<ring::Member> members = {MemberOf(seeds_[0]), MemberOf(seeds_[1])};

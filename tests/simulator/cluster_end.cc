@@ -37,6 +37,9 @@ void Cluster::EnterPhase(Phase phase, Duration at_most) {
     if (!node->HintsAreCounted()) {
       checker_.Fail(fmt::format("{} keeps other hints than it counts", node->name()));
     }
+    if (node->has_misjudged_disk()) {
+      checker_.Fail(fmt::format("{} has taken its disk for an old snapshot", node->name()));
+    }
     if (!node->ChunksAreSummarized()) {
       checker_.Fail(fmt::format("{} keeps a chunk without its summary", node->name()));
     }

@@ -119,8 +119,9 @@ enum class PlantedBug : uint8_t {
   kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
   kExpiryIsValue,      // a change of the expiry writes the value again
   kTokensRounded,      // several Paxos rounds give the same fencing token
-  kRoundFloorLost,     // a node does not remember the rounds of removed keys
-  kOwnClockTrusted,    // a node goes by its own clock, whatever the others' say
+  kGenerationUnchecked,  // a member accepts a node that has started from an old snapshot
+  kRoundFloorLost,       // a node does not remember the rounds of removed keys
+  kOwnClockTrusted,      // a node goes by its own clock, whatever the others' say
   kReconnectionTrusted,  // a replica leads for a node that has not yet reconnected to the leader
   kLeaveAwaited,         // a blocked client moves or times out only when its leader confirms that
   // From here on they need a world with regions.
@@ -311,6 +312,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "derived-is-new",
                         "expiry-is-value",
                         "tokens-rounded",
+                        "generation-unchecked",
                         "round-floor-lost",
                         "own-clock-trusted",
                         "reconnection-trusted",
@@ -402,11 +404,11 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kScriptUnvoted,      PlantedBug::kHolderHidden,    PlantedBug::kReservedForEver,
-    PlantedBug::kResignationUntold,  PlantedBug::kAddSkipsPresent, PlantedBug::kReceiptsDropped,
-    PlantedBug::kRevocationUntold,   PlantedBug::kResendUnnamed,   PlantedBug::kFallbackAtOnce,
-    PlantedBug::kGroupUnrecorded,    PlantedBug::kRoundFloorLost,  PlantedBug::kLeaveAwaited,
-    PlantedBug::kReconnectionTrusted};
+    PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,        PlantedBug::kReservedForEver,
+    PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent,     PlantedBug::kReceiptsDropped,
+    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,       PlantedBug::kFallbackAtOnce,
+    PlantedBug::kGroupUnrecorded,   PlantedBug::kGenerationUnchecked, PlantedBug::kRoundFloorLost,
+    PlantedBug::kLeaveAwaited,      PlantedBug::kReconnectionTrusted};
 
 // Few seeds expose these, or none. backfill_races_test.cc and page_races_test.cc do.
 inline constexpr std::array kBugsWithoutSeed = {

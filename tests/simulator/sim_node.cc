@@ -460,6 +460,7 @@ void SimNode::OnEvent(const Event& event) {
       server_->Tick();
       if (tables_) tables_->service().Tick();
       CheckTables();
+      has_misjudged_disk_ |= node_->has_outdated_disk() && !has_restored_disk_;
       return Perform();
     case Event::Kind::kStoreTurn:
       return StoreTurn();

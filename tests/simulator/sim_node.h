@@ -211,6 +211,8 @@ class SimNode {
   bool HoldsHintOf(std::string_view key);
   // Whether the store's ledger says of its hints what is there; true while it is not running.
   bool HintsAreCounted();
+  // Whether it has ever taken its disk for an old copy, although none was put back.
+  bool has_misjudged_disk() const { return has_misjudged_disk_; }
   // Whether each chunk has the summary of what it holds, if the store says that all have one.
   bool ChunksAreSummarized();
   bool HoldsTombstones();
@@ -326,6 +328,8 @@ class SimNode {
   bool replaces_ = false;
   bool waits_;
   storage::MemoryEngine engine_;
+  bool has_restored_disk_ = false;
+  bool has_misjudged_disk_ = false;
   Clock clock_;
   std::chrono::milliseconds skew_{};  // of its wall clock besides
   bool disk_slow_ = false;

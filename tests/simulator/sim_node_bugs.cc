@@ -320,6 +320,9 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kRevocationUntold) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->revoked_life = 0;
   }
+  if (setting_.bug == PlantedBug::kGenerationUnchecked) {
+    if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->granted = true;
+  }
   if (setting_.bug == PlantedBug::kRoundFloorLost) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->round_floor = 0;
   }

@@ -98,6 +98,7 @@ storage::MemoryEngine SimNode::CopyDisk() const {
 void SimNode::RestoreDisk(storage::MemoryEngine disk) {
   CHECK(!running());
   engine_ = std::move(disk);
+  has_restored_disk_ = true;
 }
 
 void SimNode::Forget(const std::string& key) {

@@ -107,6 +107,14 @@ TEST_F(StoreDamageTest, WhatWasLostIsNotAnsweredForUntilItIsMended) {
   EXPECT_THAT(ReadDamage(&engine_).value(), IsEmpty());
 }
 
+TEST_F(StoreDamageTest, AnOutdatedDiskIsDamagedEverywhereAlsoAfterACrash) {
+  Execute(1, PutMetaVerb{.value = "generation", .damages_all = true}, Durability::kSync, "row");
+  EXPECT_FALSE(Execute(2, ReadVerb{}).at(0).record.has_value());
+  Settle();
+  engine_.Crash();
+  EXPECT_EQ(ReadDamage(&engine_).value().size(), size_t{kTokenRanges});
+}
+
 TEST_F(StoreDamageTest, WhatTakesTheLostRecordsPlaceAndTheDamageAreWrittenTogether) {
   Execute(1, JoinVerb{EncodeRecord(PeersRecord(9, "new"))});
   Settle();

@@ -65,7 +65,7 @@ TEST(Evolution, UnknownFieldsAreIgnored) {
   // Each table has slots behind the last that we know.
   const auto body_start = builder.StartTable();
   builder.AddElement<uint8_t>(flat::LeaseAnswer::VT_GRANTED, 1, 0);
-  builder.AddElement<uint64_t>(flat::LeaseAnswer::VT_ROUND_FLOOR + 2, 42, 0);
+  builder.AddElement<uint64_t>(flat::LeaseAnswer::VT_WITNESSED_END + 2, 42, 0);
   const Offset<void> body(builder.EndTable(body_start));
   const auto message_start = builder.StartTable();
   builder.AddElement<uint64_t>(flat::PeerMessage::VT_OP, 5, 0);

@@ -78,6 +78,17 @@ std::string Complaints(const std::vector<NodeFacts>& nodes, std::string_view sub
   return text;
 }
 
+TEST(Doctor, NamesAnOutdatedDiskAndASecondCopy) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].view.status->counters = {{"now_outdated_disk", 1}};
+  (*nodes[0].process)["second_copies"] = Json::array({Json{{"name", "n3"}, {"host", "10.0.0.7"}}});
+  Weight worst = Weight::kGood;
+  const std::string said = Complaints(nodes, "nodes", &worst);
+  EXPECT_THAT(said, HasSubstr("n2 runs on an old snapshot"));
+  EXPECT_THAT(said, HasSubstr("a second copy of n3 runs at 10.0.0.7"));
+  EXPECT_EQ(worst, Weight::kProblem);
+}
+
 TEST(Doctor, NamesNodesOfAClusterThatWasFoundedApart) {
   std::vector<NodeFacts> nodes = GoodNodes();
   for (const size_t i : {size_t{0}, size_t{2}}) {
