@@ -172,11 +172,6 @@ inline Error NothingWritten(Error cause) {
   return cause;
 }
 
-// For a program's key that is larger than Origin::read_bytes_max.
-inline Error KeyExceedsReadLimit() {
-  return {Code::kTooLarge, "a key is too large to be read together with the others"};
-}
-
 // What coordinating needs to know of a request, settled before the operation begins.
 struct Coordination {
   uint64_t op = 0;

@@ -58,8 +58,7 @@ struct Origin {
   ring::RegionMask awaited_regions = 0;
   uint8_t regions_needed = 0;  // of them, or its outcome is unknown
   bool patient = false;        // as in wire::ForwardRequest
-  // A client's read that would load more is handed back (Node::LimitReads), and that of a program's
-  // key fails (kSmallKeysMark). Zero: no limit.
+  // A client's read that would load more is handed back (Node::LimitReads). Zero: no limit.
   uint32_t read_bytes_max = 0;
   // Set: its program may wait for its keys, and its client has waited since then.
   std::optional<MonotonicTime> waits_since = {};

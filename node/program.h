@@ -25,10 +25,6 @@ inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
 // A program's bytes are packed lists of words. The node appends a list of this word if the bucket
 // is over its size limit: a program that would add data must then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
-// A list of this word follows the commands of a program that its sender could also run key by key,
-// which needs less memory. It fails with kTooLarge if a key exceeds its share of so many bytes.
-inline constexpr std::string_view kSmallKeysMark = "EDDY.SMALL";
-inline constexpr size_t kSmallKeysBytesMax = size_t{8} << 20;
 
 // The limits of a program that uses very many keys (node/commands/long_scripts.h).
 inline constexpr std::chrono::milliseconds kLongProgramTimeMax{5'000};

@@ -20,6 +20,7 @@
 #include "server/resp/resp_revocation.h"
 #include "server/resp/resp_session.h"
 #include "server/tables/table_service.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -329,10 +330,15 @@ void Listeners::Follow(const cluster::Settings& settings) {
         backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) resp_clients_.eventual_databases.insert(database);
     resp_clients_.logged_databases[database] = bucket.log;
+    resp_clients_.unsynced_databases[database] =
+        bucket.durability.value_or(context_.config.durability) != storage::Durability::kSync;
   }
 }
 
-void Listeners::Follow(const cluster::View& view) { view_ = view; }
+void Listeners::Follow(const cluster::View& view) {
+  view_ = view;
+  resp_clients_.leaders_know_batches = view.common_format >= storage::kFormatOfBatches;
+}
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
   native_.ReviewConnections(revoked);

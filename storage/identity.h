@@ -78,6 +78,8 @@ inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 inline constexpr uint32_t kFormatOfTablePlacement = 16;
 // Older versions do not say which generation they have witnessed (node/disk_generation.h).
 inline constexpr uint32_t kFormatOfGenerations = 16;
+// The leaders of logs run batches (server/resp/programs/resp_batch.h).
+inline constexpr uint32_t kFormatOfBatches = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 

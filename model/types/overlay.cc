@@ -88,6 +88,7 @@ std::string Overlay::RunOnSmall(std::string_view key, std::span<const std::strin
   if (review_) reply = review_(key, packed_words, std::move(reply));
   if (manner == Manner::kLooks) return reply;
 
+  used.has_held |= !used.series.is_finished() || !used.record.siblings().empty();
   // Commands that share a view add only what their words hold.
   const size_t bytes =
       used.series.is_finished() ? BytesIn(used.record) : used.bytes + packed_words.size();
@@ -116,6 +117,8 @@ std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
     used.series.Finish();
     ChunkEdit edit = EditBetween(*used.dots_before, used.record, terms_.author.actor);
     edit.expiry_changes = used.series.expiry_changes();
+    edit.spends_dot =
+        reports_transient_ && used.has_held && used.dots_before->empty() && edit.empty();
     if (!edit.empty()) changes.emplace_back(key, std::move(edit));
   }
   return changes;

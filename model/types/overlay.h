@@ -58,6 +58,8 @@ class Overlay {
   const std::string& refusal() const { return refusal_; }
   // For a caller that does not need `edits`.
   void KeepNoEdits() { keeps_edits_ = false; }
+  // `Changes` also has the keys that were created and deleted again (ChunkEdit::spends_dot).
+  void ReportTransientKeys() { reports_transient_ = true; }
 
   // What the command answers (model/types/reply.h). Requires one that is known
   // (model/types/command.h). A key that was not given is noted as lacking, and is absent unless
@@ -97,6 +99,7 @@ class Overlay {
     EditSeries series;
     std::optional<std::vector<lattice::Dot>> dots_before = {};  // once it is edited
     size_t bytes = 0;                                           // from then on; an upper bound
+    bool has_held = false;                                      // something, after one of the edits
   };
 
   Used& Use(std::string_view key);
@@ -121,6 +124,7 @@ class Overlay {
   size_t added_bytes_max_ = SIZE_MAX;
   std::string refusal_;
   bool keeps_edits_ = true;
+  bool reports_transient_ = false;
   bool taken_back_ = false;
   bool grows_ = false;
 };

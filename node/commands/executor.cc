@@ -100,8 +100,6 @@ Result<Run> Executor::RunFor(const Run::Request& program) {
   Coordination coordination = program.edit.coordination;
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination), &commits_.For(program.edit.coordination));
-  run.wants_small_keys = program.HasSmallKeysMark();
-  run.declared_keys = program.keys.size();
   run.record_bytes_max = node_.options.program_record_bytes_max;
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
@@ -139,7 +137,6 @@ void Executor::OpenKeys(OpContext& context, Run& run) {
   for (const Run::Key& key : run.keys()) {
     if (key.held) continue;
     EditQueue::Edit turn{.coordination = run.For(key), .words = {}, .program = run.id()};
-    turn.coordination.origin.read_bytes_max = run.key_bytes_max();
     const Coordination* const read = queue_.Add(std::move(turn)).read;
     if (read != nullptr) paced_reads_.Read(context, run, *read);
   }

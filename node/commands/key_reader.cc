@@ -81,9 +81,7 @@ void KeyReader::ReadFromQuorum(OpContext& context, Coordination read, uint64_t r
   }
   const uint64_t id = read.op = operations.NextId();
   // The read for a client's command also serves those behind it, so it has no limit.
-  const uint32_t bytes_max = read.origin.Is<ToRun>() ? read.origin.read_bytes_max : 0;
-  read.origin = {
-      .to = ToEditQueue{run, term}, .since = context.now.monotonic, .read_bytes_max = bytes_max};
+  read.origin = {.to = ToEditQueue{run, term}, .since = context.now.monotonic};
   if (!read.one_order) {
     auto& made = operations.Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});
     return operations.Settle(id, made, made.Begin(context));

@@ -2,13 +2,11 @@
 
 #include <algorithm>
 #include <iterator>
-#include <ranges>
 #include <utility>
 
 #include <fmt/core.h>
 
 #include "base/limits.h"
-#include "base/words.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -25,12 +23,6 @@ Error KeysTooLarge(size_t bytes_max) {
 }
 
 }  // namespace
-
-bool Run::Request::HasSmallKeysMark() const {
-  // Only kNoGrowthMark may follow it.
-  const auto lists = std::views::take(std::views::reverse(edit.words.unpacked()), 2);
-  return std::ranges::count(lists, PackWords({&kSmallKeysMark, 1})) > 0;
-}
 
 uint64_t Run::term() const {
   const uint64_t first = keys_.front().opened.term;
@@ -79,8 +71,6 @@ Status Run::AddKey(std::string_view client_key) {
 
 void Run::TakeRequestsOf(Run* other) {
   coordination_.deadline = std::min(coordination_.deadline, other->coordination_.deadline);
-  wants_small_keys |= other->wants_small_keys;
-  declared_keys = std::max(declared_keys, other->declared_keys);
   std::ranges::move(other->requests, std::back_inserter(requests));
   for (Key& key : other->keys_) {
     if (places_.try_emplace(key.key, keys_.size()).second) keys_.push_back(std::move(key));
@@ -108,10 +98,9 @@ bool Run::Opened(OpenedKey&& opened) {
   Key& key = keys_[places_.at(opened.key)];
   key.held = true;
   held_bytes_ += opened.record.size();
-  const bool exceeds_share = wants_small_keys && opened.record.size() > key_bytes_max();
-  if (exceeds_share || (held_bytes_ > record_bytes_max && held_ > 0)) {
+  if (held_bytes_ > record_bytes_max && held_ > 0) {
     std::string().swap(opened.record);
-    opened.error = exceeds_share ? KeyExceedsReadLimit() : KeysTooLarge(record_bytes_max);
+    opened.error = KeysTooLarge(record_bytes_max);
   }
   if (opened.error && !error_) error_ = opened.error;
   key.opened = std::move(opened);

@@ -108,7 +108,6 @@ class Run {
 
     RequestId id() const { return edit.coordination.origin.request; }
     ProgramId program_id() const { return {edit.coordination.origin.sender(), output.id}; }
-    bool HasSmallKeysMark() const;
     // Whether it is a program that may wait for its keys to change.
     bool may_wait() const { return edit.coordination.origin.waits_since.has_value(); }
   };
@@ -132,11 +131,6 @@ class Run {
   void MoveDeadline(MonotonicTime deadline) { coordination_.deadline = deadline; }
   bool is_group() const { return kind == Kind::kProgram && requests.size() > 1; }
   size_t keys_max() const { return is_long ? kLongProgramKeysMax : kKeysMax; }
-  // Of each key's record; 0: no limit.
-  uint32_t key_bytes_max() const {
-    const size_t shares = std::max(keys_.size(), declared_keys);
-    return wants_small_keys ? static_cast<uint32_t>(kSmallKeysBytesMax / shares) : 0;
-  }
   // The term of its database's log in which it has read all its keys; 0: there is no such term.
   uint64_t term() const;
   // Whether all its requests are reads.
@@ -178,8 +172,6 @@ class Run {
   Kind kind;
   Stage stage = Stage::kReading;
   bool is_long = false;                // node/commands/long_scripts.h
-  bool wants_small_keys = false;       // a request has kSmallKeysMark
-  size_t declared_keys = 0;            // with repetitions, because each adds its value to the reply
   size_t record_bytes_max = SIZE_MAX;  // of all its keys together, unless it has only one
   std::vector<Request> requests;
   std::vector<std::string> unread;  // encoded keys that wait in node/commands/paced_reads.h

@@ -1,7 +1,7 @@
 // The programs that a log's leader has recently put into its entries, in its current term. A later
-// program is decided only if they are, so a connection may send its next script before the last
-// one's vote (server/resp/programs/resp_script_batch.cc). It forgets programs at random, which
-// costs their successors a round trip. Pure.
+// program is decided only if they are, so a connection may send its next batch before the last
+// one's vote (server/resp/programs/resp_batch.h). It forgets programs at random, which costs their
+// successors a round trip. Pure.
 #pragma once
 
 #include <cstddef>

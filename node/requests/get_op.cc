@@ -85,7 +85,6 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
 }
 
 void GetOp::GiveUpOversized(OpContext& context, size_t bytes) {
-  if (!coordination_.origin.has_client()) return AnswerWith(context, KeyExceedsReadLimit());
   HandBackRead(context, coordination_, std::move(action_), bytes);
 }
 

@@ -119,8 +119,7 @@ class GetOp {
   // Zero: no limit. A read can be given up only before it writes back.
   uint32_t ReadBytesMax() const {
     const Origin& origin = coordination_.origin;
-    const bool is_limited =
-        phase_ == Phase::kReading && (origin.has_client() || origin.Is<ToEditQueue>());
+    const bool is_limited = phase_ == Phase::kReading && origin.has_client();
     return is_limited ? origin.read_bytes_max : 0;
   }
   void GiveUpOversized(OpContext& context, size_t bytes);

@@ -51,6 +51,7 @@ constexpr auto kCategoryExceptions = std::to_array<CategoryException>({
     {"SORT", kSortable, access::kKeyspace},
     {"SORT_RO", kSortable, access::kKeyspace},
     {"WAIT", access::kConnection, access::kKeyspace},
+    {"WAITAOF", access::kConnection, access::kKeyspace},
     // As GET, SET and DEL, so that a rule which denies those denies these too.
     {"EDDY.DEL", access::kKeyspace},
     {"EDDY.GET", access::kString},

@@ -16,6 +16,7 @@
 #include "server/resp/commands/resp_keyspace.h"
 #include "server/resp/commands/resp_sentinel.h"
 #include "server/resp/commands/stream_failures.h"
+#include "server/resp/programs/resp_batch.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/programs/resp_scripts.h"
 #include "server/resp/pubsub/resp_channels.h"
@@ -128,6 +129,14 @@ class RespClients {
   // The databases that are known not to be linearizable: a program there stays in one hash slot.
   std::set<uint32_t> eventual_databases;
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> logged_databases;
+  // Those whose replicas acknowledge a write before they have synced it.
+  std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
+  bool leaders_know_batches = false;  // storage::kFormatOfBatches
+  RespBatchLimits batch_limits;
+  // Of a logged database; null if it takes no batches. Eviction has to see a request for each key.
+  const RespBatchLimits* BatchingOf(uint32_t database) const {
+    return leaders_know_batches && !size_limits_.Of(database).evicts() ? &batch_limits : nullptr;
+  }
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   // Scripts from this size on are sent to their key leader by name.
   size_t named_script_bytes_min = SIZE_MAX;

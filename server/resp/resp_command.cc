@@ -133,8 +133,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"SHUTDOWN", kWhyNoOperator},
     {"SLAVEOF", kWhyNoLayout},
     {"SWAPDB", kWhyNoSwap},
-    {"WAITAOF",
-     "by default a write is on the disks of w replicas before its reply; use WAIT to count them"},
 });
 static_assert(std::ranges::is_sorted(kAbsent, {}, &AbsentCommand::name));
 

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/text.h"
 #include "model/types/reply.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_error.h"
@@ -26,8 +27,6 @@ constexpr size_t kKeptBytesMax = 1024;
 constexpr size_t kUnsentMax = 32 * 1024 * 1024;
 // A larger array of values is sent as they arrive.
 constexpr size_t kGatheredBytesMax = 4 * 1024 * 1024;
-// Batches of scripts. BullMQ is no faster with more, and each may hold a megabyte.
-constexpr size_t kOverlappingMax = 4;
 
 size_t BytesOf(const wire::ClientReply& reply) {
   size_t bytes = reply.context.size() + reply.result.size();
@@ -40,6 +39,13 @@ size_t BytesOf(const wire::ClientRequest& request) {
   const auto* edit = std::get_if<wire::EditAction>(&request.action);
   return request.key.size() + (put == nullptr ? 0 : put->value.size()) +
          (edit == nullptr ? 0 : edit->words.size());
+}
+
+bool WaitsOnPurpose(const RespCommand& command, std::span<const std::string_view> words) {
+  if (command.NamesStreams()) {
+    return std::ranges::any_of(words, [](std::string_view word) { return WordIs(word, "BLOCK"); });
+  }
+  return (command.flags & RespCommand::kBlocks) != 0 || command.name.starts_with("WAIT");
 }
 
 // The sum of what each command has answered.
@@ -64,13 +70,10 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
-  // Steps behind waiting ones would have to wait too, and a busy client would never recover.
-  const auto waits = [](const Overlapping& steps) { return steps.resume != nullptr; };
-  return !ending_ && !closed_ && !is_alone_ && !awaits_slots_ &&
-         overlapping_.size() < kOverlappingMax && std::ranges::none_of(overlapping_, waits) &&
-         end_place_ - first_place_ < limits_.commands_max &&
-         operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
-         !(Awaits() && outlet_->crowded());
+  const size_t operations = operations_open_ + (queue_ == nullptr ? 0 : queue_->waiting());
+  return !ending_ && !closed_ && !is_alone_ && !(awaits_programs_ && has_programs()) &&
+         end_place_ - first_place_ < limits_.commands_max && operations < limits_.commands_max &&
+         held_bytes_ < limits_.held_bytes_max && !(Awaits() && outlet_->crowded());
 }
 
 void RespPipeline::Rest() {
@@ -79,6 +82,7 @@ void RespPipeline::Rest() {
   std::vector<Operation>().swap(operations_);
   free_ = kNone;
   lanes_.reset();
+  queue_.reset();
 }
 
 // --- Commands
@@ -121,8 +125,7 @@ void RespPipeline::Fill(uint64_t number, const Write& write) {
   write(&writer);
   place.held_bytes += place.bytes.size();
   held_bytes_ += place.bytes.size();
-  place.open = 0;
-  Complete(&place);
+  if (--place.open == 0) Complete(&place);
   if (Flush()) outlet_->Wake();
 }
 
@@ -138,9 +141,8 @@ void RespPipeline::RunAlone(Steps run) {
   EndGathering();
 }
 
-void RespPipeline::Gather(Steps run, Overlap* overlap) {
+void RespPipeline::Gather(Steps run) {
   gathers_ = true;
-  gathered_overlap_ = overlap;
   alone_ = std::move(run);
   alone_place_ = end_place_;
   PushPlace().open = 1;
@@ -148,54 +150,20 @@ void RespPipeline::Gather(Steps run, Overlap* overlap) {
 
 void RespPipeline::EndGathering() {
   gathers_ = false;
-  Overlap* const overlap = std::exchange(gathered_overlap_, nullptr);
-  if (overlap != nullptr && (first_place_ == alone_place_ || !overlapping_.empty())) {
-    return BeginOverlapping(overlap);
-  }
   is_alone_ = true;
   if (first_place_ == alone_place_) BeginAlone();
 }
 
 void RespPipeline::BeginAlone() {
   const InputAge::Scope scope(input_age_, PlaceAt(alone_place_).arrival);
+  PlaceAt(alone_place_).since = front_->now().monotonic;  // waiting for others is not slow
   auto run = std::exchange(alone_, nullptr);
   run([anchor = anchor_, number = alone_place_](const Write& write) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr) return;
-    pipeline->PlaceAt(number).command = nullptr;  // it has waited for others, which is not slow
     pipeline->is_alone_ = false;
     pipeline->Fill(number, write);
   });
-}
-
-void RespPipeline::BeginOverlapping(Overlap* overlap) {
-  const uint64_t number = alone_place_;
-  if (!overlapping_.empty()) {
-    overlap->after = overlapping_.back().id;
-    overlap->await_earlier = [anchor = anchor_, number](std::move_only_function<void()> resume) {
-      RespPipeline* const pipeline = *anchor;
-      if (pipeline == nullptr || pipeline->closed_) return;
-      const auto own = std::ranges::find(pipeline->overlapping_, number, &Overlapping::place);
-      if (own == pipeline->overlapping_.begin()) return resume();
-      own->resume = std::move(resume);
-    };
-  }
-  overlapping_.push_back({number, overlap->id});
-  const InputAge::Scope scope(input_age_, PlaceAt(number).arrival);
-  std::exchange(alone_, nullptr)([anchor = anchor_, number](const Write& write) {
-    if (RespPipeline* const pipeline = *anchor) pipeline->EndOverlapping(number, write);
-  });
-}
-
-void RespPipeline::EndOverlapping(uint64_t number, const Write& write) {
-  const std::shared_ptr<RespPipeline*> anchor = anchor_;
-  overlapping_.erase(std::ranges::find(overlapping_, number, &Overlapping::place));
-  awaits_slots_ &= has_slots();
-  PlaceAt(number).command = nullptr;  // as in BeginAlone
-  auto resume =
-      overlapping_.empty() ? nullptr : std::exchange(overlapping_.front().resume, nullptr);
-  Fill(number, write);
-  if (resume && *anchor != nullptr && !closed_) resume();
 }
 
 void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
@@ -207,7 +175,6 @@ void RespPipeline::RunInSlot(uint16_t slot, Steps run) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr) return;
     std::erase(pipeline->slots_, slot);
-    pipeline->awaits_slots_ &= pipeline->has_slots();
     pipeline->Fill(number, write);
   });
 }
@@ -265,29 +232,43 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
   place.held_bytes += bytes;
   held_bytes_ += bytes;
 
-  const uint32_t index = NewOperation();
-  Operation& added = operations_[index];
-  added.place = number;
-  added.part = place.operations++;
-  added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
-  // The leader of a log runs every write as an edit.
-  const bool is_edit = keeps_order_ || std::holds_alternative<wire::EditAction>(request.action);
-  added.access = !request.IsWrite() ? Access::kRead : is_edit ? Access::kEdit : Access::kWrite;
-  added.request = std::move(request);
-  added.request.connection = client_ == nullptr ? 0 : client_->id;
-  EnterLane(index);
+  const uint32_t part = place.operations++;
+  if (!has_log_ && (queue_ == nullptr || (queue_->idle() && !running_program_))) {
+    const Access access = AccessOf(request, false);
+    return BeginOperation(number, part, access, std::move(request));
+  }
+  // A batch returns only what a command on one key answers.
+  const bool may_batch = MayBatch(bytes) && place.open == 1 && command_->group != "eddy" &&
+                         (place.render == nullptr || command_->group == "string");
+  SendQueue().PushBack({.place = number,
+                        .part = part,
+                        .database = client_->database,
+                        .bytes = bytes,
+                        .writes = request.IsWrite(),
+                        .has_log = has_log_,
+                        .may_batch = may_batch,
+                        .request = std::move(request)});
 }
 
 RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather,
                                                std::vector<wire::ClientRequest> parts) {
-  return [anchor = anchor_, gather, parts = std::move(parts)](Finish finish) mutable {
+  return [anchor = anchor_, number = end_place_, gather,
+          parts = std::move(parts)](Finish finish) mutable {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr || pipeline->closed_) return;
-    // No later command has been taken, so the parts get the next place, and that of the steps
-    // stays empty.
-    pipeline->Open(gather, parts.size());
-    for (wire::ClientRequest& part : parts) pipeline->Add(std::move(part));
+    Place& place = pipeline->PlaceAt(number);
+    place.gather = gather;
+    place.operations = static_cast<uint32_t>(parts.size());
+    place.open += place.operations;
+    place.results.resize(parts.size());
+    for (uint32_t part = place.operations; part-- > 0;) {
+      pipeline->SendQueue().PushFront({.place = number,
+                                       .part = part,
+                                       .writes = parts[part].IsWrite(),
+                                       .request = std::move(parts[part])});
+    }
     finish([](RespWriter* /*writer*/) {});
+    pipeline->SubmitReady();
   };
 }
 
@@ -334,16 +315,38 @@ uint32_t RespPipeline::PopFirst(Queue* queue) {
   return std::exchange(queue->first, operations_[queue->first].next);
 }
 
+RespPipeline::Access RespPipeline::AccessOf(const wire::ClientRequest& request, bool has_log) {
+  if (!request.IsWrite()) return Access::kRead;
+  // The leader of a log runs every write as an edit.
+  const bool is_edit = has_log || std::holds_alternative<wire::EditAction>(request.action);
+  return is_edit ? Access::kEdit : Access::kWrite;
+}
+
+void RespPipeline::BeginOperation(uint64_t place, uint32_t part, Access access,
+                                  wire::ClientRequest&& request) {
+  const uint32_t index = NewOperation();
+  Operation& added = operations_[index];
+  added.place = place;
+  added.part = part;
+  added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
+  added.access = access;
+  added.request = std::move(request);
+  added.request.connection = client_ == nullptr ? 0 : client_->id;
+  EnterLane(index);
+}
+
+bool RespPipeline::IsLaneOpen(std::string_view key, Access access) const {
+  if (operations_open_ == 0) return true;
+  const Lane& lane = (*lanes_)[Hash64(key) % kLanes];
+  return lane.waiting.first == kNone && MayEnter(lane, access);
+}
+
 bool RespPipeline::MayEnter(const Lane& lane, Access access) const {
   return lane.entered == 0 || lane.access == access;
 }
 
 void RespPipeline::EnterLane(uint32_t index) {
   if (lanes_ == nullptr) lanes_ = std::make_unique<Lanes>();
-  if (keeps_order_ || ordered_.first != kNone) {
-    Append(&ordered_, index);
-    return EnterLanesInOrder();
-  }
   Lane& lane = (*lanes_)[operations_[index].lane];
   const Access access = operations_[index].access;
   if (lane.waiting.first != kNone || !MayEnter(lane, access)) return Append(&lane.waiting, index);
@@ -361,18 +364,6 @@ void RespPipeline::LeaveLane(uint16_t number) {
     lane.access = operations_[index].access;
     Start(index);
   }
-  if (ordered_.first != kNone) EnterLanesInOrder();
-}
-
-void RespPipeline::EnterLanesInOrder() {
-  while (ordered_.first != kNone) {
-    const Operation& next = operations_[ordered_.first];
-    Lane& lane = (*lanes_)[next.lane];
-    if (lane.waiting.first != kNone || !MayEnter(lane, next.access)) return;
-    ++lane.entered;
-    lane.access = next.access;
-    Start(PopFirst(&ordered_));
-  }
 }
 
 bool RespPipeline::MaySubmit(uint32_t index) {
@@ -382,6 +373,7 @@ bool RespPipeline::MaySubmit(uint32_t index) {
 
 void RespPipeline::SubmitReady() {
   while (!closed_ && ready_.first != kNone && MaySubmit(ready_.first)) Submit(PopFirst(&ready_));
+  if (queue_ != nullptr) SendQueued();
 }
 
 void RespPipeline::Start(uint32_t index) {
@@ -410,40 +402,49 @@ void RespPipeline::OnReply(uint32_t index, wire::ClientReply&& reply) {
   }
   if (closed_) return;
   End(index, std::move(reply));
+  Continue();
+}
+
+void RespPipeline::Continue() {
   const bool open = Flush();
   SubmitReady();
   outlet_->Hold(memory_bytes());
   if (open) outlet_->Wake();
 }
 
-void RespPipeline::End(uint32_t index, wire::ClientReply&& reply) {
-  Operation& operation = operations_[index];
-  Place& place = PlaceAt(operation.place);
-  --place.open;
-  if (operation.access != Access::kRead) {
-    place.answered = std::min(place.answered.value_or(UINT8_MAX), reply.answered);
+void RespPipeline::TakeReply(Place* place, uint32_t part, bool writes, wire::ClientReply&& reply) {
+  --place->open;
+  if (writes) {
+    place->answered = std::min(place->answered.value_or(UINT8_MAX), reply.answered);
   }
-  if (place.open == 0) Complete(&place);
-  if (place.gather == RespGather::kValues && place.held_bytes > limits_.held_bytes_max) {
+  if (place->open == 0) Complete(place);
+  if (place->gather == RespGather::kValues && place->held_bytes > limits_.held_bytes_max) {
     reply.error =
         Error{Code::kTooLarge, "too many values wait for an earlier one; read fewer keys at once"};
   }
   size_t bytes = 0;
   if (reply.error) {
-    Fail(&place, reply);
-    if (place.streamed) types::ReplyWriter(&place.results[operation.part]).Error(place.error);
-  } else if (place.gather == RespGather::kValues && place.failed > 0 && !place.streamed) {
+    Fail(place, reply);
+    if (place->streamed) types::ReplyWriter(&place->results[part]).Error(place->error);
+  } else if (place->gather == RespGather::kValues && place->failed > 0 && !place->streamed) {
     // The reply is the error.
-  } else if (place.render != nullptr) {
+  } else if (place->render != nullptr) {
     bytes = BytesOf(reply);
-    place.reply = std::move(reply);
+    place->reply = std::move(reply);
   } else {
     bytes = reply.result.size();
-    (place.results.empty() ? place.reply.result : place.results[operation.part]) =
-        std::move(reply.result);
+    (place->results.empty() ? place->reply.result : place->results[part]) = std::move(reply.result);
   }
-  place.held_bytes += bytes;
+  place->held_bytes += bytes;
   held_bytes_ += bytes;
+}
+
+void RespPipeline::End(uint32_t index, wire::ClientReply&& reply) {
+  Operation& operation = operations_[index];
+  const bool writes = operation.access != Access::kRead;
+  if (reply.error && writes && queue_ != nullptr)
+    queue_->NoteFailure(operation.place, *reply.error);
+  TakeReply(&PlaceAt(operation.place), operation.part, writes, std::move(reply));
 
   const uint16_t lane = operation.lane;
   operation.next = std::exchange(free_, index);
@@ -470,7 +471,8 @@ void RespPipeline::TakeTime(const RespCommand& command, std::span<const std::str
   const MonotonicTime since = front_->now().monotonic;
   const bool is_open =
       end_place_ > std::max(places, first_place_) && PlaceAt(end_place_ - 1).open > 0;
-  if (!is_open) {
+  // As in Redis, the time for which a client chooses to wait does not count.
+  if (!is_open || (is_alone_ && WaitsOnPurpose(command, words))) {
     const Duration took = front_->moment() - since;
     if (!times_->Count(command, took)) return;
     std::string sketch;
@@ -495,7 +497,7 @@ void RespPipeline::Complete(Place* place) {
 // --- Replies
 
 void RespPipeline::RenderError(const Place& place, RespWriter* writer) {
-  if (place.operations == 1) return writer->Error(place.error);
+  if (place.operations <= 1) return writer->Error(place.error);
   const bool has_written = place.answered && place.failed < place.operations;
   writer->Error(fmt::format("{}; this affected {} of {} keys, the others are done",
                             has_written ? RespHalfDoneText(place.error) : place.error, place.failed,

@@ -5,7 +5,8 @@
 //     a pipeline of SET, APPEND, GET finds its own writes. Reads of a key may be under way
 //     together, and so may plain writes, and edits: the node keeps their order
 //     (node/requests/write_lanes.h). One kind waits for the other in the lane of its key;
-//   - in a database with a replicated log, no command overtakes another one, whatever their keys.
+//   - in a database with a replicated log, no command overtakes another one, whatever their keys
+//     (server/resp/resp_send_queue.h).
 // A command is one place in the reply order; it has one operation per key. Bounded by its limits.
 // Loop thread only.
 #pragma once
@@ -20,6 +21,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/limits.h"
@@ -28,6 +30,7 @@
 #include "server/net/input_age.h"
 #include "server/net/session.h"
 #include "server/resp/resp_command.h"
+#include "server/resp/resp_send_queue.h"
 #include "server/resp/resp_writer.h"
 #include "wire/client_message.h"
 
@@ -75,7 +78,8 @@ class RespPipeline {
   }
   // Keeps nothing for commands to come. Requires that none is awaited.
   void Rest();
-  // Submits the operations that were waiting, as far as the limits and the outlet allow.
+  // Submits the operations that were waiting, as far as the limits and the outlet allow. Commands
+  // for a replicated log wait for this call, so that those which arrive together share a batch.
   void SubmitReady();
 
   // For the commands that follow; those before keep theirs.
@@ -90,31 +94,28 @@ class RespPipeline {
   std::move_only_function<void(const Write&)> AnswerLater();
   // A command of many steps, in its place: it begins when all before it have ended, and none after
   // it begins before it has. What `run` gets is called once, at the end.
-  using Finish = std::move_only_function<void(const Write&)>;
+  using Finish = RespFinish;
   using Steps = std::move_only_function<void(Finish)>;
   void RunAlone(Steps run);
   bool is_alone() const { return is_alone_; }
-  // Lets steps begin while earlier ones of their kind wait for their replies. They have to keep
-  // their order themselves.
-  struct Overlap {
-    uint64_t id = 0;  // of these steps; not 0
-    // If earlier ones are running, the pipeline sets these two before the steps begin: the last
-    // one's id, and a function that calls back when all have ended, unless the connection has.
-    uint64_t after = 0;
-    std::move_only_function<void(std::move_only_function<void()>)> await_earlier = nullptr;
-  };
+  // Whether the current command, which has so many bytes, may become part of a batch.
+  bool MayBatch(size_t bytes) const {
+    return batching_ != nullptr && bytes <= batching_->part_bytes_max;
+  }
+  // A program that later commands may follow before its reply. Requires MayBatch.
+  void RunInOrder(RespQueuedProgram program, bool writes);
   // As RunAlone, but it does not begin before EndGathering: until then more commands may come, and
-  // those that follow it directly may be answered with it. Borrows `overlap` until then.
-  void Gather(Steps run, Overlap* overlap = nullptr);
+  // those that follow it directly may be answered with it.
+  void Gather(Steps run);
   bool gathers() const { return gathers_; }
   bool GatheredIsLast() const { return alone_place_ + 1 == end_place_; }
   void EndGathering();
   // As RunAlone, but beside others of its kind: it touches keys of this hash slot alone.
   void RunInSlot(uint16_t slot, Steps run);
-  // While such commands run, or overlapping steps, no command of another kind must come: after
-  // AwaitSlots there is no room until they have ended.
-  bool has_slots() const { return !slots_.empty() || !overlapping_.empty(); }
-  void AwaitSlots() { awaits_slots_ = has_slots(); }
+  bool has_slots() const { return !slots_.empty(); }
+  // Those of RunInSlot and RunInOrder. After AwaitPrograms there is no room until they have ended.
+  bool has_programs() const { return has_slots() || queued_programs_ > 0; }
+  void AwaitPrograms() { awaits_programs_ = true; }
   // Outside of all places, at once. A client that does not take them is disconnected in the end.
   void Push(const Write& write);
   void Push(const std::shared_ptr<SharedOutput>& message);
@@ -126,13 +127,27 @@ class RespPipeline {
   // A command of many: Open, then Add so many times. `operations` is at least 1.
   void Open(RespGather gather, size_t operations, RespRender render = nullptr);
   void Add(wire::ClientRequest&& request);
-  // For RunAlone: steps that do the same, so that a long reply is sent as its values arrive.
+  // Steps that do the same for the next place, so that a long reply is sent as its values arrive.
   Steps StepsOfParts(RespGather gather, std::vector<wire::ClientRequest> parts);
   // Answers with the number of replicas, other than the coordinator, that had acknowledged the last
   // write before this place.
   void AnswerReplicas();
   // That number, as of the last reply that has left.
   int64_t replicas_of_last_write() const { return last_answered_ > 0 ? last_answered_ - 1 : 0; }
+  // For steps, which send their requests themselves. It may outlive the pipeline.
+  class Handle {
+   public:
+    explicit Handle(std::shared_ptr<RespPipeline*> anchor) : anchor_(std::move(anchor)) {}
+    void NoteWrite(const wire::ClientReply& reply) const;
+
+   private:
+    std::shared_ptr<RespPipeline*> anchor_;
+  };
+  // That of a read-only command does nothing, although its program is sent as a write.
+  Handle handle() const {
+    const bool reads = command_ != nullptr && (command_->flags & RespCommand::kReadOnly) != 0;
+    return Handle(reads ? nullptr : anchor_);
+  }
   // The last reply (as RESP bytes): the connection closes behind it, and no more input is taken.
   void AnswerAndClose(std::string bytes);
   // Sends what is under way nowhere, and closes now.
@@ -147,13 +162,16 @@ class RespPipeline {
   // Likewise, for the replies.
   void TellReplies(RespStatistics* statistics) { statistics_ = statistics; }
   // The replies given between these two calls are those of `command`; null: of an unknown one.
-  // `has_log`: the client's database has a replicated log.
-  void BeginCommand(const RespCommand* command, bool has_log = false) {
+  // `has_log`: the client's database has a replicated log. `batching`: null if it takes no batches.
+  void BeginCommand(const RespCommand* command, bool has_log = false,
+                    const RespBatchLimits* batching = nullptr) {
     command_ = command;
-    keeps_order_ = has_log;
+    has_log_ = has_log;
+    batching_ = batching;
+    awaits_programs_ = false;
   }
   void EndCommand();
-  bool has_log() const { return keeps_order_; }
+  bool has_log() const { return has_log_; }
   // Whether the replies of the commands that follow are dropped (CLIENT REPLY).
   bool silent() const { return silent_; }
   void set_silent(bool silent) { silent_ = silent; }
@@ -223,27 +241,26 @@ class RespPipeline {
   };
   using Lanes = std::array<Lane, kLanes>;
 
-  struct Overlapping {
-    uint64_t place = 0;
-    uint64_t id = 0;
-    std::move_only_function<void()> resume = nullptr;  // when it is the first
-  };
-
   Place& PlaceAt(uint64_t number) { return places_[number & (places_.size() - 1)]; }
   Place& PushPlace();
   uint32_t NewOperation();
   void Append(Queue* queue, uint32_t index);
   uint32_t PopFirst(Queue* queue);
 
+  static Access AccessOf(const wire::ClientRequest& request, bool has_log);
+  void BeginOperation(uint64_t place, uint32_t part, Access access, wire::ClientRequest&& request);
+  bool IsLaneOpen(std::string_view key, Access access) const;
   bool MayEnter(const Lane& lane, Access access) const;
   void EnterLane(uint32_t index);
   void LeaveLane(uint16_t number);
-  void EnterLanesInOrder();
   bool MaySubmit(uint32_t index);
   void Start(uint32_t index);
   void Submit(uint32_t index);
   void OnReply(uint32_t index, wire::ClientReply&& reply);
   void End(uint32_t index, wire::ClientReply&& reply);
+  void TakeReply(Place* place, uint32_t part, bool writes, wire::ClientReply&& reply);
+  // Sends the replies and requests that have waited for a reply of the node.
+  void Continue();
   void Fail(Place* place, const wire::ClientReply& reply);
   // It has all that its reply is made of.
   void Complete(Place* place);
@@ -257,12 +274,17 @@ class RespPipeline {
   // False once the connection closes: touch nothing after that.
   bool Flush();
   void BeginAlone();
-  void BeginOverlapping(Overlap* overlap);
-  void EndOverlapping(uint64_t number, const Write& write);
   // False if the connection is closed, or closes now because `unread_bytes` are too many.
   bool MayPush(size_t unread_bytes);
   // The reply of an open place has come.
   void Fill(uint64_t number, const Write& write);
+
+  RespSendQueue& SendQueue();
+  void SendQueued();
+  void RunQueuedProgram(RespSendQueue::Entry entry);
+  void SendBatch();
+  void OnBatchReply(uint64_t id, const wire::ClientReply& reply);
+  void AnswerQueued(const RespSendQueue::Entry& entry, wire::ClientReply&& reply);
 
   Front* const front_;
   Outlet* const outlet_;
@@ -293,9 +315,7 @@ class RespPipeline {
   bool gathers_ = false;
   uint64_t alone_place_ = 0;
   std::vector<uint16_t> slots_;  // in which commands run
-  Overlap* gathered_overlap_ = nullptr;
-  std::vector<Overlapping> overlapping_;  // in the order of their places
-  bool awaits_slots_ = false;
+  bool awaits_programs_ = false;
   size_t held_bytes_ = 0;
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 
@@ -304,10 +324,15 @@ class RespPipeline {
   size_t operations_open_ = 0;
   size_t operations_submitted_ = 0;
   size_t reads_submitted_ = 0;
-  bool keeps_order_ = false;
-  Queue ordered_;                 // wait for their lanes, or behind one that does
   Queue ready_;                   // have entered their lanes, and wait for MaySubmit
   std::unique_ptr<Lanes> lanes_;  // null until there is an operation
+
+  bool has_log_ = false;
+  const RespBatchLimits* batching_ = nullptr;
+  std::unique_ptr<RespSendQueue> queue_;     // null until there is a command for a log
+  size_t queued_programs_ = 0;               // that have no reply yet
+  std::optional<uint64_t> running_program_;  // the place of the one that runs alone
+  uint64_t batches_sent_ = 0;
 };
 
 }  // namespace eddy::server

@@ -100,8 +100,8 @@ class RespSession final : public Session {
       if (*size == 0) break;
       is_held_ = clients_->pause().active() && IsHeld(parser_.arguments());
       if (is_held_) break;
-      if (pipeline_.has_slots() && !IsScript(parser_.arguments())) {
-        pipeline_.AwaitSlots();
+      if (pipeline_.has_programs() && !MayFollowPrograms(parser_.arguments())) {
+        pipeline_.AwaitPrograms();
         break;
       }
       if (pipeline_.gathers() &&
@@ -113,6 +113,7 @@ class RespSession final : public Session {
       if (!parser_.arguments().empty()) Run(parser_.arguments());
     }
     if (pipeline_.gathers()) pipeline_.EndGathering();
+    pipeline_.SubmitReady();
     outlet_->Hold(pipeline_.memory_bytes());
     left_bytes_ = input.size() - taken;
     return taken;
@@ -142,12 +143,24 @@ class RespSession final : public Session {
     return command != nullptr && clients_->pause().Holds(*command);
   }
 
+  // False for a command that this node would run at once, ahead of the programs under way.
+  bool MayFollowPrograms(std::span<const std::string_view> words) const {
+    if (pipeline_.has_slots()) return IsScript(words);
+    const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
+    if (command == nullptr || RespIsQueued(client_, *command)) return true;
+    if (command->name == "MULTI" || command->name == "EXEC" || command->name == "PING") return true;
+    const bool has_keys = command->first_key != 0 || command->keys_counted_at != 0;
+    return has_keys && command->group != "eddy" && command->group != "pubsub";
+  }
+
   void Run(std::span<const std::string_view> words) {
     client_.active_at = front_->now().monotonic;
     clients_->CountCommand();
     const RespCommand* const command = FindRespCommand(words);
     pipeline_.set_silent(std::exchange(client_.skips_reply, false) || client_.replies_off);
-    pipeline_.BeginCommand(command, clients_->logged_databases.test(client_.database));
+    const bool has_log = clients_->logged_databases.test(client_.database);
+    pipeline_.BeginCommand(command, has_log,
+                           has_log ? clients_->BatchingOf(client_.database) : nullptr);
     command == nullptr ? RunUnknown(words) : RunKnown(command, words);
     pipeline_.EndCommand();
   }

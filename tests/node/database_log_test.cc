@@ -376,28 +376,6 @@ TEST_F(DatabaseLogTest, AScriptWithManyKeysGetsMoreTimeAfterTheOthersAreTold) {
   EXPECT_EQ(bench_.Reply(script)->result, "-ERR stopped\r\n");
 }
 
-TEST_F(DatabaseLogTest, AProgramForSmallKeysIsRefusedBeforeALargeOneIsReadFromAQuorum) {
-  bench_.node().SetProgramRunner([](const ProgramInput&) { return ProgramOutput{"+OK\r\n"}; });
-  wire::ClientRequest request = IncrementRequest();
-  const std::string value(kSmallKeysBytesMax, 'v');
-  request.action = wire::EditAction{PackWords(Words{"SET", value})};
-  bench_.Submit(wire::ClientRequest(request));
-  Elect();
-  AnswerVote();
-  const std::string program = PackWords(Words{PackWords(Words{kSmallKeysMark})});
-  request.action = wire::EditAction{PackWords(Words{kProgramCommand, program, "n"})};
-  const auto error_of_program = [&] {
-    const uint64_t ticket = bench_.Submit(wire::ClientRequest(request));
-    bench_.Advance(std::chrono::milliseconds(1));
-    const wire::ClientReply* const reply = bench_.Reply(ticket);
-    return reply != nullptr && reply->error ? std::optional(reply->error->code) : std::nullopt;
-  };
-  EXPECT_EQ(error_of_program(), Code::kTooLarge) << "while the record is in the log";
-  bench_.Advance(std::chrono::milliseconds(5));
-  AnswerVote();
-  EXPECT_EQ(error_of_program(), Code::kTooLarge) << "from the store, without the other replicas";
-}
-
 TEST_F(DatabaseLogTest, AProgramOfAnEarlierTermIsNoPredecessor) {
   constexpr uint64_t kId = 7;
   std::vector<bool> found;

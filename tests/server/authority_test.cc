@@ -260,7 +260,7 @@ TEST_F(AuthorityTest, AStormOfGuessesCostsLittle) {
 
 TEST_F(AuthorityTest, EveryCommandRefusesAKeyOutsideThePattern) {
   Set("ann", "on nopass ~mine:* ~@shop/mine:* +@all");
-  const std::set<std::string_view> keyless = {"KEYS", "RANDOMKEY", "SCAN", "WAIT"};
+  const std::set<std::string_view> keyless = {"KEYS", "RANDOMKEY", "SCAN", "WAIT", "WAITAOF"};
   const std::set<std::string_view> groups = {"bitmap",     "eddy",        "generic", "geo",
                                              "hash",       "hyperloglog", "list",    "set",
                                              "sorted-set", "string"};

@@ -198,6 +198,7 @@ enum class PlantedBug : uint8_t {
   kLogOrderLost,         // a leader does not know which commands share a connection
   kLogScriptEarly,       // a script runs although the one before it has to be sent again
   kLogReadTorn,          // MGET reads its keys one by one
+  kBatchFollowsPartial,  // a batch runs although its predecessor has stopped early
   kPatchBaseLost,        // a crash keeps a stored patch, but not the row that it changes
   // Of admission (tests/simulator/sim_admission.h).
   kFollowerOvertakes,  // a request begins while an earlier one of its connection waits
@@ -388,6 +389,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-order-lost",
                         "log-script-early",
                         "log-read-torn",
+                        "batch-follows-partial",
                         "patch-base-lost",
                         "follower-overtakes",
                         "waits-expire-late"};

@@ -197,6 +197,7 @@ void SimNode::MakeServer() {
                                                  setting_.index),
                          .bug = setting_.bug},
       Random(life_));
+  if (!IsOld()) server_->UseFormat(cluster_->View().common_format);
   node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
   const std::optional<TablePlan>& tables = setting_.plan->tables;
   if (!tables) return;
@@ -516,6 +517,7 @@ void SimNode::TakeView() {
     node_->Follow(ProcessNow(), buckets_);
   }
   turns_->UseFormat(news.view.common_format);
+  server_->UseFormat(news.view.common_format);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }

@@ -11,6 +11,7 @@
 #include "server/net/session.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_session.h"
+#include "storage/identity.h"
 
 namespace eddy::sim {
 
@@ -74,6 +75,8 @@ SimServer::SimServer(Setting setting, Random random)
         node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
       }) {
   clients_.named_script_bytes_min = 0;
+  // So that short pipelines take several batches, some of which stop early.
+  if (setting_.plan->seed % 4 != 0) clients_.batch_limits = {.parts_max = 3, .reply_bytes_max = 11};
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);
@@ -129,6 +132,10 @@ void SimServer::Tick() {
   const Now at = now();
   change_desk_.Look(at.monotonic);
   change_hub_.Tick(at);
+}
+
+void SimServer::UseFormat(uint32_t common_format) {
+  clients_.leaders_know_batches = common_format >= storage::kFormatOfBatches;
 }
 
 void SimServer::Evict() {
@@ -204,8 +211,13 @@ node::ProgramOutput SimServer::RunProgram(const node::ProgramInput& input) {
       planted.program = torn = program->Pack();
     }
   }
-  return server::RunRespProgram({.front = this, .clients = &clients_, .authority = nullptr},
-                                planted);
+  node::ProgramOutput output =
+      server::RunRespProgram({.front = this, .clients = &clients_, .authority = nullptr}, planted);
+  if (setting_.bug == PlantedBug::kBatchFollowsPartial &&
+      !server::RespRepliesInBatch(output.reply).empty()) {
+    output.id = server::RespProgram::Unpack(input.program)->id;
+  }
+  return output;
 }
 
 bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
@@ -229,8 +241,8 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
     edit->words = PackWords(words);
   }
   if (setting_.bug == PlantedBug::kLogReadTorn && edit != nullptr &&
-      edit->words.contains(node::kSmallKeysMark)) {
-    // The limit on a key's size, which makes the Redis port go key by key.
+      edit->words.contains(PackWords(std::vector<std::string_view>{"MGET", "left"}))) {
+    // The limit on a program's size, which makes the Redis port go key by key.
     *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
       reply.error = Error{Code::kTooLarge, "nothing done"};
       told(std::move(reply));

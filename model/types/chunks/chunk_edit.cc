@@ -71,6 +71,15 @@ size_t OwnTotal(const lattice::Record& record, std::string_view field,
                                         : static_cast<size_t>(own - record.siblings().begin());
 }
 
+void SpendDot(const EditTerms& terms, lattice::Record* record) {
+  if (terms.dots == 0 || !record->siblings().empty()) return;
+  std::vector<Sibling> added(1);
+  added[0].dot = {terms.author.actor, terms.first_counter};
+  added[0].timestamp = terms.timestamp;
+  record->Edit(terms.author, {}, std::move(added));
+  record->Edit(terms.author, std::vector<size_t>{0}, {});
+}
+
 }  // namespace
 
 ChunkEdit EditBetween(std::span<const lattice::Dot> before, const lattice::Record& after,
@@ -114,7 +123,7 @@ std::string PackChunkEdit(const ChunkEdit& edit) {
     AppendEditedDot(&packed, dot);
     AppendU64(&packed, static_cast<uint64_t>(expires_at.time_since_epoch().count()));
   }
-  const std::string dots = std::to_string(edit.added.size());
+  const std::string dots = std::to_string(edit.spends_dot ? size_t{1} : edit.added.size());
   return PackWords(std::vector<std::string_view>{kChunkEdit, dots, packed});
 }
 
@@ -127,6 +136,7 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
                lattice::Excerpt* excerpt) {
   auto edit = words.size() == 3 ? ReadChunkEdit(words[2]) : std::nullopt;
   if (!edit || edit->added.size() > terms.dots) return;
+  if (edit->empty() && DotsOfChunkEdit(words) > 0) return SpendDot(terms, &excerpt->ReadAll());
   std::ranges::sort(edit->dropped);
   const bool adds = std::ranges::any_of(edit->added, &ChunkEdit::Added::adds);
   if (!edit->expiry_changes.empty()) {

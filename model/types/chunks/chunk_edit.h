@@ -35,9 +35,11 @@ struct ChunkEdit {
   // then keeps only what was added later.
   std::vector<lattice::Mark> marks = {};
   std::vector<lattice::ExpiryChange> expiry_changes = {};
+  // An absent key has held something in between. Its context gains a dot, which WATCH notices.
+  bool spends_dot = false;
 
   bool empty() const {
-    return levels == 0 && dropped.empty() && added.empty() && expiry_changes.empty();
+    return levels == 0 && dropped.empty() && added.empty() && expiry_changes.empty() && !spends_dot;
   }
 };
 

@@ -9,12 +9,20 @@
 namespace eddy::server {
 
 void ReplicaWaits::Begin(Front* front, RespClient* client, int64_t wanted, Duration timeout) {
-  std::string bucket = node::BucketTable::RedisBucket(client->database);
+  const std::string bucket = node::BucketTable::RedisBucket(client->database);
   if (front->CopiesOf(bucket).empty()) return client->pipeline->AnswerReplicas();
-  client->pipeline->RunAlone([=, this, bucket = std::move(bucket)](RespPipeline::Finish finish) {
+  client->pipeline->RunAlone(StepsOfWait(front, client, wanted, timeout));
+}
+
+RespPipeline::Steps ReplicaWaits::StepsOfWait(Front* front, RespClient* client, int64_t wanted,
+                                              Duration timeout) {
+  std::string bucket = node::BucketTable::RedisBucket(client->database);
+  return [=, this, bucket = std::move(bucket)](RespPipeline::Finish finish) {
     const MonotonicTime now = front->now().monotonic;
     const int64_t nearby = client->pipeline->replicas_of_last_write();
-    if (nearby >= wanted) return finish([nearby](RespWriter* writer) { writer->Integer(nearby); });
+    if (nearby >= wanted || front->CopiesOf(bucket).empty()) {
+      return finish([nearby](RespWriter* writer) { writer->Integer(nearby); });
+    }
     client->waits_for_replicas = true;
     waits_.emplace(client,
                    Wait{.bucket = bucket,
@@ -23,7 +31,7 @@ void ReplicaWaits::Begin(Front* front, RespClient* client, int64_t wanted, Durat
                         .since = now,
                         .until = timeout > Duration{} ? now + timeout : MonotonicTime::max(),
                         .finish = std::move(finish)});
-  });
+  };
 }
 
 std::optional<int64_t> ReplicaWaits::AnswerOf(Front* front, const Wait& wait) {

@@ -21,6 +21,9 @@ class ReplicaWaits {
   // Answers when so many replicas have the client's earlier writes, when all regions have them, or
   // after the timeout. A timeout of zero never ends.
   void Begin(Front* front, RespClient* client, int64_t wanted, Duration timeout);
+  // The same as steps, which answer with the number.
+  RespPipeline::Steps StepsOfWait(Front* front, RespClient* client, int64_t wanted,
+                                  Duration timeout);
   void Remove(RespClient* client) { waits_.erase(client); }
   void Tick(Front* front);
 

@@ -404,15 +404,49 @@ static void RespRunTime(const RespCall& call) {
   writer.Bulk(fmt::format("{}", std::chrono::microseconds(wall - seconds).count()));
 }
 
+// The last argument of WAIT and WAITAOF. Nullopt: the error is answered.
+static std::optional<Duration> TimeoutOfWait(const RespCall& call) {
+  constexpr int64_t kTimeoutMsMax = int64_t{1} << 40;  // so that the deadline cannot overflow
+  const auto ms = types::ParseInteger(call.arguments.back());
+  if (ms && *ms >= 0) return std::chrono::milliseconds(std::min(*ms, kTimeoutMsMax));
+  call.Error(ms ? std::string_view("ERR timeout is negative") : types::kNotAnInteger);
+  return std::nullopt;
+}
+
 static void RespRunWait(const RespCall& call) {
   const auto replicas = types::ParseInteger(call.arguments[1]);
-  const auto timeout_ms = types::ParseInteger(call.arguments[2]);
-  if (!replicas || !timeout_ms) return call.Error(types::kNotAnInteger);
-  if (*timeout_ms < 0) return call.Error("ERR timeout is negative");
-  constexpr int64_t kTimeoutMsMax = int64_t{1} << 40;  // so that the deadline cannot overflow
-  call.clients.replica_waits().Begin(
-      &call.front, &call.client, *replicas,
-      std::chrono::milliseconds(std::min(*timeout_ms, kTimeoutMsMax)));
+  if (!replicas) return call.Error(types::kNotAnInteger);
+  if (const auto timeout = TimeoutOfWait(call)) {
+    call.clients.replica_waits().Begin(&call.front, &call.client, *replicas, *timeout);
+  }
+}
+
+static void RespRunWaitAof(const RespCall& call) {
+  const auto local = types::ParseInteger(call.arguments[1]);
+  const auto replicas = types::ParseInteger(call.arguments[2]);
+  if (!local || !replicas) return call.Error(types::kNotAnInteger);
+  if (*local < 0 || *local > 1)
+    return call.Error("ERR value is out of range, value must between 0 and 1");
+  if (*replicas < 0) return call.Error("ERR value is out of range, must be positive");
+  const auto timeout = TimeoutOfWait(call);
+  if (!timeout) return;
+  if (call.clients.unsynced_databases.test(call.client.database)) {
+    if (*local == 0) return call.pipeline.Answer().Raw("*2\r\n:0\r\n:0\r\n");
+    return call.Error(
+        "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled. Set the "
+        "database's durability to sync");
+  }
+  auto count =
+      call.clients.replica_waits().StepsOfWait(&call.front, &call.client, *replicas, *timeout);
+  call.pipeline.RunAlone([steps = std::move(count)](RespPipeline::Finish finish) mutable {
+    steps([answer = std::move(finish)](const RespPipeline::Write& write_count) mutable {
+      answer([&](RespWriter* writer) {
+        writer->Array(2);
+        writer->Integer(1);
+        write_count(writer);
+      });
+    });
+  });
 }
 
 std::span<const RespCommand> RespInfoCommands() {
@@ -432,6 +466,8 @@ std::span<const RespCommand> RespInfoCommands() {
        "Returns the time of this node."},
       {"WAIT", 3, kNoFlags, kNoKeys, RespRunWait, "generic", "3.0.0",
        "Returns how many replicas acknowledged this connection's last write."},
+      {"WAITAOF", 4, kNoFlags, kNoKeys, RespRunWaitAof, "generic", "7.2.0",
+       "Returns how many replicas have synced this connection's last write."},
   });
   return kCommands;
 }

@@ -303,6 +303,11 @@ static void RespRunXRead(const RespCall& call) {
   if (!read) return;
   if (!read->group.empty() && !call.client.is_forwarded && !FollowUpOnFailures(call, &*read))
     return;
+  if (read->wait_max && !read->group.empty() && read->keys.size() > 1) {
+    for (size_t i = 0; i < read->keys.size(); ++i) {
+      read->follow_up.checks.push_back(CheckOfStream(call.client.database, *read, i));
+    }
+  }
   if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max, read->follow_up);
   RunAtomicallyByLog(call, StepsFor(*read), *read);
 }

@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "wire/client_message.h"
 
@@ -44,6 +45,8 @@ struct StreamFollowUp {
   std::optional<size_t> first = {};
   // Gets each failure that the reply leaves out. May be null.
   std::function<void(size_t stream, const wire::ClientReply& failure)> on_unreported = nullptr;
+  // Of a call that blocks: for each stream, a read that fails if the group cannot read it.
+  std::vector<wire::ClientRequest> checks = {};
 };
 
 }  // namespace eddy::server

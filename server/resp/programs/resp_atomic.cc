@@ -13,8 +13,10 @@ namespace eddy::server {
 
 namespace {
 
-// The node refuses a program with more keys.
 constexpr size_t kAtomicKeysMax = 10'000;
+// With a replicated log, a command has the limits of a transaction.
+constexpr size_t kLoggedKeysMax = 50'000;
+constexpr size_t kLoggedBytesMax = 2 * kValueBytesMax;
 
 std::vector<std::string> KeysOfCall(const RespCall& call) {
   std::vector<std::string> keys;
@@ -23,32 +25,38 @@ std::vector<std::string> KeysOfCall(const RespCall& call) {
 }
 
 // Whether nothing was written, and the steps may succeed where the program has failed.
-bool NeedsSteps(const Error& error, bool wants_small_keys) {
+bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool only_by_log) {
+  if (!reply.error) return RespSaysReplyIsTooLarge(reply.result);
+  const Error& error = *reply.error;
+  // So many keys may never fit into the leader's queue, or into one deadline.
+  if (error.code == Code::kBusy || error.code == Code::kTimeout) return keys > kAtomicKeysMax;
   // The patterns of SORT can name keys of other slots. A closed bucket refuses every program, but
   // allows reads and deletes.
   return error.code == Code::kTooLarge || error.reason == Reason::kCrossSlot ||
-         (wants_small_keys && error.code == Code::kInvalidArgument);
+         (only_by_log && error.code == Code::kInvalidArgument);
 }
 
-RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, bool wants_small_keys,
-                        RespPipeline::Steps stepwise) {
+RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, size_t keys,
+                        bool only_by_log, RespPipeline::Steps stepwise) {
   const auto replies = co_await way.Ask(std::move(program));
   const wire::ClientReply& reply = replies[0];
-  if (!reply.error) {
-    way.Finish([&](RespWriter* writer) { writer->Raw(reply.result); });
-  } else if (NeedsSteps(*reply.error, wants_small_keys)) {
+  if (NeedsSteps(reply, keys, only_by_log)) {
     stepwise(
         [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });
-  } else {
+  } else if (reply.error) {
     way.Failed(replies);
+  } else {
+    way.Finish([&](RespWriter* writer) { writer->Raw(reply.result); });
   }
 }
 
-void RunAsProgram(const RespCall& call, RespProgram program, RespPipeline::Steps stepwise) {
-  program.commands = {PackWords(call.arguments)};
-  program = RespProgramOf(call, std::move(program));
-  RunSteps(call, SendAsProgram, RespRequestOf(program, KeysOfCall(call)), program.wants_small_keys,
-           std::move(stepwise));
+void RunAsProgram(const RespCall& call, bool only_by_log, RespPipeline::Steps stepwise) {
+  RespRunInOrder(call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),
+                 KeysOfCall(call),
+                 [&](const RespProgram& program, const std::vector<std::string>& keys) {
+                   return StepsOf(call, SendAsProgram, RespRequestOf(program, keys), keys.size(),
+                                  only_by_log, std::move(stepwise));
+                 });
 }
 
 }  // namespace
@@ -57,16 +65,20 @@ bool RespCanRunAtomically(const RespCall& call) {
   if (call.client.is_forwarded) return false;
   size_t bytes = 0;
   for (const std::string_view word : call.arguments) bytes += word.size();
-  if (bytes > kValueBytesMax) return false;
   const std::vector<std::string> keys = KeysOfCall(call);
-  if (keys.size() < 2 || keys.size() > kAtomicKeysMax) return false;
+  if (keys.size() < 2) return false;
+  if (call.pipeline.has_log() && !call.clients.size_limits().Of(call.client.database).evicts()) {
+    for (const std::string& key : keys) bytes += key.size();
+    return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;
+  }
+  if (keys.size() > kAtomicKeysMax || bytes > kValueBytesMax) return false;
   const bool is_eventual = call.clients.eventual_databases.contains(call.client.database);
   return !is_eventual || RespLieTogether(call.client.database, keys);
 }
 
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
   if (!RespCanRunAtomically(call)) return call.pipeline.RunAlone(std::move(stepwise));
-  RunAsProgram(call, {}, std::move(stepwise));
+  RunAsProgram(call, /*only_by_log=*/false, std::move(stepwise));
 }
 
 bool RespIsAtomicByLog(const RespCall& call) {
@@ -77,7 +89,7 @@ bool RespIsAtomicByLog(const RespCall& call) {
 
 void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise) {
   if (!RespIsAtomicByLog(call)) return call.pipeline.RunAlone(std::move(stepwise));
-  RunAsProgram(call, {.wants_small_keys = true}, std::move(stepwise));
+  RunAsProgram(call, /*only_by_log=*/true, std::move(stepwise));
 }
 
 }  // namespace eddy::server

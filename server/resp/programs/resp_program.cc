@@ -29,6 +29,9 @@ constexpr std::string_view kPeekCommand = "EDDY.PEEK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
 constexpr std::string_view kOrderCommand = "EDDY.ORDER";
+constexpr std::string_view kPartsCommand = "EDDY.PARTS";
+// Nodes of format 15 add it to commands such as MGET. It has no effect.
+constexpr std::string_view kSmallKeysCommand = "EDDY.SMALL";
 
 // A script cannot forge it (RespQuoteScriptReply).
 constexpr std::string_view kDigestsLine = "-EDDYDIGESTS ";
@@ -93,6 +96,7 @@ void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespPr
     RespBringProgram(std::move(way), host, std::move(again), keys);
     return;
   }
+  if (program.on_commit && reply.starts_with('*') && !reply.starts_with("*-1")) program.on_commit();
   const auto pattern = RespPatternLackingIn(reply);
   if (!pattern) return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
   if (program.listed.size() >= kListsMax) {
@@ -168,7 +172,12 @@ std::string RespProgram::Pack() const {
     list.insert(list.end(), digested.keys.begin(), digested.keys.end());
     lists.push_back(PackWords(list));
   }
-  if (id != 0) {
+  if (!parts.empty()) {
+    std::vector<std::string_view> list = {kPartsCommand};
+    list.insert(list.end(), parts.begin(), parts.end());
+    lists.push_back(PackWords(list));
+  }
+  if (id != 0 || after != 0) {
     std::string ids;
     AppendBigEndian64(&ids, id);
     AppendBigEndian64(&ids, after);
@@ -177,8 +186,6 @@ std::string RespProgram::Pack() const {
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
   words.insert(words.end(), commands.begin(), commands.end());
-  const std::string small_keys = PackWords({&node::kSmallKeysMark, 1});
-  if (wants_small_keys) words.push_back(small_keys);
   return PackWords(words);
 }
 
@@ -230,10 +237,11 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
       program.may_grow = false;
       continue;
     }
-    if (command && command->size() == 1 && command->front() == node::kSmallKeysMark) {
-      program.wants_small_keys = true;
+    if (command && command->front() == kPartsCommand) {
+      program.parts.assign(command->begin() + 1, command->end());
       continue;
     }
+    if (command && command->front() == kSmallKeysCommand) continue;
     const RespCommand* const row = command ? FindRespCommand(*command) : nullptr;
     if (row == nullptr || row->handler == nullptr || !row->TakesArguments(command->size()) ||
         !RespIsForPrograms(*row)) {
@@ -306,7 +314,24 @@ void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::
   program.digested = DigestedFor(call, program, keys);
   const RespProgramHost host{
       .front = &call.front, .clients = &call.clients, .authority = call.options.authority};
-  RunSteps(call, RespBringProgram, host, std::move(program), std::move(keys));
+  RespRunInOrder(call, std::move(program), std::move(keys),
+                 [&](RespProgram own, std::vector<std::string> own_keys) {
+                   return StepsOf(call, RespBringProgram, host, std::move(own),
+                                  std::move(own_keys));
+                 });
+}
+
+void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::string> keys,
+                    const RespStepsOfProgram& alone) {
+  size_t bytes = keys.size() * RespBatchLimits::kBytesOfKey;
+  for (const std::string& command : program.commands) bytes += command.size();
+  if (keys.empty() || !call.pipeline.MayBatch(bytes) || program.on_commit ||
+      !program.digested.keys.empty()) {
+    return call.pipeline.RunAlone(alone(std::move(program), std::move(keys)));
+  }
+  RespQueuedProgram queued{.part = RespBatchPartOf(program), .keys = keys, .alone = nullptr};
+  queued.alone = alone(std::move(program), std::move(keys));
+  call.pipeline.RunInOrder(std::move(queued), (call.command.flags & RespCommand::kReadOnly) == 0);
 }
 
 bool RespRunOwnWrite(const RespCall& call) {

@@ -3,7 +3,9 @@
 // hold.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -51,14 +53,17 @@ struct RespProgram {
   std::vector<std::string> commands = {};  // packed
   std::vector<RespListed> listed = {};
   RespDigested digested = {};
-  bool peeks = false;             // answers as it would, and changes nothing
-  bool may_grow = true;           // false by node::kNoGrowthMark, which only the node adds
-  bool wants_small_keys = false;  // node::kSmallKeysMark
+  bool peeks = false;                   // answers as it would, and changes nothing
+  bool may_grow = true;                 // false by node::kNoGrowthMark, which only the node adds
+  std::vector<std::string> parts = {};  // of a batch, which has no commands (resp_batch.h)
   // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
   uint64_t id = 0;
   uint64_t after = 0;
   // The script that its only command names. It stays on the client's node.
   std::shared_ptr<const RespCachedScript> named = {};
+  // Of a transaction that changes more than keys, so that later commands must wait for it. The
+  // client's node calls it if the transaction has run.
+  std::function<void()> on_commit = nullptr;
 
   std::string Pack() const;
   static std::optional<RespProgram> Unpack(std::string_view packed);
@@ -82,7 +87,14 @@ struct RespProgramHost {
 
 // The node's runner.
 node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::ProgramInput& input);
+// Its part for a program that is no batch, and whose turn has come.
+node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::ProgramInput& input,
+                                    const RespProgram& program);
+// The node does nothing else while it runs commands and scripts that have come together.
+inline constexpr Duration kRespBatchTimeMax = std::chrono::milliseconds(100);
 
+// Whether that is the whole reply of a program which has failed for the size of its true reply.
+bool RespSaysReplyIsTooLarge(std::string_view reply);
 // The whole reply of several scripts that are no transaction: nothing was done, and each is to come
 // by itself.
 inline constexpr std::string_view kRespOneByOne = "-EDDYALONE\r\n";
@@ -113,7 +125,12 @@ bool RespWalksKeys(const RespCommand& command);
 // Brings it to the first owner of its keys, and answers the call. Keys that are not named are found
 // out; all must lie together.
 void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::string> keys);
-// The steps of that, for a program of RespProgramOf.
+using RespStepsOfProgram =
+    std::function<RespPipeline::Steps(RespProgram, std::vector<std::string>)>;
+// Runs it in a batch if it can, and otherwise by `alone`. Requires a program of RespProgramOf.
+void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::string> keys,
+                    const RespStepsOfProgram& alone);
+// The steps of RespRunProgram, for a program of RespProgramOf.
 RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
                            std::vector<std::string> keys);
 // Runs a write of a client that tracks with NOLOOP as a program, which tells what it has written.

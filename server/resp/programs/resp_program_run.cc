@@ -385,9 +385,6 @@ class ProgramRun final : LuaHost {
   bool is_long_ = false;
 };
 
-// The node does nothing else while it runs scripts that have come together.
-constexpr Duration kBatchTimeMax = std::chrono::milliseconds(100);
-
 // After a peek has found something (server/resp/programs/resp_wait.h).
 constexpr Duration kTakenWithin = std::chrono::milliseconds(100);
 
@@ -418,40 +415,52 @@ std::optional<std::string> RespPatternLackingIn(std::string_view reply) {
   return DecodeBase64(reply, Base64::kStandard);
 }
 
+bool RespSaysReplyIsTooLarge(std::string_view reply) {
+  return reply.starts_with('-') &&
+         (reply == kReplyTooLarge ||
+          reply.substr(1).starts_with(types::ReplyTooLarge(kRecordBytesMax)));
+}
+
 node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::ProgramInput& input) {
-  node::ProgramOutput output;
   const auto program = RespProgram::Unpack(input.program);
-  RespWriter writer(&output.reply, program ? program->version : RespVersion::k2);
   if (!program) {
-    writer.Error("ERR the key leader does not know one of the commands; upgrade it");
-    return output;
+    return {.reply = "-ERR the key leader does not know one of the commands; upgrade it\r\n"};
   }
   if (program->after != 0 && !(input.has_run && input.has_run(program->after))) {
     return {.reply = std::string(kRespTooEarly)};
   }
-  ProgramRun run(host, *program, input.keys);
+  return program->parts.empty() ? RunRespCommands(host, input, *program)
+                                : RunRespBatch(host, input, *program);
+}
+
+node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::ProgramInput& input,
+                                    const RespProgram& program) {
+  node::ProgramOutput output;
+  RespWriter writer(&output.reply, program.version);
+  ProgramRun run(host, program, input.keys);
   if (!run.IsAsWatched()) {
     writer.NoArray();
     return output;
   }
-  if (program->is_transaction) writer.Array(program->commands.size());
+  if (program.is_transaction) writer.Array(program.commands.size());
   const auto undone = [&](std::string_view reply) {
     input.keys->TakeBack();
     return node::ProgramOutput{.reply = std::string(reply)};
   };
-  const bool is_batch = !program->is_transaction && program->commands.size() > 1;
+  const bool is_batch = !program.is_transaction && program.commands.size() > 1;
   if (input.is_long && !is_batch) run.AllowLongScripts();
   // The node's own clock stands still during a turn.
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
   std::vector<std::string> digests;
-  AppendDigests(*program, input.keys, &digests);
-  for (const std::string& command : program->commands) {
+  AppendDigests(program, input.keys, &digests);
+  for (const std::string& command : program.commands) {
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
     if (run.lacks_script()) return undone(is_batch ? kRespOneByOne : kRespLacksScript);
-    if (is_batch && (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
-                     output.reply.size() > kValueBytesMax || lua.now() > began + kBatchTimeMax)) {
+    if (is_batch &&
+        (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
+         output.reply.size() > kValueBytesMax || lua.now() > began + kRespBatchTimeMax)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
@@ -464,23 +473,23 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
     if (input.keys->taken_back()) return undone(reply);
   }
   RespQuoteScriptReply(&output.reply);
-  AppendDigests(*program, input.keys, &digests);
+  AppendDigests(program, input.keys, &digests);
   if (!digests.empty()) output.reply.insert(0, RespDigestsLine(digests));
   output.took = lua.now() - began;
-  output.id = program->id;
+  output.id = program.id;
   output.published = run.TakePublished();
   if (input.may_wait &&
-      RespIsToWait(program->commands[0], output.reply, input.has_waited, input.keys)) {
-    RespProgram waits = *program;
-    waits.commands[0] = RespWaitsAs(program->commands[0], input.keys);
+      RespIsToWait(program.commands[0], output.reply, input.has_waited, input.keys)) {
+    RespProgram waits = program;
+    waits.commands[0] = RespWaitsAs(program.commands[0], input.keys);
     output.waits_as = waits.Pack();
     output.rivals = RespRivals(*UnpackWords(waits.commands[0]));
   }
-  if (program->peeks) {
+  if (program.peeks) {
     input.keys->TakeBack();
     output.published.clear();
     const bool has_rivals =
-        input.may_wait && !RespRivals(*UnpackWords(program->commands[0])).empty();
+        input.may_wait && !RespRivals(*UnpackWords(program.commands[0])).empty();
     if (has_rivals && !output.reply.starts_with('-')) output.reserves_for = kTakenWithin;
   }
   return output;

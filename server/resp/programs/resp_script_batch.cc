@@ -4,14 +4,10 @@
 //   database 0            a script stays in its hash slot: those of other slots run side by side
 //     if linearizable     a script may touch any key: one at a time
 //   colocated databases   all keys share a slot: scripts that have come together are one program
-//     with a log          the next program leaves at once, so that it runs during the last one's
-//                         vote. Its leader refuses it unless that one has run to its end. Whatever
-//                         has to be sent again first waits for the earlier programs.
+//     with a log          they join the batches of server/resp/resp_send_queue.h, if there are any
 #include <memory>
 #include <utility>
 
-#include "base/bytes.h"
-#include "base/hash.h"
 #include "ring/token.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_error.h"
@@ -24,7 +20,6 @@ struct RespScriptBatch {
   std::vector<RespScriptCall> scripts = {};
   size_t bytes = 0;
   bool closes_on_unknown = false;  // the connection does
-  RespPipeline::Overlap overlap = {};
 };
 
 namespace {
@@ -45,7 +40,8 @@ void BringOneByOne(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, s
   RespScriptCall script = std::move(batch->scripts[next]);
   program.commands.push_back(std::move(script.packed));
   program.named = std::move(script.named);
-  RespSteps::Way own(host.front, program.database,
+  const RespPipeline::Handle pipeline = way.pipeline();
+  RespSteps::Way own(host.front, program.database, pipeline,
                      [way = std::move(way), batch = std::move(batch), next,
                       replies = std::move(replies)](const RespPipeline::Write& write) mutable {
                        const size_t start = replies.size();
@@ -74,23 +70,9 @@ bool NeedsOneByOne(const RespScriptBatch& batch, const wire::ClientReply& reply)
          (code == Code::kInvalidArgument || code == Code::kTooLarge || code == Code::kBusy);
 }
 
-RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch);
-
-void BringAgain(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch, bool one_by_one) {
-  auto await_earlier = std::exchange(batch->overlap.await_earlier, nullptr);
-  batch->overlap.after = 0;
-  auto bring = [way = std::move(way), batch = std::move(batch), one_by_one]() mutable {
-    if (one_by_one) return BringOneByOne(std::move(way), std::move(batch), 0, {});
-    BringBatch(std::move(way), std::move(batch));
-  };
-  await_earlier ? await_earlier(std::move(bring)) : bring();
-}
-
 RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch) {
   std::vector<std::string> keys;
   RespProgram program = batch->program;
-  program.id = batch->overlap.id;
-  program.after = batch->overlap.after;
   for (const RespScriptCall& script : batch->scripts) {
     keys.insert(keys.end(), script.keys.begin(), script.keys.end());
     program.commands.push_back(script.packed);
@@ -99,24 +81,14 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
   program.commands = {};
   const auto replies = co_await way.Ask(std::move(request));
   const wire::ClientReply& reply = replies[0];
-  if (const bool one_by_one = NeedsOneByOne(*batch, reply);
-      one_by_one || reply.result == kRespTooEarly) {
-    co_return BringAgain(std::move(way), std::move(batch), one_by_one);
-  }
+  if (NeedsOneByOne(*batch, reply))
+    co_return BringOneByOne(std::move(way), std::move(batch), 0, {});
   way.Finish([&](RespWriter* writer) {
     if (!reply.error) return writer->Raw(reply.result);
     const bool starting = reply.error->code == Code::kUnavailable && !way.front().Status().ready;
     for (size_t i = 0; i < batch->scripts.size(); ++i)
       writer->Error(RespErrorText(reply, starting));
   });
-}
-
-// The time tells it from those of an earlier process, which numbered its clients alike.
-uint64_t NewBatchId(const RespCall& call) {
-  std::string name;
-  AppendBigEndian64(&name, call.client.id);
-  AppendBigEndian64(&name, call.pipeline.places());
-  return Hash64(name, static_cast<uint64_t>(call.front.now().wall.time_since_epoch().count())) | 1;
 }
 
 }  // namespace
@@ -127,6 +99,11 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   // Libraries pass the empty key as a placeholder, which must not choose the hash slot. A script
   // that does use it gets it like any undeclared key.
   std::erase(keys, "");
+  if (call.pipeline.MayBatch(script.packed.size()) && !call.pipeline.gathers()) {
+    return RespRunProgram(
+        call, {.commands = {std::move(script.packed)}, .named = std::move(script.named)},
+        std::move(keys));
+  }
   const RespProgramHost host{&call.front, &call.clients, call.options.authority};
   const bool has_slot =
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
@@ -137,9 +114,7 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
     batch->closes_on_unknown = call.client.port == RespPort::kStandalone;
     call.client.batch = batch.get();
-    RespPipeline::Overlap* const overlap = call.pipeline.has_log() ? &batch->overlap : nullptr;
-    if (overlap != nullptr) overlap->id = NewBatchId(call);
-    call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)), overlap);
+    call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)));
   }
   if (call.pipeline.gathers()) {
     RespScriptBatch& batch = *call.client.batch;

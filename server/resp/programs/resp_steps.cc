@@ -16,6 +16,7 @@ RespSteps::Asking RespSteps::Way::Ask(std::vector<wire::ClientRequest> requests)
   struct Gathered {
     std::vector<wire::ClientReply> replies;
     size_t count = 0;
+    uint8_t fewest_answered = UINT8_MAX;
     std::move_only_function<void(std::vector<wire::ClientReply>)> resolve;
   };
   Asking asking;
@@ -24,18 +25,27 @@ RespSteps::Asking RespSteps::Way::Ask(std::vector<wire::ClientRequest> requests)
   gathered->resolve = asking.Callback();
   if (requests.empty()) gathered->resolve({});
   for (size_t i = 0; i < requests.size(); ++i) {
-    front_->Submit(std::move(requests[i]), [gathered, i](wire::ClientReply&& reply) {
-      gathered->replies[i] = std::move(reply);
-      if (++gathered->count < gathered->replies.size()) return;
-      gathered->resolve(std::move(gathered->replies));
-    });
+    const bool writes = requests[i].IsWrite();
+    front_->Submit(std::move(requests[i]),
+                   [gathered, i, writes, handle = pipeline_](wire::ClientReply&& reply) {
+                     if (writes && reply.answered <= gathered->fewest_answered) {
+                       gathered->fewest_answered = reply.answered;
+                       handle.NoteWrite(reply);
+                     }
+                     gathered->replies[i] = std::move(reply);
+                     if (++gathered->count < gathered->replies.size()) return;
+                     gathered->resolve(std::move(gathered->replies));
+                   });
   }
   return asking;
 }
 
 RespSteps::Asking RespSteps::Way::Ask(wire::ClientRequest request) {
   Asking asking;
-  front_->Submit(std::move(request), [resolve = asking.Callback()](wire::ClientReply&& reply) {
+  const bool writes = request.IsWrite();
+  front_->Submit(std::move(request), [resolve = asking.Callback(), writes,
+                                      handle = pipeline_](wire::ClientReply&& reply) {
+    if (writes) handle.NoteWrite(reply);
     std::vector<wire::ClientReply> replies;
     replies.push_back(std::move(reply));
     resolve(std::move(replies));

@@ -35,11 +35,15 @@ class RespSteps : public Detached {
   // What the steps may ask, and whom they tell the end.
   class Way {
    public:
-    Way(Front* front, uint32_t database, RespPipeline::Finish finish)
-        : front_(front), database_(database), finish_(std::move(finish)) {}
+    Way(Front* front, uint32_t database, RespPipeline::Handle pipeline, RespPipeline::Finish finish)
+        : front_(front),
+          database_(database),
+          pipeline_(std::move(pipeline)),
+          finish_(std::move(finish)) {}
 
     Front& front() { return *front_; }
     uint32_t database() const { return database_; }
+    const RespPipeline::Handle& pipeline() const { return pipeline_; }
     // Submits the requests at once. The replies are in the same order.
     Asking Ask(std::vector<wire::ClientRequest> requests);
     Asking Ask(wire::ClientRequest request);
@@ -77,6 +81,7 @@ class RespSteps : public Detached {
    private:
     Front* front_;
     uint32_t database_;
+    RespPipeline::Handle pipeline_;
     RespPipeline::Finish finish_;
   };
 };
@@ -84,9 +89,9 @@ class RespSteps : public Detached {
 // `steps(way, arguments...)`, for the pipeline to run when the call is gone.
 template <class Steps, class... Arguments>
 RespPipeline::Steps StepsOf(const RespCall& call, Steps steps, Arguments... arguments) {
-  return [front = &call.front, database = call.client.database, steps,
-          ... arguments = std::move(arguments)](RespPipeline::Finish finish) mutable {
-    steps(RespSteps::Way(front, database, std::move(finish)), std::move(arguments)...);
+  return [front = &call.front, database = call.client.database, pipeline = call.pipeline.handle(),
+          steps, ... arguments = std::move(arguments)](RespPipeline::Finish finish) mutable {
+    steps(RespSteps::Way(front, database, pipeline, std::move(finish)), std::move(arguments)...);
   };
 }
 // Runs them when their turn has come.

@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -53,13 +55,21 @@ bool SelectsOwnDatabase(const RespCall& call) {
          RespDatabaseAt(call.client.port, *index) == call.client.database;
 }
 
-// The transaction runs at its keys' leader, which does not have the connection.
-void NameConnection(const RespTransaction& transaction, RespClient* client) {
+// As RespProgram::on_commit. The transaction runs at its keys' leader, which lacks the connection.
+std::function<void()> EffectOnConnection(const RespCall& call, const RespTransaction& transaction) {
+  bool has_effect = false;
+  std::optional<std::string> name;
   for (size_t i = 0; i < transaction.commands.size(); ++i) {
+    has_effect |= RespIsOnlyForTransactions(*transaction.sent_as[i]);
     if (transaction.sent_as[i]->name != "CLIENT|SETNAME") continue;
-    const std::string_view name = UnpackWords(transaction.commands[i])->at(2);
-    if (RespIsClientName(name)) client->name = name;
+    const std::string_view given = UnpackWords(transaction.commands[i])->at(2);
+    if (RespIsClientName(given)) name = given;
   }
+  if (!has_effect) return nullptr;
+  return [clients = &call.clients.clients(), id = call.client.id, name] {
+    const auto client = clients->find(id);
+    if (name && client != clients->end()) client->second->name = *name;
+  };
 }
 
 // Empty: the client may still run all that it has queued.
@@ -156,7 +166,9 @@ static void RespRunExec(const RespCall& call) {
   if (!transaction->watched_in.empty()) {
     return call.Error("EXECABORT a transaction stays in its database: SELECT before WATCH");
   }
-  NameConnection(*transaction, &call.client);
+  // Their time is that of EXEC.
+  for (const RespCommand* queued : transaction->sent_as) call.clients.times().Count(*queued, {});
+  std::function<void()> on_commit = EffectOnConnection(call, *transaction);
   std::vector<std::string> keys = std::move(transaction->keys);
   for (const RespWatched& watched : transaction->watched) keys.push_back(watched.key);
   std::ranges::sort(keys);
@@ -164,7 +176,8 @@ static void RespRunExec(const RespCall& call) {
   RespRunProgram(call,
                  {.is_transaction = true,
                   .watched = std::move(transaction->watched),
-                  .commands = std::move(transaction->commands)},
+                  .commands = std::move(transaction->commands),
+                  .on_commit = std::move(on_commit)},
                  std::move(keys));
 }
 

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/words.h"
+#include "model/types/reply.h"
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/resp_error.h"
 
@@ -95,11 +96,29 @@ void RespWait::GoApart() {
                         .take = request(one, keys_[i], false),
                         .is_due = true});
   }
+  CheckStreams();
   Proceed();
 }
 
+// As in Redis, a wrong key, group or ID fails XREADGROUP before it takes any entry. A check may
+// read a stale replica, so a stream that fails it is only taken from first.
+void RespWait::CheckStreams() {
+  std::vector<wire::ClientRequest> checks = std::exchange(follow_up_.checks, {});
+  checks_open_ = checks.size();
+  for (size_t i = 0; i < checks.size(); ++i) {
+    front_.Submit(std::move(checks[i]),
+                  [self = shared_from_this(), i](const wire::ClientReply& reply) {
+                    const auto value = types::ReplyReader(reply.result).Next();
+                    if (value && value->kind == types::ReplyKind::kError)
+                      self->follow_up_.first = i;
+                    --self->checks_open_;
+                    self->Proceed();
+                  });
+  }
+}
+
 void RespWait::Proceed() {
-  if (client_ == nullptr || takes_) return;
+  if (client_ == nullptr || takes_ || checks_open_ > 0) return;
   auto due =
       static_cast<size_t>(std::ranges::find_if(sources_, &Source::is_due) - sources_.begin());
   if (is_apart_) due = std::exchange(follow_up_.first, std::nullopt).value_or(due);
@@ -144,6 +163,7 @@ void RespWait::Woken(size_t source, wire::ClientReply reply) {
 void RespWait::Taken(size_t source, wire::ClientReply reply) {
   takes_ = false;
   if (!reply.error && RespIsNull(reply.result)) return Proceed();
+  if (client_ != nullptr) client_->pipeline->handle().NoteWrite(reply);
   if (of_streams_ && !reply.error && !reply.result.starts_with('-')) {
     streams_.emplace(source, std::move(reply.result));
   } else {
@@ -160,6 +180,7 @@ void RespWait::End(const wire::ClientReply& reply) {
   const bool over = reply.waiting == wire::Waiting::kOver;
   // This node is stopping: clients go elsewhere when a connection ends.
   if (over && reply.error) return client->pipeline->Close();
+  if (!over && !is_apart_) client->pipeline->handle().NoteWrite(reply);
   const bool starting =
       reply.error && reply.error->code == Code::kUnavailable && !front_.Status().ready;
   finish_([&](RespWriter* writer) {

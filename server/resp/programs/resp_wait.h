@@ -52,6 +52,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   };
 
   void GoApart();
+  void CheckStreams();
   void Proceed();
   void Woken(size_t source, wire::ClientReply reply);
   void Taken(size_t source, wire::ClientReply reply);
@@ -69,6 +70,7 @@ struct RespWait : std::enable_shared_from_this<RespWait> {
   bool waits_answer_ = true;  // otherwise they only say where to take
   bool of_streams_ = false;
   bool takes_ = false;
+  size_t checks_open_ = 0;
   bool is_unblocked_ = false;
   std::string error_;                           // of Unblock
   std::multimap<size_t, std::string> streams_;  // by source; they all are in the answer

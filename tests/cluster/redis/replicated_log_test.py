@@ -213,7 +213,7 @@ class NewClusterTest(unittest.TestCase):
             list(pool.map(read, [connect(node, 6) for node in self.cluster.nodes]))
         written.result()
 
-    def test_keys_too_large_for_one_step_are_read_and_deleted_in_their_place_in_a_pipeline(self):
+    def test_large_keys_are_read_and_deleted_in_their_place_in_a_pipeline(self):
         values = {f"large:{number}": str(number) * 1_200_000 for number in range(8)}
         for node in self.cluster.nodes:
             pipeline = connect(node, 6).pipeline(False)

@@ -125,13 +125,14 @@ std::string FakeFront::PerformProgram(const std::string& bucket, std::string_vie
       .now = now_.wall};
   types::Overlay keys({}, terms, dots_);
   keys.GuessWith([&](std::string_view key) { return held_[{bucket, std::string(key)}]; });
+  keys.ReportTransientKeys();
   RespClients clients;
   node::ProgramOutput output = RunRespProgram(
       {this, &clients, nullptr}, {.program = program, .keys = &keys, .now = now_.wall});
   for (const auto& [key, edit] : keys.Changes()) {
     lattice::Record& record = held_[{bucket, std::string(key)}];
     terms.first_counter = dots_ + 1;
-    dots_ += terms.dots = edit.added.size();
+    dots_ += terms.dots = edit.spends_dot ? 1 : edit.added.size();
     lattice::Excerpt changed(std::move(record));
     const std::string words = types::PackChunkEdit(edit);
     types::EditChunk(*UnpackWords(words), terms, &changed);

@@ -68,7 +68,7 @@ class SequenceJudge final : public RedisJudge {
     return reads ? RedisCommand{"LLEN", key} : RedisCommand{"RPUSH", key, "x"};
   }
 
-  // An unknown script between two others keeps them from becoming one program. The scripts do not
+  // An unknown script between two others is answered without the leader. The scripts do not
   // declare the keys that they use, and one that calls KEYS has to be sent twice.
   void SendAsScripts(const std::vector<RedisCommand>& commands) {
     std::vector<RedisCommand> scripts;

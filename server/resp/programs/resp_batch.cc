@@ -1,0 +1,115 @@
+#include "server/resp/programs/resp_batch.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <optional>
+#include <variant>
+
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "base/limits.h"
+#include "base/words.h"
+#include "model/types/command.h"
+#include "model/types/run.h"
+#include "server/resp/programs/resp_program.h"
+
+namespace eddy::server {
+
+namespace {
+
+constexpr std::string_view kBatchReplyMark = "=";
+
+std::string CommandOfRequest(const wire::ClientRequest& request) {
+  if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) return edit->words;
+  if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
+    return get->words.empty() ? PackWords(std::array<std::string_view, 1>{"GET"}) : get->words;
+  }
+  const auto& put = std::get<wire::PutAction>(request.action);
+  const std::string until = std::to_string(put.expires_at.time_since_epoch().count());
+  std::vector<std::string_view> words = {"SET", put.value};
+  if (put.expires_at != lattice::Sibling::kNever) words.insert(words.end(), {"PXAT", until});
+  return PackWords(words);
+}
+
+// Nullopt: only its sender knows how to continue.
+std::optional<node::ProgramOutput> RunBatchedProgram(const RespProgramHost& host,
+                                                     const node::ProgramInput& input,
+                                                     std::string_view packed) {
+  const auto program = RespProgram::Unpack(packed);
+  if (!program) return std::nullopt;
+  input.keys->set_seed(Hash64({}, input.keys->seed()));
+  node::ProgramOutput output = RunRespCommands(host, input, *program);
+  const bool lacks_input = input.keys->taken_back() && output.reply.starts_with("-EDDY");
+  if (lacks_input || RespSaysReplyIsTooLarge(output.reply)) return std::nullopt;
+  return output;
+}
+
+// Nullopt: it has to be sent by itself.
+std::optional<node::ProgramOutput> RunBatchPart(const RespProgramHost& host,
+                                                const node::ProgramInput& input, uint32_t database,
+                                                std::string_view packed) {
+  const auto part = UnpackWords(packed);
+  if (!part) return std::nullopt;
+  if (part->size() == 1) return RunBatchedProgram(host, input, part->front());
+  const std::string_view key = part->front();
+  const auto words = UnpackWords(part->back());
+  if (!words || types::FindCommand(words->front()) == nullptr) return std::nullopt;
+  node::ProgramOutput output{.reply = input.keys->Run(key, part->back())};
+  if (const RespEvents& events = host.clients->events(); events.any()) {
+    output.published = events.Of(RespSteps::Way::Command(database, key, *words), output.reply);
+  }
+  return output;
+}
+
+}  // namespace
+
+std::string RespBatchPartOf(const RespProgram& program) {
+  const std::string packed = program.Pack();
+  return PackWords(std::array<std::string_view, 1>{packed});
+}
+
+std::string RespBatchPartOf(const wire::ClientRequest& request) {
+  const std::string command = CommandOfRequest(request);
+  return PackWords(std::array<std::string_view, 2>{request.key, command});
+}
+
+std::vector<std::string_view> RespRepliesInBatch(std::string_view reply) {
+  if (!reply.starts_with(kBatchReplyMark)) return {};
+  reply.remove_prefix(kBatchReplyMark.size());
+  return UnpackWords(reply).value_or(std::vector<std::string_view>());
+}
+
+node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::ProgramInput& input,
+                                 const RespProgram& batch) {
+  // A database over its size limit accepts some commands and refuses others.
+  if (!batch.may_grow) return {.reply = std::string(kRespOneByOne)};
+  const bool has_several = batch.parts.size() > 1;
+  node::ProgramInput of_part = input;
+  of_part.may_wait = false;
+  of_part.is_long = input.is_long && !has_several;
+
+  const LuaInterpreter& lua = host.clients->lua();
+  const MonotonicTime began = lua.now();
+  node::ProgramOutput output{.reply = std::string(kBatchReplyMark)};
+  for (const std::string& part : batch.parts) {
+    if (output.took > kRespBatchTimeMax ||
+        output.reply.size() > host.clients->batch_limits.reply_bytes_max) {
+      return output;
+    }
+    auto result = RunBatchPart(host, of_part, batch.database, part);
+    // The keys cannot undo one part without those before it.
+    if (!result ||
+        (has_several && (input.keys->taken_back() || result->reply.size() > kValueBytesMax))) {
+      input.keys->TakeBack();
+      return {.reply = std::string(kRespOneByOne)};
+    }
+    AppendBytes(&output.reply, result->reply);
+    std::ranges::move(result->published, std::back_inserter(output.published));
+    output.took = lua.now() - began;
+  }
+  if (!input.keys->taken_back()) output.id = batch.id;
+  return output;
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,174 @@
+// Pipelines in a database with a replicated log, from the connection's side.
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "base/words.h"
+#include "server/resp/programs/resp_program.h"
+#include "tests/server/resp/resp_fakes.h"
+
+namespace eddy::server {
+namespace {
+
+class RespBatchTest : public testing::Test {
+ protected:
+  RespBatchTest() {
+    clients_.logged_databases.set(1);
+    clients_.leaders_know_batches = true;
+    Send("SELECT 1\r\n");
+    front_.holds = true;
+  }
+
+  // Returns the replies that have left since the last call.
+  std::string Send(const std::string& bytes) {
+    connection_.Receive(bytes);
+    connection_.Turn();
+    return connection_.TakeSent();
+  }
+  void SendScripts(int count) {
+    for (int i = 0; i < count; ++i) Send("EVAL return 1 a\r\n");
+  }
+  std::string Answer(size_t request, wire::ClientReply reply) {
+    auto done = std::move(front_.held.at(request));
+    done(std::move(reply));
+    return Send("");
+  }
+  std::string Answer(size_t request, std::string_view result) {
+    return Answer(request, {.result = std::string(result)});
+  }
+  std::string AnswerParts(size_t request, const std::vector<std::string_view>& replies) {
+    return Answer(request, {.result = "=" + PackWords(replies)});
+  }
+  // Lets the front run the requests, and returns all replies.
+  std::string Exchange(const std::string& bytes) {
+    front_.holds = false;
+    std::string replies = Send(bytes);
+    while (front_.Step()) replies += Send("");
+    return replies;
+  }
+  RespProgram ProgramIn(size_t request) const {
+    const auto& edit = std::get<wire::EditAction>(front_.requests().at(request).action);
+    return RespProgram::Unpack(UnpackWords(edit.words).value()[1]).value();
+  }
+
+  FakeFront front_{1};
+  RespClients clients_;
+  FakeConnection connection_{&front_, {.clients = &clients_}};
+};
+
+TEST_F(RespBatchTest, AScriptLeavesBeforeTheLastOnesReplyAndNamesIt) {
+  SendScripts(2);
+  Send("GET a\r\n");
+  ASSERT_EQ(front_.held.size(), 2U);
+  EXPECT_EQ(ProgramIn(0).after, 0U);
+  EXPECT_EQ(ProgramIn(1).after, ProgramIn(0).id);
+  EXPECT_EQ(AnswerParts(1, {":2\r\n"}), "");
+  EXPECT_EQ(front_.held.size(), 2U) << "the GET waits for both";
+  EXPECT_EQ(AnswerParts(0, {":1\r\n"}), ":1\r\n:2\r\n");
+  EXPECT_EQ(front_.held.size(), 3U);
+}
+
+TEST_F(RespBatchTest, BeyondFourInFlightScriptsGatherInOneProgram) {
+  SendScripts(7);
+  ASSERT_EQ(front_.held.size(), 4U);
+  AnswerParts(0, {":1\r\n"});
+  ASSERT_EQ(front_.held.size(), 5U);
+  EXPECT_EQ(ProgramIn(4).parts.size(), 3U);
+  EXPECT_EQ(ProgramIn(4).after, ProgramIn(3).id);
+}
+
+TEST_F(RespBatchTest, AScriptThatCameTooEarlyIsSentAgainWhenTheEarlierOnesHaveEnded) {
+  SendScripts(2);
+  Answer(1, kRespTooEarly);
+  Answer(0, kRespOneByOne);
+  SendScripts(1);
+  ASSERT_EQ(front_.held.size(), 3U) << "only the first is sent again, and the third stays";
+  EXPECT_EQ(Answer(2, ":1\r\n"), ":1\r\n");
+  ASSERT_EQ(front_.held.size(), 4U);
+  EXPECT_EQ(ProgramIn(3).after, 0U);
+  EXPECT_EQ(ProgramIn(3).parts.size(), 2U);
+  EXPECT_EQ(AnswerParts(3, {":2\r\n"}), ":2\r\n");
+}
+
+TEST_F(RespBatchTest, NothingIsSentAgainForAClientThatIsGone) {
+  SendScripts(2);
+  Answer(1, kRespTooEarly);
+  connection_.Leave();
+  front_.held.at(0)({.result = ":1\r\n"});
+  EXPECT_EQ(front_.held.size(), 2U);
+}
+
+TEST_F(RespBatchTest, CommandsTransactionsAndScriptsShareOneRequestAndKeepTheirReplies) {
+  const std::string script = RespArray({"EVAL", "return redis.call('INCR', KEYS[1])", "1", "a"});
+  EXPECT_EQ(
+      Exchange("SET a 1\r\nMULTI\r\nINCR a\r\nEXEC\r\n" + script +
+               "MGET a b\r\nGET a\r\nDEL a\r\nWAIT 1 0\r\n"),
+      "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n:2\r\n:3\r\n*2\r\n$1\r\n3\r\n$-1\r\n$1\r\n3\r\n:1\r\n:1\r\n");
+  EXPECT_EQ(front_.requests().size(), 1U);
+}
+
+TEST_F(RespBatchTest, PlainCommandsFormABatchOnlyIfTheyEditAKeyTwice) {
+  Exchange("SET a 1\r\nGET b\r\nINCR c\r\n");
+  EXPECT_EQ(front_.requests().size(), 3U);
+  EXPECT_EQ(Exchange("LPUSH l x\r\nLPUSH l y\r\nLLEN l\r\n"), ":1\r\n:2\r\n:2\r\n");
+  EXPECT_EQ(front_.requests().size(), 4U);
+}
+
+TEST_F(RespBatchTest, TheRestOfAStoppedBatchStaysAheadOfItsSuccessor) {
+  Send("EVAL return 1 a\r\nEVAL return 1 b\r\n");
+  Send("EVAL return 1 c\r\n");
+  EXPECT_EQ(AnswerParts(0, {":1\r\n"}), ":1\r\n");
+  ASSERT_EQ(front_.held.size(), 2U);
+  Answer(1, kRespTooEarly);
+  EXPECT_THAT(ProgramIn(2).parts,
+              testing::ElementsAre(ProgramIn(0).parts[1], ProgramIn(1).parts[0]));
+}
+
+TEST_F(RespBatchTest, NothingRunsBehindAWriteThatItsClientIsToRetry) {
+  SendScripts(2);
+  Send("INCR b\r\n");
+  const std::string refusal = Answer(0, {.error = Error{Code::kBusy, "nothing done"}});
+  EXPECT_EQ(refusal, "-TRYAGAIN nothing done\r\n");
+  EXPECT_EQ(Answer(1, kRespTooEarly), refusal + refusal);
+  EXPECT_EQ(front_.held.size(), 2U);
+}
+
+TEST_F(RespBatchTest, ACommandThatIsTooLargeRunsKeyByKeyAheadOfLaterOnes) {
+  const wire::ClientReply too_large{.error = Error{Code::kTooLarge, "nothing done"}};
+  front_.AnswerNext(too_large);  // the batch
+  front_.AnswerNext(too_large);  // the MGET alone
+  EXPECT_EQ(Exchange("MGET a b\r\nSET b 1\r\n"), "*2\r\n$-1\r\n$-1\r\n+OK\r\n");
+}
+
+TEST_F(RespBatchTest, WithoutALogAScriptCountsForWaitAndTheSlowLog) {
+  Exchange("SELECT 0\r\nCONFIG SET slowlog-log-slower-than 0\r\n");
+  EXPECT_EQ(Exchange("EVAL return 1 a\r\nWAIT 1 0\r\nWAITAOF 1 1 0\r\n"),
+            "$-1\r\n:1\r\n*2\r\n:1\r\n:1\r\n");
+  EXPECT_THAT(Exchange("SLOWLOG GET\r\n"), testing::HasSubstr("EVAL"));
+}
+
+TEST_F(RespBatchTest, OnlyATransactionThatRunsNamesTheConnection) {
+  const std::string naming = "MULTI\r\nCLIENT SETNAME n\r\nEXEC\r\nCLIENT GETNAME\r\n";
+  EXPECT_THAT(Exchange("WATCH a\r\nSET a 1\r\n" + naming), testing::EndsWith("*-1\r\n$-1\r\n"));
+  EXPECT_THAT(Exchange(naming), testing::EndsWith("$1\r\nn\r\n"));
+}
+
+TEST_F(RespBatchTest, WatchNoticesAKeyThatWasCreatedAndDeletedInOneBatch) {
+  EXPECT_THAT(Exchange("WATCH a\r\nLPUSH a x\r\nLPOP a\r\nECHO x\r\nMULTI\r\nGET a\r\nEXEC\r\n"),
+              testing::EndsWith("*-1\r\n"));
+}
+
+TEST_F(RespBatchTest, ABlockingGroupReadTakesNothingIfOneStreamLacksTheGroup) {
+  Exchange("SELECT 0\r\nXADD a 1-1 f v\r\nXGROUP CREATE a g 0\r\n");
+  EXPECT_THAT(Exchange("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >\r\n"),
+              testing::StartsWith("-NOGROUP"));
+}
+
+}  // namespace
+}  // namespace eddy::server
