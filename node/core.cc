@@ -380,7 +380,7 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   if (is_early && RefusesWhileRecovering(context, *peer, message)) return;
   std::visit(
       [&]<class Body>(Body& body) {
-        if constexpr (cluster::kIsOfCluster<Body> || std::is_same_v<Body, wire::Publication>) {
+        if constexpr (cluster::kIsOfCluster<Body>) {
           counters.Add(Count::kRefusedMalformed);
         } else if (!view_.member || !topology.IsMember(*peer)) {
           counters.Add(Count::kRefusedStranger);

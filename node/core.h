@@ -174,6 +174,9 @@ class Node::Core final : public Router {
   void Handle(OpContext& context, PeerIndex from, wire::OutcomeReply reply) {
     resender_.Receive(context, from, std::move(reply));
   }
+  void Handle(OpContext& context, PeerIndex from, const wire::Publication& notice) {
+    logs_.Receive(context, from, notice);
+  }
   void Handle(OpContext& context, PeerIndex from, wire::Parcel parcel) {
     regions_.Receive(context, from, parcel);
   }

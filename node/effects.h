@@ -67,7 +67,8 @@ struct Effects {
   std::vector<Crowded> crowded;  // for people
   std::vector<storage::StoreVerb> verbs;
   std::vector<ClientAnswer> answers;
-  std::vector<wire::Publication> published;  // for the subscribers at all nodes
+  // For the subscribers at all nodes; with Kind::kLogged, only for those at this one.
+  std::vector<wire::Publication> published;
   std::vector<OversizedRead> oversized;
 
   bool empty() const {

@@ -131,6 +131,12 @@ void Node::SetProgramRunner(ProgramRunner runner) {
   core_->commands().executor().programs().SetRunner(std::move(runner));
 }
 
+void Node::SetKeyEvents(KeyEvents* events) { core_->logs().set_key_events(events); }
+
+LoggedEvents Node::LoggedEventsOf(std::string_view bucket) const {
+  return core_->logs().LoggedEventsOf(bucket);
+}
+
 void Node::SetLocalReader(LocalReader reader) {
   core_->commands().executor().programs().SetLocalReader(std::move(reader));
 }

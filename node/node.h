@@ -29,6 +29,7 @@
 #include "node/cluster/view.h"
 #include "node/effects.h"
 #include "node/hint_book.h"
+#include "node/log/key_events.h"
 #include "node/program.h"
 #include "node/regions/regions_report.h"
 #include "node/staleness.h"
@@ -76,6 +77,8 @@ struct NodeOptions {
   size_t lingering_bytes_max = size_t{32} << 20;
   // Of a record with so many bytes an edit sends only what has changed (storage/record_patch.h).
   size_t patch_bytes_min = 384;
+  // A longer reply does not go into the row of a replicated log (node/log/reply_records.h).
+  size_t row_reply_bytes_max = size_t{16} << 10;
   // So many reads for edits in a turn go each by itself, and the others together
   // (node/requests/digest_read.h). Where turns have more than that, only in some of them.
   size_t lone_reads = 1;
@@ -225,6 +228,9 @@ class Node {
   void EvictionEnded(uint64_t bytes, bool deleted);
   // Who runs what comes to this node as the first owner of several keys (node/program.h).
   void SetProgramRunner(ProgramRunner runner);
+  // Borrows it. Null: no keyspace events are wanted.
+  void SetKeyEvents(KeyEvents* events);
+  LoggedEvents LoggedEventsOf(std::string_view bucket) const;
   // Optional: without it a program finds one undeclared key in each run.
   void SetLocalReader(LocalReader reader);
   // Without one, the leader of a replicated log reads every key from a quorum.

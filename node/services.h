@@ -45,6 +45,8 @@ struct Services {
   DatabaseLogs& logs;
   Random& random;
 
+  // Whether the entries of replicated logs hold their time, messages and long replies.
+  bool HasCompleteEntries() const { return view.common_format >= storage::kFormatOfLogSections; }
   // For types::EditTerms.
   bool WritesNotes(const BucketProperties& bucket) const {
     return !bucket.one_order() && view.common_format >= storage::kFormatOfNotes;

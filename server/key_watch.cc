@@ -19,8 +19,6 @@ namespace {
 // Those that may give a key an expiry.
 constexpr auto kExpiring = std::to_array<std::string_view>(
     {"EDDY.LOAD", "EXPIRE", "EXPIREAT", "GETEX", "PEXPIRE", "PEXPIREAT", "RESTORE", "SET"});
-// Of a program so many keys are looked at.
-constexpr size_t kProgramKeysMax = 16;
 // The clocks of those that hold the key may be a little behind.
 constexpr std::chrono::milliseconds kClocksDiffer{50};
 // Many may be due at once after a restart.
@@ -39,10 +37,11 @@ void KeyWatch::Follow(const cluster::Settings& settings) {
       letters.is_string() ? RespEvents::Parse(letters.get<std::string>()) : std::nullopt;
   events_ = events.value_or(RespEvents());
   events_.version = value == nullptr ? 0 : value->version;
-  if (!events_.tells_expiry()) expiries_.clear();
+  if (!events_.tells_expiry()) expiries_ = ExpiryTimers();
 }
 
 Front::Done KeyWatch::WatchWrite(const wire::ClientRequest& request, Front::Done done) {
+  if (logged_(request.bucket) == node::LoggedEvents::kAll) return done;
   // Not the value, which may be large.
   wire::ClientRequest told{.bucket = request.bucket, .key = request.key, .action = {}};
   if (const auto* put = std::get_if<wire::PutAction>(&request.action)) {
@@ -55,7 +54,9 @@ Front::Done KeyWatch::WatchWrite(const wire::ClientRequest& request, Front::Done
       for (wire::Publication& published : events_.Of(told, reply.result)) {
         tell_(std::move(published));
       }
-      if (events_.tells_expiry()) NoteExpiry(told);
+      if (events_.tells_expiry() && logged_(told.bucket) == node::LoggedEvents::kNone) {
+        NoteExpiry(told);
+      }
     }
     done(std::move(reply));
   };
@@ -72,7 +73,7 @@ void KeyWatch::NoteExpiry(const wire::ClientRequest& request) {
   const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
   if (!words) return;
   if (words->front() == node::kProgramCommand) {
-    for (size_t i = 2; i < std::min(words->size(), 2 + kProgramKeysMax); ++i) {
+    for (size_t i = 2; i < words->size(); ++i) {
       LookForExpiry({request.bucket, std::string((*words)[i])});
     }
   } else if (std::ranges::any_of(kExpiring,
@@ -97,24 +98,25 @@ void KeyWatch::LookForExpiry(const Place& place) {
 }
 
 void KeyWatch::Await(const Place& place, WallTime expires_at) {
-  if (expiries_.size() < kExpiriesMax) expiries_.emplace(expires_at, Expiry{place, expires_at});
+  expiries_.Add({place, expires_at});
 }
 
 void KeyWatch::Tick(WallTime now) {
-  while (!stopped_ && looks_ < kExpiryLooksMax && !expiries_.empty() &&
-         expiries_.begin()->first + kClocksDiffer <= now) {
-    LookWhetherExpired(expiries_.extract(expiries_.begin()).mapped());
+  while (!stopped_ && looks_ < kExpiryLooksMax) {
+    const std::optional<Expiry> due = expiries_.TakeDue(now - kClocksDiffer);
+    if (!due) return;
+    LookWhetherExpired(*due);
   }
 }
 
 std::string KeyWatch::Save() const {
   std::string saved;
-  for (const auto& [due, expiry] : expiries_) {
-    if (saved.size() >= kSavedBytesMax) break;
-    AppendVarint(&saved, static_cast<uint64_t>(expiry.at.time_since_epoch().count()));
-    AppendBytes(&saved, expiry.place.first);
-    AppendBytes(&saved, expiry.place.second);
-  }
+  expiries_.ForEach([&](const Place& place, WallTime at) {
+    if (saved.size() >= kSavedBytesMax) return;
+    AppendVarint(&saved, static_cast<uint64_t>(at.time_since_epoch().count()));
+    AppendBytes(&saved, place.first);
+    AppendBytes(&saved, place.second);
+  });
   return saved;
 }
 
@@ -135,10 +137,11 @@ void KeyWatch::LookWhetherExpired(const Expiry& expiry) {
   Look(expiry.place, "EDDY.EXPIRED", [this, expiry](std::optional<int64_t> ms) {
     --looks_;
     // This node may be starting, or too few replicas may be up.
-    if (const WallTime now = front_.now().wall;
-        !ms && now < expiry.at + kExpiryRetriedFor && expiries_.size() < kExpiriesMax) {
-      expiries_.emplace(now + kExpiryRetryPeriod, expiry);
+    if (const WallTime now = front_.now().wall; !ms && now < expiry.at + kExpiryRetriedFor) {
+      expiries_.Add(expiry, now + kExpiryRetryPeriod);
     }
+    // In a log, that read has deleted the key and published the event.
+    if (logged_(expiry.place.first) != node::LoggedEvents::kNone) return;
     if (ms != expiry.at.time_since_epoch().count()) return;
     for (wire::Publication& published :
          events_.OfExpired(expiry.place.first, expiry.place.second)) {

@@ -1,32 +1,44 @@
-// Has keyspace events told (server/resp/pubsub/resp_events.h): of each write that comes through
-// this node, once it is done, and of each key whose expiry was set through it, when that has come.
-// Programs tell of their own commands where they run. The expiries that are still to come outlast a
-// clean stop. Loop thread only.
+// Publishes keyspace events (server/resp/pubsub/resp_events.h): of each write that comes through
+// this node, and of each expiry that was set through it. Programs publish their own events. So does
+// a replicated log, for whose leader this only words the events and reads keys when they expire.
+// The timers outlast a clean stop. Loop thread only.
 #pragma once
 
 #include <cstddef>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/time.h"
 #include "node/cluster/settings.h"
+#include "node/log/key_events.h"
+#include "server/expiry_timers.h"
 #include "server/front.h"
 #include "server/resp/pubsub/resp_events.h"
 
 namespace eddy::server {
 
-class KeyWatch {
+class KeyWatch final : public node::KeyEvents {
  public:
-  // Expiries that are waited for; of more nothing is told.
-  static constexpr size_t kExpiriesMax = 100'000;
+  using LoggedEventsOf = std::function<node::LoggedEvents(std::string_view bucket)>;
 
   // `events`: goes by the settings; both outlive this.
-  KeyWatch(Front* front, RespEvents* events, std::function<void(wire::Publication)> tell)
-      : front_(*front), events_(*events), tell_(std::move(tell)) {}
+  KeyWatch(Front* front, RespEvents* events, std::function<void(wire::Publication)> tell,
+           LoggedEventsOf logged)
+      : front_(*front), events_(*events), tell_(std::move(tell)), logged_(std::move(logged)) {}
+
+  std::vector<wire::Publication> OfCommand(Key key, const Command& command) const override {
+    return events_.OfCommand(key, command);
+  }
+  std::vector<wire::Publication> OfExpiry(Key key) const override {
+    return events_.OfExpired(key.bucket, key.name);
+  }
+  void NoteExpiry(Key key, WallTime expires_at) override {
+    if (events_.tells_expiry()) Await(Place(key.bucket, key.name), expires_at);
+  }
 
   void Follow(const cluster::Settings& settings);
   // `done`, and what is to be told before it is called.
@@ -44,11 +56,8 @@ class KeyWatch {
   void Restore(std::string_view saved);
 
  private:
-  using Place = std::pair<std::string, std::string>;  // bucket and key
-  struct Expiry {
-    Place place;
-    WallTime at;
-  };
+  using Place = ExpiryTimers::Place;
+  using Expiry = ExpiryTimers::Expiry;
   using Found = std::function<void(std::optional<int64_t>)>;  // nullopt: the read has failed
 
   Front::Done WatchWrite(const wire::ClientRequest& request, Front::Done done);
@@ -63,8 +72,9 @@ class KeyWatch {
   Front& front_;
   RespEvents& events_;
   const std::function<void(wire::Publication)> tell_;
-  std::multimap<WallTime, Expiry> expiries_;  // by when to look
-  size_t looks_ = 0;                          // for expired keys, in flight
+  const LoggedEventsOf logged_;
+  ExpiryTimers expiries_;
+  size_t looks_ = 0;  // for expired keys, in flight
   bool stopped_ = false;
 };
 

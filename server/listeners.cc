@@ -157,8 +157,12 @@ Listeners::Listeners(const ProcessContext& context, Options options)
                      backend_.peers->Publish(own_front_->layout(), std::move(event),
                                              [&](NodeId peer) { return IsInRegions(peer, to); });
                    }),
-      key_watch_(own_front_.get(), &resp_clients_.events(),
-                 [this](wire::Publication publication) { Broadcast(std::move(publication)); }) {
+      key_watch_(
+          own_front_.get(), &resp_clients_.events(),
+          [this](wire::Publication publication) { Broadcast(std::move(publication)); },
+          [this](std::string_view bucket) {
+            return backend_.shard->node().LoggedEventsOf(bucket);
+          }) {
   resp_clients_.channels().is_master_of = [this](std::string_view key) { return IsMasterOf(key); };
   resp_clients_.warn = [this](const std::string& text) {
     context_.log.Log(LogLevel::kWarning, text);
@@ -320,6 +324,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
   }
   if (const auto revoked = options_.authority->TakeChanges()) ReviewConnections(*revoked);
   key_watch_.Follow(settings);
+  backend_.shard->node().SetKeyEvents(resp_clients_.events().any() ? &key_watch_ : nullptr);
   backend_.tables->Follow(settings);
   resp_clients_.libraries().Follow(settings);
   resp_clients_.size_limits().Follow(backend_.shard->buckets(), settings,
@@ -377,7 +382,7 @@ void Listeners::RunWoken() {
 
 void Listeners::Broadcast(wire::Publication publication) {
   Deliver(publication);
-  own_front_->Publish(std::move(publication));
+  if (!publication.is_of_log()) own_front_->Publish(std::move(publication));
 }
 
 void Listeners::Tick(Now now) {

@@ -439,7 +439,8 @@ void Process::OnPeerDown(NodeId peer, bool closed) {
 }
 
 void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
-  if (const auto* publication = std::get_if<wire::Publication>(&message)) {
+  const auto* const publication = std::get_if<wire::Publication>(&message);
+  if (publication != nullptr && !publication->is_of_log()) {
     listeners_->Receive(from, *publication);
   } else if (cluster::IsOfCluster(message)) {
     cluster_->Receive(clock_.ReadOwn(), from, std::move(message));

@@ -126,6 +126,21 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
           .written_at = written.wall()};
 }
 
+bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until) {
+  if (encoded.empty() || IsVoted(encoded) || until <= from) return false;
+  const bool has_fields = HasFields(encoded);
+  ByteReader reader(encoded.substr(1));
+  SkipContext(&reader);
+  uint64_t siblings = reader.Varint();
+  for (std::string_view rest = reader.rest(); siblings > 0; --siblings) {
+    const lattice::ParsedSibling parsed = lattice::ParseSibling(rest, has_fields);
+    if (parsed.bytes == 0) break;
+    if (parsed.view.expires_at > from && parsed.view.expires_at <= until) return true;
+    rest.remove_prefix(parsed.bytes);
+  }
+  return false;
+}
+
 bool HasNotes(std::string_view encoded) {
   if (!HasFields(encoded)) return false;
   if (IsVoted(encoded)) return HasNotes(DecodeVoted(encoded)->record);

@@ -25,6 +25,9 @@ struct Lifetime {
 
 Lifetime LifetimeOf(std::string_view encoded, bool is_chunk);
 
+// Whether a value or field of a plain record expires after `from`, and by `until`.
+bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until);
+
 // Whether it is a string with notes (model/types/string_notes.h), which needs kFormatOfNotes.
 bool HasNotes(std::string_view encoded);
 

@@ -95,6 +95,30 @@ std::string PatchWriter::Finish(std::string_view fresh) && {
   return std::move(patch_);
 }
 
+std::string PatchToPart(std::string_view base, Digest digest, std::string_view part) {
+  std::string patch(1, kPatchFormat);
+  AppendU64(&patch, digest.high);
+  AppendU64(&patch, digest.low);
+  AppendBytes(&patch, "");
+  AppendVarint(&patch, static_cast<uint64_t>(part.data() - base.data()));
+  AppendVarint(&patch, part.size());
+  return patch;
+}
+
+std::optional<std::string_view> PartNamedBy(std::string_view patch, std::string_view base,
+                                            Digest digest) {
+  if (!IsPatch(patch) || patch.size() < kPatchHeaderBytes || BaseOfPatch(patch) != digest) {
+    return std::nullopt;
+  }
+  ByteReader piece(patch.substr(kPatchHeaderBytes));
+  ByteReader old(base);
+  const bool has_fresh = !piece.Bytes().empty();
+  old.Raw(piece.Varint());
+  const std::string_view part = old.Raw(piece.Varint());
+  if (has_fresh || !piece.ok() || !piece.AtEnd() || !old.ok()) return std::nullopt;
+  return part;
+}
+
 size_t PatchedBytes(std::string_view patch) {
   ByteReader pieces(patch);
   pieces.Raw(kPatchHeaderBytes);

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,12 @@ class PatchWriter {
   const char* at_;  // in the base
   std::string patch_;
 };
+
+// A patch that makes only `part` of a base with this digest. Requires that `part` lies in `base`.
+std::string PatchToPart(std::string_view base, Digest digest, std::string_view part);
+// That part. Nullopt: these bytes are not such a patch of this base.
+std::optional<std::string_view> PartNamedBy(std::string_view patch, std::string_view base,
+                                            Digest digest);
 
 // Of the record that it makes, if it is sound.
 size_t PatchedBytes(std::string_view patch);

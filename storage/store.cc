@@ -270,9 +270,26 @@ bool Store::ExecuteWrite(const Call& call) {
   return step != Step::kLacksRow;
 }
 
+// If this replica holds another row, the patches stay, and the batch is refused for them.
+void Store::TakeRecordsFromLogRow(std::span<StoreVerb> vote) {
+  const auto log = std::ranges::find_if(vote, [](const StoreVerb& verb) {
+    const auto* const join = std::get_if<JoinVerb>(&verb.action);
+    return join != nullptr && IsPatch(join->record) && IsLogKey(verb.key);
+  });
+  if (log == vote.end()) return;
+  const std::string row = Peek(log->key, Tier::kCache);
+  const Digest digest = RecordDigest(row);
+  for (StoreVerb& verb : vote) {
+    auto* const join = std::get_if<JoinVerb>(&verb.action);
+    if (join == nullptr) continue;
+    if (const auto part = PartNamedBy(join->record, row, digest)) join->record = *part;
+  }
+}
+
 bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
                          std::vector<StoreResult>* results) {
   const auto call = [&](size_t i) { return Call{&verbs[i], &fetches[i], results}; };
+  TakeRecordsFromLogRow(verbs);
   std::vector<Found> found(verbs.size());
   bool lacks_rows = false;
   for (size_t i = 0; i < verbs.size(); ++i) {

@@ -233,6 +233,8 @@ class Store {
   bool Execute(const Call& call, const RemoveVerb* /*remove*/) { return ExecuteWrite(call); }
   bool ExecuteWrite(const Call& call);
   // The three steps of a write. The first two change no record, and answer a verb that they refuse.
+  // Resolves the patches of a vote that name a part of its log's stored row.
+  void TakeRecordsFromLogRow(std::span<StoreVerb> vote);
   Step FindPlace(const Call& call, Found* found);
   Step PrepareWrite(const Call& call, Found* found);
   void StageWrite(const Call& call, Found* found);

@@ -439,8 +439,16 @@ inline constexpr size_t kKeysUsedMax = 8192;
 
 // What a client has published, for those who have subscribed elsewhere.
 struct Publication {
-  // All but the first are notices of server/resp/pubsub/; wire/eddy.fbs has their format.
-  enum class Kind : uint8_t { kMessage, kInterest, kInterestAck, kCountsWanted, kCounts };
+  // All but the first are notices of server/resp/pubsub/ and node/log/; wire/eddy.fbs has their format.
+  enum class Kind : uint8_t {
+    kMessage,
+    kInterest,
+    kInterestAck,
+    kCountsWanted,
+    kCounts,
+    kLogged,
+    kLoggedAck
+  };
 
   uint64_t op = 0;
   std::string channel;
@@ -448,6 +456,7 @@ struct Publication {
   bool sharded = false;
   Kind kind = Kind::kMessage;
 
+  bool is_of_log() const { return kind == Kind::kLogged || kind == Kind::kLoggedAck; }
   friend bool operator==(const Publication&, const Publication&) = default;
 };
 

@@ -119,7 +119,7 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .first_counter = *first,
                                    .dots = dots,
                                    .timestamp = context.clock.Tick(context.now.wall),
-                                   .now = context.now.wall,
+                                   .now = node_.logs.TimeFor(context, coordination),
                                    .ttl = bucket.ttl,
                                    .random = node_.random.Next(),
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,

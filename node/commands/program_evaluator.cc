@@ -57,11 +57,12 @@ std::string ProgramEvaluator::Guess(std::string_view bucket, std::string_view cl
 
 Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
     OpContext& context, Run& run, std::vector<Run::Request>* left_over) {
+  run.time = node_.logs.TimeFor(context, run.coordination());
   auto records = OpenRecords(context, run);
   if (!records) return std::unexpected(NothingWritten(records.error()));
   const BucketProperties& bucket = node_.buckets.Find(run.coordination().bucket);
   const types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
-                               .now = context.now.wall,
+                               .now = run.time,
                                .ttl = bucket.ttl,
                                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                .writes_notes = node_.WritesNotes(bucket)};
@@ -74,7 +75,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   }
   Guesses guesses;
   AllowGuesses(run, &overlay, &guesses);
-  RunRequests(context.now.wall, run, &overlay, left_over);
+  RunRequests(run.time, run, &overlay, left_over);
 
   const std::vector<std::string> outgrown = overlay.Outgrown(node_.options.chunks);
   run.outcome = {.is_guess = guesses.suffice && outgrown.empty(),

@@ -171,6 +171,7 @@ class Run {
 
   Kind kind;
   Stage stage = Stage::kReading;
+  WallTime time;                       // at which its requests have run
   bool is_long = false;                // node/commands/long_scripts.h
   size_t record_bytes_max = SIZE_MAX;  // of all its keys together, unless it has only one
   std::vector<Request> requests;

@@ -63,21 +63,23 @@ void AppendOp::StoreHere(OpContext& context, bool with_patches) {
 
 void AppendOp::Ask(OpContext& context, PlaceMask places) {
   // With several messages, a refusal would not say which records to send again.
-  const bool has_patches =
-      bytes_ <= BatchWrite::kMessageBytesMax &&
-      std::ranges::any_of(rows_, [](const Row& row) { return !row.patch.empty(); });
-  const PlaceMask current = places & ~terms_.behind;
+  const auto can_use = [&](std::string Row::* form) {
+    return bytes_ <= BatchWrite::kMessageBytesMax &&
+           std::ranges::any_of(rows_, [&](const Row& row) { return !(row.*form).empty(); });
+  };
   // A deferred replica lacks the records that the patches are for.
-  const bool with_patches = has_patches && (current & terms_.deferred) == 0;
-  if (with_patches) {
-    patched_ |= current;
-    context.counters.Add(Count::kPatchesSent, static_cast<uint64_t>(CountPlaces(current)));
-  }
-  Send(context, current, with_patches);
-  Send(context, places & terms_.behind, false);
+  const PlaceMask current = places & ~terms_.behind & ~terms_.deferred;
+  const PlaceMask from_row = can_use(&Row::from_last_row) ? current & terms_.has_last_row : 0;
+  const PlaceMask patched = can_use(&Row::patch) ? current : from_row;
+  patched_ |= patched;
+  context.counters.Add(Count::kPatchesSent, static_cast<uint64_t>(CountPlaces(patched)));
+  Send(context, from_row, Form::kFromLastRow);
+  Send(context, patched & ~from_row, Form::kPatch);
+  Send(context, places & ~patched & ~terms_.behind, Form::kWhole);
+  Send(context, places & terms_.behind, Form::kWhole);
 }
 
-void AppendOp::Send(OpContext& context, PlaceMask places, bool with_patches) {
+void AppendOp::Send(OpContext& context, PlaceMask places, Form form) {
   if (places == 0) return;
   std::vector<const Row*> rows;
   for (const Row& row : rows_) rows.push_back(&row);
@@ -93,7 +95,9 @@ void AppendOp::Send(OpContext& context, PlaceMask places, bool with_patches) {
   size_t bytes = 0;
   for (const Row* const each : rows) {
     const Row& row = *each;
-    const std::string& record = with_patches && !row.patch.empty() ? row.patch : row.record;
+    const bool is_in_row = form == Form::kFromLastRow && !row.from_last_row.empty();
+    const std::string& patch = is_in_row ? row.from_last_row : row.patch;
+    const std::string& record = form == Form::kWhole || patch.empty() ? row.record : patch;
     bytes += row.key.size() + record.size();
     if (!messages.empty() && bytes <= BatchWrite::kMessageBytesMax) {
       messages.back().more.push_back({row.key, record});
@@ -158,7 +162,7 @@ bool AppendOp::Refused(OpContext& context, PlaceMask place, const Error& error) 
   if (is_busy && (patched_ & place) != 0) {
     patched_ &= ~place;
     if (place != Self()) context.counters.Add(Count::kPatchesRefused);
-    place == Self() ? StoreHere(context, false) : Send(context, place, false);
+    place == Self() ? StoreHere(context, false) : Send(context, place, Form::kWhole);
     return false;
   }
   const bool can_repeat = place == Self() ? !is_sent_ : bytes_ <= BatchWrite::kMessageBytesMax;
@@ -201,8 +205,8 @@ bool AppendOp::OnTick(OpContext& context) {
   if (again == Self()) {
     StoreHere(context, false);
   } else {
-    Send(context, again & terms_.behind, false);
-    Send(context, again & ~terms_.behind, false);
+    Send(context, again & terms_.behind, Form::kWhole);
+    Send(context, again & ~terms_.behind, Form::kWhole);
   }
   return false;
 }

@@ -24,7 +24,8 @@ class AppendOp {
   struct Row {
     std::string key;  // encoded
     std::string record;
-    std::string patch = {};  // empty: none (storage/record_patch.h)
+    std::string patch = {};          // empty: none (storage/record_patch.h)
+    std::string from_last_row = {};  // likewise, but its base is the log's row of the last vote
   };
   struct Terms {
     uint64_t op = 0;
@@ -32,9 +33,10 @@ class AppendOp {
     Placement placement;  // this node is one of the replicas
     MonotonicTime deadline;
     storage::Durability durability = storage::Durability::kSync;
-    PlaceMask left_out = 0;  // replicas that are not asked if the others are a majority
-    PlaceMask deferred = 0;  // are asked only if another one fails or is late
-    PlaceMask behind = 0;    // get whole records, and these besides
+    PlaceMask left_out = 0;      // replicas that are not asked if the others are a majority
+    PlaceMask deferred = 0;      // are asked only if another one fails or is late
+    PlaceMask behind = 0;        // get whole records, and these besides
+    PlaceMask has_last_row = 0;  // were sent the last vote
     std::vector<Row> backlog = {};
     uint64_t minted = 0;  // as in storage::JoinVerb
   };
@@ -55,13 +57,16 @@ class AppendOp {
   void StopLingering(MonotonicTime now) { terms_.deadline = now; }
 
  private:
+  // The shortest form of the rows that a replica is expected to understand.
+  enum class Form : uint8_t { kWhole, kPatch, kFromLastRow };
+
   const Placement& placement() const { return terms_.placement; }
   PlaceMask Self() const { return PlaceBit(placement().PlaceOf(kSelf)); }
   PlaceMask Reachable(const OpContext& context) const;
   void StoreHere(OpContext& context, bool with_patches);
   void Ask(OpContext& context, PlaceMask places);
   // Requires that all of them are behind, or none.
-  void Send(OpContext& context, PlaceMask places, bool with_patches);
+  void Send(OpContext& context, PlaceMask places, Form form);
   // The replica has not stored it. True: the operation has ended.
   bool Refused(OpContext& context, PlaceMask place, const Error& error);
   bool Progress(OpContext& context);

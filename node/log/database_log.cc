@@ -5,6 +5,7 @@
 #include <ranges>
 #include <utility>
 
+#include "node/log/vote_patches.h"
 #include "node/requests/write_router.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -128,6 +129,44 @@ size_t DatabaseLog::replies_waiting() const {
   return replies + barriers_.replies.size();
 }
 
+void DatabaseLog::AddOutcome(const storage::LogOutcomes::Request& request, std::string_view reply,
+                             WallTime now, LogEntry* entry) {
+  const bool fits =
+      reply.size() <= node_.options.row_reply_bytes_max && outcomes_.HasRoomFor(reply);
+  if (!fits && !request.shows_key && node_.HasCompleteEntries()) {
+    reply_records_.Write(request.id, reply, now, entry);
+    reply = storage::LogOutcomes::kInRecord;
+  }
+  outcomes_.Add(request, reply, entry->number, now);
+  for (const RequestId id : outcomes_.TakeDroppedRecords()) reply_records_.Delete(id, entry);
+}
+
+void DatabaseLog::AddMessages(std::vector<wire::Publication> published, WallTime now,
+                              LogEntry* entry) {
+  for (wire::Publication& message : published) {
+    entry->has_outcomes = true;
+    entry->bytes += message.channel.size() + message.message.size();
+    messages_.Add(std::move(message), entry->number, now);
+  }
+}
+
+void DatabaseLog::AnswerFromRecord(OpContext& context, RequestId request,
+                                   const Coordination& resent) {
+  const std::string* const record = Unapplied(reply_records_.KeyOf(request));
+  if (record == nullptr) return reply_records_.AnswerFromQuorum(context, request, resent);
+  wire::ClientReply reply = ReplyRecords::ReplyIn(*record);
+  OpenEntry().replies.push_back(
+      {resent.origin, std::move(reply), resent.deadline, LogReply::Effect::kInEarlierEntry});
+}
+
+WallTime DatabaseLog::TimeAt(WallTime clock) {
+  if (!node_.HasCompleteEntries()) return clock;
+  // A clock that was far ahead must not stop all expiries until its time has come.
+  if (clock > time_ || clock + HybridClock::kMaxDrift < time_) time_ = clock;
+  voted_time_ = std::min(voted_time_, time_);
+  return time_;
+}
+
 void DatabaseLog::AwaitApply(OpContext& context, LogReply reply) {
   LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
   entry.awaits_apply = true;
@@ -172,6 +211,7 @@ void DatabaseLog::Elect(OpContext& context) {
 }
 
 bool DatabaseLog::Take(OpContext& context, const OpenedKey& elected) {
+  if (reply_records_.Take(context, elected)) return true;
   if (state_ != State::kElecting || elected.op != op_) return false;
   op_ = 0;
   const Status recovered =
@@ -191,6 +231,10 @@ Status DatabaseLog::Recover(OpContext& context, const OpenedKey& elected) {
   if (!changes) return std::unexpected(changes.error());
   auto outcomes = storage::LogOutcomes::Decode(row->outcomes);
   if (!outcomes) return std::unexpected(outcomes.error());
+  auto unconfirmed = LogMessages::Decode(row->messages);
+  if (!unconfirmed) return std::unexpected(unconfirmed.error());
+  messages_.BeginTerm(*std::move(unconfirmed));
+  time_ = voted_time_ = row->time;
   ballot_ = {.round = *elected.round};
   row_.clear();
   lock_number_ = row->lock_number;
@@ -262,10 +306,13 @@ bool DatabaseLog::has_due_vote() const {
   return !open_.empty() || wants_vote_ || state_ == State::kRecovering || has_waiters();
 }
 
-std::string DatabaseLog::NextRow(const LogEntry& entry) {
-  const uint64_t last_entry = open_.empty() ? entries_begun_ : open_.front().number - 1;
+std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
   const std::string outcomes = outcomes_.Encode(last_entry);
   storage::LogRow row{.ballot = ballot_, .lock_number = lock_number_, .outcomes = outcomes};
+  const std::string unconfirmed = messages_.Encode(last_entry);
+  row.time = voted_time_;
+  row.messages = unconfirmed;
+  row_has_messages_ = !messages_.empty();
   decided_.AppendTo(&row);
   entry.AppendTo(&row);
   row_has_changes_ = !row.changes.empty();
@@ -273,13 +320,31 @@ std::string DatabaseLog::NextRow(const LogEntry& entry) {
   if (entry.changes.empty() && storage::EncodeLogRow(row) == row_) return row_;
   ++row.ballot.change;
   ballot_ = row.ballot;
-  return row_ = storage::EncodeLogRow(row);
+  return storage::EncodeLogRow(row);
+}
+
+bool DatabaseLog::AppliesAlone(const LogEntry& entry) const {
+  return entry.largest_change > kRepeatedBytesMax && node_.HasCompleteEntries();
+}
+
+void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
+  if (AppliesAlone(decided_)) {
+    rows->push_back({key_, row_});
+  } else {
+    voting_->last_entry = open_.empty() ? entries_begun_ : open_.front().number - 1;
+    rows->push_back({key_, NextRow(voting_->entry, voting_->last_entry)});
+  }
+  // Smaller values cost less to send again than to find in the row.
+  if (decided_.largest_change > 4 * node_.options.patch_bytes_min && node_.HasCompleteEntries()) {
+    PatchVote(row_, decided_.changes.size(), *rows);
+  }
+  row_ = rows->back().record;
 }
 
 LogEntry DatabaseLog::TakeNextEntry() {
   const bool fits = !open_.empty() && (decided_.changes.empty() ||
                                        decided_.bytes + open_.front().bytes <= kEntryBytesMax);
-  if (!fits) return {};
+  if (!fits || AppliesAlone(decided_)) return {};
   LogEntry entry = std::move(open_.front());
   open_.pop_front();
   entry.Seal(node_.options.patch_bytes_min);
@@ -300,6 +365,7 @@ void DatabaseLog::Vote(OpContext& context) {
       !decided_.changes.empty() && (writes || finishes || decided_.bytes > kRepeatedBytesMax);
   // Any other vote only shows that no later round has been promised.
   const bool syncs = voting.applies || writes || row_.empty();
+  if (writes && node_.HasCompleteEntries()) voted_time_ = TimeAt(context.now.wall);
   const bool grows = entry.grows || (voting.applies && decided_.grows);
   AppendOp::Terms terms{
       .op = op_ = node_.operations.NextId(),
@@ -319,8 +385,8 @@ void DatabaseLog::Vote(OpContext& context) {
       rows.push_back({key, change.record, std::move(change.patch)});
     }
   }
-  backlog_.Plan(context.now.monotonic, !finishes, rows, &terms);
-  rows.push_back({key_, NextRow(entry)});
+  backlog_.Plan(context.now.monotonic, !finishes && !AppliesAlone(entry), rows, &terms);
+  AppendRow(&rows);
   context.counters.Add(Count::kLogVotes);
   auto& made = node_.operations.Make<AppendOp>(std::move(terms), std::move(rows));
   node_.operations.Settle(op_, made, made.Begin(context));
@@ -336,10 +402,13 @@ bool DatabaseLog::Take(OpContext& context, const AppendResult& result) {
   Voting voted = *std::exchange(voting_, {});
   confirmed_ = voted.confirms;
   backlog_.Decided(result);
+  messages_.Publish(context, voted.last_entry, node_.topology.others());
   voted.entry.Answer(context, result);
   if (voted.applies) decided_ = {};
   if (voted.applies || !voted.entry.changes.empty()) voted_at_ = context.now.monotonic;
   if (!voted.entry.changes.empty()) decided_ = std::move(voted.entry);
+  // Now, so that the next command need not wait for it.
+  wants_vote_ |= AppliesAlone(decided_);
   if (state_ == State::kOpen) failures_ = 0;
   if (state_ == State::kRecovering && decided_.changes.empty()) Open(context);
   if (MayRead() && has_waiters()) EndWaiting(context, std::nullopt);
@@ -362,6 +431,8 @@ void DatabaseLog::Tick(OpContext& context) {
   if (voting_) voting_->entry.AnswerLate(context);
   for (LogEntry& entry : open_) entry.AnswerLate(context);
   outcomes_.Expire(context.now.wall);
+  for (const RequestId id : outcomes_.TakeDroppedRecords()) reply_records_.Delete(id, &OpenEntry());
+  messages_.Advance(context, node_.topology.others());
   if (!copies_since_ && !has_all_records()) {
     copies_since_ = now;
     author_ = {node_.lease.actor(), node_.lease.history()};
@@ -370,6 +441,7 @@ void DatabaseLog::Tick(OpContext& context) {
   if (decided_.changes.empty()) {
     wants_vote_ |= backlog_.has_records() && now >= voted_at_ + kAppliesAfter;
     wants_vote_ |= row_has_changes_ && now >= voted_at_ + kEmptiesAfter;
+    wants_vote_ |= row_has_messages_ && messages_.empty() && now >= voted_at_ + kEmptiesAfter;
   } else {
     wants_vote_ |= now >= voted_at_ + kAppliesAfter;
   }

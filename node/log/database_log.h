@@ -22,8 +22,10 @@
 
 #include "model/record/round.h"
 #include "node/log/log_entry.h"
+#include "node/log/log_messages.h"
 #include "node/log/recent_programs.h"
 #include "node/log/replica_backlog.h"
+#include "node/log/reply_records.h"
 #include "node/requests/inbox.h"
 #include "node/services.h"
 #include "storage/log/log_outcomes.h"
@@ -72,6 +74,19 @@ class DatabaseLog {
   // For types::EditTerms::new_round: greater than any earlier one of this database.
   uint64_t NextLockNumber(OpContext& context);
   size_t replies_waiting() const;
+  // These two add to `entry`, so that they are decided together with their command's changes.
+  void AddOutcome(const storage::LogOutcomes::Request& request, std::string_view reply,
+                  WallTime now, LogEntry* entry);
+  void AddMessages(std::vector<wire::Publication> published, WallTime now, LogEntry* entry);
+  // Answers a request whose outcome is LogOutcomes::kInRecord.
+  void AnswerFromRecord(OpContext& context, RequestId request, const Coordination& resent);
+  LogMessages& messages() { return messages_; }
+
+  // The time for the next command. It stands still while this node's clock is behind that of an
+  // earlier command, so that nothing returns that was seen to have expired.
+  WallTime TimeAt(WallTime clock);
+  // The next leader starts from this time. Only votes that sync advance it.
+  WallTime voted_time() const { return voted_time_; }
 
   // The reply leaves when a majority has applied every change that was acknowledged before.
   void AwaitApply(OpContext& context, LogReply reply);
@@ -101,7 +116,8 @@ class DatabaseLog {
   struct Voting {
     LogEntry entry;
     bool applies = false;
-    uint64_t confirms = 0;  // ConfirmationsNeeded() when it began
+    uint64_t confirms = 0;    // ConfirmationsNeeded() when it began
+    uint64_t last_entry = 0;  // whose outcomes and messages the row holds
   };
 
   uint64_t ConfirmationsNeeded() const {
@@ -113,7 +129,12 @@ class DatabaseLog {
   Status Recover(OpContext& context, const OpenedKey& elected);
   void Open(OpContext& context);
   LogEntry TakeNextEntry();
-  std::string NextRow(const LogEntry& entry);
+  // Whether the entry is applied by a vote of its own, which leaves the row as it is. That costs a
+  // sync, and saves every replica from writing the entry's values into a second row.
+  bool AppliesAlone(const LogEntry& entry) const;
+  // Appends the log's row to the records of the vote that begins.
+  void AppendRow(std::vector<AppendOp::Row>* rows);
+  std::string NextRow(const LogEntry& entry, uint64_t last_entry);
   // Fails the entries. Reads wait for the next election, unless another node should lead.
   void Close(OpContext& context, const AppendResult& why);
   bool HasOtherLeader() const;
@@ -134,11 +155,16 @@ class DatabaseLog {
   uint64_t confirmed_ = 0;
   std::vector<WaitingRead> reads_;
   LogEntry barriers_;  // replies of AwaitApply, until the log is open
+  ReplyRecords reply_records_{node_, database_};
+  LogMessages messages_{database_};
+  WallTime time_;
 
   // Of the term.
   lattice::Ballot ballot_;
   std::string row_;  // as last sent; empty: none was
   bool row_has_changes_ = false;
+  bool row_has_messages_ = false;
+  WallTime voted_time_;
   uint64_t lock_number_ = 0;
   storage::LogOutcomes outcomes_;
   RecentPrograms programs_;

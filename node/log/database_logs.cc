@@ -6,8 +6,10 @@
 
 #include "base/words.h"
 #include "node/upkeep/background.h"
+#include "ring/token.h"
 #include "storage/key.h"
 #include "storage/log/log_row.h"
+#include "storage/transaction_buckets.h"
 
 namespace eddy::node {
 
@@ -96,6 +98,22 @@ void DatabaseLogs::EndConversions(const Leadership& leadership) {
   });
 }
 
+LoggedEvents DatabaseLogs::LoggedEventsOf(std::string_view bucket) const {
+  const BucketProperties& properties = node_.buckets.Find(bucket);
+  if (!properties.log || !node_.HasCompleteEntries()) return LoggedEvents::kNone;
+  // The leader cannot tell an eviction from a client's delete.
+  return properties.is_cache() ? LoggedEvents::kExpiries : LoggedEvents::kAll;
+}
+
+void DatabaseLogs::Receive(OpContext& context, PeerIndex from, const wire::Publication& notice) {
+  // Not by the bucket's properties, because this node may not know of its log yet.
+  const std::string_view prefix = ring::kTogetherPrefix;
+  const bool is_database =
+      notice.channel.starts_with(prefix) && notice.channel.size() <= prefix.size() + 2;
+  if (!notice.is_of_log() || !is_database) return context.counters.Add(Count::kRefusedMalformed);
+  Of(notice.channel).messages().Receive(context, from, notice);
+}
+
 void DatabaseLogs::NotePromise(std::string_view key) {
   for (DatabaseLog& log : std::views::values(logs_)) {
     if (log.key() == key) log.NeedConfirmation();
@@ -103,7 +121,7 @@ void DatabaseLogs::NotePromise(std::string_view key) {
 }
 
 bool DatabaseLogs::Take(OpContext& context, const OpenedKey& opened) {
-  if (logs_.empty() || !storage::IsLogKey(opened.key)) return false;
+  if (logs_.empty() || !storage::HoldsTransactions(storage::BucketIn(opened.key))) return false;
   return std::ranges::any_of(std::views::values(logs_),
                              [&](DatabaseLog& log) { return log.Take(context, opened); });
 }
@@ -157,7 +175,10 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
       continue;
     }
     const auto row = storage::DecodeLogRow(*encoded);
-    if (!row || row->changes.empty()) continue;
+    if (!row) continue;
+    const auto unconfirmed = LogMessages::Decode(row->messages);
+    const bool has_messages = unconfirmed && !unconfirmed->messages.empty();
+    if (row->changes.empty() && !has_messages) continue;
     unfinished_.emplace(database, row->ballot);
     if (const auto seen = before.find(database);
         seen != before.end() && seen->second == row->ballot) {

@@ -15,6 +15,7 @@
 
 #include "node/leadership.h"
 #include "node/log/database_log.h"
+#include "node/log/key_events.h"
 #include "node/program.h"
 #include "node/services.h"
 
@@ -34,8 +35,16 @@ class DatabaseLogs {
       : node_(services), background_(*background) {}
 
   void SetReader(ReplicaReader reader) { read_replica_ = std::move(reader); }
+  void set_key_events(KeyEvents* events) { key_events_ = events; }
+  // Null: entries hold no keyspace events.
+  KeyEvents* key_events() const { return node_.HasCompleteEntries() ? key_events_ : nullptr; }
+  LoggedEvents LoggedEventsOf(std::string_view bucket) const;
 
   DatabaseLog& Of(std::string_view database);
+  // The time at which a command of any bucket runs.
+  WallTime TimeFor(const OpContext& context, const Coordination& command) {
+    return command.logged ? Of(command.bucket).TimeAt(context.now.wall) : context.now.wall;
+  }
   // As in DatabaseLog, for an encoded key of any bucket.
   const std::string* Unapplied(std::string_view key) const;
   // Whether what was read of the encoded key in that term is still valid.
@@ -63,6 +72,8 @@ class DatabaseLogs {
   // Another node asks this one for a promise on the encoded key.
   void NotePromise(std::string_view key);
 
+  void Receive(OpContext& context, PeerIndex from, const wire::Publication& notice);
+
   // False from both: it is for somebody else.
   bool Take(OpContext& context, const OpenedKey& opened);
   bool Take(OpContext& context, EndedPart* part);
@@ -84,6 +95,7 @@ class DatabaseLogs {
   const Services node_;
   Background& background_;
   ReplicaReader read_replica_;
+  KeyEvents* key_events_ = nullptr;
   std::map<std::string, DatabaseLog, std::less<>> logs_;  // by database
   // By database, the ticket of the first later command (node/leadership.h).
   std::map<std::string, uint64_t, std::less<>> conversions_;

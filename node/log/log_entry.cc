@@ -1,5 +1,6 @@
 #include "node/log/log_entry.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/record_codec.h"
@@ -37,6 +38,8 @@ void LogEntry::Seal(size_t patch_bytes_min) {
     }
     change.other = std::move(difference.record);
     change.patch = std::move(difference.patch);
+    largest_change =
+        std::max(largest_change, (change.other.empty() ? change.record : change.other).size());
   }
 }
 

@@ -39,9 +39,10 @@ struct LogEntry {
 
   uint64_t number = 0;
   ChangedRecords changes = {};
-  size_t bytes = 0;  // of the records
+  size_t bytes = 0;           // of the records and messages
+  size_t largest_change = 0;  // its bytes in the row; set by Seal
   std::vector<LogReply> replies = {};
-  bool has_outcomes = false;
+  bool has_outcomes = false;  // or anything else in the row that has to be durable
   bool has_programs = false;  // scripts or transactions have made some of the changes
   bool grows = false;         // it needs room on the disk
   bool awaits_apply = false;  // a reply says that all earlier entries are applied

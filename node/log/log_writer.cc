@@ -75,7 +75,8 @@ std::optional<LogWriter::Request> LogWriter::RequestOf(const OpContext& context,
   return writer_.RequestOf(context.now, edit.coordination);
 }
 
-bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, const Done& done) {
+bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, const Done& done,
+                       LogEntry* entry) {
   const std::optional<Request> request = RequestOf(context, edit, done.is_program);
   if (!request) return false;
   // The first try of a resent request could still have an effect.
@@ -84,11 +85,41 @@ bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, const Do
   const bool keeps_place =
       done.is_pipelined && done.reply.size() <= storage::Outcomes::kCommandReplyBytesMax;
   if (!needs_sync && !keeps_place) return false;
-  DatabaseLog& log = node_.logs.Of(edit.coordination.bucket);
-  LogEntry& entry = log.OpenEntry();
-  entry.has_outcomes |= needs_sync;
-  log.outcomes().Add(*request, done.reply, entry.number, context.now.wall);
+  entry->has_outcomes |= needs_sync;
+  node_.logs.Of(edit.coordination.bucket).AddOutcome(*request, done.reply, context.now.wall, entry);
   return true;
+}
+
+bool LogWriter::AddEvents(const OpContext& context, const EditQueue::Edit& edit,
+                          std::string_view reply, LogEntry* entry) {
+  const KeyEvents* const events = node_.logs.key_events();
+  const Coordination& asked = edit.coordination;
+  if (events == nullptr || edit.look || edit.work != EditQueue::ChunkWork::kNone ||
+      node_.logs.LoggedEventsOf(asked.bucket) != LoggedEvents::kAll) {
+    return false;
+  }
+  std::vector<wire::Publication> published = events->OfCommand(
+      {asked.bucket, asked.client_key},
+      {.words = edit.words.unpacked(), .reply = reply, .is_plain = asked.shows_context});
+  if (published.empty()) return false;
+  node_.logs.Of(asked.bucket).AddMessages(std::move(published), context.now.wall, entry);
+  return true;
+}
+
+bool LogWriter::AddMessages(const OpContext& context, node::Run& run, LogEntry* entry) {
+  if (!node_.HasCompleteEntries() || run.stage != node::Run::Stage::kWriting) return false;
+  bool has_messages = false;
+  for (node::Run::Request& each : run.requests) {
+    if (!each.reply || each.reply->error) continue;
+    if (run.kind == node::Run::Kind::kCommands) {
+      has_messages |= AddEvents(context, each.edit, each.reply->result, entry);
+    } else if (!each.output.published.empty()) {
+      has_messages = true;
+      node_.logs.Of(run.coordination().bucket)
+          .AddMessages(std::exchange(each.output.published, {}), context.now.wall, entry);
+    }
+  }
+  return has_messages;
 }
 
 bool LogWriter::AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
@@ -110,6 +141,10 @@ bool LogWriter::AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bo
   wire::ClientReply reply;
   if (done) {
     context.counters.Add(Count::kRepliesRecovered);
+    if (**done == storage::LogOutcomes::kInRecord) {
+      log.AnswerFromRecord(context, request->id, coordination);
+      return true;
+    }
     (coordination.shows_context ? reply.context : reply.result) = **std::move(done);
   } else {
     reply.error = done.error();
@@ -122,7 +157,8 @@ bool LogWriter::AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bo
 bool LogWriter::AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit,
                                 const OpenedKey& opened) {
   if (!edit.seen) return false;
-  const Result<bool> as_read = storage::IsAsRead(*edit.seen, opened.record, context.now.wall);
+  const Result<bool> as_read =
+      storage::IsAsRead(*edit.seen, opened.record, node_.logs.TimeFor(context, edit.coordination));
   if (as_read && *as_read) return false;
   const Error changed{Code::kConflict,
                       "nothing written: the key has changed since it was read: read it again, and "
@@ -186,7 +222,8 @@ std::optional<Error> LogWriter::WhyRefused(OpContext& context, const Coordinatio
   return std::nullopt;
 }
 
-void LogWriter::Look(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened) {
+void LogWriter::Look(OpContext& context, DatabaseLog& log, const EditQueue::Edit& edit,
+                     const OpenedKey& opened) {
   const Coordination& coordination = edit.coordination;
   const Origin& origin = coordination.origin;
   if (origin.has_client() && origin.read_bytes_max > 0 &&
@@ -197,8 +234,11 @@ void LogWriter::Look(OpContext& context, const EditQueue::Edit& edit, const Open
   if (!record) return edit.Answer(context, {.error = record.error()});
   context.counters.Add(Count::kGets);
   LogReply waiting{origin, {}, coordination.deadline};
-  ShowRecord(context, {coordination, *edit.look, opened.record, *record}, &waiting.reply);
-  node_.logs.Of(coordination.bucket).OpenEntry().replies.push_back(std::move(waiting));
+  OpContext at_log_time = context;
+  at_log_time.now.wall = log.TimeAt(context.now.wall);
+  ShowRecord(at_log_time, {coordination, *edit.look, opened.record, *record}, &waiting.reply);
+  expiry_.AfterRead(context, log, opened.record);
+  log.OpenEntry().replies.push_back(std::move(waiting));
 }
 
 void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened) {
@@ -206,8 +246,9 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   if (auto refused = WhyRefused(context, coordination, opened->term, !edit.look && edit.grows)) {
     return edit.Answer(context, {.error = std::move(refused)});
   }
-  if (edit.look) return Look(context, edit, *opened);
   DatabaseLog& log = node_.logs.Of(coordination.bucket);
+  if (edit.work != EditQueue::ChunkWork::kJoin) expiry_.BeforeCommand(context, log, opened);
+  if (edit.look) return Look(context, log, edit, *opened);
   context.counters.Add(Count::kEdits);
   wire::ClientReply reply;
   Result<std::string> record;
@@ -215,39 +256,48 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
     record = WithoutExpired(opened->record, context.now.wall);
   } else {
     const uint64_t dots = edit.dots > 0 ? edit.dots : storage::DotsForEdit(edit.words.unpacked());
-    auto verb = writer_.VerbOf(context, coordination, std::move(edit.words), dots);
+    // Its events need the words again.
+    ParsedCommand words = node_.logs.key_events() == nullptr
+                              ? std::move(edit.words)
+                              : ParsedCommand(std::string(edit.words.packed()));
+    auto verb = writer_.VerbOf(context, coordination, std::move(words), dots);
     if (!verb) return edit.Answer(context, {.error = verb.error()});
     if (coordination.new_round) verb->terms.new_round = log.NextLockNumber(context);
     record = ApplyInMemory(*std::move(verb), opened->record, &reply.result);
   }
   if (!record) return edit.Answer(context, {.error = NothingWritten(record.error())});
 
+  const bool has_changed = *record != opened->record;
+  if (!has_changed) expiry_.AfterRead(context, log, *record);
+  LogEntry& entry = log.OpenEntry();
+  const bool has_effect = AddEvents(context, edit, reply.result, &entry) || has_changed;
   if (coordination.shows_context) {
     reply.result.clear();
-    reply.context = wire::EncodeContextToken(*storage::MarkedContextOf(*record, context.now.wall),
-                                             coordination.bucket, coordination.client_key);
+    reply.context =
+        wire::EncodeContextToken(*storage::MarkedContextOf(*record, log.TimeAt(context.now.wall)),
+                                 coordination.bucket, coordination.client_key);
   }
   if (coordination.seen) {
     reply.seen = coordination.SeenWith(lattice::Seen::Of(*storage::DecodeOutline(*record)));
   }
-  LogEntry& entry = log.OpenEntry();
-  const bool has_changed = *record != opened->record;
   const bool is_recorded =
       Record(context, edit,
              {.reply = coordination.shows_context ? reply.context : reply.result,
-              .has_effect = has_changed,
-              .is_pipelined = coordination.origin.position.lane != 0});
+              .has_effect = has_effect,
+              .is_pipelined = coordination.origin.position.lane != 0},
+             &entry);
   entry.replies.push_back({coordination.origin, std::move(reply), coordination.deadline,
-                           has_changed || is_recorded ? Effect::kInThisEntry : Effect::kNone});
+                           has_effect || is_recorded ? Effect::kInThisEntry : Effect::kNone});
   if (!has_changed) return;
   entry.grows |= edit.grows;
   std::string before = std::exchange(opened->record, *std::move(record));
   entry.Add(opened->key, std::move(before), opened->record);
+  expiry_.NoteWrite(opened->key, opened->record);
   room_.Change(opened->key);
 }
 
-void LogWriter::Store(OpContext& context, const node::Run& run, const Coordination& write,
-                      std::vector<RecordChange> changes) {
+void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& write,
+                      std::vector<RecordChange> changes, LogExpiry::Found found) {
   const auto refuse = [&](Error error) {
     AnswerError(context, write.origin, NothingWritten(std::move(error)), 0, 0);
   };
@@ -287,13 +337,17 @@ void LogWriter::Store(OpContext& context, const node::Run& run, const Coordinati
   for (size_t i = 0; i < changes.size(); ++i) {
     if (records[i] == changes[i].base.record) continue;
     has_changed = true;
+    expiry_.NoteWrite(changes[i].key, records[i]);
     entry.Add(std::move(changes[i].key), std::move(changes[i].base.record), std::move(records[i]));
   }
   const bool is_program = run.kind == node::Run::Kind::kProgram;
   entry.grows |= has_changed && run.outcome.grows;
   entry.has_programs |= has_changed && is_program;
+  if (run.stage == node::Run::Stage::kWriting) {
+    expiry_.AfterRun(context, run, std::move(found), &entry);
+  }
   // A push and a pop leave no change, and neither may run again.
-  const bool has_effect = has_changed || run.outcome.grows;
+  const bool has_effect = AddMessages(context, run, &entry) || has_changed || run.outcome.grows;
   bool is_recorded = false;
   for (const node::Run::Request& each : run.requests) {
     if (!each.reply || each.reply->error || run.stage != node::Run::Stage::kWriting) continue;
@@ -302,7 +356,8 @@ void LogWriter::Store(OpContext& context, const node::Run& run, const Coordinati
                           {.reply = asked.shows_context ? std::string_view() : each.reply->result,
                            .has_effect = has_effect,
                            .is_pipelined = asked.origin.position.lane != 0 || each.output.id != 0,
-                           .is_program = is_program});
+                           .is_program = is_program},
+                          &entry);
     if (each.output.id != 0) log.programs().Add(each.program_id());
   }
   entry.replies.push_back({write.origin,

@@ -14,6 +14,7 @@
 #include "node/commands/key_writer.h"
 #include "node/commands/run.h"
 #include "node/log/database_log.h"
+#include "node/log/log_expiry.h"
 #include "node/services.h"
 
 namespace eddy::node {
@@ -33,9 +34,10 @@ class LogWriter {
 
   // A read or a command on one small key, which leaves its result in `opened`.
   void Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened);
-  // Logs the changes of a run, which may be none, and answers `write.origin`.
-  void Store(OpContext& context, const node::Run& run, const Coordination& write,
-             std::vector<RecordChange> changes);
+  // Logs the changes of a run, which may be none, takes its messages, and answers `write.origin`.
+  void Store(OpContext& context, node::Run& run, const Coordination& write,
+             std::vector<RecordChange> changes, LogExpiry::Found found);
+  const LogExpiry& expiry() const { return expiry_; }
 
   // Whether commands that need room on the disk are refused.
   bool IsFull(const OpContext& context, const Coordination& coordination) const;
@@ -53,7 +55,12 @@ class LogWriter {
   std::optional<Request> RequestOf(const OpContext& context, const EditQueue::Edit& edit,
                                    bool is_program) const;
   // Adds the reply to the log's outcomes, unless the request may just as well run again (false).
-  bool Record(OpContext& context, const EditQueue::Edit& edit, const Done& done);
+  bool Record(OpContext& context, const EditQueue::Edit& edit, const Done& done, LogEntry* entry);
+  // The keyspace events of a command on one key. True: it has some.
+  bool AddEvents(const OpContext& context, const EditQueue::Edit& edit, std::string_view reply,
+                 LogEntry* entry);
+  // Those, or what a program has published.
+  bool AddMessages(const OpContext& context, node::Run& run, LogEntry* entry);
   // True from both: the edit is answered. `resent`: those about to run with it that are later
   // tries, the latest first.
   bool AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
@@ -61,9 +68,11 @@ class LogWriter {
   bool AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened);
   std::optional<Error> WhyRefused(OpContext& context, const Coordination& coordination,
                                   uint64_t term, bool grows);
-  void Look(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened);
+  void Look(OpContext& context, DatabaseLog& log, const EditQueue::Edit& edit,
+            const OpenedKey& opened);
 
   const Services node_;
+  const LogExpiry expiry_{node_};
   KeyWriter& writer_;
   WaitingRoom& room_;
 };

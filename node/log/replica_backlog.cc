@@ -9,7 +9,8 @@ namespace eddy::node {
 
 void ReplicaBacklog::Plan(MonotonicTime now, bool may_defer, const std::vector<AppendOp::Row>& rows,
                           AppendOp::Terms* terms) {
-  if (std::exchange(epoch_, terms->epoch) != terms->epoch) first_ = 0;
+  if (std::exchange(epoch_, terms->epoch) != terms->epoch) first_ = asked_ = 0;
+  terms->has_last_row = std::exchange(asked_, ~terms->left_out);
   size_t bytes = bytes_;
   for (const AppendOp::Row& row : rows) bytes += row.key.size() + row.record.size();
   has_deferred_ = may_defer && now < full_at_ && bytes <= kBytesMax &&
@@ -17,6 +18,7 @@ void ReplicaBacklog::Plan(MonotonicTime now, bool may_defer, const std::vector<A
                   first_ != PlaceBit(terms->placement.replicas.size()) - 1;
   if (has_deferred_) {
     terms->deferred = ~first_;
+    asked_ &= first_;
     bytes_ = bytes;
     for (const AppendOp::Row& row : rows) records_.push_back({row.key, row.record});
     return;

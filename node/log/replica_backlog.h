@@ -29,6 +29,7 @@ class ReplicaBacklog {
 
  private:
   PlaceMask first_ = 0;  // have been sent every vote since the last full one
+  PlaceMask asked_ = 0;  // by the last vote
   uint64_t epoch_ = 0;   // of the topology whose places those are
   MonotonicTime full_at_;
   bool has_deferred_ = false;           // the last vote

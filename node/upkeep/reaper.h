@@ -20,7 +20,8 @@
 // way, as it is: to take the expired one of two values away by itself could bring back in an lww
 // bucket what it had won over. One whose elements do not expire themselves, but the key as a whole,
 // is emptied when all owners hold the same of it, and goes as a tombstone then: an owner that
-// missed its removal would else bring the elements into the key's next life.
+// missed its removal would else bring the elements into the key's next life. In a database with a
+// log, the leader deletes every expired key first (node/log/log_expiry.h).
 //
 // Where these steps cannot be taken, as while a member is down, a record whose values have expired
 // is replaced by its tombstone, which frees their bytes: see ReleaseExpired.

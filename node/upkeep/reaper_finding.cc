@@ -226,11 +226,12 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   const WallTime garbage_at = storage::LifetimeOf(*row->record, key->IsChunk()).garbage_at;
   const bool expires = garbage_at != Lifetime::kEnded;
   const bool is_of_table = IsOrderedBucket(key->bucket);
-  const bool goes_soon = bucket.is_cache() || is_of_table;
+  const bool expires_by_log = bucket.log && expires && !key->IsChunk();
+  const bool goes_soon = bucket.is_cache() || is_of_table || expires_by_log;
   const Garbage kind = storage::GarbageOf(expires, goes_soon);
   const Duration age = goes_soon ? std::min<Duration>(after_, kCacheAge) : after_;
   const Duration least_age = is_of_table ? std::min<Duration>(after_, kItemAge) : age;
-  const Duration delay = IsIndexBucket(key->bucket)
+  const Duration delay = IsIndexBucket(key->bucket) || expires_by_log
                              ? Duration{}
                              : std::max<Duration>(bucket.reap_age, least_age) - age;
   // A time of death that lies far ahead is from a clock that was wrong.
@@ -264,6 +265,13 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
               .goes_as_it_is = GoesAsItIs(*row->record),
               .kind = kind};
   if (std::ranges::count(found.owners, kSelf) == 0) return false;
+  if (expires_by_log) {
+    // Each is a command for the leader, whose clients must not be crowded out.
+    constexpr Duration kPausePerKey = std::chrono::microseconds(50);
+    scan_at_ = std::max(scan_at_, context.now.monotonic) + kPausePerKey;
+    expired_.push_back(std::move(row->key));
+    return true;
+  }
   if (mode_ != Mode::kReaping && !MayRelease(context, bucket)) return false;
   if (const auto voted = storage::DecodeVoted(*row->record)) {
     round_floor_ = std::max(round_floor_, voted->promised.number);

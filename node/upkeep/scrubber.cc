@@ -42,8 +42,8 @@ void Scrubber::Start(OpContext& context) {
                                    .list_bytes_max = list_bytes_max_,
                                    .dropped = setting_.buckets.dropped_tables()};
   for (std::string& name : setting_.buckets.Counted()) {
-    const bool is_cache = setting_.buckets.Find(name).is_cache();
-    settings.buckets.push_back({std::move(name), is_cache});
+    const BucketProperties& bucket = setting_.buckets.Find(name);
+    settings.buckets.push_back({std::move(name), bucket.is_cache(), bucket.log});
   }
   // The minimum follows a clock that is set back.
   undated_until_ = std::min(undated_until_.value_or(died_at), died_at);

@@ -129,8 +129,9 @@ void Census::Schedule(std::string_view key, const BucketTally::Row& row,
   if (row.bytes == 0 || garbage_at == Lifetime::kNever) return;
   const bool expires = garbage_at != Lifetime::kEnded;
   const WallTime now = settings_.died_at.value_or(settings_.now);
-  const bool goes_soon =
-      (bucket && settings_.buckets[*bucket].is_cache) || IsOrderedBucket(BucketIn(key));
+  const bool goes_soon = (bucket && settings_.buckets[*bucket].is_cache) ||
+                         IsOrderedBucket(BucketIn(key)) ||
+                         (bucket && settings_.buckets[*bucket].has_log && expires && !row.is_chunk);
   Schedule({.token = row.token,
             .kind = GarbageOf(expires, goes_soon),
             .since = expires ? garbage_at : std::min(died_at.value_or(now), now)});

@@ -19,7 +19,8 @@
 namespace eddy::storage {
 
 // Garbage is collected at different times by its kind. A cache is a bucket that evicts keys. The
-// tombstones of tables count as a cache's, because every query has to skip them.
+// tombstones of tables count as a cache's, because every query has to skip them. So do the
+// expired keys of a database with a log, because their events wait for their deletion.
 enum class Garbage : uint8_t { kTombstone, kExpired, kCacheTombstone, kCacheExpired };
 inline constexpr size_t kGarbageKinds = 4;
 using GarbageTimes = std::array<WallTime, kGarbageKinds>;
@@ -34,6 +35,7 @@ struct CensusSettings {
   struct Bucket {
     std::string name;
     bool is_cache = false;
+    bool has_log = false;
 
     friend bool operator==(const Bucket&, const Bucket&) = default;
   };

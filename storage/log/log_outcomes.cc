@@ -24,7 +24,9 @@ Result<LogOutcomes> LogOutcomes::Decode(std::string_view encoded) {
   outcomes.forgotten_client_ = ReadOutcomeTime(&reader);
   outcomes.forgotten_node_ = ReadOutcomeTime(&reader);
   while (reader.ok() && !reader.AtEnd()) {
-    Sender& sender = outcomes.senders_[reader.BigEndian64()];
+    const uint64_t client = reader.BigEndian64();
+    Sender& sender = outcomes.senders_[client];
+    sender.client = client;
     sender.is_node = reader.U8() != 0;
     sender.heard_at = ReadOutcomeTime(&reader);
     uint64_t sequence = sender.below = reader.Varint();
@@ -82,6 +84,7 @@ void LogOutcomes::Add(const Request& request, std::string_view reply, uint64_t e
                       WallTime now) {
   if (!senders_.contains(request.id.client)) MakeRoomForSender(request.is_command);
   Sender& sender = senders_[request.id.client];
+  sender.client = request.id.client;
   sender.is_node = request.is_command;
   sender.heard_at = std::max(sender.heard_at, now);
   const uint64_t done_below = std::min(request.done_below, request.id.sequence);
@@ -94,6 +97,13 @@ void LogOutcomes::Add(const Request& request, std::string_view reply, uint64_t e
     const auto size = [](const auto& each) { return each.second.kept.size(); };
     DropOldest(&std::ranges::max_element(senders_, {}, size)->second);
   }
+}
+
+bool LogOutcomes::HasRoomFor(std::string_view reply) const {
+  // Half of the bytes are left for short replies, which is enough for kMax of them.
+  constexpr size_t kHalf = kRepliesBytesMax / 2;
+  if (reply.size() <= kHalf / kMax) return reply != kInRecord;
+  return reply.size() <= Outcomes::kCommandReplyBytesMax && bytes_ + reply.size() <= kHalf;
 }
 
 void LogOutcomes::Expire(WallTime now) {
@@ -123,6 +133,7 @@ void LogOutcomes::Keep(Sender* sender, Kept kept) {
 void LogOutcomes::DropOldest(Sender* sender) {
   const Kept& oldest = sender->kept.front();
   sender->below = oldest.sequence + (oldest.sequence == UINT64_MAX ? 0 : 1);
+  if (oldest.reply == kInRecord) dropped_records_.push_back({sender->client, oldest.sequence});
   --count_;
   bytes_ -= oldest.reply.size();
   sender->kept.pop_front();

@@ -20,6 +20,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "base/time.h"
@@ -31,6 +33,8 @@ class LogOutcomes {
  public:
   using Request = EditVerb::Request;
 
+  // Stands for a reply that has a record of its own (node/log/reply_records.h).
+  static constexpr std::string_view kInRecord = "\xffrecord";
   static constexpr size_t kMax = 16 * 1024;
   static constexpr size_t kRepliesBytesMax = size_t{4} << 20;
   // Every vote carries the outcomes, so only this many stay for a sender that has fallen silent.
@@ -52,6 +56,10 @@ class LogOutcomes {
   void Add(const Request& request, std::string_view reply, uint64_t entry, WallTime now);
   // Drops what has become too old.
   void Expire(WallTime now);
+  // False: the reply needs a record, because replies like it would push others out.
+  bool HasRoomFor(std::string_view reply) const;
+  // The requests with kInRecord that were dropped since the last call.
+  std::vector<RequestId> TakeDroppedRecords() { return std::exchange(dropped_records_, {}); }
 
  private:
   struct Kept {
@@ -60,6 +68,7 @@ class LogOutcomes {
     uint64_t entry = 0;
   };
   struct Sender {
+    uint64_t client = 0;
     bool is_node = false;  // its ids are wire::CommandIds
     WallTime heard_at;
     uint64_t below = 0;
@@ -79,6 +88,7 @@ class LogOutcomes {
   Senders senders_;
   WallTime forgotten_client_;
   WallTime forgotten_node_;
+  std::vector<RequestId> dropped_records_;
   size_t count_ = 0;
   size_t bytes_ = 0;
 };

@@ -42,7 +42,7 @@ struct LogRow {
 
   // The sections, which must be empty until all members read kFormatOfLogSections.
   WallTime time = {};              // no later command runs at an earlier time
-  std::string_view messages = {};  // that some member may not have received
+  std::string_view messages = {};  // node/log/log_messages.h
   std::string_view clearings = {};
 };
 

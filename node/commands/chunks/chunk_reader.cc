@@ -121,8 +121,9 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
     large.book->TakeBack();
   }
   const BucketProperties& properties = node_.buckets.Find(run.coordination().bucket);
+  run.time = node_.logs.TimeFor(context, run.coordination());
   types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
-                         .now = context.now.wall,
+                         .now = run.time,
                          .ttl = properties.ttl,
                          .random = node_.random.Next(),
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,

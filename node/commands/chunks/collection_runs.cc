@@ -78,7 +78,7 @@ bool CollectionRuns::Advance(OpContext& context, Run& run) {
   for (Run::Request& request : run.requests) {
     if (!request.reply) {
       const size_t reached = chunked.reached().bytes;
-      request.reply = RunOnLargeKey(context.now.wall, key, request);
+      request.reply = RunOnLargeKey(run.time, key, request);
       const bool lacks = !request.reply;
       const size_t bytes = lacks ? chunked.reached().bytes - reached : request.reply->result.size();
       // The run ends then, so that the chunks which that read lacks are not fetched.

@@ -53,11 +53,12 @@ bool LogCommit::MayShareWrite(const OpContext& context, Run& group) const {
 }
 
 Commit::Next LogCommit::Write(OpContext& context, Run& run) {
+  LogExpiry::Found found = log_writer_.expiry().FindIn(run);
   auto changes = NextBatch(context, run);
   if (!changes) return Next::kHoldKeys;
   // Even a run that has only read waits for a vote.
   const Coordination write = BeginBatch(context, run, *changes);
-  log_writer_.Store(context, run, write, *std::move(changes));
+  log_writer_.Store(context, run, write, *std::move(changes), std::move(found));
   if (run.stage == Run::Stage::kClearing) return Next::kHoldKeys;
   parts().blocking.NoteTaken(run);
   for (const Run::Key& key : run.keys()) {

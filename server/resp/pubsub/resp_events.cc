@@ -120,14 +120,31 @@ std::vector<wire::Publication> RespEvents::Of(const wire::ClientRequest& request
   const auto* edit = std::get_if<wire::EditAction>(&request.action);
   const auto words = edit == nullptr ? std::nullopt : UnpackWords(edit->words);
   if (!words) return published;
-  const types::Command* const command = types::FindCommand(words->front());
+  return OfCommand({request.bucket, request.key}, {.words = *words, .reply = reply});
+}
+
+std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
+                                                     const node::KeyEvents::Command& done) const {
+  std::vector<wire::Publication> published;
+  const auto add = [&](char letter, std::string_view event) {
+    Add(key.bucket, key.name, letter, event, &published);
+  };
+  const std::span<const std::string_view> words = done.words;
+  if (words.empty()) return published;
+  if (done.is_plain && words.front() != "DEL") {
+    add('$', "set");
+    // A put with an expiry is EDDY.LOAD string EXPIRY VALUE.
+    if (words.size() > 2 && words[2] != "-1") add('g', "expire");
+    return published;
+  }
+  const types::Command* const command = types::FindCommand(words.front());
   const bool shows = command != nullptr && !command->event.name.empty() &&
-                     Shows(command->event.when, *words, reply);
+                     Shows(command->event.when, words, done.reply);
   if (shows) add(command->event.letter, command->event.name);
-  types::ReplyReader reader(reply);
+  types::ReplyReader reader(done.reply);
   while (const auto event = reader.NextEvent()) add(event->letter, event->name);
   const bool sets_expiry =
-      shows && command->name == "SET" && std::ranges::any_of(*words, [](std::string_view word) {
+      shows && command->name == "SET" && std::ranges::any_of(words, [](std::string_view word) {
         return WordIs(word, "EX") || WordIs(word, "PX") || WordIs(word, "EXAT") ||
                WordIs(word, "PXAT");
       });

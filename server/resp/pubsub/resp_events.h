@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "node/log/key_events.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
 
@@ -35,6 +36,8 @@ class RespEvents {
   // command (model/types/reply.h), or of a plain write.
   std::vector<wire::Publication> Of(const wire::ClientRequest& request,
                                     std::string_view reply) const;
+  std::vector<wire::Publication> OfCommand(node::KeyEvents::Key key,
+                                           const node::KeyEvents::Command& done) const;
   std::vector<wire::Publication> OfExpired(std::string_view bucket, std::string_view key) const;
   std::vector<wire::Publication> OfEvicted(std::string_view bucket, std::string_view key) const;
 

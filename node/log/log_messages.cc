@@ -1,0 +1,135 @@
+#include "node/log/log_messages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+
+namespace eddy::node {
+
+namespace {
+
+void AppendLogMessage(std::string* encoded, const wire::Publication& message) {
+  AppendVarint(encoded, message.op);
+  AppendU8(encoded, message.sharded ? 1 : 0);
+  AppendBytes(encoded, message.channel);
+  AppendBytes(encoded, message.message);
+}
+
+}  // namespace
+
+Result<LogMessages::Decoded> LogMessages::Decode(std::string_view encoded) {
+  Decoded decoded;
+  if (encoded.empty()) return decoded;
+  ByteReader reader(encoded);
+  decoded.last_number = reader.Varint();
+  while (reader.ok() && !reader.AtEnd()) {
+    wire::Publication& message = decoded.messages.emplace_back();
+    message.op = reader.Varint();
+    message.sharded = reader.U8() != 0;
+    message.channel = reader.Bytes();
+    message.message = reader.Bytes();
+  }
+  if (!reader.ok()) return Fail(Code::kCorruption, "malformed messages of a replicated log");
+  return decoded;
+}
+
+void LogMessages::BeginTerm(Decoded found) {
+  last_number_ = std::max(found.last_number, delivered_);
+  undecided_.clear();
+  published_.clear();
+  published_bytes_ = 0;
+  members_.clear();
+  for (wire::Publication& message : found.messages) {
+    undecided_.push_back({.message = std::move(message)});
+  }
+}
+
+void LogMessages::Add(wire::Publication message, uint64_t entry, WallTime now) {
+  // Numbers follow the clock, so that they also grow when a lost database starts without its row.
+  constexpr uint64_t kNumbersPerMillisecond = 1024;
+  const auto milliseconds = static_cast<uint64_t>(now.time_since_epoch().count());
+  message.op = last_number_ = std::max(last_number_ + 1, milliseconds * kNumbersPerMillisecond);
+  undecided_.push_back({.message = std::move(message), .entry = entry});
+}
+
+std::string LogMessages::Encode(uint64_t last_entry) const {
+  std::string encoded;
+  if (last_number_ == 0) return encoded;
+  AppendVarint(&encoded, last_number_);
+  for (const Kept& kept : published_) AppendLogMessage(&encoded, kept.message);
+  for (const Kept& kept : undecided_) {
+    if (kept.entry > last_entry) break;
+    AppendLogMessage(&encoded, kept.message);
+  }
+  return encoded;
+}
+
+void LogMessages::Publish(OpContext& context, uint64_t last_entry,
+                          std::span<const PeerIndex> members) {
+  for (; !undecided_.empty() && undecided_.front().entry <= last_entry; undecided_.pop_front()) {
+    Kept& kept = published_.emplace_back(std::move(undecided_.front()));
+    kept.published_at = context.now.monotonic;
+    published_bytes_ += kept.bytes();
+    Deliver(context, kept.message);
+  }
+  Advance(context, members);
+}
+
+void LogMessages::Advance(OpContext& context, std::span<const PeerIndex> members) {
+  if (published_.empty()) return;
+  uint64_t confirmed = UINT64_MAX;
+  for (const PeerIndex peer : members) {
+    if (context.peers.Connected(peer)) SendUnsent(context, peer);
+    if (context.peers.Reachable(peer)) confirmed = std::min(confirmed, members_[peer].confirmed);
+  }
+  for (; !published_.empty(); published_.pop_front()) {
+    const Kept& oldest = published_.front();
+    const bool may_stay = context.now.monotonic < oldest.published_at + kUnconfirmedFor &&
+                          published_bytes_ - oldest.bytes() <= kUnconfirmedBytesMax;
+    if (oldest.message.op > confirmed && may_stay) break;
+    published_bytes_ -= oldest.bytes();
+  }
+}
+
+void LogMessages::SendUnsent(OpContext& context, PeerIndex peer) {
+  Member& member = members_[peer];
+  const std::optional<MonotonicTime> connected_at = context.peers.UpAt(peer);
+  if (std::exchange(member.connected_at, connected_at) != connected_at) {
+    member.sent = member.confirmed;
+  }
+  const auto number = [](const Kept& kept) { return kept.message.op; };
+  auto unsent = std::ranges::upper_bound(published_, member.sent, {}, number);
+  if (unsent == published_.end()) return;
+  member.sent = number(published_.back());
+  std::string encoded;
+  AppendVarint(&encoded, member.sent);
+  for (; unsent != published_.end(); ++unsent) AppendLogMessage(&encoded, unsent->message);
+  context.Send(peer, wire::Publication{.channel = database_,
+                                       .message = std::move(encoded),
+                                       .kind = wire::Publication::Kind::kLogged});
+}
+
+void LogMessages::Receive(OpContext& context, PeerIndex from, const wire::Publication& notice) {
+  if (notice.kind == wire::Publication::Kind::kLoggedAck) {
+    uint64_t& confirmed = members_[from].confirmed;
+    confirmed = std::max(confirmed, notice.op);
+    return;
+  }
+  auto decoded = Decode(notice.message);
+  if (!decoded) return context.counters.Add(Count::kRefusedMalformed);
+  for (wire::Publication& message : decoded->messages) Deliver(context, std::move(message));
+  context.Send(from, wire::Publication{.op = decoded->last_number,
+                                       .channel = database_,
+                                       .message = {},
+                                       .kind = wire::Publication::Kind::kLoggedAck});
+}
+
+void LogMessages::Deliver(OpContext& context, wire::Publication message) {
+  if (message.op <= delivered_) return;
+  delivered_ = message.op;
+  message.kind = wire::Publication::Kind::kLogged;
+  context.effects.published.push_back(std::move(message));
+}
+
+}  // namespace eddy::node

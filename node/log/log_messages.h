@@ -1,0 +1,86 @@
+// The messages that the entries of a replicated log publish: those of scripts and transactions, and
+// keyspace events. They stay in the log's row (storage/log/log_row.h) until the reachable members
+// have confirmed them, so the next leader repeats the rest. Members skip the numbers that they
+// know. Part of the node, on its thread.
+//
+//   messages = last-number(varint) message*                       empty if there never was one
+//   message  = number(varint) sharded(1 byte) channel(bytes) payload(bytes)           ascending
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "node/operation.h"
+#include "wire/peer_message.h"
+
+namespace eddy::node {
+
+class LogMessages {
+ public:
+  struct Decoded {
+    uint64_t last_number = 0;
+    std::vector<wire::Publication> messages;  // `op` is the number
+  };
+  [[nodiscard]] static Result<Decoded> Decode(std::string_view encoded);
+
+  explicit LogMessages(std::string_view database) : database_(database) {}
+
+  // --- At the leader. `members`: all but this node.
+
+  // Begins a term with the messages of the last row, which wait for the first vote.
+  void BeginTerm(Decoded found);
+  void Add(wire::Publication message, uint64_t entry, WallTime now);
+  // Leaves out the messages of later entries than this one.
+  std::string Encode(uint64_t last_entry) const;
+  // The entries up to this one are decided.
+  void Publish(OpContext& context, uint64_t last_entry, std::span<const PeerIndex> members);
+  // Sends what members lack, and drops what they have confirmed.
+  void Advance(OpContext& context, std::span<const PeerIndex> members);
+  bool empty() const { return undecided_.empty() && published_.empty(); }
+
+  // --- At any member. Takes Kind::kLogged and Kind::kLoggedAck.
+  void Receive(OpContext& context, PeerIndex from, const wire::Publication& notice);
+
+ private:
+  // Every vote carries the messages, so a slow member must not keep them in the row for long. It
+  // still gets them, unless the leader dies first.
+  static constexpr Duration kUnconfirmedFor = std::chrono::seconds(5);
+  static constexpr size_t kUnconfirmedBytesMax = size_t{1} << 20;  // besides the oldest message
+
+  struct Kept {
+    wire::Publication message;
+    uint64_t entry = 0;
+    MonotonicTime published_at = {};
+
+    size_t bytes() const { return message.channel.size() + message.message.size(); }
+  };
+  struct Member {
+    uint64_t confirmed = 0;
+    uint64_t sent = 0;
+    std::optional<MonotonicTime> connected_at;  // of the connection on which that was sent
+  };
+
+  void Deliver(OpContext& context, wire::Publication message);
+  void SendUnsent(OpContext& context, PeerIndex peer);
+
+  const std::string database_;
+  uint64_t delivered_ = 0;  // the last number that this node's subscribers have got
+
+  // Of the term.
+  uint64_t last_number_ = 0;
+  std::deque<Kept> undecided_;
+  std::deque<Kept> published_;
+  size_t published_bytes_ = 0;
+  std::map<PeerIndex, Member> members_;
+};
+
+}  // namespace eddy::node
