@@ -14,7 +14,8 @@ from typing import Any
 NOTES = Path(__file__).resolve().with_suffix(".toml")
 ROWS = Path(__file__).resolve().parents[1] / "model" / "types"
 # The scopes (model/types/reach.h) with which a command may read more than a few chunks.
-COSTLY_SCOPES = {"kWhole": "whole collection", "kRanks": "score order", "kRankOfFirst": "score order"}
+COSTLY_SCOPES = {"kWhole": "whole collection", "kRanks": "score order", "kRankOfFirst": "score order", "kRankOfCentre": "score order",
+                 **dict.fromkeys(("kRemoval", "kPosition", "kPivot"), "up to the last match")}
 
 
 @dataclass(frozen=True)

@@ -203,7 +203,15 @@ std::vector<const Elements::Element*> Draw(const Elements& key, int64_t count, R
   std::vector<const Elements::Element*> drawn;
   if (all.empty()) return drawn;
   if (count < 0) {
-    for (int64_t i = 0; i < -count; ++i) drawn.push_back(all[random->Below(all.size())]);
+    // `all` may be only a sample. An element repeats as often as it would among all of the key's.
+    for (size_t distinct = 0; std::ssize(drawn) < -count;) {
+      size_t at = random->Below(key.size());
+      if (key.has_more() && at >= distinct && distinct < all.size()) {
+        std::swap(all[distinct], all[distinct + random->Below(all.size() - distinct)]);
+        at = distinct++;
+      }
+      drawn.push_back(all[at % all.size()]);
+    }
     return drawn;
   }
   for (size_t i = 0; i < all.size() && std::cmp_less(i, count); ++i) {

@@ -561,7 +561,10 @@ void Elements::Remove(const Element* element) {
 void Elements::ExpireString(WallTime expires_at) {
   Begin(Type::kString);
   const std::vector<Sibling>& siblings = record_.siblings();
-  const bool by_note = WritesNotes() && !IsStringProvisional();
+  // Even where no write is concurrent, a note saves writing a long value again.
+  constexpr size_t kRewrittenBytesMax = 4096;
+  const bool by_note =
+      (WritesNotes() || text().size() > kRewrittenBytesMax) && !IsStringProvisional();
   for (size_t place = 0; place < siblings.size(); ++place) {
     const Sibling& sibling = siblings[place];
     const bool is_replaced = &sibling == string_ ? !by_note : IsString(sibling) && !Derives();

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace eddy::types {
 
@@ -21,6 +22,15 @@ double EncodePlace(const Place& place);
 std::optional<Place> DecodePlace(double score);
 // 11 letters and digits that geohash.org and other programs know. Its latitudes reach the poles.
 std::string GeohashOf(const Place& place);
+
+// The scores from `begin` to before `end`.
+struct GeoCell {
+  double begin = 0;
+  double end = 0;
+};
+// A few cells, ascending and disjoint, with every place that is at most so far east or west, and
+// north or south, of the centre.
+std::vector<GeoCell> CellsAround(const Place& centre, double east_metres, double north_metres);
 
 // As the crow flies, on a sphere.
 double MetresBetween(const Place& a, const Place& b);

@@ -61,6 +61,35 @@ Reach ReachOfScan(Words words) {
   return page;
 }
 
+size_t MagnitudeOf(int64_t number) {
+  return number < 0 ? 0 - static_cast<size_t>(number) : static_cast<size_t>(number);
+}
+
+Reach ReachOfPosition(Words words) {
+  ListSearch search{.value = words[1]};
+  size_t rank = 1;
+  size_t count = 1;
+  for (size_t at = 2; at + 1 < words.size(); at += 2) {
+    const int64_t number = ParseInteger(words[at + 1]).value_or(1);
+    const size_t limit = MagnitudeOf(number == 0 ? INT64_MAX : number);
+    if (WordIs(words[at], "COUNT")) count = limit;
+    if (WordIs(words[at], "MAXLEN")) search.elements = limit;
+    if (!WordIs(words[at], "RANK")) continue;
+    rank = limit;
+    search.from_right = number < 0;
+  }
+  search.matches = rank - 1 + count;
+  return {.search = search};
+}
+
+Reach ReachOfCentre(Words words) {
+  Reach reach{.kind = Reach::Kind::kRanks};
+  for (size_t at = 1; at + 1 < words.size(); ++at) {
+    if (WordIs(words[at], "FROMMEMBER")) reach.names.push_back(words[at + 1]);
+  }
+  return reach;
+}
+
 Reach ReachBy(Scope scope, Words words, size_t size) {
   const Words arguments = words.subspan(1);
   const auto number = [&](size_t at) -> int64_t {
@@ -118,11 +147,16 @@ Reach ReachBy(Scope scope, Words words, size_t size) {
       if (kept.size() == 0) return EndsOf(0, 0);
       return EndsOf(static_cast<size_t>(kept.first), size - static_cast<size_t>(kept.last) - 1);
     }
+    case Scope::kRemoval:
+      if (words.size() < 3 || number(0) == 0) return {};
+      return {.search = ListSearch{words[2], number(0) < 0, MagnitudeOf(number(0))}};
+    case Scope::kPosition:
+      return words.size() < 2 ? Reach() : ReachOfPosition(words);
+    case Scope::kPivot:
+      return words.size() < 3 ? Reach() : Reach{.search = ListSearch{words[2]}};
     case Scope::kDraw: {
-      // A negative count draws with repetition, from all.
-      const int64_t count = arguments.empty() ? 1 : number(0);
-      if (count < 0 || std::cmp_greater_equal(count, size)) return {};
-      return {.kind = Reach::Kind::kSome, .count = static_cast<size_t>(count)};
+      const size_t count = arguments.empty() ? 1 : MagnitudeOf(number(0));
+      return count >= size ? Reach() : Reach{.kind = Reach::Kind::kSome, .count = count};
     }
     case Scope::kScan:
       return ReachOfScan(words);
@@ -130,6 +164,8 @@ Reach ReachBy(Scope scope, Words words, size_t size) {
       return {.kind = Reach::Kind::kEntries};
     case Scope::kRanks:
       return {.kind = Reach::Kind::kRanks};
+    case Scope::kRankOfCentre:
+      return ReachOfCentre(words);
     case Scope::kRankOfFirst:
       return {.kind = Reach::Kind::kRanks, .names = {arguments.empty() ? "" : arguments[0]}};
   }

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,11 +36,23 @@ enum class Scope : uint8_t {
   kReplace,  // an index and its neighbours
   kRange,
   kTrim,
+  kRemoval,   // from one end to the last match of LREM
+  kPosition,  // likewise of LPOS
+  kPivot,     // likewise of LINSERT
   // Sorted sets.
-  kRanks,        // the order of the members
-  kRankOfFirst,  // that order, and the member that the first argument names
+  kRanks,         // the order of the members
+  kRankOfFirst,   // that order, and the member that the first argument names
+  kRankOfCentre,  // that order, and the member after FROMMEMBER
   // Streams.
   kEntries,  // those that the handler asks for
+};
+
+// A command that reads a list from one end, and stops after so many matches or elements.
+struct ListSearch {
+  std::string_view value;
+  bool from_right = false;
+  size_t matches = 1;
+  size_t elements = SIZE_MAX;
 };
 
 struct Reach {
@@ -62,6 +75,7 @@ struct Reach {
   uint64_t cursor = 0;
   // Of a command that says by indexes which elements of a list it means: how many arguments do.
   size_t figures = 0;
+  std::optional<ListSearch> search = {};  // with kAll: an end may suffice
 };
 
 // The command's name first. `size`: of the key. Of a command that is wrong, or unknown, anything.

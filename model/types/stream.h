@@ -81,6 +81,8 @@ class Stream {
   StreamId deleted_max() const { return deleted_max_; }
   uint64_t added() const { return added_; }
   size_t size() const { return entries_.size() + key_.unseen(); }
+  // On average, roughly; never zero.
+  size_t EntryBytes() const { return key_.bytes() / (size() + 1) + 1; }
   // Ascending, until the next change.
   std::span<const Entry> Range(const StreamRange& range) const;
   // Of the first entry of it; zero: there is none.

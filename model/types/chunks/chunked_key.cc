@@ -252,8 +252,9 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
     if (!MoveElements()) return std::nullopt;
   }
   const Contents total = Total();
-  const Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
+  Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
   if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;
+  if (reach.search && !NarrowSearch(&reach)) return std::nullopt;
   if (reach.kind == Reach::Kind::kAll && levels_ > 0 && total.bytes > kWholeBytesMax) {
     return RefusalOf(TooLargeText(total));
   }

@@ -191,6 +191,8 @@ class ChunkedKey {
 
   // The elements that a command reaches for; false: something is lacking.
   bool Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen);
+  // Narrows a search to the end of the list that decides it, if there is one.
+  bool NarrowSearch(Reach* reach);
   bool GatherAll(std::vector<Seen>* seen);
   bool GatherName(std::string_view name, std::vector<Seen>* seen);
   bool GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen);

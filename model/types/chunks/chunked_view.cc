@@ -152,6 +152,34 @@ bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) 
   return true;
 }
 
+bool ChunkedKey::NarrowSearch(Reach* reach) {
+  constexpr size_t kFirstSearched = 16;
+  // Each step may wait for a read, and makes a script run again.
+  constexpr size_t kSearchGrowth = 8;
+  // LINSERT needs the elements that share its pivot's position, and the next one.
+  constexpr size_t kPivotNeighbours = 16;
+  const ListSearch search = *reach->search;
+  const auto end_of = [&](size_t count) {
+    return Reach{.kind = Reach::Kind::kEnds,
+                 .left = search.from_right ? 0 : count,
+                 .right = search.from_right ? count : 0};
+  };
+  const Contents total = Total();
+  const size_t size = total.counts[Type::kList];
+  if (size == 0) *reach = end_of(0);
+  for (size_t count = kFirstSearched;
+       count < size && count * (total.bytes / size) <= kWholeBytesMax; count *= kSearchGrowth) {
+    std::vector<Seen> seen;
+    if (!Gather(end_of(count), 0, &seen)) return false;
+    const auto matches = std::ranges::count_if(
+        seen, [&](const Seen& one) { return one.sibling->value == search.value; });
+    if (count < search.elements && static_cast<size_t>(matches) < search.matches) continue;
+    *reach = end_of(count + kPivotNeighbours);
+    break;
+  }
+  return true;
+}
+
 bool ChunkedKey::GatherStretch(size_t first, size_t count, std::vector<Seen>* seen) {
   // Those of the key's own record may all lie before the stretch, or all behind it.
   const size_t from = first - std::min(first, root().contents.counts[Type::kList]);

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "model/types/commands/geo.h"
+#include "model/types/scores.h"
 
 namespace eddy::types {
 
@@ -42,7 +43,7 @@ struct GeoQuery {
 };
 
 struct FoundPlace {
-  const Elements::Element* element = nullptr;
+  Ranked member;
   Place place;
   double metres = 0;
 };
@@ -188,30 +189,29 @@ std::optional<double> DistanceWithin(const GeoQuery& query, const Place& place) 
   return metres;
 }
 
-std::vector<FoundPlace> FindPlaces(const Elements& key, const GeoQuery& query) {
+std::vector<FoundPlace> FindPlaces(const Call& call, const GeoQuery& query) {
+  const Ranking ranking(&call.key, call.ordered);
+  const double east = query.metres * (query.box ? query.box->first / 2 : *query.radius);
+  const double north = query.metres * (query.box ? query.box->second / 2 : *query.radius);
   std::vector<FoundPlace> found;
-  for (const Elements::Element* element : key.All()) {
-    const auto place = DecodePlace(element->score);
-    if (!place) continue;
-    if (const auto metres = DistanceWithin(query, *place))
-      found.push_back({element, *place, *metres});
+  for (const GeoCell& cell : CellsAround(query.centre, east, north)) {
+    const Range ranks = ranking.Between(ScoreBound{cell.begin}, ScoreBound{cell.end, true});
+    for (int64_t rank = ranks.first; rank <= ranks.last; ++rank) {
+      if (query.any && std::ssize(found) == query.count) break;
+      const Ranked member = ranking.At(rank);
+      const auto place = DecodePlace(member.score);
+      const auto metres = place ? DistanceWithin(query, *place) : std::nullopt;
+      if (metres) found.push_back({member, *place, *metres});
+    }
   }
-  // As Redis finds those of one cell.
-  std::ranges::sort(found, {}, [](const FoundPlace& each) {
-    return std::pair(each.element->score, each.element->name);
-  });
   const auto count = static_cast<size_t>(query.count);
-  const auto cut = [&] {
-    if (count != 0 && count < found.size()) found.resize(count);
-  };
-  if (query.any) cut();
   // The nearest are those that count.
   if (query.sorts || (count != 0 && !query.any)) {
     std::ranges::stable_sort(found, {}, [&](const FoundPlace& each) {
       return query.descends ? -each.metres : each.metres;
     });
   }
-  cut();
+  if (count != 0 && count < found.size()) found.resize(count);
   return found;
 }
 
@@ -220,9 +220,9 @@ void ShowFound(const Call& call, const GeoQuery& query, const std::vector<FoundP
   call.reply.Array(found.size());
   for (const FoundPlace& each : found) {
     if (more > 0) call.reply.Array(1 + more);
-    call.reply.Bulk(each.element->name);
+    call.reply.Bulk(each.member.name);
     if (query.with_distance) ShowDistance(call, each.metres / query.metres);
-    if (query.with_hash) call.reply.Integer(static_cast<int64_t>(each.element->score));
+    if (query.with_hash) call.reply.Integer(static_cast<int64_t>(each.member.score));
     if (query.with_place) ShowPlace(call, each.place);
   }
 }
@@ -230,12 +230,12 @@ void ShowFound(const Call& call, const GeoQuery& query, const std::vector<FoundP
 void SearchPlaces(const Call& call, size_t options_at, GeoQuery* query) {
   if (!ReadGeoOptions(call, options_at, query) || !IsWholeQuery(call, *query)) return;
   std::vector<FoundPlace> found;
-  if (call.key.type() != Type::kNone) found = FindPlaces(call.key, *query);
+  if (call.key.type() != Type::kNone) found = FindPlaces(call, *query);
   if (!query->stores) return ShowFound(call, *query, found);
   call.reply.Array(2 * found.size());
   for (const FoundPlace& each : found) {
-    call.reply.Bulk(each.element->name);
-    call.reply.Double(query->stores_distances ? each.metres / query->metres : each.element->score);
+    call.reply.Bulk(each.member.name);
+    call.reply.Double(query->stores_distances ? each.metres / query->metres : each.member.score);
   }
 }
 
@@ -272,16 +272,17 @@ void RunGeoSearchStore(const Call& call) {
 std::span<const Command> GeoSearchCommands() {
   using enum Command::Flag;
   static constexpr auto kCommands = std::to_array<Command>({
-      Step("GEORADIUS", 5, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoRadius),
-      Step("GEORADIUSBYMEMBER", 4, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent,
+      Step("GEORADIUS", 5, kReadOnly, Scope::kRanks, kNoGrowth, kNoEvent, RunGeoRadius),
+      Step("GEORADIUSBYMEMBER", 4, kReadOnly, Scope::kRankOfFirst, kNoGrowth, kNoEvent,
            RunGeoRadiusByMember),
-      {"GEORADIUSBYMEMBER_RO", -5, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent,
+      {"GEORADIUSBYMEMBER_RO", -5, kReadOnly, kOneKey, Scope::kRankOfFirst, kNoGrowth, kNoEvent,
        RunGeoRadiusByMemberRo, "geo", "3.2.10", "Returns the members within a radius of a member."},
-      {"GEORADIUS_RO", -6, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoRadiusRo,
+      {"GEORADIUS_RO", -6, kReadOnly, kOneKey, Scope::kRanks, kNoGrowth, kNoEvent, RunGeoRadiusRo,
        "geo", "3.2.10", "Returns the members within a radius of a point."},
-      {"GEOSEARCH", -7, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoSearch, "geo",
-       "6.2.0", "Returns the members within a circle or a box."},
-      Step("GEOSEARCHSTORE", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunGeoSearchStore),
+      {"GEOSEARCH", -7, kReadOnly, kOneKey, Scope::kRankOfCentre, kNoGrowth, kNoEvent, RunGeoSearch,
+       "geo", "6.2.0", "Returns the members within a circle or a box."},
+      Step("GEOSEARCHSTORE", 1, kReadOnly, Scope::kRankOfCentre, kNoGrowth, kNoEvent,
+           RunGeoSearchStore),
   });
   return kCommands;
 }

@@ -220,7 +220,8 @@ void RunLPos(const Call& call) {
   for (int64_t i = 0; i < looked_at; ++i) {
     const int64_t at = rank < 0 ? size - 1 - i : i;
     if (all[static_cast<size_t>(at)]->value != call.words[1] || to_skip-- > 0) continue;
-    found.push_back(at);
+    // The elements that it does not see are at the other end.
+    found.push_back(rank < 0 ? at + static_cast<int64_t>(call.key.unseen()) : at);
     if (!count || std::cmp_equal(found.size(), *count)) break;
   }
   if (!count) return found.empty() ? call.reply.Null() : call.reply.Integer(found.front());
@@ -259,7 +260,7 @@ std::span<const Command> ListCommands() {
   static constexpr auto kCommands = std::to_array<Command>({
       {"LINDEX", 3, kReadOnly | kSharesView, kOneKey, Scope::kIndex, kNoGrowth, kNoEvent, RunLIndex,
        "list", "1.0.0", "Returns the element at an index."},
-      {"LINSERT", 5, kStore, kOneKey, Scope::kWhole, kAddsElements,
+      {"LINSERT", 5, kStore, kOneKey, Scope::kPivot, kAddsElements,
        Event('l', "linsert", kUnlessZero), RunLInsert, "list", "2.2.0",
        "Inserts an element before or after another."},
       {"LLEN", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunLLen, "list",
@@ -268,8 +269,8 @@ std::span<const Command> ListCommands() {
       {"LPOP", -2, kWrite | kFast | kShows | kSharesView, kOneKey, Scope::kPopLeft, kNoGrowth,
        Event('l', "lpop", kUnlessEmpty), RunLPop, "list", "1.0.0",
        "Pops elements from the head of a list."},
-      {"LPOS", -3, kReadOnly, kOneKey, Scope::kWhole, kNoGrowth, kNoEvent, RunLPos, "list", "6.0.6",
-       "Returns the index of an element."},
+      {"LPOS", -3, kReadOnly, kOneKey, Scope::kPosition, kNoGrowth, kNoEvent, RunLPos, "list",
+       "6.0.6", "Returns the index of an element."},
       {"LPUSH", -3, kStore | kFast | kSharesView, kOneKey, Scope::kPushLeft, kAddsElements,
        Event('l', "lpush", kAlways), RunLPush, "list", "1.0.0",
        "Pushes elements onto the head of a list."},
@@ -278,7 +279,7 @@ std::span<const Command> ListCommands() {
        "Pushes elements onto the head of a list if the list exists."},
       {"LRANGE", 4, kReadOnly | kSharesView, kOneKey, Scope::kRange, kNoGrowth, kNoEvent, RunLRange,
        "list", "1.0.0", "Returns a range of elements."},
-      {"LREM", 4, kWrite, kOneKey, Scope::kWhole, kNoGrowth, Event('l', "lrem", kUnlessZero),
+      {"LREM", 4, kWrite, kOneKey, Scope::kRemoval, kNoGrowth, Event('l', "lrem", kUnlessZero),
        RunLRem, "list", "1.0.0", "Removes elements that equal a value."},
       {"LSET", 4, kStore | kSharesView, kOneKey, Scope::kReplace, kNoGrowth,
        Event('l', "lset", kAlways), RunLSet, "list", "1.0.0", "Sets the element at an index."},

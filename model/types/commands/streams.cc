@@ -79,7 +79,10 @@ struct StreamTrim {
   StreamRange EntriesOf(const Stream& stream) const {
     // As in Redis: '~' does a bounded piece of work unless it is told otherwise.
     constexpr uint64_t kLimitUsual = 10'000;
-    const size_t count = !about || limit == 0 ? SIZE_MAX : limit.value_or(kLimitUsual);
+    constexpr uint64_t kBytesUsual = uint64_t{8} << 20;
+    // At least two, so that a stream that is too long shrinks with each XADD.
+    const auto usual = std::clamp<uint64_t>(kBytesUsual / stream.EntryBytes(), 2, kLimitUsual);
+    const size_t count = !about || limit == 0 ? SIZE_MAX : limit.value_or(usual);
     if (first) return {.last = Before(*first).value_or(StreamId()), .count = count};
     return {.count = std::min(count, stream.size() - std::min(stream.size(), *entries_max))};
   }

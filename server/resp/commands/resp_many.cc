@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -235,15 +236,63 @@ void Show(Way* way, const Combination& how, const Scores& scores) {
   way->Answer({.result = std::move(reply)});
 }
 
-RespSteps CombineSets(Way way, Keys keys, Combination how) {
+// One of the keys that are combined.
+struct SetOperand {
+  std::string key;
+  double weight = 1;
+  bool is_sorted = false;
+  int64_t size = 0;
+};
+
+// Removes and returns the operands that are so large that it is cheaper to look up the members of
+// the first one in them than to read them. For an intersection, the smallest becomes the first.
+std::vector<SetOperand> TakeLargeOperands(Algebra algebra, std::vector<SetOperand>* operands) {
+  constexpr int64_t kLookUpCost = 8;  // in members that are read
+  if (algebra == Algebra::kIntersection) std::ranges::stable_sort(*operands, {}, &SetOperand::size);
+  const auto is_large = [most = kLookUpCost * operands->front().size](const SetOperand& operand) {
+    return operand.size > most;
+  };
+  std::vector<SetOperand> large;
+  std::ranges::copy_if(*operands, std::back_inserter(large), is_large);
+  std::erase_if(*operands, is_large);
+  return large;
+}
+
+// The command that looks up some members from `*next` on, which it advances.
+std::vector<std::string_view> LookUpWords(const SetOperand& operand, const Scores& all,
+                                          Scores::const_iterator* next) {
+  constexpr size_t kLookUpBytesMax = size_t{64} << 10;
+  std::vector<std::string_view> words;
+  words.emplace_back(operand.is_sorted ? "ZMSCORE" : "SMISMEMBER");
+  for (size_t bytes = 0; *next != all.end() && bytes < kLookUpBytesMax; ++*next) {
+    bytes += words.emplace_back((*next)->first).size();
+  }
+  return words;
+}
+
+void AddLookedUp(std::span<const std::string_view> words, std::string_view reply, double weight,
+                 Scores* found) {
+  types::ReplyReader reader(reply);
+  reader.Next();
+  for (const std::string_view member : words.subspan(1)) {
+    const types::ReplyValue value = reader.Next().value_or(types::ReplyValue());
+    const bool has_score = value.kind == types::ReplyKind::kDouble;
+    const double score = has_score ? weight * value.real : weight;
+    if (has_score || value.number == 1) found->emplace(member, std::isnan(score) ? 0 : score);
+  }
+}
+
+RespSteps CombineSets(Way way, std::vector<SetOperand> operands, Combination how) {
+  const std::vector<SetOperand> large = TakeLargeOperands(how.algebra, &operands);
+  Keys keys;
+  for (const SetOperand& operand : operands) keys.push_back(operand.key);
   Scores all;
   size_t bytes = 0;
   for (RespReads reads = way.ReadWhole(keys); !reads.done();) {
     const size_t index = reads.taken();
     const wire::ClientReply found = co_await reads.Next();
     if (way.Failed(found)) co_return;
-    const double weight = how.weights.empty() ? 1 : how.weights[index];
-    const auto scores = ScoresOf(WholeKeyIn(found), how.scored, weight);
+    const auto scores = ScoresOf(WholeKeyIn(found), how.scored, operands[index].weight);
     if (!scores) {
       way.Error(types::kWrongType);
       co_return;
@@ -257,6 +306,17 @@ RespSteps CombineSets(Way way, Keys keys, Combination how) {
       way.Error("ERR nothing done: the union would have more than 64 MiB; combine fewer keys");
       co_return;
     }
+  }
+  for (const SetOperand& operand : large) {
+    Scores found;
+    for (auto next = all.cbegin(); next != all.cend();) {
+      const std::vector<std::string_view> words = LookUpWords(operand, all, &next);
+      wire::ClientRequest look = way.Command(operand.key, words);
+      const auto replies = co_await way.Ask(std::move(look));
+      if (way.Failed(replies)) co_return;
+      AddLookedUp(words, replies[0].result, operand.weight, &found);
+    }
+    Narrow(how, found, &all);
   }
   const auto size = static_cast<int64_t>(all.size());
   if (how.counts) {
@@ -277,9 +337,32 @@ RespSteps CombineSets(Way way, Keys keys, Combination how) {
   if (!way.Failed(loaded)) way.Integer(size);
 }
 
+RespSteps MeasureAndCombine(Way way, Keys keys, Combination how) {
+  std::vector<SetOperand> operands;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    operands.push_back({.key = keys[i], .weight = how.weights.empty() ? 1 : how.weights[i]});
+  }
+  // A key of the wrong type keeps the size 0, so it is read, which reports the error.
+  const size_t measured = how.algebra == Algebra::kUnion || keys.size() == 1 ? 0 : keys.size();
+  const auto request_at = [&](size_t index) {
+    const std::string_view name = index < measured ? "SCARD" : "ZCARD";
+    return way.Command(keys[index % measured], {name});
+  };
+  for (RespReads reads(&way.front(), how.scored ? 2 * measured : measured, request_at);
+       !reads.done();) {
+    const size_t index = reads.taken();
+    const wire::ClientReply reply = co_await reads.Next();
+    if (reply.error && way.Failed(reply)) co_return;
+    if (NumberIn(reply) <= 0) continue;
+    operands[index % measured].size = NumberIn(reply);
+    operands[index % measured].is_sorted = index >= measured;
+  }
+  CombineSets(std::move(way), std::move(operands), std::move(how));
+}
+
 void RunCombination(const RespCall& call, Keys keys, Combination how) {
-  if (how.store_at) return RunAtomically(call, CombineSets, std::move(keys), std::move(how));
-  RunAtomicallyByLog(call, CombineSets, std::move(keys), std::move(how));
+  if (how.store_at) return RunAtomically(call, MeasureAndCombine, std::move(keys), std::move(how));
+  RunAtomicallyByLog(call, MeasureAndCombine, std::move(keys), std::move(how));
 }
 
 Algebra AlgebraOf(std::string_view command) {

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <set>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -17,6 +19,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "model/types/run.h"
 #include "model/types/scores.h"
 #include "storage/record_codec.h"
 
@@ -971,6 +974,145 @@ TEST(ChunkedKey, CountsChunksOfAnotherRegionThatArrivedBeforeItsOwnFirstChunk) {
   us.Run({"SADD", "last"});
   EXPECT_EQ(IntegerIn(us.Run({"SCARD"})), 27);
   EXPECT_EQ(us.counts + us.full_scans, counts);
+}
+
+// --- The cost of each command
+
+// A small request for each command on a collection, whose elements are the numbers from 1 on.
+constexpr std::string_view kCostSamples =
+    ";HDEL 200;HEXISTS 201;HGET 201;HGETALL;HINCRBY 201 1;HINCRBYFLOAT 202 1;HKEYS;HLEN;"
+    "HMGET 201 202;HMSET a 1;HRANDFIELD -3;HSCAN 0;HSET b 1;HSETNX c 1;HSTRLEN 201;HVALS;"
+    "HEXPIRE 9000000 FIELDS 1 203;HEXPIREAT 9000000 FIELDS 1 203;HPEXPIRE 9000000 FIELDS 1 203;"
+    "HPEXPIREAT 9000000 FIELDS 1 203;HEXPIRETIME FIELDS 1 203;HPEXPIRETIME FIELDS 1 203;"
+    "HPERSIST FIELDS 1 203;HPTTL FIELDS 1 203;HTTL FIELDS 1 203;HGETDEL FIELDS 1 204;"
+    "HGETEX EX 9 FIELDS 1 205;HSETEX FIELDS 1 d 1;LINDEX 200;LINSERT AFTER 9 a;LLEN;LPOP;LPOS 9;"
+    "LPUSH a;LPUSHX a;LRANGE 200 205;LREM 1 9;LSET 200 a;LTRIM 1 -2;RPOP;RPUSH a;RPUSHX a;"
+    "SADD a;SCARD;SISMEMBER 200;SMEMBERS;SMISMEMBER 200 201;SPOP;SRANDMEMBER -3;SREM 200;"
+    "SSCAN 0;ZADD 1 a;ZCARD;ZCOUNT 5 200;ZINCRBY 1 200;ZLEXCOUNT - +;ZMSCORE 200;ZPOPMAX;"
+    "ZPOPMIN;ZRANDMEMBER -3;ZRANGE 200 205;ZRANGEBYLEX - + LIMIT 0 3;ZRANGEBYSCORE 200 205;"
+    "ZRANK 200;ZREM 201;ZREMRANGEBYLEX - (0;ZREMRANGEBYRANK 150 151;ZREMRANGEBYSCORE 210 211;"
+    "ZREVRANGE 0 3;ZREVRANGEBYLEX + - LIMIT 0 3;ZREVRANGEBYSCORE 205 200;ZREVRANK 200;ZSCAN 0;"
+    "ZSCORE 200;GEOADD 5 40 shop;GEODIST shop 200;GEOHASH shop;GEOPOS shop;"
+    "GEORADIUS_RO 5 40 1 km;GEORADIUSBYMEMBER_RO shop 1 km;"
+    "GEOSEARCH FROMMEMBER shop BYBOX 1 1 km;XACK s g 1;XACKDEL s g ACKED IDS 1 2;XADD s * f v;"
+    "XAUTOCLAIM s g c 0 0 COUNT 2;XCLAIM s g c 0 9;XDEL s 200;XDELEX s DELREF IDS 1 3;"
+    "XGROUP|CREATE s other 0;XGROUP|CREATECONSUMER s g d;XGROUP|DELCONSUMER s g d;"
+    "XGROUP|DESTROY s other;XGROUP|SETID s g 0;XINFO|CONSUMERS s g;XINFO|GROUPS s;"
+    "XINFO|STREAM s FULL;XLEN s;XPENDING s g;XRANGE s 200 205;XREVRANGE s + - COUNT 3;"
+    "XSETID s 9000000;XTRIM s MINID 5;";
+
+// Empty: there is none.
+Words CostSampleOf(std::string_view name) {
+  std::istringstream samples{std::string(kCostSamples)};
+  for (std::string sample; std::getline(samples, sample, ';');) {
+    if (sample.substr(0, sample.find(' ')) != name) continue;
+    std::istringstream words(sample);
+    return Words(std::istream_iterator<std::string>(words), std::istream_iterator<std::string>());
+  }
+  return {};
+}
+
+// `group`: of the commands that the collection is for.
+ChunkedReplica CollectionOfNumbers(std::string_view group, int size, const ChunkLimits& limits) {
+  ChunkedReplica replica(1, limits);
+  const std::map<std::string_view, std::string> adds = {
+      {"hash", "HSET"}, {"list", "RPUSH"}, {"set", "SADD"}, {"sorted-set", "ZADD"}};
+  std::vector<Words> turn;
+  for (int i = 1; i <= size; ++i) {
+    const std::string number = std::to_string(i);
+    if (group == "stream") {
+      turn.push_back({"XADD", "s", number, "f", "v"});
+      continue;
+    }
+    if (i % 100 == 1) turn.push_back({adds.at(group)});
+    turn.back().push_back(number);
+    if (group == "hash" || group == "sorted-set") turn.back().push_back(number);
+  }
+  if (group == "stream") {
+    turn.push_back({"XGROUP|CREATE", "s", "g", "0"});
+    turn.push_back({"XREADGROUP", "s", "g", "c", ">", "20", "ACK"});
+  }
+  replica.RunTurn(turn);
+  return replica;
+}
+
+struct CountedWork {
+  size_t records = 0;
+  size_t bytes = 0;
+};
+
+CountedWork CountWork(ChunkedReplica* replica, const Words& words, bool is_sample) {
+  replica->reads = replica->edits = replica->bytes = replica->full_scans = 0;
+  const std::string reply = replica->Run(words, is_sample);
+  EXPECT_FALSE(is_sample && reply.starts_with('!')) << reply;
+  EXPECT_EQ(replica->full_scans, 0U);
+  return {replica->reads + replica->edits, replica->bytes};
+}
+
+// The reference says "whole collection" for the rows with Scope::kWhole.
+TEST(ChunkedKey, OnlyCommandsThatDeclareItCostMoreOnAHundredTimesTheElements) {
+  for (const bool linearizable : {false, true}) {
+    std::map<std::string_view, ChunkedReplica> small;
+    std::map<std::string_view, ChunkedReplica> large;
+    std::map<std::string_view, size_t> all_bytes;
+    for (const std::string_view group : {"hash", "list", "set", "sorted-set", "stream"}) {
+      small.emplace(group, CollectionOfNumbers(group, 300, {.linearizable = linearizable}));
+      large.emplace(group, CollectionOfNumbers(group, 30'000, {.linearizable = linearizable}));
+      all_bytes[group] = CountWork(&large.at(group), {"EDDY.DUMP"}, true).bytes;
+    }
+    for (const Command* command : Commands()) {
+      if ((command->flags & Command::kStep) != 0 || command->group == "eddy") continue;
+      SCOPED_TRACE(std::string(command->name));
+      std::string_view group = command->group == "geo" ? "sorted-set" : command->group;
+      const bool is_sample = small.contains(group);
+      Words words = CostSampleOf(command->name);
+      // Other commands meet a collection too, if only to refuse it. Their changes are taken back.
+      if (!is_sample) {
+        group = "hash";
+        words.assign(command->words_min(), "9000000");
+        words[0] = command->name;
+      }
+      ASSERT_FALSE(words.empty()) << "add the command to kCostSamples";
+      const CountedWork few = CountWork(&small.at(group), words, is_sample);
+      const CountedWork many = CountWork(&large.at(group), words, is_sample);
+      const bool is_whole = command->scope == Scope::kWhole;
+      EXPECT_EQ(many.records > 2 * few.records + 8, is_whole) << few.records << " " << many.records;
+      EXPECT_EQ(many.bytes > all_bytes[group] / 10, is_whole) << many.bytes;
+    }
+  }
+}
+
+TEST(ChunkedKey, SearchesALongListFromEitherEndAsOneRecordWould) {
+  ChunkedReplica chunked = CollectionOfNumbers("list", 300, kFew);
+  ChunkedReplica whole = CollectionOfNumbers("list", 300, {.elements = 0});
+  Random random(1);
+  for (int step = 0; step < 600; ++step) {
+    const auto value = [&] { return std::to_string(random.Below(300)); };
+    const std::string few = std::to_string(static_cast<int>(random.Below(5)) - 2);
+    const std::vector<Words> commands = {{"LINSERT", "AFTER", value(), value()},
+                                         {"LREM", few, value()},
+                                         {"LPOS", value(), "RANK", few},
+                                         {"LPOS", value(), "COUNT", few, "MAXLEN", value()},
+                                         {"LRANGE", "0", "-1"}};
+    const Words& words = commands[random.Below(commands.size())];
+    ASSERT_EQ(chunked.Run(words), whole.Run(words)) << testing::PrintToString(words);
+  }
+}
+
+TEST(ChunkedKey, AnApproximateTrimRemovesABoundedNumberOfBytes) {
+  ChunkedReplica replica(1);
+  replica.RunTurn(std::vector<Words>(120, {"XADD", "s", "*", "f", std::string(100'000, 'v')}));
+  EXPECT_THAT(IntegerIn(replica.Run({"XTRIM", "s", "MAXLEN", "~", "0"})),
+              testing::AllOf(testing::Gt(50), testing::Lt(100)));
+}
+
+TEST(ChunkedKey, AnExpiryLeavesALongStringInPlace) {
+  ChunkedReplica replica(1);
+  replica.Run({"SET", std::string(5000, 'v')});
+  const lattice::Dot dot = replica.rows[""].siblings().front().dot;
+  replica.Run({"EXPIRE", "9"});
+  EXPECT_TRUE(replica.rows[""].siblings().front().dot == dot);
+  EXPECT_EQ(IntegerIn(replica.Run({"TTL"})), 9);
 }
 
 }  // namespace

@@ -95,5 +95,21 @@ TEST_F(RespRecentCommandsTest, StreamDeletionsRegardGroups) {
   EXPECT_EQ(Ask("XLEN s"), ":1");
 }
 
+TEST_F(RespRecentCommandsTest, IntersectionsAndDifferencesReadOnlyTheSmallSet) {
+  Ask("SADD few 7 x");
+  for (int i = 0; i < 40; ++i) {
+    Ask("SADD many " + std::to_string(i));
+    Ask("ZADD ranked 3 " + std::to_string(i));
+  }
+  EXPECT_EQ(Ask("SINTER many few"), "*1 $1 7");
+  EXPECT_EQ(Ask("SDIFF few many"), "*1 $1 x");
+  EXPECT_EQ(Ask("ZINTER 3 ranked many few WEIGHTS 100 20 1 WITHSCORES"), "*2 $1 7 $3 321");
+  for (const wire::ClientRequest& request : front_.requests()) {
+    const auto* const get = std::get_if<wire::GetAction>(&request.action);
+    EXPECT_TRUE(get == nullptr || !get->words.contains("EDDY.DUMP") || request.key == "few");
+  }
+  EXPECT_TRUE(Ask("SINTER few ranked").starts_with("-WRONGTYPE"));
+}
+
 }  // namespace
 }  // namespace eddy::server
