@@ -54,6 +54,7 @@ eddy_library(eddy_changes
   LINKS eddy_base eddy_storage eddy_wire eddy_node eddy_insight fmt::fmt nlohmann_json::nlohmann_json)
 
 # Likewise.
+eddy_library(eddy_route_policy SOURCES net/route_policy.cc LINKS eddy_base)
 eddy_library(eddy_admission
   SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
           memory/write_cost.cc
@@ -90,14 +91,14 @@ eddy_library(eddy_server
           net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
-          net/peer_tunnels.cc net/route_policy.cc net/tunnel_notice.cc net/tunnel_relay.cc
+          net/peer_tunnels.cc net/tunnel_notice.cc net/tunnel_relay.cc
           net/client_memory.cc
           net/announcement.cc
           auth/first_user.cc
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
           memory/memory_governor.cc
-  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
+  LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 

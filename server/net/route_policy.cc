@@ -6,10 +6,23 @@
 namespace eddy::server {
 
 void RoutePolicy::SetRoute(Route route) {
+  if (route_ == Route::kDirect) ++breaks_;
+  if (route == Route::kTunnel) {
+    // From now on, the probes judge the direct link.
+    slow_ = false;
+    breaks_ = 0;
+  }
   // A silent connection that is given up continues its outage.
   if (route != Route::kNone) NoteHeard();
   route_ = route;
   probes_ = {};
+  heard_ = false;
+  connected_at_.reset();
+}
+
+void RoutePolicy::NotePingAnswered(Duration round_trip) {
+  slow_ = route_ == Route::kDirect && round_trip > kRoundTripMax;
+  NoteHeard();
 }
 
 bool RoutePolicy::IsReached(MonotonicTime now) const {
@@ -34,7 +47,8 @@ void RoutePolicy::NoteProbeAnswered(MonotonicTime now) {
 
 RoutePolicy::Steps RoutePolicy::Tick(MonotonicTime now) {
   Steps steps;
-  if (route_ == Route::kNone || unanswered_) TickOutage(now, &steps);
+  if (route_ == Route::kNone || unanswered_ || IsPoor()) TickOutage(now, &steps);
+  if (route_ == Route::kDirect) TickQuality(now, &steps);
   if (route_ == Route::kTunnel) TickProbes(now, &steps);
   return steps;
 }
@@ -46,6 +60,16 @@ void RoutePolicy::TickOutage(MonotonicTime now, Steps* steps) {
   steps->ping = route_ != Route::kNone;
   // Many messages need no answer, so silence means nothing until a ping has had its time.
   steps->search = !steps->ping || now - outage_->since >= 3 * kAskEvery;
+}
+
+void RoutePolicy::TickQuality(MonotonicTime now, Steps* steps) {
+  if (!connected_at_) connected_at_ = measured_at_ = now;
+  if (now - *connected_at_ >= kStableAfter && std::exchange(breaks_, 0U) > kBreaksMax)
+    outage_.reset();
+  if (!used_ || now - measured_at_ < kMeasureEvery) return;
+  used_ = false;
+  measured_at_ = now;
+  steps->ping = true;
 }
 
 void RoutePolicy::TickProbes(MonotonicTime now, Steps* steps) {

@@ -1,9 +1,9 @@
 // Decides how a node reaches one other member: directly, or through a tunnel that a third member
 // relays (docs/internals/decisions/tunnels.md). Pure: events and time come in, and steps go out.
 //
-// While the connection is missing or silent, the node searches for a relay that gets answers from
-// the peer. It opens a tunnel only after such answers have come for kReachedFor, during which it
-// keeps dialling directly. So a peer that was merely stopped or paused gets no tunnel.
+// While the connection is missing, silent or poor, the node searches for a relay that gets answers
+// from the peer. It opens a tunnel only after such answers have come for kReachedFor, during which
+// it keeps dialling directly. So a peer that was merely stopped or paused gets no tunnel.
 #pragma once
 
 #include <chrono>
@@ -32,17 +32,32 @@ class RoutePolicy {
   static constexpr Duration kSilentFor = std::chrono::milliseconds(2500);
   static constexpr Duration kProbeEvery = std::chrono::seconds(2);
   static constexpr Duration kReturnAfter = std::chrono::seconds(30);
+  static constexpr Duration kMeasureEvery = std::chrono::seconds(1);
+  static constexpr Duration kRoundTripMax = std::chrono::seconds(1);
+  static constexpr Duration kStableAfter = std::chrono::seconds(2);
+  static constexpr uint32_t kBreaksMax = 3;
 
   // The connection was made, replaced or lost.
   void SetRoute(Route route);
-  void NoteSent() { unanswered_ = true; }
+  void NoteSent() { unanswered_ = used_ = true; }
+  // The link may become a hop of a tunnel, so its round trip matters even without messages.
+  void NoteUsed() { used_ = true; }
   void NoteHeard() {
     unanswered_ = false;
-    outage_.reset();
+    heard_ = true;
+    if (!IsPoor()) outage_.reset();
   }
+  void NotePingAnswered(Duration round_trip);
   // `relay` had an answer from the peer. True: open a tunnel through it now.
   [[nodiscard]] bool NoteReached(MonotonicTime now, NodeId relay);
   void NoteProbeAnswered(MonotonicTime now);
+
+  // The direct link is slower than kRoundTripMax, or has broken more than kBreaksMax times since a
+  // connection last lived for kStableAfter.
+  bool IsPoor() const { return slow_ || breaks_ > kBreaksMax; }
+  // Whether a close from the other side may count as the end of the peer's process. It may not if
+  // a relay could have caused it, or if the peer could have cancelled its dial.
+  bool IsCloseByPeer() const { return route_ == Route::kDirect && heard_; }
 
   Steps Tick(MonotonicTime now);
   // The relay that reaches the peer, or else each in turn. `spread` is constant for a pair of
@@ -70,9 +85,16 @@ class RoutePolicy {
   bool IsReached(MonotonicTime now) const;
   void TickOutage(MonotonicTime now, Steps* steps);
   void TickProbes(MonotonicTime now, Steps* steps);
+  void TickQuality(MonotonicTime now, Steps* steps);
 
   Route route_ = Route::kNone;
   bool unanswered_ = false;
+  bool heard_ = false;  // on this connection
+  bool used_ = false;   // since the last measurement
+  bool slow_ = false;
+  uint32_t breaks_ = 0;
+  std::optional<MonotonicTime> connected_at_;
+  MonotonicTime measured_at_;
   std::optional<Outage> outage_;
   Probes probes_;
   uint64_t relays_tried_ = 0;

@@ -27,10 +27,11 @@ eddy_library(eddy_sim
           checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           checkers/wait_checker.cc sim_admission.cc
+          availability.cc availability_plan.cc tunnels.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
           workload.cc ${generated}
-  LINKS eddy_admission eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
+  LINKS eddy_admission eddy_route_policy eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
 
 find_package(CLI11 CONFIG REQUIRED)
 find_package(nlohmann_json REQUIRED)

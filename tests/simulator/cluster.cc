@@ -94,6 +94,19 @@ Cluster::Cluster(const RunOptions& options)
                                                              .black_out = [this] { BlackOut(); }},
                                        random_.Fork());
   }
+  if (plan_.lasting) {
+    const auto send = [this](const Probe& probe) {
+      tables_ ? tables_->Send(probe) : redis_->Send(probe);
+    };
+    availability_.emplace(Availability::Setting{.world = &world_,
+                                                .plan = &plan_,
+                                                .layout = &layout_,
+                                                .nodes = &nodes_,
+                                                .network = network_.get(),
+                                                .bug = bug_,
+                                                .send = send,
+                                                .fail = fail});
+  }
   if (!plan_.redis) return;
   redis_ = std::make_unique<RedisWorkload>(
       RedisWorkload::Setting{.world = &world_, .plan = &plan_, .nodes = &nodes_, .fail = fail},
@@ -139,6 +152,7 @@ Report Cluster::Run() {
   report.faults = faults_->counts();
   if (redis_) report.counters = redis_->Counters();
   if (tables_) report.counters = tables_->Counters();
+  if (availability_) report.counters.merge(availability_->Counters());
   for (const auto& node : nodes_) {
     for (const wire::Counter& counter : node->Counters()) {
       report.counters[counter.name] += counter.value;
@@ -167,6 +181,8 @@ void Cluster::Dispatch(const Event& event) {
     case Event::Kind::kFaultBegins:
     case Event::Kind::kFaultEnds:
       return faults_->OnEvent(event);
+    case Event::Kind::kAvailability:
+      return availability_->Tick();
     case Event::Kind::kPhase:
       return OnPhase();
     default:
@@ -175,6 +191,11 @@ void Cluster::Dispatch(const Event& event) {
 }
 
 // --- Between the parts
+
+void Cluster::PeerDown(NodeIndex at, NodeIndex peer, bool closed) {
+  if (availability_ && closed) availability_->NoteClosed(at, peer);
+  Machines::PeerDown(at, peer, closed);
+}
 
 void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
   world_.trace.Mix(reply);

@@ -118,6 +118,7 @@ void Cluster::OnPhase() {
       }
       world_.trace.Tell(world_.now, "faults stop");
       faults_->Heal();
+      if (availability_) availability_->Heal();
       workload_->Quiesce();
       if (redis_) redis_->Quiesce();
       if (tables_) tables_->Quiesce();

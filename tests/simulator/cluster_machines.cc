@@ -42,6 +42,7 @@ void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
     accepted_on_[vote->version].insert(
         {plan_.MachineOf(from.value), plan_.MachineOf(IndexOf(to).value)});
   }
+  if (availability_) availability_->NoteSent(from, message);
   Machines::Sent(from, to, std::move(message));
 }
 

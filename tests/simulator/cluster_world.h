@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "ring/layout.h"
+#include "tests/simulator/availability.h"
 #include "tests/simulator/checkers/backup_judge.h"
 #include "tests/simulator/checkers/checker.h"
 #include "tests/simulator/checkers/claim_judge.h"
@@ -42,6 +43,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   // Machines.
   void Wrong(std::string what) override { checker_.Fail(std::move(what)); }
+  void PeerDown(NodeIndex at, NodeIndex peer, bool closed) override;
 
   // SimNodeListener, the rest.
   void Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) override;
@@ -196,6 +198,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   std::unique_ptr<RedisWorkload> redis_;  // null: the plan has no Redis clients
   std::unique_ptr<TableClients> tables_;  // likewise
   std::unique_ptr<Faults> faults_;
+  std::optional<Availability> availability_;
 
   Phase phase_ = Phase::kBreaking;
   VirtualTime phase_ends_by_;

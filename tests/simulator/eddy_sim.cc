@@ -47,6 +47,7 @@ struct Options {
   bool linearizable = false;
   bool log = false;
   bool admission = false;
+  bool availability = false;
   bool regions = false;
   bool tables = false;
   std::vector<std::string> scenarios;
@@ -94,6 +95,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.tables = options.tables || IsOfTables(run.bug);
   run.plan.log = options.log || IsOfLogs(run.bug);
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
+  run.plan.availability = options.availability || IsOfAvailability(run.bug);
   run.listener = ListenerOf(options);
   return run;
 }
@@ -173,6 +175,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.linearizable) command += " --linearizable";
   if (run.plan.log) command += " --log";
   if (run.plan.admission) command += " --admission";
+  if (run.plan.availability) command += " --availability";
   if (run.plan.regions) command += " --regions";
   if (run.plan.tables) command += " --tables";
   if (run.bug != PlantedBug::kNone) {
@@ -395,6 +398,10 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_flag("--admission", options->admission,
                 "Like --log, with so little memory that requests wait for admission")
       ->excludes("--regions", "--tables");
+  app->add_flag("--availability", options->availability,
+                "Check that clients are served under lasting faults; takes --log, --linearizable "
+                "or --tables")
+      ->excludes("--regions", "--admission", "--focus", "--without");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
 }

@@ -66,6 +66,7 @@ struct Event {
     // kinds are part of the trace hashes.
     kTableCall,  // arrives at `node`
     kTableStep,
+    kAvailability,
   };
 
   Kind kind;

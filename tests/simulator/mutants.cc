@@ -19,6 +19,7 @@ Mutant RunMutant(PlantedBug bug, uint64_t seed) {
   options.plan.tables = IsOfTables(bug);
   options.plan.log = IsOfLogs(bug);
   options.plan.admission = IsOfAdmission(bug);
+  options.plan.availability = IsOfAvailability(bug);
   options.bug = bug;
   return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
 }

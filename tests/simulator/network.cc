@@ -50,8 +50,29 @@ Duration Network::Draw(const Span& span) {
                                   static_cast<uint64_t>(span.most.count())));
 }
 
-Duration Network::DelayOf(const Direction& direction) {
-  return Draw(plan_.delay) + direction.slowed;
+Duration Network::DelayOf(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay) {
+  const Duration first = Draw(plan_.delay) + DirectionOf(from, relay.value_or(to)).slowed;
+  return relay ? first + DelayOf(*relay, to, std::nullopt) : first;
+}
+
+bool Network::IsCut(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay) {
+  return DirectionOf(from, relay.value_or(to)).cuts > 0 ||
+         (relay && DirectionOf(*relay, to).cuts > 0);
+}
+
+std::optional<NodeIndex> Network::RelayOf(const Packet& packet) {
+  if (std::holds_alternative<std::string>(packet.content)) return std::nullopt;
+  return RelayOf(packet.from, packet.to);
+}
+
+std::optional<Duration> Network::RoundTrip(NodeIndex a, NodeIndex b,
+                                           std::optional<NodeIndex> relay) {
+  if (!Runs(a) || !Runs(b) || !Runs(relay.value_or(a))) return std::nullopt;
+  if (IsCut(a, b, relay) || IsCut(b, a, relay)) return std::nullopt;
+  const auto hop = [this](NodeIndex from, NodeIndex to) {
+    return DirectionOf(from, to).slowed + DirectionOf(to, from).slowed;
+  };
+  return relay ? hop(a, *relay) + hop(*relay, b) : hop(a, b);
 }
 
 void Network::Send(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
@@ -107,7 +128,8 @@ bool Network::PassCodec(Version version, wire::PeerMessage* message) {
 
 void Network::ScheduleArrival(NodeIndex from, NodeIndex to) {
   Direction& direction = DirectionOf(from, to);
-  direction.last_arrival = std::max(direction.last_arrival, world_->now + DelayOf(direction));
+  direction.last_arrival =
+      std::max(direction.last_arrival, world_->now + DelayOf(from, to, RelayOf(from, to)));
   world_->queue.Push(direction.last_arrival, Event{.kind = Event::Kind::kArrival,
                                                    .node = to,
                                                    .peer = from,
@@ -117,7 +139,7 @@ void Network::ScheduleArrival(NodeIndex from, NodeIndex to) {
 void Network::Arrive(NodeIndex from, NodeIndex to, uint64_t connection) {
   if (ConnectionOf(from, to).number != connection || !ConnectionOf(from, to).up) return;
   Direction& direction = DirectionOf(from, to);
-  if (direction.cuts > 0) {
+  if (IsCut(from, to, RelayOf(from, to))) {
     ++direction.owed;
     return;
   }
@@ -134,7 +156,8 @@ void Network::SendPacket(Packet packet, uint32_t lost_per_10000) {
   const NodeIndex to = packet.to;
   const uint32_t lost = lost_per_10000 + storm_lost_;
   const uint32_t repeated = plan_.repeated_per_10000 + storm_repeated_;
-  if (DirectionOf(from, to).cuts > 0 || random_.Chance(lost, 10'000)) {
+  const std::optional<NodeIndex> relay = RelayOf(packet);
+  if (IsCut(from, to, relay) || random_.Chance(lost, 10'000)) {
     ++lost_;
     return;
   }
@@ -149,7 +172,7 @@ void Network::SendPacket(Packet packet, uint32_t lost_per_10000) {
     }
     packets_[number] = copy == copies ? std::move(packet) : packet;
     ++under_way_;
-    Duration delay = DelayOf(DirectionOf(from, to));
+    Duration delay = DelayOf(from, to, relay);
     if (storm_late_ > Duration{} && random_.Chance(1, 8)) delay += Draw({Duration{}, storm_late_});
     world_->Schedule(
         delay, Event{.kind = Event::Kind::kPacket, .node = to, .peer = from, .argument = number});
@@ -160,7 +183,7 @@ void Network::ArrivePacket(uint64_t number) {
   Packet packet = std::move(packets_[number]);
   packets_free_.push_back(number);
   --under_way_;
-  if (!Runs(packet.to) || DirectionOf(packet.from, packet.to).cuts > 0) {
+  if (!Runs(packet.to) || IsCut(packet.from, packet.to, RelayOf(packet))) {
     ++lost_;
     return;
   }
@@ -215,6 +238,17 @@ void Network::Connect(NodeIndex a, NodeIndex b) {
                      Event{.kind = Event::Kind::kConnect, .node = a, .peer = b});
     return;
   }
+  Establish(a, b);
+}
+
+void Network::Reroute(NodeIndex a, NodeIndex b, std::optional<NodeIndex> relay) {
+  Disconnect(a, b);
+  ConnectionOf(a, b).relay = relay;
+  Establish(a, b);
+}
+
+void Network::Establish(NodeIndex a, NodeIndex b) {
+  Connection& connection = ConnectionOf(a, b);
   connection.up = true;
   connection.number = next_connection_++;
   for (const auto& [at, peer] : {std::pair(a, b), std::pair(b, a)}) {
@@ -230,6 +264,7 @@ void Network::Break(NodeIndex a, NodeIndex b, Duration notice_most) {
   Connection& connection = ConnectionOf(a, b);
   if (!connection.up) return;
   connection.up = false;
+  connection.relay.reset();
   // Without order, the end of a connection says nothing about what may still arrive.
   if (plan_.ordered && notice_most == kNoticeClosed) connection.closed = connection.number;
   for (const auto& [at, peer] : {std::pair(a, b), std::pair(b, a)}) {
@@ -327,7 +362,7 @@ void Network::OnEvent(const Event& event) {
     case Event::Kind::kConnect:
       return Connect(at, peer);
     case Event::Kind::kStalled:
-      if (present && DirectionOf(peer, at).cuts > 0) Break(at, peer, kNoticeSilent);
+      if (present && IsCut(peer, at, connection.relay)) Break(at, peer, kNoticeSilent);
       return;
     default:
       CHECK(false);

@@ -13,6 +13,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -78,6 +79,16 @@ class Network {
   void Storm(uint32_t lost_per_10000, uint32_t repeated_per_10000, Duration late);
   void Calm() { Storm(0, 0, Duration{}); }
 
+  // For tests/simulator/tunnels.h. Without a relay, the path is the direct link.
+  bool IsConnected(NodeIndex a, NodeIndex b) { return ConnectionOf(a, b).up; }
+  std::optional<NodeIndex> RelayOf(NodeIndex a, NodeIndex b) { return ConnectionOf(a, b).relay; }
+  // The delay that faults add; nullopt: the path is broken.
+  std::optional<Duration> RoundTrip(NodeIndex a, NodeIndex b, std::optional<NodeIndex> relay);
+  // Replaces the connection. Requires a path that is not broken.
+  void Reroute(NodeIndex a, NodeIndex b, std::optional<NodeIndex> relay);
+  // Both ends notice at once, and neither takes the connection for closed by the other.
+  void Disconnect(NodeIndex a, NodeIndex b) { Break(a, b, Duration{}); }
+
   // kArrival to kStalled.
   void OnEvent(const Event& event);
 
@@ -102,8 +113,9 @@ class Network {
   struct Connection {
     bool up = false;
     bool connecting = false;
-    uint64_t number = 0;  // of the present or last one; what names an older one is stale
-    uint64_t closed = 0;  // the last one that was closed or reset
+    uint64_t number = 0;             // of the present or last one; what names an older one is stale
+    uint64_t closed = 0;             // the last one that was closed or reset
+    std::optional<NodeIndex> relay;  // while it is up, and a tunnel
   };
   struct Packet {
     NodeIndex from;
@@ -121,7 +133,10 @@ class Network {
   }
   bool Runs(NodeIndex node) const { return runs_[node.value]; }
   Duration Draw(const Span& span);
-  Duration DelayOf(const Direction& direction);
+  Duration DelayOf(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay);
+  bool IsCut(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay);
+  // Datagrams use no tunnel.
+  std::optional<NodeIndex> RelayOf(const Packet& packet);
   bool PassCodec(Version version, wire::PeerMessage* message);
   void ScheduleArrival(NodeIndex from, NodeIndex to);
   void SendPacket(Packet packet, uint32_t lost_per_10000);
@@ -132,6 +147,7 @@ class Network {
   }
   void Hand(NodeIndex from, NodeIndex to, wire::PeerMessage&& message);
   void Connect(NodeIndex a, NodeIndex b);
+  void Establish(NodeIndex a, NodeIndex b);
   void Break(NodeIndex a, NodeIndex b, Duration notice_most);
   // What a process hears of its connections: each one's end, before the next one's beginning.
   void TellUp(NodeIndex at, NodeIndex peer, uint64_t connection);

@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/random.h"
+#include "tests/simulator/availability_plan.h"
 #include "tests/simulator/checkers/session_judge.h"
 #include "tests/simulator/tables/table_plan.h"
 
@@ -377,6 +378,7 @@ std::string Plan::NameOf(uint32_t index) const {
 }
 
 Plan DrawPlan(const PlanOptions& options) {
+  if (options.availability) return DrawAvailabilityPlan(options);
   if (options.admission) return DrawPlanWithAdmission(options);
   Random random(options.seed);
   Plan plan;
@@ -540,6 +542,8 @@ std::string DescribePlan(const Plan& plan) {
                         admission->request_bytes, ms(admission->stall.least),
                         ms(admission->stall.most));
   }
+  if (plan.lasting)
+    text += fmt::format("lasting faults {}\n", DescribeLastingFaults(*plan.lasting));
   if (plan.tables) text += DescribeTables(plan);
   if (!plan.focus.empty()) text += fmt::format("one fault at a time: {}\n", plan.focus);
   if (plan.node.operations_max != node::NodeOptions().operations_max) {

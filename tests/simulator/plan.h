@@ -6,8 +6,10 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
@@ -202,6 +204,23 @@ struct AdmissionPlan {
   Span stall;  // the part of each process's life in which it admits no write
 };
 
+enum class Impairment : uint8_t { kNone, kSlow, kFailedDisk, kHangingDisk };
+
+// Faults that begin together and stay (tests/simulator/availability.h).
+struct LastingFaults {
+  Duration begin{};
+  std::set<std::pair<uint8_t, uint8_t>> cuts;  // from one node to another
+  uint8_t node = 0;                            // that is impaired
+  Impairment impairment = Impairment::kNone;
+  bool has_tunnels = true;
+  bool tunnels_close = false;  // once, soon after they have opened
+
+  Impairment ImpairmentOf(uint8_t index) const {
+    return index == node ? impairment : Impairment::kNone;
+  }
+  bool HasBadDisk(uint8_t index) const { return ImpairmentOf(index) >= Impairment::kFailedDisk; }
+};
+
 struct Plan {
   uint64_t seed = 0;
   uint32_t nodes = 3;
@@ -252,6 +271,7 @@ struct Plan {
   std::optional<RegionPlan> regions;
   std::optional<TablePlan> tables;
   std::optional<AdmissionPlan> admission;
+  std::optional<LastingFaults> lasting;
   std::string focus;  // empty: the run is not focused
   // Whether nodes stop in order or leave, and nothing else happens.
   bool HandsOver() const {
@@ -296,6 +316,7 @@ struct PlanOptions {
   bool tables = false;
   bool restarts_behind_cut = false;  // as in RegionPlan
   bool admission = false;            // implies `log` and a focus
+  bool availability = false;         // tests/simulator/availability_plan.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;

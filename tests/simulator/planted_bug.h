@@ -186,6 +186,8 @@ enum class PlantedBug : uint8_t {
   kTransactionTorn,          // a transaction leaves out its second write
   kTableIdReused,            // a new table gets the id of a deleted one
   kDroppedRowsKept,          // the rows of a deleted table stay
+  // Of lasting faults (tests/simulator/availability.h).
+  kTunnelReportsClosed,  // the end of a tunnel counts as the end of the peer's process
   // Of replicated logs (tests/simulator/log_bugs.h).
   kLogAppliedUndecided,  // a replica applies an entry as soon as it votes for it
   kLogAppliedAtLeader,   // the other replicas acknowledge an entry's records without storing them
@@ -378,6 +380,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "transaction-torn",
                         "table-id-reused",
                         "dropped-rows-kept",
+                        "tunnel-reports-closed",
                         "log-applied-undecided",
                         "log-applied-at-leader",
                         "log-unsynced",
@@ -396,6 +399,9 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
 
 constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kFollowerOvertakes; }
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }
+constexpr bool IsOfAvailability(PlantedBug bug) {
+  return bug >= PlantedBug::kTunnelReportsClosed && bug < PlantedBug::kLogAppliedUndecided;
+}
 constexpr bool IsOfTables(PlantedBug bug) {
   return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);
 }

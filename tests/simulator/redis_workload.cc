@@ -46,6 +46,14 @@ void RedisWorkload::Begin() {
   ScheduleStep();
 }
 
+void RedisWorkload::Send(const Probe& probe) {
+  const RedisCommand write = {"SET", fmt::format("probe{}", probe.key), "value"};
+  clients_.Ask(probe.node, plan().redis->database, {write},
+               [probe](const RedisClients::Replies& replies) {
+                 probe.done(replies[0].done() ? std::string() : replies[0].value.text);
+               });
+}
+
 void RedisWorkload::ScheduleStep() {
   const auto most = static_cast<uint64_t>(2 * plan().redis->burst_every.count());
   setting_.world->Schedule(Duration(random_.Below(most)),

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tests/simulator/checkers/redis_judge.h"
+#include "tests/simulator/probe.h"
 
 namespace eddy::sim {
 
@@ -35,6 +36,7 @@ class RedisWorkload final : RedisContext {
   bool idle() const { return clients_.idle(); }
   // Call repeatedly once the replicas are equal. True: all final checks have been made.
   bool Finish();
+  void Send(const Probe& probe);
 
   // kRedisStep, kRedisReplied.
   void OnEvent(const Event& event);

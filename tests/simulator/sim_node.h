@@ -125,6 +125,8 @@ class SimNode {
   gossip::Address address() const { return {member_.doors.host, member_.doors.peer}; }
   uint64_t births() const { return births_; }
   void SlowDisk(bool slow) { disk_slow_ = slow; }
+  void FailSyncs(bool fail) { syncs_fail_ = fail; }
+  void HangSyncs(bool hang) { syncs_hang_ = hang; }
   void FailTableRequests(bool fail) { table_requests_fail_ = fail; }  // as TableFaults does
   void FillDisk(bool full);
   // As eddyd does while its disk is full.
@@ -333,6 +335,8 @@ class SimNode {
   Clock clock_;
   std::chrono::milliseconds skew_{};  // of its wall clock besides
   bool disk_slow_ = false;
+  bool syncs_fail_ = false;
+  bool syncs_hang_ = false;
   bool disk_full_ = false;
   bool table_requests_fail_ = false;
   VirtualTime paused_until_;

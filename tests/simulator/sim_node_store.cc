@@ -15,6 +15,9 @@ namespace eddy::sim {
 
 namespace {
 
+// How often a disk that stays broken is tried again.
+constexpr Duration kBrokenDiskPeriod = std::chrono::milliseconds(100);
+
 void ReportRaised(SimNodeListener* listener, std::string_view key, std::string_view record,
                   Timestamp raised_to) {
   const Result<lattice::Record> outline = storage::DecodeOutline(record);
@@ -206,10 +209,12 @@ void SimNode::StoreCommit() {
 void SimNode::BeginSync() {
   syncing_ = std::exchange(sync_wanted_, std::nullopt);
   syncing_batches_ = engine_.unsynced_batches();
-  ScheduleMine(DrawDisk(disk_.sync), Event::Kind::kSyncDone);
+  ScheduleMine(syncs_fail_ ? kBrokenDiskPeriod : DrawDisk(disk_.sync), Event::Kind::kSyncDone);
 }
 
 void SimNode::SyncDone() {
+  if (syncs_hang_) return ScheduleMine(kBrokenDiskPeriod, Event::Kind::kSyncDone);
+  if (syncs_fail_) FailNextCall(storage::MemoryEngine::Call::kSync);
   const Status status = engine_.SyncFirst(syncing_batches_);
   const uint64_t commit = *std::exchange(syncing_, std::nullopt);
   if (setting_.bug != PlantedBug::kAckBeforeSync) turns_->Synced(commit, status, &results_);

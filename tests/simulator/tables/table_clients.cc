@@ -60,6 +60,20 @@ server::Task<Result<std::string>> ForeignItemIn(server::TableService* service,
   co_return std::string();
 }
 
+server::Task<bool> WriteProbe(server::TableService* service, size_t key,
+                              std::shared_ptr<std::string> error) {
+  const server::TableRef table = service->catalogue().Find(kProbeTable);
+  if (table == nullptr) {
+    *error = "that it does not know the table";
+    co_return false;
+  }
+  const ItemOperation put{.kind = ItemOperation::Kind::kPut, .number = 1};
+  const auto sent = service->writer().Write({table, WriteOf(key * kItemsPerPartitionKey, put)}, {});
+  const Result<tables::ItemResult> written = co_await sent;
+  *error = written ? std::string() : written.error().text;
+  co_return true;
+}
+
 }  // namespace
 
 TableClients::TableClients(Setting setting, Random random)
@@ -82,6 +96,16 @@ bool TableClients::idle() const { return run_->done(); }
 bool TableClients::Finish() {
   if (!conclusion_) conclusion_.emplace(Conclude());
   return conclusion_->done();
+}
+
+void TableClients::Send(const Probe& probe) {
+  const auto error = std::make_shared<std::string>("nothing");
+  const auto run = [=](server::TableService* service) {
+    return WriteProbe(service, probe.key, error);
+  };
+  const auto ended = [=] { probe.done(*error); };
+  (*setting_.nodes)[probe.node.value]->CallTables(
+      [&](SimTables* tables) { tables->Begin({run, ended}); });
 }
 
 void TableClients::Note(size_t item, ItemOperation operation) {
@@ -148,6 +172,7 @@ server::Future<Status> TableClients::Change(std::string_view table, server::Cata
 server::Task<bool> TableClients::CreateTables() {
   std::vector<std::pair<std::string_view, std::string>> wanted;
   wanted.emplace_back(kItemsTable, plan_.parent);
+  if (setting_.plan->lasting) wanted.emplace_back(kProbeTable, plan_.parent);
   if (plan_.log) wanted.emplace_back(kLogTable, plan_.parent);
   if (plan_.global_parent) wanted.emplace_back(kGlobalTable, *plan_.global_parent);
   for (size_t made = 0; made < wanted.size();) {

@@ -27,6 +27,7 @@
 
 #include "base/random.h"
 #include "tests/simulator/plan.h"
+#include "tests/simulator/probe.h"
 #include "tests/simulator/tables/item_history.h"
 #include "tests/simulator/tables/table_calls.h"
 #include "tests/simulator/tables/table_items.h"
@@ -53,6 +54,8 @@ class TableClients {
   bool idle() const;
   // For a healed cluster: begins the last checks, and says whether they have ended.
   bool Finish();
+  // Requires a plan with lasting faults.
+  void Send(const Probe& probe);
   // For the very end: none has returned since Finish.
   void CheckDroppedRows() const;
   std::map<std::string, uint64_t> Counters() const { return counters_; }

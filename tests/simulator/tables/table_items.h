@@ -21,6 +21,8 @@ inline constexpr std::string_view kGlobalTable = "global";
 inline constexpr std::string_view kLogTable = "log";
 // It is created and deleted again and again.
 inline constexpr std::string_view kScratchTable = "scratch";
+// For tests/simulator/probe.h.
+inline constexpr std::string_view kProbeTable = "probes";
 
 // Items are numbered in the order of their keys. Those of the last partition key are accounts,
 // which only transfers write.

@@ -39,10 +39,14 @@ TEST_P(PlantedBugs, AreFound) {
   without_bug.plan.tables = IsOfTables(GetParam());
   without_bug.plan.log = IsOfLogs(GetParam());
   without_bug.plan.admission = IsOfAdmission(GetParam());
+  without_bug.plan.availability = IsOfAvailability(GetParam());
   // Many bugs are found by the same few seeds.
-  static std::set<std::tuple<uint64_t, bool, bool, bool, bool>> checked;
+  static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool>> checked;
   const auto& plan = without_bug.plan;
-  if (checked.emplace(plan.seed, plan.regions, plan.tables, plan.log, plan.admission).second) {
+  if (checked
+          .emplace(plan.seed, plan.regions, plan.tables, plan.log, plan.admission,
+                   plan.availability)
+          .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   }
   RecordProperty("seeds_needed", std::to_string(mutant.seeds));

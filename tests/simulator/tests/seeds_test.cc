@@ -147,6 +147,25 @@ TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   }
 }
 
+TEST(ChosenSeeds, StayAvailableUnderLastingFaults) {
+  for (const std::string_view mode : {"", "--linearizable", "--log", "--tables"}) {
+    std::map<std::string, uint64_t> counters;
+    for (const uint64_t seed : Sweep(1, 150)) {
+      RunOptions options;
+      options.plan.seed = seed;
+      options.plan.availability = true;
+      options.plan.linearizable = mode == "--linearizable";
+      options.plan.log = mode == "--log";
+      options.plan.tables = mode == "--tables";
+      const Report report = RunWorld(options);
+      ASSERT_EQ(report.violation, "") << "eddy-sim --availability --seed " << seed << " " << mode;
+      for (const auto& [name, value] : report.counters) counters[name] += value;
+    }
+    EXPECT_GT(counters["probes_checked"], Share(2'000)) << mode;
+    EXPECT_GT(counters["tunnels_opened"], Share(30)) << mode;
+  }
+}
+
 TEST(LogSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (const uint64_t run : Sweep(1, 80)) {
