@@ -53,8 +53,19 @@ bool FaultTable::Cuts(std::string_view host, uint16_t port) const {
 
 bool FaultTable::CutsTunnels(std::string_view host, uint16_t port) const {
   return std::ranges::any_of(rules_, [&](const Rule& rule) {
-    return rule.drop && !rule.tunnel && rule.port == port && rule.host == host;
+    return !rule.tunnel && rule.port == port && rule.host == host;
   });
+}
+
+Duration FaultTable::RoundTrip(std::string_view host, uint16_t port) const {
+  Duration out{};
+  Duration in{};
+  for (const Rule& rule : rules_) {
+    if (rule.port != port || rule.host != host) continue;
+    if (rule.out) out = std::max(out, rule.delay);
+    if (rule.in) in = std::max(in, rule.delay);
+  }
+  return out + in;
 }
 
 }  // namespace eddy::server

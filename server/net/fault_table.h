@@ -30,7 +30,7 @@ class FaultTable {
     bool drop = false;            // nothing passes
     uint32_t lose_per_mille = 0;  // so many are lost; what was sent before and after passes
     Duration delay{};             // what passes comes so much later
-    bool tunnel = true;           // false: `drop` also rules out a tunnel to that peer
+    bool tunnel = true;           // false: there is no tunnel to that peer
   };
   struct Verdict {
     bool drop = false;
@@ -71,6 +71,8 @@ class FaultTable {
   // Whether no connection with that address can be made: nothing passes one of the two ways.
   bool Cuts(std::string_view host, uint16_t port) const;
   bool CutsTunnels(std::string_view host, uint16_t port) const;
+  // The delays of the two ways together.
+  Duration RoundTrip(std::string_view host, uint16_t port) const;
 
   void NoteDelayedSent(size_t bytes) { counters_.delayed_bytes += bytes; }
   const Counters& counters() const { return counters_; }

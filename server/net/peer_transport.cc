@@ -93,6 +93,7 @@ class PeerSession final : public Session {
       transport_->encoder_.AppendRefusal(ok.error(), connection_->out());
       connection_->CloseAfterFlush();
     }
+    if (link_ != nullptr) link_->bytes_moved += used;
     unused_bytes_ = input.size() - used;
     return used;
   }
@@ -141,7 +142,7 @@ class PeerSession final : public Session {
     if (link_ != nullptr && frame.kind == wire::FrameKind::kAdminRequest) {
       auto request = wire::DecodeAdminRequest(frame.payload);
       if (!request) return std::unexpected(std::move(request.error()));
-      if (request->id != TunnelNotice::kId) {
+      if (request->id.client != TunnelNotice::kClient) {
         transport_->handler_->OnPeerAsks(link_->id, *std::move(request));
       } else if (const auto notice = DecodeTunnelNotice(*request)) {
         transport_->OnNotice(*link_, *notice);
@@ -151,8 +152,11 @@ class PeerSession final : public Session {
     if (link_ != nullptr && frame.kind == wire::FrameKind::kAdminReply) {
       auto reply = wire::DecodeAdminReply(frame.payload);
       if (!reply) return std::unexpected(std::move(reply.error()));
-      if (reply->id == TunnelNotice::kId) return {};  // only a sign of life
-      transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
+      if (reply->id.client != TunnelNotice::kClient) {
+        transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
+      } else if (reply->id.sequence != 0) {
+        transport_->OnPingAnswered(link_, MonotonicTime(Duration(reply->id.sequence)));
+      }
       return {};
     }
     return Fail(
@@ -375,6 +379,7 @@ void PeerTransport::SendNow(Link* link, const wire::PeerMessage& message, std::s
 void PeerTransport::NoteQueued(Link* link, const wire::PeerMessage& message, size_t waiting,
                                size_t bytes) {
   link->largest.Note(waiting, bytes);
+  link->bytes_moved += bytes;
   ++counters_.messages_sent;
   link->policy.NoteSent();
   if (WantsAnswer(message)) link->asked = true;
@@ -501,6 +506,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   if (is_second_copy()) return nullptr;
   if (Status ok = CheckIsNoCopy(theirs); !ok) return std::unexpected(ok.error());
   if (path.is_probe) {
+    if (FailsProbe(theirs.doors)) return nullptr;
     if (dialled == nullptr) {
       SayHello(connection);
     } else {
@@ -530,6 +536,8 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   link.ours = ours;
   if (ours) dialled->backoff = options_.redial_min;
   Adopt(link, connection, path.relay, theirs);
+  // The answer to our hello shows that the peer has adopted the connection too.
+  if (ours) link.policy.NoteHeard();
   return &link;
 }
 
@@ -642,9 +650,9 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
     return DialFailed(dialled, reason.empty() ? "it closed the connection" : reason);
   }
   if (link == nullptr || link->connection != connection) return;
-  // A relay can end a tunnel, and a peer that moves to a tunnel closes its old connection.
+  // A peer that moves to a tunnel closes its old connection.
   const bool peer_ended =
-      connection->closed_by_peer() && link->relay == nullptr && !link->offered_tunnel;
+      connection->closed_by_peer() && link->policy.IsCloseByPeer() && !link->offered_tunnel;
   link->offered_tunnel = link->target.JoinsTunnel();
   if (link->target.path.is_probe) CancelDial(&link->target);
   link->connection = nullptr;

@@ -221,6 +221,7 @@ class PeerTransport {
     bool offered_tunnel = false;
     RoutePolicy policy;
     SecondCopyDetector processes;
+    size_t bytes_moved = 0;  // both ways, since a ping last found the link good and its queue empty
     // Set once hellos are exchanged.
     const Link* relay = nullptr;  // of the connection, if that is a tunnel
     TcpConnection* connection = nullptr;
@@ -285,7 +286,12 @@ class PeerTransport {
   const Link* MemberOf(const Target& seed) const;
 
   // Tunnels (peer_tunnels.cc).
-  bool IsDirectNeighbour(const Link& link) const;
+  // Whether the link can be one of the two hops of a tunnel.
+  bool IsGoodHop(const Link& link) const;
+  // Pings and probes bypass the fault gates, so injected faults are applied to their results.
+  Duration InjectedRoundTrip(const ring::Doors& doors) const;
+  bool FailsProbe(const ring::Doors& doors) const;
+  void OnPingAnswered(Link* link, MonotonicTime sent_at);
   bool MayTunnelTo(const Link& link) const;
   void Tell(const Link& link, const TunnelNotice& notice);
   void TickTunnels(MonotonicTime now);

@@ -17,8 +17,31 @@ std::map<std::string, std::string> PeerTransport::Tunnels() const {
   return tunnels;
 }
 
-bool PeerTransport::IsDirectNeighbour(const Link& link) const {
-  return link.is_neighbour && link.connection != nullptr && link.relay == nullptr && !IsCut(link);
+bool PeerTransport::IsGoodHop(const Link& link) const {
+  return link.is_neighbour && link.connection != nullptr && link.relay == nullptr &&
+         !link.policy.IsPoor() && !IsCut(link);
+}
+
+Duration PeerTransport::InjectedRoundTrip(const ring::Doors& doors) const {
+  return options_.faults == nullptr ? Duration{}
+                                    : options_.faults->RoundTrip(doors.host, doors.peer);
+}
+
+bool PeerTransport::FailsProbe(const ring::Doors& doors) const {
+  if (options_.faults == nullptr) return false;
+  return InjectedRoundTrip(doors) > RoutePolicy::kRoundTripMax ||
+         options_.faults->Judge(doors.host, doors.peer, FaultTable::Direction::kOut).lose ||
+         options_.faults->Judge(doors.host, doors.peer, FaultTable::Direction::kIn).lose;
+}
+
+void PeerTransport::OnPingAnswered(Link* link, MonotonicTime sent_at) {
+  constexpr size_t kBusyBytes = 4 * 1024 * 1024;
+  if (IsCut(*link)) return;
+  const Duration round_trip = handler_->clock() - sent_at + InjectedRoundTrip(link->next_hop());
+  // The ping may have waited behind other messages, and a relay would not make those fewer.
+  const bool is_busy = link->bytes_moved > kBusyBytes;
+  link->policy.NotePingAnswered(is_busy ? Duration{} : round_trip);
+  if (!link->policy.IsPoor() && UnsentBytesTo(link->id) == 0) link->bytes_moved = 0;
 }
 
 bool PeerTransport::MayTunnelTo(const Link& link) const {
@@ -40,9 +63,16 @@ void PeerTransport::TickTunnels(MonotonicTime now) {
       if (link.relay != nullptr) link.connection->Close("its tunnel is no longer allowed");
       continue;
     }
+    if (link.relay != nullptr && link.relay->policy.IsPoor()) {
+      link.connection->Close("the link with its relay is poor");
+      continue;
+    }
     if (link.target.JoinsTunnel()) continue;
     const RoutePolicy::Steps steps = link.policy.Tick(now);
-    if (steps.ping) Tell(link, {.kind = TunnelNotice::Kind::kPing});
+    if (steps.ping) {
+      Tell(link, {.kind = TunnelNotice::Kind::kPing,
+                  .sequence = static_cast<uint64_t>(now.time_since_epoch().count())});
+    }
     if (steps.search) SearchRelay(&link, now);
     if (steps.probe || steps.leave) {
       Redial(&link.target, {.is_probe = steps.probe}, link.connection->sealed());
@@ -55,7 +85,7 @@ void PeerTransport::SearchRelay(Link* link, MonotonicTime now) {
   std::vector<NodeId> cores;
   std::vector<NodeId> others;
   for (const auto& [id, relay] : links_) {
-    if (id == link->id || !IsDirectNeighbour(relay)) continue;
+    if (id == link->id || !IsGoodHop(relay)) continue;
     const std::string_view machine = ring::MachineOf(relay.target.name);
     const bool is_core = machine == ring::MachineOf(options_.hello.node_name) ||
                          machine == ring::MachineOf(link->target.name);
@@ -71,12 +101,15 @@ void PeerTransport::SearchRelay(Link* link, MonotonicTime now) {
 void PeerTransport::OnNotice(const Link& from, const TunnelNotice& notice) {
   using enum TunnelNotice::Kind;
   if (closing_) return;
-  if (notice.kind == kPing) return Answer(from.id, {.id = TunnelNotice::kId});
+  if (notice.kind == kPing)
+    return Answer(from.id, {.id = {TunnelNotice::kClient, notice.sequence}});
   const auto found = links_.find(notice.peer);
-  if (found == links_.end() || notice.peer == from.id || !IsDirectNeighbour(from)) return;
+  if (found == links_.end() || notice.peer == from.id || !IsGoodHop(from)) return;
   Link& peer = found->second;
+  peer.policy.NoteUsed();
+  links_.at(from.id).policy.NoteUsed();
   if (notice.kind == kSearch || notice.kind == kAnswer || notice.kind == kOpen) {
-    if (IsDirectNeighbour(peer) && !relay_.full()) ActAsRelay(from, peer, notice);
+    if (IsGoodHop(peer) && !relay_.full()) ActAsRelay(from, peer, notice);
   } else if (MayTunnelTo(peer)) {
     ActAsEnd(from, &peer, notice);
   }

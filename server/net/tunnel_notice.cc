@@ -12,7 +12,8 @@ constexpr std::string_view kPreambleMagic = "\xEDtunnel1";
 }  // namespace
 
 wire::AdminRequest EncodeTunnelNotice(const TunnelNotice& notice) {
-  wire::AdminRequest request{.id = TunnelNotice::kId, .call = "peer.tunnel", .arguments = {}};
+  wire::AdminRequest request{
+      .id = {TunnelNotice::kClient, notice.sequence}, .call = "peer.tunnel", .arguments = {}};
   AppendU8(&request.arguments, static_cast<uint8_t>(notice.kind));
   AppendU8(&request.arguments, notice.tls ? 1 : 0);
   for (const uint64_t word :
@@ -27,7 +28,8 @@ std::optional<TunnelNotice> DecodeTunnelNotice(const wire::AdminRequest& request
   const TunnelNotice notice{.kind = static_cast<TunnelNotice::Kind>(reader.U8()),
                             .tls = reader.U8() != 0,
                             .peer = {.high = reader.U64(), .low = reader.U64()},
-                            .ticket = {.high = reader.U64(), .low = reader.U64()}};
+                            .ticket = {.high = reader.U64(), .low = reader.U64()},
+                            .sequence = request.id.sequence};
   return reader.ok() ? std::optional(notice) : std::nullopt;
 }
 

@@ -26,13 +26,15 @@ using TunnelTicket = Id128<struct TunnelTicketTag>;
 struct TunnelNotice {
   // The numbers are part of the protocol. Unknown kinds are ignored.
   enum class Kind : uint8_t { kPing, kSearch, kCall, kAnswer, kReached, kOpen, kJoin };
-  // Of every notice and its reply. No other call between nodes has this id.
-  static constexpr RequestId kId{.client = UINT64_MAX - 1};
+  // In the id of every notice and its reply, and of no other call between nodes. A ping has the
+  // sender's time in microseconds as its sequence, which the reply repeats. Other notices have 0.
+  static constexpr uint64_t kClient = UINT64_MAX - 1;
 
   Kind kind = Kind::kPing;
   bool tls = false;  // both ends have certificates, as far as the sender knows
   NodeId peer = {};  // the end that neither sends nor receives this notice
   TunnelTicket ticket = {};
+  uint64_t sequence = 0;
 };
 
 wire::AdminRequest EncodeTunnelNotice(const TunnelNotice& notice);

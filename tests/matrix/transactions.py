@@ -132,7 +132,7 @@ def crash_during(transaction, outcome, delay_ms):
     """Kills and restarts all nodes. Returns whether the transaction's record is certain to have that outcome."""
     deployment, coordinator = transaction.deployment, transaction.coordinator
     peers = [name for name in deployment.member_names() if name != coordinator.name]
-    deployment.set_faults(coordinator.name, [{"peer": name, "way": "out", "delay_ms": delay_ms} for name in peers])
+    deployment.set_faults(coordinator.name, [{"peer": name, "way": "out", "delay_ms": delay_ms, "tunnel": False} for name in peers])
     first, second = transaction.other_replicas()
     with first, second, deployment.http(coordinator) as client:
         last_unlocked = time.monotonic()

@@ -23,7 +23,8 @@ struct RouteWorld {
     if (sends) policy.NoteSent();
     const RoutePolicy::Steps steps = policy.Tick(now);
     if (steps.ping) ++pings;
-    if (steps.ping && (direct_works || route == Route::kTunnel)) policy.NoteHeard();
+    if (steps.ping && (direct_works || route == Route::kTunnel))
+      policy.NotePingAnswered(round_trip);
     if (steps.probe && direct_works) policy.NoteProbeAnswered(now);
     if (steps.leave && direct_works) Take(Route::kDirect);
     if (!steps.search) return;
@@ -50,6 +51,7 @@ struct RouteWorld {
   std::vector<NodeId> relays = {{0, 1}, {0, 2}, {0, 3}, {0, 4}};
   std::set<NodeId> reaching{relays.begin(), relays.end()};
   bool sends = true;
+  Duration round_trip{};
   bool direct_works = false;
   bool tunnels_work = true;
   int pings = 0;
@@ -93,6 +95,42 @@ TEST(RoutePolicy, APeerThatReturnsHasASecondToConnectDirectly) {
       world.reaching.insert(world.relays.begin(), world.relays.end());
       EXPECT_GE(world.Run(2'000), RoutePolicy::kReachedFor);
     });
+  }
+}
+
+TEST(RoutePolicy, OnlyALinkThatStaysSlowGetsATunnel) {
+  ForRouteSeeds(RoutePolicy::Route::kDirect, [](RouteWorld& world) {
+    world.direct_works = true;
+    world.round_trip = 2 * RoutePolicy::kRoundTripMax;
+    EXPECT_FALSE(world.Run(1'500));
+    world.round_trip = RoutePolicy::kRoundTripMax;
+    EXPECT_FALSE(world.Run(10'000));
+    world.round_trip *= 2;
+    EXPECT_TRUE(world.Run(3'500));
+  });
+}
+
+TEST(RoutePolicy, OnlyALinkThatKeepsBreakingGetsATunnel) {
+  ForRouteSeeds(RoutePolicy::Route::kDirect, [](RouteWorld& world) {
+    world.direct_works = true;
+    for (const uint64_t life_ms : {3'000U, 200U}) {
+      EXPECT_TRUE(world.opened.empty());
+      for (int i = 0; i < 20 && !world.Run(life_ms); ++i) {
+        world.Take(RoutePolicy::Route::kNone);
+        world.Take(RoutePolicy::Route::kDirect);
+      }
+    }
+    EXPECT_EQ(world.route, RoutePolicy::Route::kTunnel);
+  });
+}
+
+TEST(RoutePolicy, NeitherACancelledDialNorTheEndOfATunnelIsACloseByThePeer) {
+  RoutePolicy policy;
+  for (const auto route : {RoutePolicy::Route::kTunnel, RoutePolicy::Route::kDirect}) {
+    policy.SetRoute(route);
+    EXPECT_FALSE(policy.IsCloseByPeer());
+    policy.NoteHeard();
+    EXPECT_EQ(policy.IsCloseByPeer(), route == RoutePolicy::Route::kDirect);
   }
 }
 

@@ -36,7 +36,7 @@ class SessionsTest(unittest.TestCase):
 
     def hold_back(self, *peers):
         """What n1 sends them comes when this test is over."""
-        faults = [{"peer": peer, "way": "out", "delay_ms": 10000} for peer in peers]
+        faults = [{"peer": peer, "way": "out", "delay_ms": 10000, "tunnel": False} for peer in peers]
         self.assertEqual(self.n1.ctl("faults", "set", json.dumps(faults)).returncode, OK)
 
     def test_a_client_reads_its_writes_and_deletes_at_a_replica_that_lacks_them(self):

@@ -27,7 +27,7 @@ class TraceTest(unittest.TestCase):
         return traced["requests"][0], traced
 
     def slow_down(self, peer, delay_ms):
-        self.assertEqual(self.n1.ctl("faults", "set", json.dumps([{"peer": peer, "delay_ms": delay_ms}])).returncode, OK)
+        self.assertEqual(self.n1.ctl("faults", "set", json.dumps([{"peer": peer, "delay_ms": delay_ms, "tunnel": False}])).returncode, OK)
 
     def test_a_read_and_a_write_show_every_node_that_takes_part(self):
         self.assertEqual(self.n1.put("k", "v"), OK)

@@ -58,6 +58,19 @@ class TunnelTest(unittest.TestCase):
                 self.assertEqual([finding["text"] for finding in doctor["findings"] if finding["subject"] == "network"],
                                  ["the link between n1 and n3 is broken: they use a tunnel through n2"])
 
+    def test_a_slow_and_a_lossy_link_get_tunnels(self):
+        with Cluster(4, FLAGS) as cluster:
+            n1 = cluster.nodes[0]
+            n1.admin("fault.set", rules=[{"peer": "n2", "delay_ms": 3000}, {"peer": "n3", "lose_per_mille": 400}])
+
+            def has_tunnels():
+                # Only messages show that a link is poor, so the writes matter and their outcomes do not.
+                for key in "abcd":
+                    n1.put(key, "v", "-w", "1", "--timeout", "100ms")
+                return relays(n1) == {"n2": "n4", "n3": "n4"}
+
+            wait_until(has_tunnels, "two tunnels")
+
     def test_tls_runs_through_a_tunnel_and_a_dead_relay_is_replaced(self):
         with Cluster(4, FLAGS, start=False) as cluster:
             for words in (("ca",), *(("node", node.name, "--host", node.address) for node in cluster.nodes)):
