@@ -13,8 +13,9 @@ import subprocess
 import tempfile
 import time
 
+import bench_failover
 from bench_chart import Chart, linear_axis, log_axis, microseconds, number
-from bench_console import (check_programs, check_writable, count, fail, folder_of, parser_of, positive, say, show, show_json)
+from bench_console import (check_programs, check_writable, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json)
 from bench_load import command_of, load
 from bench_servers import Eddy, settle
 
@@ -240,16 +241,19 @@ def draw(series, moments, file):
 
 
 def parse_options(arguments):
-    parser = parser_of("./dev bench --fault", __doc__)
+    parser = parser_of("./dev bench --fault", __doc__ + "\n\n" + bench_failover.__doc__)
+    parser.add_argument("--cases", type=list_of(str, ("all", *bench_failover.CASES)), help="all, or some of the lasting faults: A,B,..")
     parser.add_argument("--seconds", type=positive,
                         help="of each phase: before, while and after a node is slow; before the death, until the node is started "
-                             "again, until the fourth joins, and after that [15]")
+                             "again, until the fourth joins, and after that; or of a lasting fault [15]")
     parser.add_argument("--rate", type=positive, default=2000, help="requests a second through each protocol [%(default)s]")
     parser.add_argument("--connections", type=positive, default=12, help="for each protocol [%(default)s]")
     parser.add_argument("--keys", type=positive, help="[100000]")
     parser.add_argument("--value-bytes", type=positive, default=1000, help="[%(default)s]")
     parser.add_argument("--svg", metavar="FILE", help="also write a chart to this file")
     options = parser.parse_args(arguments)
+    if options.cases and options.svg:
+        parser.error("--cases draws no chart: leave out --svg")
     options.seconds = options.seconds or (5 if options.quick else 15)
     options.keys = options.keys or (10_000 if options.quick else 100_000)
     check_programs(options, "eddyd", "eddyctl")
@@ -267,6 +271,8 @@ def tell(options, cluster, kind):
 
 def main(arguments):
     options = parse_options(arguments)
+    if options.cases:
+        return bench_failover.run_cases(options)
     with folder_of(options) as folder, Eddy(options, folder, can_be_slowed=VICTIM) as cluster:
         say(options, "writing %s keys" % count(options.keys))
         load(cluster, op="get", keys=options.keys, value_bytes=options.value_bytes, connections=1, depth=1,

@@ -38,6 +38,14 @@ class Fault(unittest.TestCase):
         for door in ("native", "resp"):
             self.assertGreater(sum(second["ops_per_s"] for second in answer["each_second"][door]), 0)
 
+    def test_a_lasting_fault_has_a_row_for_each_workload(self):
+        command = [sys.executable, BENCH, os.environ["EDDY_BIN"], "--fault", "--cases", "disk-fails", "--seconds", "6", "--json"]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=250)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        rows = json.loads(done.stdout)["rows"]
+        self.assertEqual([row["workload"] for row in rows], ["spread bucket", "logged database", "table"])
+        self.assertGreater(rows[1]["elections"], 0, "the fault has hit the leader")
+
 
 if __name__ == "__main__":
     unittest.main()
