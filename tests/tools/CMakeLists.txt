@@ -1,7 +1,7 @@
 eddy_test(tools_test IN tools_test
   SOURCES backup_encryption_test.cc backup_fetch_test.cc backup_manifest_test.cc backup_place_test.cc backup_reader_test.cc
           bench_report_test.cc bucket_losses_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_order_test.cc chaos_plan_test.cc
-          chaos_processes_test.cc chaos_queue_judge_test.cc
+          chaos_availability_test.cc chaos_processes_test.cc chaos_queue_judge_test.cc
           chaos_report_test.cc export_test.cc import_test.cc json_input_test.cc json_lines_test.cc json_reader_test.cc
           key_chooser_test.cc line_reader_test.cc load_commands_test.cc load_mix_test.cc load_protocol_test.cc
           load_schedule_test.cc load_tally_test.cc migrate/redis_cluster_test.cc migrate/riak_answer_test.cc migrate/url_test.cc

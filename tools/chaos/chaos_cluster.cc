@@ -270,8 +270,22 @@ bool ChaosCluster::Settled() {
   return true;
 }
 
-Status ChaosCluster::MakeLinearizable(const std::string& bucket) {
-  const Json change = {{"name", "bucket/" + bucket}, {"value", {{"consistency", "linearizable"}}}};
+std::map<size_t, uint64_t> ChaosCluster::ReadCounter(const std::string& name) {
+  std::map<size_t, uint64_t> values;
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    if (nodes_[i].state != State::kRunning) continue;
+    const auto said = AskStatusOfAll(Global(), {AddressOf(i)});
+    if (!said[0]) continue;
+    const auto found = std::ranges::find(said[0]->counters, name, &wire::Counter::name);
+    values[i] = found == said[0]->counters.end() ? 0 : found->value;
+  }
+  return values;
+}
+
+Status ChaosCluster::MakeLinearizable(const std::string& bucket, const std::string& properties) {
+  Json value = Json::parse(properties);
+  value["consistency"] = "linearizable";
+  const Json change = {{"name", "bucket/" + bucket}, {"value", value}};
   const Json arguments = {{"changes", Json::array({change})}, {"unused", Json::array({bucket})}};
   const auto said = AskAdminOfAll(Global(), {AddressOf(0)}, "settings.change", arguments.dump());
   if (!said[0]) return std::unexpected(said[0].error());

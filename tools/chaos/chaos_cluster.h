@@ -101,8 +101,11 @@ class ChaosCluster {
   // Whether all members are there, go by one layout, hold what it gives them, and nobody holds what
   // is others'.
   bool Settled();
-  // Until every member knows the bucket as linearizable.
-  [[nodiscard]] Status MakeLinearizable(const std::string& bucket);
+  // Until every member knows the bucket as linearizable, with the other `properties` (JSON).
+  [[nodiscard]] Status MakeLinearizable(const std::string& bucket,
+                                        const std::string& properties = "{}");
+  // A counter of each running node that answers.
+  std::map<size_t, uint64_t> ReadCounter(const std::string& name);
   // Orders that the node leaves.
   [[nodiscard]] Status Leave(size_t node);
   // Begins to compare all replicas; false while a member does not answer.

@@ -2,8 +2,11 @@
 // was told, and when a disk was lost. Plain values, judged afterwards (tools/chaos/chaos_judge.h).
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/hybrid_clock.h"
@@ -99,6 +102,33 @@ struct ChaosTableChecks {
   std::string unread = {};  // why the table could not be read at the end; empty: it was
 };
 
+// The workloads, as the report lists them.
+enum class ChaosLoad : uint8_t { kSiblings, kSpreadKeys, kTransactions, kQueues, kCache, kTable };
+inline std::string_view ChaosLoadName(ChaosLoad load) {
+  constexpr std::array kLoadNames = {"siblings", "spread keys", "transactions",
+                                     "queues",   "cache",       "table"};
+  return kLoadNames[static_cast<size_t>(load)];
+}
+
+// A write of tools/chaos/chaos_probes.h.
+struct ChaosProbe {
+  ChaosLoad load = ChaosLoad::kSiblings;
+  size_t node = 0;
+  Duration began{};
+  Duration ended{};
+  bool succeeded = false;
+  bool stale = false;  // the cache returned an overwritten value
+};
+
+// The last part of a lasting fault, when the cluster has had time to adapt.
+struct ChaosWindow {
+  std::string fault;
+  std::optional<size_t> impaired = {};  // the node that need not serve
+  Duration began{};
+  Duration ended{};
+  uint64_t elections = 0;
+};
+
 struct ChaosHistory {
   std::vector<ChaosKey> keys;
   std::vector<ChaosOperation> operations;
@@ -111,6 +141,8 @@ struct ChaosHistory {
   // Why the lists could not be read at the end; empty: they were.
   std::string queues_unread = {};
   ChaosTableChecks tables = {};
+  std::vector<ChaosProbe> probes = {};
+  std::vector<ChaosWindow> windows = {};
 };
 
 }  // namespace eddy::tools

@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "tools/chaos/chaos_availability.h"
 #include "tools/chaos/chaos_order.h"
 #include "tools/chaos/chaos_queue_judge.h"
 
@@ -569,25 +570,35 @@ ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
   ChaosVerdict verdict;
   verdict.transactions = static_cast<uint64_t>(std::ranges::count(
       history.transactions, ChaosOperation::Outcome::kDone, &ChaosTransaction::outcome));
-  verdict.violations = JudgeOrder(history.transactions);
+  const auto violate = [&](ChaosLoad load, ChaosViolation found) {
+    verdict.loads[load].safe = false;
+    verdict.violations.push_back(std::move(found));
+  };
+  for (ChaosViolation& violation : JudgeOrder(history.transactions)) {
+    violate(ChaosLoad::kTransactions, std::move(violation));
+  }
   for (const ChaosQueueCommand& command : history.queue_commands) {
     const bool done = command.outcome == ChaosOperation::Outcome::kDone;
     if (done && command.kind != ChaosQueueCommand::Kind::kLeft) ++verdict.queue_commands;
   }
   const bool complete = converged && history.queues_unread.empty();
   for (ChaosViolation& violation : JudgeQueues(history.queue_commands, complete)) {
-    verdict.violations.push_back(std::move(violation));
+    violate(ChaosLoad::kQueues, std::move(violation));
   }
   if (converged && !complete) {
-    verdict.violations.push_back({"queues can be read", history.queues_unread, {}});
+    violate(ChaosLoad::kQueues, {"queues can be read", history.queues_unread, {}});
   }
   for (const auto& [of_index, text] : history.tables.wrong) {
-    verdict.violations.push_back(
-        {of_index ? "indexes are exact" : "no item is lost or stale", text, {}});
+    violate(ChaosLoad::kTable,
+            {of_index ? "indexes are exact" : "no item is lost or stale", text, {}});
   }
   if (converged && !history.tables.unread.empty()) {
-    verdict.violations.push_back({"tables can be read", history.tables.unread, {}});
+    violate(ChaosLoad::kTable, {"tables can be read", history.tables.unread, {}});
   }
+  if (std::ranges::any_of(history.probes, &ChaosProbe::stale)) {
+    violate(ChaosLoad::kCache, {"no stale value", "the cache returned an overwritten value", {}});
+  }
+  CheckAvailability(history, &verdict);
   for (const ChaosViolation& violation : verdict.violations) ++verdict.broken[violation.promise];
   std::vector<Operations> by_key(history.keys.size());
   std::unordered_map<uint64_t, const ChaosOperation*> by_number;  // lookup only
@@ -600,9 +611,12 @@ ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
     std::ranges::stable_sort(by_key[i], {}, &ChaosOperation::began);
     std::set<uint8_t> regions = {0};
     for (const ChaosOperation* operation : by_key[i]) regions.insert(operation->region);
+    const auto broken_before = verdict.broken;
     for (const uint8_t region : regions) {
       KeyJudge(history, history.keys[i], by_key[i], by_number, converged, region, &verdict).Run();
     }
+    const auto load = history.keys[i].last_writer ? ChaosLoad::kSpreadKeys : ChaosLoad::kSiblings;
+    if (verdict.broken != broken_before) verdict.loads[load].safe = false;
   }
   return verdict;
 }

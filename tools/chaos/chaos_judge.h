@@ -29,6 +29,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,14 @@ struct ChaosViolation {
   std::string promise;  // as above, in short
   std::string text;
   std::vector<std::string> operations;  // the last ones of that key before it, one a line
+};
+
+struct ChaosLoadVerdict {
+  bool safe = true;
+  std::optional<bool> available = {};  // nullopt: the run had no lasting fault
+  // Of the whole run, including the probes at nodes that were down or cut off.
+  uint64_t probes = 0;
+  uint64_t served = 0;
 };
 
 struct ChaosVerdict {
@@ -55,6 +64,7 @@ struct ChaosVerdict {
   uint64_t lost = 0;
   std::map<std::string, uint64_t> broken;  // how often, by promise
   std::vector<ChaosViolation> violations;  // the first ones
+  std::map<ChaosLoad, ChaosLoadVerdict> loads = {};
 
   static constexpr size_t kViolationsMax = 20;
   static constexpr size_t kOperationsShown = 40;  // of a violation's key

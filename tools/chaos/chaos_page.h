@@ -63,7 +63,8 @@ const colours = {kill: "#b3261e", wipe: "#7d1d4f", pause: "#b07b1a", restart: "#
   join: "#2c7d4f", leave: "#317b86", partition: "#5b4bb0", "one way": "#8a4bb0",
   isolate: "#3f5fb5", delay: "#8c7a2b", loss: "#a3572a",
   clock: "#4d7031", "disk full": "#84513f", unplug: "#26418f",
-  "region kill": "#6e1410", "region cut": "#2f2570"};
+  "region kill": "#6e1410", "region cut": "#2f2570",
+  "long freeze": "#8a5a00", "broken link": "#6b3fa0", "slow node": "#6f6420"};
 
 // Rows of faults in which none lies over another.
 const rows = [];
@@ -178,6 +179,18 @@ svg.addEventListener("mousemove", event => {
 svg.addEventListener("mouseleave", () => { tip.style.display = "none"; });
 
 const more = $("more");
+const addTable = (title, names, lines) => {
+  make(more, "h2", {}, title);
+  const table = make(make(more, "div", {class: "card"}), "table", {});
+  for (const cells of [names, ...lines]) {
+    const row = make(table, "tr", {});
+    for (const cell of cells) make(row, cells === names ? "th" : "td", {}, cell);
+  }
+};
+const yesOrNo = holds => holds === null ? "not checked" : holds ? "yes" : "NO";
+addTable("Workloads", ["workload", "safe", "available", "probes served, at all nodes"],
+  data.workloads.map(w => [w.name, yesOrNo(w.safe), yesOrNo(w.available),
+                           `${w.served} of ${w.probes}`]));
 if (data.violations.length) {
   make(more, "h2", {}, "Promises that were broken");
   for (const violation of data.violations) {
@@ -194,15 +207,8 @@ for (const [title, lines] of [["Processes that ended by themselves", data.crashe
   make(more, "h2", {}, title);
   make(make(more, "div", {class: "card"}), "pre", {}, lines.join("\n"));
 }
-make(more, "h2", {}, "Faults");
-const table = make(make(more, "div", {class: "card"}), "table", {});
-const head = make(table, "tr", {});
-for (const name of ["from", "to", "kind", "whom"]) make(head, "th", {}, name);
-for (const fault of data.faults) {
-  const row = make(table, "tr", {});
-  for (const cell of [fault.began.toFixed(1) + " s", fault.ended.toFixed(1) + " s", fault.kind,
-                      fault.what]) make(row, "td", {}, cell);
-}
+addTable("Faults", ["from", "to", "kind", "whom"],
+  data.faults.map(f => [f.began.toFixed(1) + " s", f.ended.toFixed(1) + " s", f.kind, f.what]));
 </script>
 </body>
 </html>

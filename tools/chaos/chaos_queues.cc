@@ -25,6 +25,10 @@ constexpr uint64_t kQueueThinkMillisecondsMax = 100;
 // Locks are never released. Instead, the clients race for a new one in each such period.
 constexpr Duration kLockPeriod = std::chrono::milliseconds(250);
 constexpr int kRedisPatienceMilliseconds = 5'000;
+// A large job is its name and so many spaces, because a log records large replies differently.
+constexpr size_t kLargeJobPadding = 40'000;
+
+std::string NameOfJob(const std::string& job) { return job.substr(0, job.find(' ')); }
 
 Status AwaitRedis(int fd, short events, Duration /*patience*/) {
   pollfd wanted{.fd = fd, .events = events, .revents = 0};
@@ -50,10 +54,11 @@ class QueueClient {
     const std::string_view to = kJobLists[1 - list];
     const std::string job = fmt::format("job-{}-{}", number_, ++steps_);
     const std::string lock = fmt::format("lock-{}", Since(options_.began) / kLockPeriod);
+    const std::string padding(linearizable_ && steps_ % 8 == 0 ? kLargeJobPadding : 0, ' ');
     switch (random_.Below(linearizable_ ? 8 : 6)) {
       case 0:
       case 1:
-        return Send(QueueKind::kPush, job, {"RPUSH", from, job});
+        return Send(QueueKind::kPush, job, {"RPUSH", from, job + padding});
       case 2:
         return Send(QueueKind::kPop, {}, {"LPOP", from});
       case 3:
@@ -78,9 +83,8 @@ class QueueClient {
   Status Connect() {
     if (connection_ != nullptr && connection_->IsUsable()) return {};
     const client::Address& node = options_.nodes[random_.Below(options_.nodes.size())];
-    auto opened = RedisClient::Open({node.host, kChaosRedisPort}, {.wait = AwaitRedis});
+    auto opened = OpenChaosRedis(node, linearizable_ ? 2 : 1);
     if (!opened) return std::unexpected(opened.error());
-    if (Status selected = (*opened)->Select(linearizable_ ? 2 : 1); !selected) return selected;
     connection_ = *std::move(opened);
     return {};
   }
@@ -104,7 +108,7 @@ class QueueClient {
     } else if (reply->kind != RedisReply::Kind::kNothing) {
       command.outcome = kDone;
       if (kind == QueueKind::kPop) {
-        command.name = (reply->elements.empty() ? *reply : reply->elements.back()).text;
+        command.name = NameOfJob((reply->elements.empty() ? *reply : reply->elements.back()).text);
       }
     }
     return command;
@@ -119,6 +123,15 @@ class QueueClient {
 };
 
 }  // namespace
+
+Result<std::shared_ptr<RedisClient>> OpenChaosRedis(const client::Address& node,
+                                                    uint64_t database) {
+  auto opened = RedisClient::Open({node.host, kChaosRedisPort}, {.wait = AwaitRedis});
+  if (!opened) return opened;
+  if (Status selected = (*opened)->Select(database); !selected)
+    return std::unexpected(selected.error());
+  return opened;
+}
 
 ChaosQueues::ChaosQueues(const ChaosWorkloadOptions& options) {
   for (size_t i = 0; i < kClients; ++i) {
@@ -148,7 +161,8 @@ Result<std::vector<ChaosQueueCommand>> ChaosQueues::ReadAll(const ChaosWorkloadO
       for (int attempt = 1; !jobs && attempt < kAttemptsMax; ++attempt) jobs = client.Read(list);
       if (!jobs) return std::unexpected(jobs.error());
       for (const RedisReply& job : jobs->elements) {
-        left.push_back({.kind = QueueKind::kLeft, .linearizable = linearizable, .name = job.text});
+        left.push_back(
+            {.kind = QueueKind::kLeft, .linearizable = linearizable, .name = NameOfJob(job.text)});
       }
     }
   }

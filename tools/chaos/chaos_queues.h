@@ -4,18 +4,23 @@
 #pragma once
 
 #include <array>
+#include <memory>
 #include <thread>
 #include <vector>
 
 #include "base/status.h"
 #include "tools/chaos/chaos_history.h"
 #include "tools/chaos/chaos_workload.h"
+#include "tools/migrate/redis_client.h"
 
 namespace eddy::tools {
 
+// Connects to the Redis port of that node.
+Result<std::shared_ptr<RedisClient>> OpenChaosRedis(const client::Address& node, uint64_t database);
+
 class ChaosQueues {
  public:
-  // Must be linearizable before the clients begin.
+  // Must have a log before the clients begin.
   static constexpr const char* kLinearizableBucket = "redis:2";
 
   explicit ChaosQueues(const ChaosWorkloadOptions& options);

@@ -58,6 +58,18 @@ Json SeriesOf(const ChaosOutcome& outcome) {
   return series;
 }
 
+Json ChaosLoadsJson(const ChaosVerdict& verdict) {
+  Json loads = Json::array();
+  for (const auto& [load, figures] : verdict.loads) {
+    loads.push_back({{"name", std::string(ChaosLoadName(load))},
+                     {"safe", figures.safe},
+                     {"available", figures.available ? Json(*figures.available) : Json()},
+                     {"probes", figures.probes},
+                     {"served", figures.served}});
+  }
+  return loads;
+}
+
 }  // namespace
 
 bool ChaosKept(const ChaosReport& report) {
@@ -122,6 +134,7 @@ Json ChaosReportJson(const ChaosReport& report) {
       {"disks_lost", outcome.history.disk_losses.size()},
       {"converged_in_seconds",
        outcome.converged_in ? Json(SecondsIn(*outcome.converged_in)) : Json()},
+      {"workloads", ChaosLoadsJson(verdict)},
       {"broken", verdict.broken},
       {"violations", std::move(violations)},
       {"crashes", outcome.crashes},

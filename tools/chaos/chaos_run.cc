@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <map>
 #include <thread>
 #include <utility>
 
@@ -11,6 +12,7 @@
 
 #include "tools/chaos/chaos_cluster.h"
 #include "tools/chaos/chaos_plan.h"
+#include "tools/chaos/chaos_probes.h"
 #include "tools/chaos/chaos_queues.h"
 #include "tools/chaos/chaos_tables.h"
 #include "tools/chaos/chaos_transactions.h"
@@ -31,6 +33,11 @@ constexpr Duration kQuietMax = std::chrono::seconds(45);
 constexpr size_t kMembersMin = 4;
 constexpr Duration kDiskFullMin = std::chrono::seconds(2);
 constexpr Duration kClockOffsetMax = std::chrono::seconds(5);
+// A run of this length begins with the lasting faults, which take about as long again.
+constexpr Duration kLastingFaultsFrom = std::chrono::seconds(60);
+constexpr Duration kLastingFaultSettles = std::chrono::seconds(12);
+constexpr Duration kLastingFaultChecked = std::chrono::seconds(5);
+constexpr uint32_t kSlowNodeMilliseconds = 200;
 
 class Director {
  public:
@@ -51,12 +58,8 @@ class Director {
   Result<ChaosOutcome> Run() {
     progress_(fmt::format("starting {} nodes", options_.nodes));
     if (Status ok = cluster_.StartAll(); !ok) return std::unexpected(ok.error());
-    // An older eddyd has no such buckets.
-    Status ordered = cluster_.MakeLinearizable(ChaosTransactions::kBucket);
-    if (ordered) ordered = cluster_.MakeLinearizable(ChaosQueues::kLinearizableBucket);
-    if (!ordered) outcome_.notes.push_back("no linearizable bucket: " + ordered.error().text);
-    const Status has_table = ChaosTables::CreateTable(cluster_.AddressesOfMembers());
-    if (!has_table) outcome_.notes.push_back("no table: " + has_table.error().text);
+    const std::vector<ChaosLoad> loads = CreateLoads();
+    const auto has = [&](ChaosLoad wanted) { return std::ranges::count(loads, wanted) > 0; };
     began_ = ChaosClock::now();
     ChaosWorkloadOptions load{.nodes = cluster_.AddressesOfMembers(),
                               .cluster = ChaosCluster::kName,
@@ -70,21 +73,25 @@ class Director {
     std::optional<ChaosTransactions> transactions;
     std::optional<ChaosQueues> queues;
     std::optional<ChaosTables> tables;
-    if (has_table) tables.emplace(load);
-    if (ordered) transactions.emplace(load);
-    if (ordered) queues.emplace(load);
+    if (has(ChaosLoad::kTable)) tables.emplace(load);
+    if (has(ChaosLoad::kTransactions)) transactions.emplace(load);
+    if (has(ChaosLoad::kQueues)) queues.emplace(load);
+    ChaosProbes probes(load, loads);
     outcome_.history.keys = workload.keys();
+    if (options_.seconds >= kLastingFaultsFrom && options_.regions == 1) RunLastingFaults(workload);
+    const Duration end = Elapsed() + options_.seconds;
     ScheduleNode();
     ScheduleNetwork();
-    while (Elapsed() < options_.seconds && !Interrupted()) {
+    while (Elapsed() < end && !Interrupted()) {
       StepNode();
       StepNetwork();
       Look(workload.counts());
       std::this_thread::sleep_for(kStep);
     }
-    if (ordered) outcome_.history.transactions = transactions->Stop();
-    if (ordered) outcome_.history.queue_commands = queues->Stop();
+    if (transactions) outcome_.history.transactions = transactions->Stop();
+    if (queues) outcome_.history.queue_commands = queues->Stop();
     if (tables) tables->Stop();
+    outcome_.history.probes = probes.Stop();
     workload.Stop();
     outcome_.history.operations = workload.TakeOperations();
     outcome_.faults_ended = Elapsed();
@@ -99,8 +106,8 @@ class Director {
       std::ranges::move(reads, std::back_inserter(outcome_.history.operations));
     }
     load.nodes = cluster_.AddressesOfMembers();
-    if (ordered) outcome_.history.transactions.push_back(ChaosTransactions::ReadAll(load));
-    if (ordered) ReadQueues(load);
+    if (transactions) outcome_.history.transactions.push_back(ChaosTransactions::ReadAll(load));
+    if (queues) ReadQueues(load);
     if (tables) outcome_.history.tables = tables->Finish(load.nodes);
     NoteCrashes();
     return std::move(outcome_);
@@ -118,6 +125,23 @@ class Director {
     std::optional<size_t> node;
     size_t band = 0;
   };
+
+  // Returns the workloads that can run, because an older eddyd lacks some.
+  std::vector<ChaosLoad> CreateLoads() {
+    std::vector<ChaosLoad> loads = {ChaosLoad::kSiblings, ChaosLoad::kSpreadKeys};
+    const auto add = [&](ChaosLoad load, const Status& created) {
+      if (created) return loads.push_back(load);
+      outcome_.notes.push_back(fmt::format("no {}: {}", ChaosLoadName(load), created.error().text));
+    };
+    const std::string cache =
+        fmt::format(R"({{"log":true,"bytes_max":"{}"}})", ChaosProbes::kCacheSize);
+    add(ChaosLoad::kTransactions, cluster_.MakeLinearizable(ChaosTransactions::kBucket));
+    add(ChaosLoad::kQueues,
+        cluster_.MakeLinearizable(ChaosQueues::kLinearizableBucket, R"({"log":true})"));
+    add(ChaosLoad::kCache, cluster_.MakeLinearizable(ChaosProbes::kCacheBucket, cache));
+    add(ChaosLoad::kTable, ChaosTables::CreateTable(cluster_.AddressesOfMembers()));
+    return loads;
+  }
 
   void ReadQueues(const ChaosWorkloadOptions& load) {
     auto left = ChaosQueues::ReadAll(load);
@@ -150,6 +174,71 @@ class Director {
     return outcome_.bands.size() - 1;
   }
   void CloseBand(size_t band) { outcome_.bands[band].ended = Elapsed(); }
+
+  // --- lasting faults, one at a time
+
+  void RunLastingFaults(const ChaosWorkload& workload) {
+    const size_t first = FindLeader(workload);
+    NoteFailed(cluster_.Pause(first));
+    const size_t second = HoldFault(workload, "long freeze", nodes()[first].name, first);
+    NoteFailed(cluster_.Continue(first));
+    RunFor(workload, std::chrono::seconds(2));
+
+    // The worst link to lose is that between two nodes that could both lead.
+    cluster_.SetFaults(
+        {{.from = first, .to = second, .drop = true}, {.from = second, .to = first, .drop = true}});
+    const std::string ends = fmt::format("{} | {}", nodes()[first].name, nodes()[second].name);
+    const size_t slow = HoldFault(workload, "broken link", ends, std::nullopt);
+
+    std::vector<LinkFault> delays;
+    for (const size_t to : Members()) {
+      if (to != slow) delays.push_back({.from = slow, .to = to, .delay_ms = kSlowNodeMilliseconds});
+    }
+    cluster_.SetFaults(std::move(delays));
+    HoldFault(workload, "slow node", nodes()[slow].name, slow);
+    cluster_.SetFaults({});
+  }
+
+  // Records the window in which the cluster must be available. Returns the leader at its end.
+  size_t HoldFault(const ChaosWorkload& workload, std::string_view kind, const std::string& what,
+                   std::optional<size_t> impaired) {
+    const size_t band = OpenBand(kind, what, !impaired);
+    RunFor(workload, kLastingFaultSettles);
+    ChaosWindow window{
+        .fault = fmt::format("{} {}", kind, what), .impaired = impaired, .began = Elapsed()};
+    for (const uint64_t each : GrowthOf("log_elections", workload, kLastingFaultChecked))
+      window.elections += each;
+    window.ended = Elapsed();
+    if (!Interrupted()) outcome_.history.windows.push_back(std::move(window));
+    const size_t leader = FindLeader(workload);
+    CloseBand(band);
+    return leader;
+  }
+
+  // Of the busiest log. Released versions report no leader, but all count their votes.
+  size_t FindLeader(const ChaosWorkload& workload) {
+    const std::vector<uint64_t> votes = GrowthOf("log_votes", workload, std::chrono::seconds(1));
+    return static_cast<size_t>(std::ranges::max_element(votes) - votes.begin());
+  }
+
+  // By node, while the clients run for so long.
+  std::vector<uint64_t> GrowthOf(const std::string& counter, const ChaosWorkload& workload,
+                                 Duration length) {
+    const std::map<size_t, uint64_t> before = cluster_.ReadCounter(counter);
+    RunFor(workload, length);
+    std::vector<uint64_t> growth(nodes().size());
+    for (const auto& [node, value] : cluster_.ReadCounter(counter)) {
+      if (before.contains(node)) growth[node] = value - before.at(node);
+    }
+    return growth;
+  }
+
+  void RunFor(const ChaosWorkload& workload, Duration length) {
+    for (const Duration end = Elapsed() + length; Elapsed() < end && !Interrupted();) {
+      Look(workload.counts());
+      std::this_thread::sleep_for(kStep);
+    }
+  }
 
   // --- what happens to nodes
 

@@ -28,6 +28,9 @@ class ChaosTest(unittest.TestCase):
             self.assertGreater(report["transactions"], 100, report["notes"])
             self.assertGreater(report["queue_commands"], 50)
             self.assertGreater(report["table_requests"], 20, report["notes"])
+            self.assertEqual([load["name"] for load in report["workloads"] if load["safe"] and load["served"] > 0],
+                             ["siblings", "spread keys", "transactions", "queues", "cache", "table"], report["notes"])
+            self.assertEqual({load["available"] for load in report["workloads"]}, {True if harness.LONG else None})
             self.assertGreater(report["final_reads"], 5000)
             self.assertGreaterEqual(len({fault["kind"] for fault in report["faults"]}), KINDS_MIN, report["faults"])
             with open(os.path.join(folder, "report.html"), encoding="utf-8") as file:

@@ -164,7 +164,8 @@ void AddChaosCommand(Verb app) {
       "chaos",
       "Start a test cluster, inject faults, and check that the consistency guarantees hold");
   const auto flags = std::make_shared<ChaosFlags>();
-  verb.Take("--seconds", &flags->seconds, "Seconds of fault injection [300]")
+  verb.Take("--seconds", &flags->seconds,
+            "Seconds of random faults; from 60 on, a minute of lasting faults comes first [300]")
       .Within(1, kSecondsMax)
       .Value("COUNT");
   verb.Take("--seed", &flags->options.seed, "Random seed for faults and clients [1]")

@@ -1,0 +1,16 @@
+// Checks the availability in a chaos run. A pure function. In each ChaosWindow:
+//
+//   Clients are served.   Of each workload's probes at healthy nodes, at most one fails or takes
+//                         over a second, and each such node serves at least one.
+//   Elections stop.       The logs begin at most four elections, which a handover can need.
+#pragma once
+
+#include "tools/chaos/chaos_history.h"
+#include "tools/chaos/chaos_judge.h"
+
+namespace eddy::tools {
+
+// Adds to `violations`, and sets the availability in `loads`.
+void CheckAvailability(const ChaosHistory& history, ChaosVerdict* verdict);
+
+}  // namespace eddy::tools
