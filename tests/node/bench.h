@@ -131,6 +131,7 @@ class Bench {
       if (node_->has_groups()) node_->BeginGroups(now());
       node_->TakeEffects(&effects);
       Keep(&effects.sends);
+      for (const wire::Publication& each : effects.published) published_.push_back(each.message);
       for (ClientAnswer& answer : effects.answers) {
         EXPECT_FALSE(answers_.contains(answer.ticket)) << "answered twice";
         answers_.emplace(answer.ticket, std::move(answer.reply));
@@ -192,6 +193,9 @@ class Bench {
     });
     return found;
   }
+
+  // The payloads that this node's subscribers have got.
+  const std::vector<std::string>& published() const { return published_; }
 
   // What gossip sent since the last call, and what it found out.
   std::vector<gossip::SendPacket> TakePackets() { return std::exchange(packets_, {}); }
@@ -282,6 +286,7 @@ class Bench {
   WallTime wall_{std::chrono::seconds(1'700'000'000)};
   uint64_t ticket_ = 0;
   std::vector<wire::Send> sent_;
+  std::vector<std::string> published_;
   std::vector<std::pair<NodeId, wire::LeaderNotice>> notices_;  // to be acknowledged
   std::vector<gossip::SendPacket> packets_;
   std::vector<gossip::Event> sightings_;

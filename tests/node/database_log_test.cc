@@ -452,6 +452,112 @@ TEST_F(DatabaseLogTest, ACacheIsCountedOnlyOnceItsAcknowledgedWritesAreApplied) 
   EXPECT_TRUE(bench_.HasSent<wire::CountRequest>(Bench::Peer(2)));
 }
 
+class CompleteEntryTest : public DatabaseLogTest {
+ protected:
+  CompleteEntryTest() {
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      bench_.Receive(peer,
+                     wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
+                                      .stage = {},
+                                      .settings = {},
+                                      .disk_format = storage::kFormatVersion});
+    }
+  }
+
+  wire::ClientRequest RequestOf(const Words& words) const {
+    wire::ClientRequest request = IncrementRequest();
+    request.action = wire::EditAction{PackWords(words)};
+    return request;
+  }
+  // Answers all reads and votes that follow.
+  void Settle(const std::string& row = {}) {
+    for (int step = 0; step < 8; ++step) {
+      AnswerReads(row);
+      for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+        for (const auto& vote : bench_.Sent<wire::WriteRequest>(peer)) {
+          bench_.Receive(peer, wire::WriteReply{.op = vote.op});
+        }
+      }
+    }
+  }
+};
+
+TEST_F(CompleteEntryTest, TheNextTermRepeatsALongReplyAndPublishesTheMessage) {
+  int runs = 0;
+  const std::string reply(100'000, 'r');
+  bench_.node().SetProgramRunner([&](const ProgramInput&) {
+    ++runs;
+    return ProgramOutput{.reply = reply,
+                         .published = {wire::Publication{.channel = "jobs", .message = "done"}}};
+  });
+  wire::ForwardRequest forward{.op = 1, .request = RequestOf({kProgramCommand, "program", "n"})};
+  forward.command.id = {7, 1};
+  bench_.Receive(Bench::Peer(2), wire::ForwardRequest(forward));
+  Elect();
+  const std::string row = RowIn(AnswerVote(superseded_));
+  EXPECT_TRUE(bench_.published().empty());
+
+  forward.op = 2;
+  forward.command.repeated = true;
+  bench_.Receive(Bench::Peer(2), wire::ForwardRequest(forward));
+  Settle(row);
+  EXPECT_EQ(runs, 1);
+  EXPECT_EQ(bench_.Sent<wire::ForwardReply>(Bench::Peer(2)).at(1).reply.result, reply);
+  // As if yet another leader repeated the message.
+  bench_.Receive(Bench::Peer(2),
+                 wire::Publication(bench_.Sent<wire::Publication>(Bench::Peer(3)).at(0)));
+  EXPECT_EQ(bench_.published(), std::vector<std::string>{"done"});
+}
+
+TEST_F(CompleteEntryTest, AReadDeletesTheExpiredKeyThatItFinds) {
+  bench_.Submit(RequestOf({"SET", "v", "PX", "1"}));
+  Elect();
+  AnswerVote();
+  bench_.Advance(std::chrono::milliseconds(2));
+  Get();
+  const std::string encoded = RowIn(AnswerVote());
+  const auto row = storage::DecodeLogRow(encoded);
+  ASSERT_EQ(row->changes.size(), 2U);
+  EXPECT_EQ(storage::SiblingsIn(row->changes.back().record), 0U);
+  EXPECT_EQ(row->time, bench_.now().wall);
+}
+
+TEST_F(CompleteEntryTest, ALeaderWithASlowerClockKeepsTheTimeOfTheLog) {
+  const WallTime time = bench_.now().wall + std::chrono::seconds(8);
+  bench_.Submit(RequestOf({"SET", "v", "PX", "1000"}));
+  const uint64_t ticket = Get();
+  Settle(storage::EncodeLogRow({.ballot = {{4096, {{9, 9}, 1}}, 1}, .time = time}));
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->siblings.at(0).expires_at, time + std::chrono::seconds(1));
+}
+
+TEST_F(CompleteEntryTest, AReplicaAppliesALargeValueFromTheRowThatItHolds) {
+  const std::string value(100'000, 'v');
+  bench_.Submit(RequestOf({"SET", value}));
+  Elect();
+  const wire::WriteRequest deciding = AnswerVote();
+  const wire::WriteRequest applying = AnswerVote();
+  ASSERT_EQ(applying.more.size(), 1U);
+  EXPECT_LT(applying.record.size() + applying.more[0].record.size(), 100U);
+
+  storage::MemoryEngine engine;
+  storage::Store replica(&engine, {}, nullptr);
+  const auto store = [&](const wire::WriteRequest& vote) {
+    std::vector<storage::StoreVerb> verbs;
+    verbs.push_back({.key = vote.key, .action = storage::JoinVerb{vote.record}});
+    for (const auto& [key, record] : vote.more) {
+      verbs.push_back({.key = key, .action = storage::JoinVerb{record}});
+    }
+    std::vector<storage::Fetch> fetches(verbs.size());
+    std::vector<storage::StoreResult> results;
+    EXPECT_TRUE(replica.ExecuteBatch(verbs, fetches, &results));
+    return replica.Peek(KeyOf("n"), storage::Tier::kDisk);
+  };
+  EXPECT_EQ(store(applying), "") << "without the row";
+  EXPECT_EQ(store(deciding), "");
+  EXPECT_TRUE(store(applying).ends_with(value));
+}
+
 TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {
   const BucketProperties logged{.consistency = Consistency::kLinearizable, .log = true};
   const auto resolved = [&](std::string_view bucket, std::string given) {

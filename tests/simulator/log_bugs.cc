@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "node/bucket.h"
+#include "node/log/log_messages.h"
 #include "node/operation.h"
 #include "storage/key.h"
 #include "storage/log/log_row.h"
+#include "storage/transaction_buckets.h"
 #include "storage/voted/voted.h"
 #include "tests/simulator/plan.h"
 
@@ -97,8 +99,20 @@ std::vector<storage::StoreVerb> PlantBeforeLogVerb(PlantedBug bug, const storage
   return verbs;
 }
 
+std::vector<wire::Publication> PlantEarlyMessages(PlantedBug bug, const storage::StoreVerb& verb) {
+  const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
+  if (bug != PlantedBug::kMessageBeforeDecision || join == nullptr ||
+      !storage::IsLogKey(verb.key)) {
+    return {};
+  }
+  const auto row = storage::DecodeLogRow(join->record);
+  if (!row) return {};
+  return node::LogMessages::Decode(row->messages)->messages;
+}
+
 void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result) {
-  const bool loses = bug == PlantedBug::kLogEntryUnrecovered || bug == PlantedBug::kLogOutcomesLost;
+  const bool loses = bug == PlantedBug::kLogEntryUnrecovered ||
+                     bug == PlantedBug::kLogOutcomesLost || bug == PlantedBug::kReplyInLaterEntry;
   if (!loses || !storage::IsLogKey(key) || !result->record) return;
   const std::string encoded = *result->record;
   storage::Voted voted = *storage::DecodeVoted(encoded);
@@ -107,6 +121,10 @@ void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult
   storage::LogRow row = *storage::DecodeLogRow(encoded);
   if (bug == PlantedBug::kLogEntryUnrecovered) {
     row.changes.clear();
+  } else if (bug == PlantedBug::kReplyInLaterEntry) {
+    std::erase_if(row.changes, [](const storage::LogRow::Change& change) {
+      return storage::HoldsTransactions(storage::BucketIn(change.key));
+    });
   } else {
     row.outcomes = {};
   }

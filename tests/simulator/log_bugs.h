@@ -17,6 +17,8 @@ void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message);
 std::optional<wire::WriteReply> PlantInLogSend(PlantedBug bug, wire::PeerMessage* message);
 // Storage operations that it runs before this one.
 std::vector<storage::StoreVerb> PlantBeforeLogVerb(PlantedBug bug, const storage::StoreVerb& verb);
+// Messages that it publishes before this storage operation.
+std::vector<wire::Publication> PlantEarlyMessages(PlantedBug bug, const storage::StoreVerb& verb);
 // Of the first result of a storage operation on this key.
 void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result);
 

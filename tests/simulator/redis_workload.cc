@@ -38,6 +38,10 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
   if (plan().redis->linearizable() && plan().redis->has_log && plan().seed % 2 == 0) {
     judges_.push_back(MakeSequenceJudge(this));
   }
+  if (plan().redis->linearizable() && plan().redis->has_log && !plan().redis->cache &&
+      plan().seed % 2 == 1) {
+    judges_.push_back(MakeEntryJudge(this));
+  }
 }
 
 void RedisWorkload::Begin() {

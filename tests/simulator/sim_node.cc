@@ -122,6 +122,7 @@ bool SimNode::Start() {
   turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
   turns_->UseFormat(cluster_->View().common_format);
   node::NodeOptions options = setting_.plan->node;
+  options.row_reply_bytes_max = SimSubscriber::kRowReplyBytesMax;
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
     options.recent_requests_max = node::NodeOptions().recent_requests_max;
   }
@@ -132,6 +133,7 @@ bool SimNode::Start() {
   node_ = std::make_unique<node::Node>(options, buckets_, member_, cluster_->View(),
                                        *std::move(identity), random_.Fork());
   node_->NoRoom(disk_full_);
+  if (setting_.plan->seed % 2 == 1) node_->SetKeyEvents(&subscriber_);
   node_->SetLocalReader(
       [this](std::string_view key, storage::Tier tier) { return Guess(key, tier); });
   node_->SetReplicaReader([this](std::string_view key, storage::Tier tier) {
@@ -493,6 +495,8 @@ void SimNode::ExchangeViews() {
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
     if (IsOld()) views_.back().view.common_format = 0;
+    // A leader that doubts its clock deletes nothing.
+    views_.back().view.doubts_time |= setting_.bug == PlantedBug::kReadKeepsExpired;
     region_bugs_.PlantInView(&views_.back().view);
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
@@ -580,6 +584,9 @@ void SimNode::PerformEffects() {
   for (storage::StoreVerb& verb : effects_.verbs) {
     TellReaped(verb);
     TakeVerb(std::move(verb));
+  }
+  for (const wire::Publication& published : effects_.published) {
+    if (!published_early_.contains(published.op)) subscriber_.Hear(life_, published);
   }
   for (node::ClientAnswer& answer : effects_.answers) {
     if (!PlantInAnswer(answer.ticket, &answer.reply)) continue;

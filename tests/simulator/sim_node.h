@@ -33,6 +33,7 @@
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/region_bugs.h"
+#include "tests/simulator/sim_subscriber.h"
 #include "tests/simulator/tables/table_faults.h"
 #include "tests/simulator/world.h"
 
@@ -143,6 +144,7 @@ class SimNode {
   bool ready() const;
   // Changes with every process that starts here.
   uint64_t life() const { return life_; }
+  const SimSubscriber& subscriber() const { return subscriber_; }
   size_t operations_in_flight() const;
   // Null: none runs, or it knows of no cluster.
   const ring::LayoutHistory* layouts() const { return running() ? cluster_->layouts() : nullptr; }
@@ -341,6 +343,8 @@ class SimNode {
   bool table_requests_fail_ = false;
   VirtualTime paused_until_;
   uint64_t life_ = 0;
+  SimSubscriber subscriber_;
+  std::set<uint64_t> published_early_;  // the numbers of messages, by an injected bug
   uint64_t reads_ = 0;
 
   // The process, while one runs.

@@ -39,6 +39,9 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   turns_->ReportSecondRound(verb);
+  for (const wire::Publication& early : PlantEarlyMessages(setting_.bug, verb)) {
+    if (published_early_.insert(early.op).second) subscriber_.Hear(life_, early);
+  }
   // Not into the middle of a batch.
   const auto planted = PlantBeforeLogVerb(setting_.bug, verb);
   verbs_.insert(verbs_.begin(), planted.begin(), planted.end());

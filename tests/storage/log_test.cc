@@ -141,6 +141,15 @@ TEST(LogOutcomes, ManyClientsDoNotPushOutTheNodes) {
   EXPECT_EQ(FindReply(outcomes, of_client(100)), "unknown");
 }
 
+TEST(LogOutcomes, AReplyRecordGoesWithItsOutcome) {
+  LogOutcomes outcomes;
+  outcomes.Add(CommandOf(1, 5), LogOutcomes::kInRecord, 1, kLogTestNow);
+  auto next_leader = LogOutcomes::Decode(outcomes.Encode(1));
+  EXPECT_TRUE(next_leader->TakeDroppedRecords().empty());
+  next_leader->Add(CommandOf(1, 6, 6), "six", 2, kLogTestNow);
+  EXPECT_TRUE(next_leader->TakeDroppedRecords() == std::vector(1, CommandOf(1, 5).id));
+}
+
 TEST(LogOutcomes, ALongReplyIsUnknownAndTheTableIsBounded) {
   LogOutcomes outcomes;
   outcomes.Add(CommandOf(1, 1), std::string(Outcomes::kCommandReplyBytesMax + 1, 'x'), 1,

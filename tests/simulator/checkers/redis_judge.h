@@ -76,6 +76,8 @@ std::unique_ptr<RedisJudge> MakeTokenJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeRangeJudge(RedisContext* context);
 // Requires a database with a replicated log.
 std::unique_ptr<RedisJudge> MakeSequenceJudge(RedisContext* context);
+// Requires that, no cache, and nodes that publish keyspace events.
+std::unique_ptr<RedisJudge> MakeEntryJudge(RedisContext* context);
 // Requires a run without faults.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
 

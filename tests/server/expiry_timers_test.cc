@@ -1,0 +1,29 @@
+#include "server/expiry_timers.h"
+
+#include <chrono>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+namespace eddy::server {
+namespace {
+
+TEST(ExpiryTimers, RenewalsTakeNoRoomFromOtherKeys) {
+  const auto at = [](int milliseconds) {
+    return WallTime(std::chrono::milliseconds(milliseconds));
+  };
+  constexpr int kLast = 300'000;
+  ExpiryTimers timers;
+  for (int time = 1; time <= kLast; ++time) timers.Add({{"redis", "session"}, at(time)});
+  timers.Add({{"redis", "timer"}, at(10)});
+  EXPECT_FALSE(timers.TakeDue(at(9)).has_value());
+  EXPECT_EQ(timers.TakeDue(at(10)).value().place.second, "timer");
+
+  std::vector<WallTime> checked;
+  while (const auto due = timers.TakeDue(at(kLast))) checked.push_back(due->at);
+  ASSERT_EQ(checked.size(), ExpiryTimers::kExpiriesPerKeyMax);
+  EXPECT_EQ(checked.back(), at(kLast));
+}
+
+}  // namespace
+}  // namespace eddy::server
