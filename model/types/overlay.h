@@ -36,6 +36,8 @@ class Overlay {
   // Of `terms` what is the same for all commands: the times.
   Overlay(Records records, const EditTerms& terms, uint64_t random);
 
+  WallTime now() const { return terms_.now; }
+
   // This key lies in several records. Borrowed: it tells itself what it lacks and what is to be
   // changed, and what it says without all of it means nothing.
   void Add(std::string key, ChunkedKey* large) { large_.emplace(std::move(key), large); }

@@ -38,6 +38,7 @@ class RespProgramDoor final : public Front, public Outlet {
     node_ = host.front;
     events_ = &host.clients->events();
     keys_ = keys;
+    began_at_ = keys->now();
     bucket_ = node::BucketTable::RedisBucket(program.database);
     may_grow_ = program.may_grow;
     was_refused_ = false;
@@ -85,7 +86,11 @@ class RespProgramDoor final : public Front, public Outlet {
   wire::NodeStatus Status() override { return node_->Status(); }
   std::string Metrics() override { return {}; }
   const ring::Layout& layout() override { return node_->layout(); }
-  Now now() override { return node_->now(); }
+  // The time of a replicated log may be ahead of this node's clock.
+  Now now() override {
+    const Now own = node_->now();
+    return {own.monotonic, std::max(own.wall, began_at_)};
+  }
 
   std::string* out() override { return &reply_; }
   void CloseAfterFlush() override {}
@@ -144,6 +149,7 @@ class RespProgramDoor final : public Front, public Outlet {
   bool may_grow_ = true;
   bool was_refused_ = false;
   std::deque<std::pair<wire::ClientRequest, Done>> asked_;
+  WallTime began_at_;
   std::vector<wire::Publication> published_;
   size_t published_bytes_ = 0;
   std::string reply_;
