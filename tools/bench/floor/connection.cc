@@ -13,6 +13,9 @@ FloorConnection* Self(void* data) { return static_cast<FloorConnection*>(data); 
 
 }  // namespace
 
+FloorConnections::FloorConnections(uv_loop_t* its_loop)
+    : loop(its_loop), scratch(std::make_unique_for_overwrite<char[]>(kScratchBytes)) {}
+
 void FloorConnections::Flush() {
   for (FloorConnection* connection : unsent) {
     connection->in_unsent_ = false;

@@ -21,8 +21,7 @@ class FloorConnection;
 struct FloorConnections {
   static constexpr size_t kScratchBytes = 64 * 1024;
 
-  explicit FloorConnections(uv_loop_t* its_loop)
-      : loop(its_loop), scratch(std::make_unique_for_overwrite<char[]>(kScratchBytes)) {}
+  explicit FloorConnections(uv_loop_t* its_loop);
 
   // Writes what was appended, one write a connection.
   void Flush();
