@@ -37,6 +37,7 @@ void KeyWatch::Follow(const cluster::Settings& settings) {
       letters.is_string() ? RespEvents::Parse(letters.get<std::string>()) : std::nullopt;
   events_ = events.value_or(RespEvents());
   events_.version = value == nullptr ? 0 : value->version;
+  events_.on_field_expiry = std::bind_front(&FieldExpiries::Add, &fields_);
   if (!events_.tells_expiry()) expiries_ = ExpiryTimers();
 }
 
@@ -102,6 +103,7 @@ void KeyWatch::Await(const Place& place, WallTime expires_at) {
 }
 
 void KeyWatch::Tick(WallTime now) {
+  if (!stopped_) fields_.Tick(now);
   while (!stopped_ && looks_ < kExpiryLooksMax) {
     const std::optional<Expiry> due = expiries_.TakeDue(now - kClocksDiffer);
     if (!due) return;
@@ -126,6 +128,10 @@ void KeyWatch::Restore(std::string_view saved) {
     const Place place{reader.Bytes(), reader.Bytes()};
     if (reader.ok()) Await(place, at);
   }
+}
+
+void KeyWatch::TellExpiredFields(Key key) {
+  for (wire::Publication& published : events_.OfExpiredFields(key)) tell_(std::move(published));
 }
 
 void KeyWatch::TellEvicted(std::string_view bucket, std::string_view key) {

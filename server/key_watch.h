@@ -17,6 +17,7 @@
 #include "node/log/key_events.h"
 #include "server/expiry_timers.h"
 #include "server/front.h"
+#include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/pubsub/resp_events.h"
 
 namespace eddy::server {
@@ -63,6 +64,7 @@ class KeyWatch final : public node::KeyEvents {
   Front::Done WatchWrite(const wire::ClientRequest& request, Front::Done done);
   // What a write that is done may have given an expiry.
   void NoteExpiry(const wire::ClientRequest& request);
+  void TellExpiredFields(Key key);
   void LookForExpiry(const Place& place);
   void Await(const Place& place, WallTime expires_at);
   // Whether it has expired as it was to, or somebody has changed or deleted it meanwhile.
@@ -74,6 +76,7 @@ class KeyWatch final : public node::KeyEvents {
   const std::function<void(wire::Publication)> tell_;
   const LoggedEventsOf logged_;
   ExpiryTimers expiries_;
+  FieldExpiries fields_{&front_, [this](Key key) { TellExpiredFields(key); }};
   size_t looks_ = 0;  // for expired keys, in flight
   bool stopped_ = false;
 };

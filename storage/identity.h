@@ -72,6 +72,8 @@ inline constexpr uint32_t kFormatOfTables = 13;
 inline constexpr uint32_t kFormatOfLogs = 14;
 // With a row that is stored as a patch (storage/record_patch.h).
 inline constexpr uint32_t kFormatOfPatches = 15;
+// Older versions would skip these commands in a transaction (types::IsOfRedis8).
+inline constexpr uint32_t kFormatOfRedis8Commands = 16;
 // Older versions let clients write to a key that is being restored (wire/restore_request.h).
 inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 // With a setting that places the tables that name no bucket (base/ordered_bucket.h).

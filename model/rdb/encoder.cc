@@ -53,8 +53,8 @@ void PutValue(std::string* out, Tag tag, const Value& value) {
   if (tag == Tag::kExpiringHash) PutLittleEndian(out, first_expiry, 8);
   PutLength(out, collection.elements.size());
   for (const types::Collection::Element& element : collection.elements) {
+    const bool expires = element.expires_at != lattice::Sibling::kNever;
     if (tag == Tag::kExpiringHash) {
-      const bool expires = element.expires_at != lattice::Sibling::kNever;
       PutLength(out, expires ? UnixMs(element.expires_at) - first_expiry + 1 : 0);
     }
     if (tag != Tag::kList) PutText(out, element.name);
@@ -62,6 +62,9 @@ void PutValue(std::string* out, Tag tag, const Value& value) {
       PutLittleEndian(out, std::bit_cast<uint64_t>(element.score), 8);
     } else if (tag != Tag::kSet) {
       PutText(out, element.value);
+    }
+    if (tag == Tag::kExpiringHashOfValkey) {
+      PutLittleEndian(out, expires ? UnixMs(element.expires_at) : UINT64_MAX, 8);
     }
   }
 }
@@ -83,7 +86,10 @@ std::string FileEncoder::Summed(std::string piece) {
   return piece;
 }
 
-std::string FileEncoder::Begin() { return Summed("REDIS00" + std::to_string(kVersionOfRedis70)); }
+std::string FileEncoder::Begin() {
+  return Summed(format_ == Writer::kValkey ? "VALKEY080"
+                                           : "REDIS00" + std::to_string(kVersionOfRedis70));
+}
 
 std::string FileEncoder::Library(std::string_view code) {
   std::string piece;
@@ -102,7 +108,8 @@ std::string FileEncoder::Entry(const Key& key) {
     PutTag(&piece, Tag::kExpiry);
     PutLittleEndian(&piece, UnixMs(key.expires_at), 8);
   }
-  const Tag tag = TagOf(key.value);
+  Tag tag = TagOf(key.value);
+  if (tag == Tag::kExpiringHash && format_ == Writer::kValkey) tag = Tag::kExpiringHashOfValkey;
   PutTag(&piece, tag);
   PutText(&piece, key.name);
   PutValue(&piece, tag, key.value);

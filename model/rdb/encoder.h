@@ -1,5 +1,5 @@
 // Writes DUMP payloads and RDB files that Redis 7.0 and Valkey load, in their plainest encodings. A
-// hash whose fields expire needs an encoding of Redis 7.4. Pure.
+// hash whose fields expire needs an encoding of Redis 7.4, or another of Valkey 9. Pure.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,9 @@ std::string EncodeDump(const Value& value);
 // An RDB file in pieces. Each call returns the next piece, from Begin to End.
 class FileEncoder {
  public:
+  explicit FileEncoder(Writer format) : format_(format) {}
+
+  Writer format() const { return format_; }
   std::string Begin();
   std::string Library(std::string_view code);
   std::string Entry(const Key& key);
@@ -26,6 +29,7 @@ class FileEncoder {
  private:
   std::string Summed(std::string piece);
 
+  Writer format_;
   std::optional<uint64_t> database_;  // of the last key
   uint64_t checksum_ = 0;
 };

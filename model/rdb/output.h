@@ -18,6 +18,7 @@ enum class Tag : uint8_t {
   kHash = 4,
   kSortedSet = 5,
   kStream = 19,
+  kExpiringHashOfValkey = 22,
   kExpiringHash = 24,
   kLibrary = 0xf5,
   kExpiry = 0xfc,

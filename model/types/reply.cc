@@ -40,6 +40,7 @@ void ReplyWriter::Size(ReplyKind kind, size_t size) {
 void ReplyWriter::AddEvent(const ReplyEvent& event) {
   out_->append({ReplyEvent::kTag, event.letter});
   Status(event.name);
+  Integer(event.expires_ms);
 }
 
 std::string ErrorReply(std::string_view text) {
@@ -94,8 +95,9 @@ std::optional<ReplyEvent> ReplyReader::NextEvent() {
   const char letter = rest_[1];
   rest_.remove_prefix(2);
   const auto name = Next();
-  if (!name) return std::nullopt;
-  return ReplyEvent{letter, name->text};
+  const auto expires_ms = Next();
+  if (!name || !expires_ms) return std::nullopt;
+  return ReplyEvent{letter, name->text, expires_ms->number};
 }
 
 }  // namespace eddy::types

@@ -33,6 +33,7 @@ struct ReplyEvent {
 
   char letter = 0;  // its class in notify-keyspace-events
   std::string_view name;
+  int64_t expires_ms = 0;  // of "hexpire": when the fields expire, as a Unix time
 };
 
 class ReplyWriter {

@@ -140,7 +140,8 @@ class RespClients {
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   // Scripts from this size on are sent to their key leader by name.
   size_t named_script_bytes_min = SIZE_MAX;
-  size_t clients_max = 0;  // of one port, for INFO
+  bool is_rdb_for_valkey = false;  // CONFIG SET rdb-format
+  size_t clients_max = 0;          // of one port, for INFO
 
   void CountCommand() { ++commands_total_; }
   uint64_t commands_total() const { return commands_total_; }

@@ -149,7 +149,8 @@ void SetFieldExpiry(const Call& call, const Elements::Element* field, WallTime w
 
 void AddFieldExpiryEvent(const Call& call, WallTime when) {
   if (when == kNever) return call.reply.AddEvent({'h', "hpersist"});
-  call.reply.AddEvent({'h', when <= call.key.now() ? "hdel" : "hexpire"});
+  if (when <= call.key.now()) return call.reply.AddEvent({'h', "hdel"});
+  call.reply.AddEvent({'h', "hexpire", when.time_since_epoch().count()});
 }
 
 void ExpireFields(const Call& call, ExpiryUnit unit) {

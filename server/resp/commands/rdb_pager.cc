@@ -74,8 +74,10 @@ RdbPager::Value RdbPager::ReadValue(types::ReplyReader* reader) {
   return read;
 }
 
-RdbPager::RdbPager(uint32_t database_index, std::string key)
-    : database_index_(database_index), key_(std::move(key)) {
+RdbPager::RdbPager(uint32_t database_index, std::string key, rdb::Writer format)
+    : database_index_(database_index),
+      key_(std::move(key)),
+      is_for_valkey_(format == rdb::Writer::kValkey) {
   Ask({"EDDY.FINGERPRINT"}, &RdbPager::TakeFingerprint);
 }
 
@@ -179,13 +181,15 @@ void RdbPager::BeginWriting() {
     rdb::PutLittleEndian(&out_, static_cast<uint64_t>(expires_ms_), 8);
   }
   const bool fields_expire = first_field_expiry_ms_ != INT64_MAX;
-  if (type_ == kHash) rdb::PutTag(&out_, fields_expire ? rdb::Tag::kExpiringHash : rdb::Tag::kHash);
+  const auto expiring = is_for_valkey_ ? rdb::Tag::kExpiringHashOfValkey : rdb::Tag::kExpiringHash;
+  if (type_ == kHash) rdb::PutTag(&out_, fields_expire ? expiring : rdb::Tag::kHash);
   if (type_ == kList) rdb::PutTag(&out_, rdb::Tag::kList);
   if (type_ == kSet) rdb::PutTag(&out_, rdb::Tag::kSet);
   if (type_ == kSortedSet) rdb::PutTag(&out_, rdb::Tag::kSortedSet);
   if (type_ == kStream) rdb::PutTag(&out_, rdb::Tag::kStream);
   rdb::PutText(&out_, key_);
-  if (fields_expire) rdb::PutLittleEndian(&out_, static_cast<uint64_t>(first_field_expiry_ms_), 8);
+  if (fields_expire && !is_for_valkey_)
+    rdb::PutLittleEndian(&out_, static_cast<uint64_t>(first_field_expiry_ms_), 8);
   rdb::PutLength(&out_, type_ == kStream ? looked_.stream_nodes : length_);
   AskPage();
 }
@@ -245,11 +249,13 @@ void RdbPager::TakeFieldExpiries(const Value& reply) {
     if (ms < -1 || (writes_ && ms >= 0 && ms < first_field_expiry_ms_)) return NoteChange();
     if (ms >= 0) first_field_expiry_ms_ = std::min(first_field_expiry_ms_, ms);
     if (!writes_) continue;
-    if (first_field_expiry_ms_ != INT64_MAX) {
+    const bool fields_expire = first_field_expiry_ms_ != INT64_MAX;
+    if (fields_expire && !is_for_valkey_) {
       rdb::PutLength(&out_, ms < 0 ? 0 : static_cast<uint64_t>(ms - first_field_expiry_ms_) + 1);
     }
     rdb::PutText(&out_, fields[i]);
     rdb::PutText(&out_, fields[i + 1]);
+    if (fields_expire && is_for_valkey_) rdb::PutLittleEndian(&out_, static_cast<uint64_t>(ms), 8);
   }
   EndPage(cursor_ == "0");
 }

@@ -16,6 +16,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "model/rdb/value.h"
 #include "model/types/elements.h"
 #include "model/types/reply.h"
 #include "model/types/stream_id.h"
@@ -24,7 +25,7 @@ namespace eddy::server {
 
 class RdbPager {
  public:
-  RdbPager(uint32_t database_index, std::string key);
+  RdbPager(uint32_t database_index, std::string key, rdb::Writer format);
 
   const std::string& key() const { return key_; }
   bool done() const { return next_ == nullptr; }
@@ -88,6 +89,7 @@ class RdbPager {
 
   const uint32_t database_index_;
   const std::string key_;
+  const bool is_for_valkey_;
 
   std::vector<std::string> command_;
   Step next_ = nullptr;

@@ -27,6 +27,7 @@ struct ClientSettings {
   RespSizeLimits::Limit limit;
   SlowLimits slow;
   int64_t latency_ms_min = 0;
+  bool is_rdb_for_valkey = false;
 };
 
 template <class Number>
@@ -69,6 +70,12 @@ Status ReadConfigPolicy(std::string_view text, ClientSettings* settings) {
   return {};
 }
 
+Status ReadConfigRdbFormat(std::string_view text, ClientSettings* settings) {
+  settings->is_rdb_for_valkey = WordIs(text, "VALKEY");
+  if (settings->is_rdb_for_valkey || WordIs(text, "REDIS")) return {};
+  return Fail(Code::kInvalidArgument, "argument(s) must be one of the following: redis, valkey");
+}
+
 struct SettableParameter {
   std::string_view name;
   Status (*read)(std::string_view text, ClientSettings* settings);
@@ -82,6 +89,7 @@ constexpr auto kSettable = std::to_array<SettableParameter>({
     {"maxmemory", ReadConfigLimit},
     {"maxmemory-policy", ReadConfigPolicy},
     {"notify-keyspace-events", ReadConfigEvents},
+    {"rdb-format", ReadConfigRdbFormat},
     {"slowlog-log-slower-than",
      [](std::string_view text, ClientSettings* settings) {
        return ReadConfigNumber(text, -1, kConfigNumberMax, &settings->slow.slower_than_us);
@@ -135,7 +143,8 @@ void RespRunConfigSet(const RespCall& call) {
   ClientSettings wanted{.events = clients.events(),
                         .limit = clients.size_limits().Of(database),
                         .slow = clients.times().limits(),
-                        .latency_ms_min = clients.times().latency_ms_min};
+                        .latency_ms_min = clients.times().latency_ms_min,
+                        .is_rdb_for_valkey = clients.is_rdb_for_valkey};
   if (Status ok = ReadParameters(pairs, &wanted); !ok) return call.Error(ok.error().text);
   const auto has_events = [&clients, letters = wanted.events.Letters()] {
     return clients.events().Letters() == letters;
@@ -156,6 +165,7 @@ void RespRunConfigSet(const RespCall& call) {
   }
   clients.times().SetLimits(wanted.slow);
   clients.times().latency_ms_min = wanted.latency_ms_min;
+  clients.is_rdb_for_valkey = wanted.is_rdb_for_valkey;
   RespDecide(call, changes, RespWriteOk, [=] { return has_events() && has_limit(); });
 }
 

@@ -369,6 +369,7 @@ static void RespRunConfigGet(const RespCall& call) {
   settings.emplace_back("notify-keyspace-events", events);
   settings.emplace_back("port", port);
   settings.emplace_back("proto-max-bulk-len", bulk_max);
+  settings.emplace_back("rdb-format", call.clients.is_rdb_for_valkey ? "valkey" : "redis");
   const RespTimes& times = call.clients.times();
   const std::string latency = fmt::format("{}", times.latency_ms_min);
   const std::string slower_than = fmt::format("{}", times.limits().slower_than_us);

@@ -126,7 +126,7 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
       // The command itself fails only for the size of the collection.
       if (reply.error ? reply.error->code == Code::kTooLarge
                       : first && first->kind == types::ReplyKind::kError) {
-        large_keys_.emplace_back(index_, std::move(key));
+        large_keys_.emplace_back(index_, std::move(key), file_.format());
         return;
       }
       if (reply.error || !first) {
@@ -204,7 +204,7 @@ class RdbTransfer : public std::enable_shared_from_this<RdbTransfer> {
   RespClient& client_;
   RespPipeline::Finish finish_;  // null after End
   std::string mark_;
-  rdb::FileEncoder file_;
+  rdb::FileEncoder file_{clients_.is_rdb_for_valkey ? rdb::Writer::kValkey : rdb::Writer::kRedis};
   uint64_t checksum_ = 0;
 
   uint32_t index_ = 0;  // of the database, as the client numbers it

@@ -142,13 +142,24 @@ std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
                      Shows(command->event.when, words, done.reply);
   if (shows) add(command->event.letter, command->event.name);
   types::ReplyReader reader(done.reply);
-  while (const auto event = reader.NextEvent()) add(event->letter, event->name);
+  while (const auto event = reader.NextEvent()) {
+    add(event->letter, event->name);
+    if (event->expires_ms > 0 && !published.empty() && on_field_expiry) {
+      on_field_expiry(key, words, WallTime(std::chrono::milliseconds(event->expires_ms)));
+    }
+  }
   const bool sets_expiry =
       shows && command->name == "SET" && std::ranges::any_of(words, [](std::string_view word) {
         return WordIs(word, "EX") || WordIs(word, "PX") || WordIs(word, "EXAT") ||
                WordIs(word, "PXAT");
       });
   if (sets_expiry) add('g', "expire");
+  return published;
+}
+
+std::vector<wire::Publication> RespEvents::OfExpiredFields(node::KeyEvents::Key key) const {
+  std::vector<wire::Publication> published;
+  Add(key.bucket, key.name, 'h', "hexpired", &published);
   return published;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +28,10 @@ class RespEvents {
 
   // Of the settings in which this was changed last; 0: it never was.
   uint64_t version = 0;
+  // Hears of each command that publishes `hexpire`, perhaps before it is committed. May be null.
+  std::function<void(node::KeyEvents::Key key, std::span<const std::string_view> words,
+                     WallTime at)>
+      on_field_expiry;
 
   // Whether anything is told at all; and what has expired.
   bool any() const { return (kinds_ & ~kChannels) != 0 && (kinds_ & kChannels) != 0; }
@@ -39,6 +44,7 @@ class RespEvents {
   std::vector<wire::Publication> OfCommand(node::KeyEvents::Key key,
                                            const node::KeyEvents::Command& done) const;
   std::vector<wire::Publication> OfExpired(std::string_view bucket, std::string_view key) const;
+  std::vector<wire::Publication> OfExpiredFields(node::KeyEvents::Key key) const;
   std::vector<wire::Publication> OfEvicted(std::string_view bucket, std::string_view key) const;
 
  private:

@@ -1,10 +1,14 @@
 // Commands and options that Redis 7.0 lacks, so the tests against Debian's server cannot cover them.
 // The expected replies are those of Redis 8.8.
 #include <algorithm>
+#include <chrono>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include <gtest/gtest.h>
 
+#include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/resp_clients.h"
 #include "tests/server/resp/resp_fakes.h"
 
@@ -44,6 +48,24 @@ TEST_F(RespRecentCommandsTest, HashFieldsExpire) {
   EXPECT_EQ(Ask("HGETEX h PXAT 1 FIELDS 2 a a"), "*2 $1 3 $-1");
   EXPECT_EQ(Ask("HGETDEL h FIELDS 1 b"), "*1 $1 4");
   EXPECT_EQ(Ask("EXISTS h"), ":0");
+}
+
+TEST_F(RespRecentCommandsTest, OnlyFieldsThatReachTheirExpiryAreReported) {
+  std::string expired;
+  FieldExpiries expiries(&front_, [&](FieldExpiries::Key key) { expired += key.name; });
+  const std::vector<std::string_view> words = {"HSETEX", "EX", "1", "FIELDS", "1", "f", "v"};
+  for (const char* key : {"kept", "deleted", "renewed"}) {
+    Ask(std::string("HSETEX ") + key + " EX 1 FIELDS 1 f v");
+    expiries.Add({"redis", key}, words, front_.now().wall + std::chrono::seconds(1));
+  }
+  Ask("HDEL deleted f");
+  Ask("HEXPIRE renewed 60 FIELDS 1 f");
+  for (int tick = 0; tick < 40; ++tick) {
+    front_.Advance(std::chrono::milliseconds(50));
+    expiries.Tick(front_.now().wall);
+    while (front_.Step()) connection_.Turn();
+  }
+  EXPECT_EQ(expired, "kept");
 }
 
 TEST_F(RespRecentCommandsTest, MSetExSetsAllOrNone) {

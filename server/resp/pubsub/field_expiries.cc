@@ -1,0 +1,80 @@
+#include "server/resp/pubsub/field_expiries.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "base/words.h"
+#include "model/types/number.h"
+#include "model/types/reply.h"
+
+namespace eddy::server {
+
+namespace {
+
+constexpr std::chrono::milliseconds kFieldReadMargin{100};
+constexpr size_t kFieldReadsMax = 1024;
+constexpr int64_t kNoSuchField = -2;  // from HPEXPIRETIME
+
+}  // namespace
+
+void FieldExpiries::Add(Key key, std::span<const std::string_view> words, WallTime at) {
+  const std::span<const std::string_view> rest(
+      std::ranges::find_if(words, [](std::string_view word) { return WordIs(word, "FIELDS"); }),
+      words.end());
+  if (rest.size() < 3) return;
+  const int64_t count = types::ParseInteger(rest[1]).value_or(0);
+  const size_t step = WordIs(words[0], "HSETEX") ? 2 : 1;
+  std::vector<std::string_view> names = {key.name};
+  for (size_t i = 2; i < rest.size() && std::ssize(names) <= count; i += step)
+    names.push_back(rest[i]);
+  // If the time is very near, the first read must not overtake the command.
+  announced_.Add({{std::string(key.bucket), PackWords(names)}, at},
+                 front_.now().wall + 2 * kFieldReadMargin);
+}
+
+void FieldExpiries::Tick(WallTime now) {
+  while (reads_ < kFieldReadsMax) {
+    auto due = announced_.TakeDue(now + kFieldReadMargin);
+    if (!due) due = confirmed_.TakeDue(now - kFieldReadMargin);
+    if (!due) return;
+    Read(*due);
+  }
+}
+
+void FieldExpiries::Read(const ExpiryTimers::Expiry& expiry) {
+  const std::vector<std::string_view> names = *UnpackWords(expiry.place.second);
+  const std::string count = std::to_string(names.size() - 1);
+  std::vector<std::string_view> words = {"HPEXPIRETIME", "FIELDS", count};
+  for (size_t i = 1; i < names.size(); ++i) words.push_back(names[i]);
+  const wire::GetAction read{.words = PackWords(words)};
+  ++reads_;
+  front_.Submit({.bucket = expiry.place.first, .key = std::string(names[0]), .action = read},
+                [this, expiry](const wire::ClientReply& reply) {
+                  --reads_;
+                  if (!reply.error) Review(expiry, reply.result);
+                });
+}
+
+void FieldExpiries::Review(const ExpiryTimers::Expiry& expiry, std::string_view reply) {
+  const std::vector<std::string_view> names = *UnpackWords(expiry.place.second);
+  std::vector<std::string_view> waiting = {names[0]};
+  bool is_any_gone = false;
+  types::ReplyReader reader(reply);
+  reader.Next();
+  for (size_t i = 1; i < names.size(); ++i) {
+    const int64_t ms = reader.Next().value_or(types::ReplyValue()).number;
+    if (ms == expiry.at.time_since_epoch().count()) waiting.push_back(names[i]);
+    is_any_gone |= ms == kNoSuchField;
+  }
+  const WallTime now = front_.now().wall;
+  if (waiting.size() > 1) {
+    confirmed_.Add({{expiry.place.first, PackWords(waiting)}, expiry.at}, now);
+  } else if (is_any_gone && now >= expiry.at) {
+    on_expired_({expiry.place.first, names[0]});
+  }
+}
+
+}  // namespace eddy::server
