@@ -182,7 +182,7 @@ class RespSession final : public Session {
       reject();
       return call.WrongArity();
     }
-    // Each key is an operation of the node, which would refuse some and leave the command half done.
+    // Each key is an operation. The node would refuse some, and leave the command half done.
     constexpr size_t kCommandKeysMax = 65'536;
     if (words.size() > kCommandKeysMax && RespKeysOf(*command, words).size() > kCommandKeysMax) {
       reject();

@@ -5,6 +5,7 @@
 
 #include <fmt/core.h>
 
+#include "base/words.h"
 #include "model/types/command.h"
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"

@@ -1,4 +1,4 @@
-// Commands and options that Redis 7.0 lacks, so the tests against Debian's server cannot cover them.
+// Commands and options that Redis 7.0 lacks, so tests against Debian's server cannot cover them.
 // The expected replies are those of Redis 8.8.
 #include <algorithm>
 #include <chrono>
