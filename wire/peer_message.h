@@ -439,7 +439,7 @@ inline constexpr size_t kKeysUsedMax = 8192;
 
 // What a client has published, for those who have subscribed elsewhere.
 struct Publication {
-  // All but the first are notices of server/resp/pubsub/ and node/log/; wire/eddy.fbs has their format.
+  // All but the first are notices of server/resp/pubsub/ and node/log/; see wire/eddy.fbs.
   enum class Kind : uint8_t {
     kMessage,
     kInterest,

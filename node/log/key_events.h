@@ -1,4 +1,4 @@
-// How the leader of a replicated log gets the keyspace events that belong into an entry. Their names
+// How the leader of a replicated log gets the keyspace events that belong in an entry. Their names
 // and channels are the server's business (server/key_watch.h). Called on the node's thread, and
 // must not call the node.
 #pragma once

@@ -1,5 +1,5 @@
-// The replies of a replicated log that are too long for its row, which every vote carries. Each is a
-// hidden record in the log's hash slot. It is written in the entry of its command, read only if the
+// The replies of a replicated log that are too long for its row, which every vote carries. Each is
+// a hidden record in the log's slot. It is written in the entry of its command, read only if the
 // command is resent, and deleted with its outcome (storage/log/log_outcomes.h). Part of the node,
 // on its thread.
 #pragma once

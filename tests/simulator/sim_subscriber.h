@@ -1,5 +1,5 @@
-// A subscriber of all channels at one simulated node. It also words the `expired` events of the keys
-// that tests/simulator/checkers/entry_judge.cc writes.
+// A subscriber of all channels at one simulated node. It also words the `expired` events of the
+// keys that tests/simulator/checkers/entry_judge.cc writes.
 #pragma once
 
 #include <cstdint>
