@@ -2,7 +2,7 @@
 database and a table at once, and then injects its fault at the leader of the database:
 
   link        its link with one other node breaks
-  disk-hangs  its syncs block
+  disk-hangs  its file writes and syncs block
   disk-fails  its syncs fail
   slow        all its messages leave 200 ms late
   kill        SIGKILL
@@ -11,7 +11,8 @@ database and a table at once, and then injects its fault at the leader of the da
 
 Clients use the two other nodes, and in the cases link and busy all three. A client is served again once all its requests of a whole
 second succeed within 200 ms each. The rate is that of the last third of the fault. Only logs count their elections. If etcd is
-installed, it runs the last three cases too, through its JSON gateway."""
+installed, it runs the last three cases too, through its JSON gateway. Clients wait ten seconds for a reply, so a server that
+loses a request is charged its own request timeout, and not only its election."""
 
 import argparse
 import json
@@ -43,6 +44,7 @@ STEADY_SECONDS = 1
 BAD_DISK_SOURCE = r"""
 #include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -56,6 +58,11 @@ static int sync_with(long call, int fd) {
   if (!is_on("disk-fails")) return syscall(call, fd);
   errno = EIO;
   return -1;
+}
+ssize_t write(int fd, const void* bytes, size_t size) {
+  struct stat file;
+  while (fd > STDERR_FILENO && is_on("disk-hangs") && fstat(fd, &file) == 0 && S_ISREG(file.st_mode)) usleep(10000);
+  return syscall(SYS_write, fd, bytes, size);
 }
 int fsync(int fd) { return sync_with(SYS_fsync, fd); }
 int fdatasync(int fd) { return sync_with(SYS_fdatasync, fd); }

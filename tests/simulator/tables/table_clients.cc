@@ -60,17 +60,17 @@ server::Task<Result<std::string>> ForeignItemIn(server::TableService* service,
   co_return std::string();
 }
 
-server::Task<bool> WriteProbe(server::TableService* service, size_t key,
-                              std::shared_ptr<std::string> error) {
+server::Task<bool> WriteProbe(server::TableService* service, Probe probe) {
   const server::TableRef table = service->catalogue().Find(kProbeTable);
   if (table == nullptr) {
-    *error = "that it does not know the table";
+    probe.done("that it does not know the table");
     co_return false;
   }
   const ItemOperation put{.kind = ItemOperation::Kind::kPut, .number = 1};
-  const auto sent = service->writer().Write({table, WriteOf(key * kItemsPerPartitionKey, put)}, {});
+  const auto sent =
+      service->writer().Write({table, WriteOf(probe.key * kItemsPerPartitionKey, put)}, {});
   const Result<tables::ItemResult> written = co_await sent;
-  *error = written ? std::string() : written.error().text;
+  probe.done(written ? std::string() : written.error().text);
   co_return true;
 }
 
@@ -99,13 +99,9 @@ bool TableClients::Finish() {
 }
 
 void TableClients::Send(const Probe& probe) {
-  const auto error = std::make_shared<std::string>("nothing");
-  const auto run = [=](server::TableService* service) {
-    return WriteProbe(service, probe.key, error);
-  };
-  const auto ended = [=] { probe.done(*error); };
+  const auto run = [probe](server::TableService* service) { return WriteProbe(service, probe); };
   (*setting_.nodes)[probe.node.value]->CallTables(
-      [&](SimTables* tables) { tables->Begin({run, ended}); });
+      [&](SimTables* tables) { tables->Begin({run, [] {}}); });
 }
 
 void TableClients::Note(size_t item, ItemOperation operation) {
