@@ -31,6 +31,7 @@ from bench_etcd import Etcd
 from bench_failover_clients import ETCD, LOGGED, SPREAD, TABLE, TABLE_NAME, Connection, History, Request, lost_jobs, run_client
 from bench_servers import Eddy
 from bench_tables import Table, http_request
+from local_cluster import Cluster, ProcessGroup
 
 CASES = ("link", "disk-hangs", "disk-fails", "slow", "kill", "freeze", "busy")
 ETCD_CASES = ("kill", "freeze", "busy")
@@ -117,13 +118,18 @@ class EtcdUnderTest(Etcd):
         return max(int(json.loads(Connection(ETCD, self.host(k)).http(request))["raftTerm"]) for k in nodes)
 
 
+def set_faults(group: ProcessGroup, k: int, rules: list[dict[str, object]]) -> None:
+    assert isinstance(group, Cluster), "only Eddy can break its own links"
+    group.nodes[k - 1].admin("fault.set", rules=rules)
+
+
 def inject(servers: EddyUnderTest | EtcdUnderTest, case: str, leader: int) -> None:
     process = servers.processes[leader - 1]
     others = [f"n{k}" for k in NODES if k != leader]
     if case == "link":
-        servers.group.nodes[leader - 1].admin("fault.set", rules=[{"peer": others[0], "drop": True}])
+        set_faults(servers.group, leader, [{"peer": others[0], "drop": True}])
     elif case == "slow":
-        servers.group.nodes[leader - 1].admin("fault.set", rules=[{"peer": peer, "way": "out", "delay_ms": SLOW_MS} for peer in others])
+        set_faults(servers.group, leader, [{"peer": peer, "way": "out", "delay_ms": SLOW_MS} for peer in others])
     elif case == "busy":
         for _ in range(2 * len(os.sched_getaffinity(0))):
             servers.spawn("busy", [sys.executable, "-c", "while True: pass"])
