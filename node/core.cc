@@ -119,8 +119,11 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   if (is_table) {
     if (auto ok = buckets.CheckTable(request.bucket); !ok) return refuse(ok.error());
   }
-  if (std::holds_alternative<wire::ListAction>(request.action)) {
+  if (const auto* const list = std::get_if<wire::ListAction>(&request.action)) {
     const bool awaits_log = origin.has_client() && buckets.Find(request.bucket).log;
+    if (list->step != wire::ListAction::Step::kPage && !(awaits_log && services_.HasClearings())) {
+      return Answer(context, origin, {});
+    }
     return awaits_log ? logs_.List(context, origin, std::move(request))
                       : List(context, origin, std::move(request));
   }

@@ -15,6 +15,7 @@
 
 #include "base/time.h"
 #include "model/types/overlay.h"
+#include "node/log/listings.h"
 #include "storage/engine.h"
 #include "wire/peer_message.h"
 
@@ -41,6 +42,8 @@ struct ProgramInput {
   // With a replicated log: whether a program of the same node has returned this ProgramOutput::id,
   // so that this one can only take effect after it. False may also mean that it is not known.
   std::function<bool(uint64_t id)> has_run = nullptr;
+  // With a replicated log: Listings::ChangesOf.
+  std::function<std::optional<KeyChanges>(uint64_t listing)> changes_of = nullptr;
 };
 
 struct ProgramOutput {

@@ -47,6 +47,7 @@ struct Services {
 
   // Whether the entries of replicated logs hold their time, messages and long replies.
   bool HasCompleteEntries() const { return view.common_format >= storage::kFormatOfLogSections; }
+  bool HasClearings() const { return view.common_format >= storage::kFormatOfClearings; }
   // For types::EditTerms.
   bool WritesNotes(const BucketProperties& bucket) const {
     return !bucket.one_order() && view.common_format >= storage::kFormatOfNotes;

@@ -2,7 +2,7 @@ eddy_library(eddy_storage
   SOURCES apply.cc change_log.cc damage.cc fetch.cc trees/hash_tree.cc hint_key.cc identity.cc voted/intent.cc inspection.cc trees/kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
           voted/chunk_log.cc
           chunk_summaries.cc
-          record_sizes.cc log/log_outcomes.cc log/log_row.cc
+          record_sizes.cc log/clearings.cc log/log_outcomes.cc log/log_row.cc
           outbox_rows.cc resend_rows.cc
           voted/outcomes.cc record_patch.cc store.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc voted/voted.cc
           census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc census/partition_counts.cc lifetime.cc census/token_schedule.cc

@@ -84,6 +84,8 @@ inline constexpr uint32_t kFormatOfGenerations = 16;
 inline constexpr uint32_t kFormatOfBatches = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
+// From which on a log has clearings (storage/log/clearings.h) and serial listings.
+inline constexpr uint32_t kFormatOfClearings = 16;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

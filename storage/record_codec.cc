@@ -404,6 +404,10 @@ RecordDifference DifferenceBetween(std::string_view before, std::string_view aft
   if (const unsigned levels = types::ChunkLevels(later->context); levels > 0) {
     dots.Add({types::kChunksActor, 0, levels});
   }
+  // Likewise, without its generation the record would count as deleted.
+  if (const Interval generation = later->context.LastOf(kGenerationActor); generation.last > 0) {
+    dots.Add(generation);
+  }
   std::vector<Sibling> added;
   SiblingCursor cursor(*earlier);
   SiblingView old;
@@ -455,6 +459,11 @@ RecordDifference DifferenceBetween(std::string_view before, std::string_view aft
   if (difference.record.size() >= after.size()) difference.record.clear();
   if (difference.patch.size() >= after.size()) difference.patch.clear();
   return difference;
+}
+
+uint64_t GenerationOf(std::string_view encoded) {
+  const Result<RecordHead> head = ReadRecordHead(encoded);
+  return head ? head->context.LastOf(kGenerationActor).last : 0;
 }
 
 std::optional<std::string_view> OnlyValueIn(std::string_view encoded) {

@@ -77,6 +77,11 @@ size_t SiblingsIn(std::string_view encoded);
 // Whether the key has, or has had, records beside this one (model/types/chunks/chunks.h).
 bool HasChunks(std::string_view encoded);
 
+// Its counter in a record's context is the record's generation (storage/log/clearings.h).
+inline constexpr ActorId kGenerationActor{.high = 0x636c656172000000, .low = 0};
+// 0: it has none.
+uint64_t GenerationOf(std::string_view encoded);
+
 // What two replicas compare instead of sending values.
 inline Digest RecordDigest(std::string_view encoded) { return Hash128(encoded); }
 

@@ -89,7 +89,8 @@ struct ListAction {
   // Within a node only, for a Redis database or a cache: no keys are listed. The result is an array
   // of integers. First comes the number of partitions with keys, and for each its first cursor, its
   // keys, how many of those expire, and their bytes. Pairs of cursors [begin, end) follow, between
-  // which to look for a random key, in the order in which to try them.
+  // which to look for a random key, in the order in which to try them. The reply's `answered` is 0
+  // unless a quorum has agreed on every count.
   bool count = false;
   // Within a node only: a key that is known to exist is followed by its Redis type, as a status.
   // Keys that are known to be deleted are left out.
@@ -101,6 +102,13 @@ struct ListAction {
   bool asks_everyone = false;  // all replicas, and not only a quorum
   std::string from = {};
   std::string end = {};
+
+  // Within a node only, for a database with a replicated log (node/log/listings.h). The other steps
+  // list nothing, and their result is a node::ListingReply, or empty if there is no such log.
+  enum class Step : uint8_t { kPage, kBegin, kEnd, kAwaitSweep };
+  Step step = Step::kPage;
+  uint64_t listing = 0;     // that is to end
+  uint64_t generation = 0;  // records with a lower one are flushed; the node sets it
 
   friend bool operator==(const ListAction&, const ListAction&) = default;
 };

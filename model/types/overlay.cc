@@ -40,6 +40,7 @@ Overlay::Used& Overlay::Use(std::string_view key) {
   if (record == records_.end() || record->first != key) {
     lacking_.emplace_back(key);
     record = records_.emplace_hint(record, key, guess_ ? guess_(key) : lattice::Record());
+    if (has_flushed_) record->second = {};
   }
   return used_.try_emplace(used, record->first, &record->second, terms_)->second;
 }
@@ -100,6 +101,14 @@ std::string Overlay::RunOnSmall(std::string_view key, std::span<const std::strin
     edits_bytes_ += packed_words.size();
   }
   return reply;
+}
+
+bool Overlay::Flush() {
+  if (!may_flush_) return false;
+  const std::string del = PackWords(std::array<std::string_view, 1>{"DEL"});
+  for (const std::string& key : Names()) Run(key, del);
+  has_flushed_ = true;
+  return true;
 }
 
 std::vector<std::string> Overlay::Names() const {

@@ -68,8 +68,15 @@ class Overlay {
   // there is a guess for it.
   std::string Run(std::string_view key, std::string_view packed_words);
 
+  // For a caller that can delete all keys of the database at once.
+  void AllowFlush() { may_flush_ = true; }
+  // Deletes the keys that it has, and takes all others for absent. False: that is not allowed.
+  bool Flush();
+  bool has_flushed() const { return has_flushed_; }
+
   // The keys that were given, or lacking.
   std::vector<std::string> Names() const;
+  bool Has(std::string_view key) const { return records_.contains(key) || large_.contains(key); }
   // For draws of the program's own: the same when it is run anew with more keys.
   uint64_t seed() const { return seed_; }
   void set_seed(uint64_t seed) { seed_ = seed; }
@@ -129,6 +136,8 @@ class Overlay {
   bool reports_transient_ = false;
   bool taken_back_ = false;
   bool grows_ = false;
+  bool may_flush_ = false;
+  bool has_flushed_ = false;
 };
 
 // All edits of one key as one command on it.

@@ -229,7 +229,7 @@ void Caches::CountIfDue(OpContext& context, Bucket* bucket) {
   }
   // The count returns the credit of acknowledged writes, which a log may not have applied yet.
   logs_->AwaitApply(context, bucket->name, {},
-                    [this, bucket](OpContext& later, const std::optional<Error>& /*error*/) {
+                    [this, bucket](OpContext& later, const wire::ClientReply& /*applied*/) {
                       if (is_running_ && !setting_.errands.full()) return BeginCount(later, bucket);
                       --counts_;
                       bucket->is_counting = false;

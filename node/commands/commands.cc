@@ -74,8 +74,7 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::Edit
 void Commands::Begin(OpContext& context, Coordination&& coordination, wire::GetAction&& action) {
   const auto words = UnpackWords(action.words);
   if (words && words->front() == kAwaitApplyCommand) {
-    return node_.logs.Of(coordination.bucket)
-        .AwaitApply(context, {coordination.origin, {}, coordination.deadline});
+    return node_.logs.AnswerAfterApply(context, coordination, *words);
   }
   if (!action.words.empty() &&
       (!words || types::MannerOf(words->front()) != types::Manner::kLooks)) {
@@ -124,7 +123,9 @@ void Commands::TakeInbox(OpContext& context) {
     for (LargeRequest& large : std::exchange(inbox.large, {})) {
       executor_.Take(context, std::move(large));
     }
-    for (ChunkPage& page : std::exchange(inbox.pages, {})) executor_.Take(context, std::move(page));
+    for (ChunkPage& page : std::exchange(inbox.pages, {})) {
+      if (!sweeps_.Take(context, page)) executor_.Take(context, std::move(page));
+    }
     for (Executor::Spread& program : executor_.TakeSpread()) {
       transactions_.Begin(context, std::move(program));
     }
@@ -135,6 +136,7 @@ void Commands::TakeInbox(OpContext& context) {
     if (inbox.opened.empty()) continue;
     OpenedKey opened = std::move(inbox.opened.back());
     inbox.opened.pop_back();
+    if (sweeps_.Take(opened)) continue;
     if (!node_.logs.Take(context, opened)) executor_.Take(context, std::move(opened));
   }
 }
@@ -146,6 +148,7 @@ void Commands::Tick(OpContext& context) {
   executor_.Tick(context);
   blocking_.Tick(context);
   Advance(context);
+  sweeps_.Tick(context);
 }
 
 std::vector<uint64_t> Commands::Ids() const {

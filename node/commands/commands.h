@@ -18,6 +18,7 @@
 #include "node/commands/transactions/transaction_pause.h"
 #include "node/commands/transactions/transactions.h"
 #include "node/commands/transactions/unsettled_keys.h"
+#include "node/log/clearing_sweeps.h"
 #include "node/requests/inbox.h"
 #include "node/requests/writes.h"
 #include "node/services.h"
@@ -84,6 +85,7 @@ class Commands {
   Transactions transactions_;
   Blocking blocking_;
   UnsettledKeys unsettled_;
+  ClearingSweeps sweeps_{node_, &executor_.reader(), &room_};
   TransactionPause pause_;
   uint64_t scripts_begun_ = 0;  // and transactions
 };

@@ -144,6 +144,7 @@ void Executor::OpenKeys(OpContext& context, Run& run) {
 }
 
 void Executor::Take(OpContext& context, OpenedKey&& opened) {
+  if (opened.term != 0) node_.logs.ApplyClearings(opened.key, &opened.record);
   if (opened.program != 0) {
     Run* const run = runs_.Find(opened.program);
     if (run != nullptr && chunks_.Take(context, *run, std::move(opened))) Proceed(context, *run);

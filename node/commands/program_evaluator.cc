@@ -44,7 +44,9 @@ size_t BytesTouchedBy(const Run& run) {
 void ProgramEvaluator::SetLocalReader(LocalReader reader) {
   read_local_ = [this, stored = std::move(reader)](std::string_view key, storage::Tier tier) {
     const std::string* const unapplied = node_.logs.Unapplied(key);
-    return unapplied != nullptr ? *unapplied : stored(key, tier);
+    std::string record = unapplied != nullptr ? *unapplied : stored(key, tier);
+    node_.logs.ApplyClearings(key, &record);
+    return record;
   };
 }
 
@@ -70,6 +72,8 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
   overlay.KeepNoEdits();
   if (run.coordination().logged) overlay.ReportTransientKeys();
+  if (run.coordination().logged && node_.HasClearings()) overlay.AllowFlush();
+  run.listings.clear();
   for (const Run::Key& key : run.keys()) {
     if (key.large) overlay.Add(key.client_key, &*key.large->chunked);
   }
@@ -81,6 +85,11 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   run.outcome = {.is_guess = guesses.suffice && outgrown.empty(),
                  .grows = overlay.grows(),
                  .taken_back = overlay.taken_back()};
+  run.outcome.flushes = overlay.has_flushed() && !overlay.taken_back();
+  // A flush has not deleted the guessed keys, and a listing is outdated once they are confirmed.
+  // But a script that uses every listed key must end, however quickly other clients add more.
+  const bool lists = !run.listings.empty() && run.rounds() < Run::kRoundsMax / 4;
+  if (overlay.has_flushed() || lists) run.outcome.is_guess = false;
   for (auto& [key, edit] : overlay.Changes()) {
     run.outcome.changes.emplace_back(key, std::move(edit));
   }
@@ -148,6 +157,10 @@ void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overl
                                    std::vector<Run::Request>* left_over) {
   Duration took{};
   size_t reply_bytes = 0;
+  const auto changes_of = [&](uint64_t listing) {
+    run.listings.push_back(listing);
+    return node_.logs.Of(run.coordination().bucket).listings().ChangesOf(listing);
+  };
   auto request = run.requests.begin();
   for (; request != run.requests.end() && took < kGroupTimeMax && reply_bytes < kGroupBytesMax;
        ++request) {
@@ -161,7 +174,8 @@ void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overl
                                .may_wait = waiter != nullptr,
                                .has_waited = waiter != nullptr && waiter->has_slept,
                                .is_long = run.is_long,
-                               .has_run = std::cref(has_run)});
+                               .has_run = std::cref(has_run),
+                               .changes_of = std::cref(changes_of)});
     // Such a reply cannot be recorded, so the program might run again behind later ones.
     if (request->output.reply.size() > storage::Outcomes::kCommandReplyBytesMax) {
       request->output.id = 0;

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -24,6 +25,7 @@
 #include "node/program.h"
 #include "node/requests/chunk_page.h"
 #include "storage/key.h"
+#include "storage/log/clearings.h"
 #include "storage/voted/chunk_log.h"
 
 namespace eddy::node {
@@ -48,7 +50,10 @@ struct LargeKey {
   bool guesses = true;      // until this node's replica has lacked a chunk
   Records tombstones = {};  // what the chunks of an ended collection are to become
   std::string last_cleared = {};
-  bool written = false;  // its changes are on their way
+  // With a replicated log, from ChunkReader::ReadCleared on.
+  std::optional<std::set<std::string>> to_read = {};
+  std::optional<storage::Clearing> clearing = {};  // deletes the other cleared chunks
+  bool written = false;                            // its changes are on their way
   // It refuses clients (wire/restore_request.h).
   bool is_being_restored = false;
   // Of the commands in one types::kSeveral that have run so far.
@@ -118,6 +123,7 @@ class Run {
     bool grows = false;
     bool taken_back = false;
     bool partly_written = false;
+    bool flushes = false;  // all keys are deleted before the changes
   };
 
   // `coordination.op` is its id. Borrows the commit class.
@@ -176,6 +182,7 @@ class Run {
   size_t record_bytes_max = SIZE_MAX;  // of all its keys together, unless it has only one
   std::vector<Request> requests;
   std::vector<std::string> unread;  // encoded keys that wait in node/commands/paced_reads.h
+  std::vector<uint64_t> listings;   // that its programs have used (node/log/listings.h)
   ChunkReads reads;
   Outcome outcome;
 

@@ -23,6 +23,8 @@ constexpr size_t kRepeatedBytesMax = size_t{64} << 10;
 constexpr Duration kAppliesAfter = std::chrono::milliseconds(5);
 // Then a last vote empties the row, which tells the replicas that nothing is left to apply.
 constexpr Duration kEmptiesAfter = std::chrono::milliseconds(100);
+// Far below any deadline, and the client asks again.
+constexpr Duration kSweepWaitMax = std::chrono::milliseconds(50);
 // A vote gets one more default deadline for each so many records, or bytes.
 constexpr size_t kVotedRecordsPerDeadline = 1024;
 
@@ -167,7 +169,70 @@ WallTime DatabaseLog::TimeAt(WallTime clock) {
   return time_;
 }
 
-void DatabaseLog::AwaitApply(OpContext& context, LogReply reply) {
+const std::string& DatabaseLog::Change(WallTime now, LogEntry& entry, std::string key,
+                                       std::string before, std::string after) {
+  // No replica may have `before` then, so the record is logged whole.
+  if (!clearings_.empty() && clearings_.Stamp(key, &after)) before.clear();
+  if (watched_) watched_->insert(key);
+  if (!listings_.empty()) listings_.NoteChange(key, after, TimeAt(now));
+  return entry.Add(std::move(key), std::move(before), std::move(after));
+}
+
+// --- Clearings and listings
+
+void DatabaseLog::Clear(OpContext& context, LogEntry& entry, storage::Clearing clearing) {
+  clearing.generation = NextLockNumber(context);
+  clearing.entry = entry.number;
+  entry.has_outcomes = true;
+  if (clearing.is_flush()) {
+    ++term_;
+    listings_.NoteFlush();
+  }
+  clearings_.Add(std::move(clearing));
+}
+
+bool DatabaseLog::HasApplied(uint64_t entry) const {
+  const auto is_pending = [&](const LogEntry& each) {
+    return each.number != 0 && each.number <= entry;
+  };
+  return !is_pending(decided_) && !(voting_ && is_pending(voting_->entry)) &&
+         std::ranges::none_of(open_, is_pending);
+}
+
+void DatabaseLog::EndClearing(uint64_t generation) {
+  clearings_.Remove(generation);
+  OpenEntry().has_outcomes = true;
+}
+
+void DatabaseLog::BeginWatch() {
+  std::set<std::string>& keys = watched_.emplace();
+  const auto add = [&](const LogEntry& entry) {
+    for (const auto& [changed, change] : entry.changes.All()) keys.insert(changed);
+  };
+  std::ranges::for_each(open_, add);
+  if (voting_) add(voting_->entry);
+  add(decided_);
+}
+
+void DatabaseLog::AwaitSweep(OpContext& context, LogReply reply) {
+  sweep_waits_.push_back(std::move(reply));
+  EndSweepWaits(context);
+}
+
+void DatabaseLog::EndSweepWaits(OpContext& context) {
+  for (LogReply& reply : std::exchange(sweep_waits_, {})) {
+    if (clearings_.flush_generation() != 0 &&
+        context.now.monotonic < reply.origin.since + kSweepWaitMax) {
+      sweep_waits_.push_back(std::move(reply));
+    } else {
+      AwaitApply(context, std::move(reply));
+    }
+  }
+}
+
+void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply result) {
+  result.flush_generation = clearings_.flush_generation();
+  reply.reply.result = result.Encode();
   LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
   entry.awaits_apply = true;
   entry.replies.push_back(std::move(reply));
@@ -235,12 +300,15 @@ Status DatabaseLog::Recover(OpContext& context, const OpenedKey& elected) {
   if (!unconfirmed) return std::unexpected(unconfirmed.error());
   messages_.BeginTerm(*std::move(unconfirmed));
   time_ = voted_time_ = row->time;
+  auto cleared = storage::Clearings::Decode(row->clearings);
+  if (!cleared) return std::unexpected(cleared.error());
+  clearings_ = *std::move(cleared);
   ballot_ = {.round = *elected.round};
   row_.clear();
   lock_number_ = row->lock_number;
   outcomes_ = *std::move(outcomes);
   state_ = State::kRecovering;
-  if (changes->empty()) {
+  if (changes->empty() && clearings_.empty()) {
     Open(context);
     return {};
   }
@@ -265,6 +333,9 @@ void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
   for (LogEntry& entry : std::exchange(open_, {})) entry.Answer(context, {.error = why.error});
   decided_ = {};
   backlog_ = {};
+  clearings_ = {};
+  listings_ = {};
+  watched_.reset();
   programs_ = {};
   wants_vote_ = row_has_changes_ = false;
   // Two leaders that both try again at once would keep deposing each other.
@@ -313,6 +384,8 @@ std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
   row.time = voted_time_;
   row.messages = unconfirmed;
   row_has_messages_ = !messages_.empty();
+  const std::string cleared = clearings_.Encode(last_entry);
+  row.clearings = cleared;
   decided_.AppendTo(&row);
   entry.AppendTo(&row);
   row_has_changes_ = !row.changes.empty();
@@ -403,6 +476,7 @@ bool DatabaseLog::Take(OpContext& context, const AppendResult& result) {
   confirmed_ = voted.confirms;
   backlog_.Decided(result);
   messages_.Publish(context, voted.last_entry, node_.topology.others());
+  clearings_.Decided(voted.entry.number);
   voted.entry.Answer(context, result);
   if (voted.applies) decided_ = {};
   if (voted.applies || !voted.entry.changes.empty()) voted_at_ = context.now.monotonic;
@@ -426,6 +500,8 @@ void DatabaseLog::Tick(OpContext& context) {
     return true;
   });
   barriers_.AnswerLate(context);
+  EndSweepWaits(context);
+  listings_.Expire(now);
   if (state_ == State::kClosed && has_waiters()) Elect(context);
   if (state_ != State::kOpen) return;
   if (voting_) voting_->entry.AnswerLate(context);

@@ -16,11 +16,13 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "model/record/round.h"
+#include "node/log/listings.h"
 #include "node/log/log_entry.h"
 #include "node/log/log_messages.h"
 #include "node/log/recent_programs.h"
@@ -28,6 +30,7 @@
 #include "node/log/reply_records.h"
 #include "node/requests/inbox.h"
 #include "node/services.h"
+#include "storage/log/clearings.h"
 #include "storage/log/log_outcomes.h"
 
 namespace eddy::node {
@@ -46,8 +49,8 @@ class DatabaseLog {
   DatabaseLog(const Services& services, std::string database);
 
   const std::string& key() const { return key_; }  // of its row, encoded
-  // Differs after each election; 0: it is not open. What was read in one term is not valid in the
-  // next.
+  // Differs after each election and each flush; 0: it is not open. What was read in one term is not
+  // valid in the next.
   uint64_t term() const { return state_ == State::kOpen ? term_ : 0; }
 
   // Whether keys may be read now.
@@ -88,8 +91,33 @@ class DatabaseLog {
   // The next leader starts from this time. Only votes that sync advance it.
   WallTime voted_time() const { return voted_time_; }
 
-  // The reply leaves when a majority has applied every change that was acknowledged before.
-  void AwaitApply(OpContext& context, LogReply reply);
+  // Puts the change of a record into `entry`, and returns `after` with its generation. Both
+  // records are encoded.
+  const std::string& Change(WallTime now, LogEntry& entry, std::string key, std::string before,
+                            std::string after);
+
+  // Every record of the database has to pass through these before a command sees it.
+  const storage::Clearings& clearings() const { return clearings_; }
+  // Deletes the clearing's range in `entry`, apart from the records that change later.
+  void Clear(OpContext& context, LogEntry& entry, storage::Clearing clearing);
+  Listings& listings() { return listings_; }
+
+  // For node/log/clearing_sweeps.h.
+  uint64_t newest_entry() const { return entries_begun_; }
+  bool HasApplied(uint64_t entry) const;
+  void ApplySoon() { wants_vote_ = true; }
+  void EndClearing(uint64_t generation);
+  bool HasOtherLeader() const;
+  // Between these two, HasChanged tells whether a read may have missed a change of the key.
+  void BeginWatch();
+  void EndWatch() { watched_.reset(); }
+  bool HasChanged(const std::string& key) const { return !watched_ || watched_->contains(key); }
+
+  // The reply leaves when a majority has applied every change that was acknowledged before. Its
+  // result is `result`, or the default one if it has to wait for an election.
+  void AwaitApply(OpContext& context, LogReply reply, ListingReply result = {});
+  // Likewise, but first it waits a moment for the sweep of a flush.
+  void AwaitSweep(OpContext& context, LogReply reply);
   // Another node may lead the database now, so a vote has to precede the next read.
   void NeedConfirmation() { ++confirmations_needed_; }
 
@@ -137,7 +165,7 @@ class DatabaseLog {
   std::string NextRow(const LogEntry& entry, uint64_t last_entry);
   // Fails the entries. Reads wait for the next election, unless another node should lead.
   void Close(OpContext& context, const AppendResult& why);
-  bool HasOtherLeader() const;
+  void EndSweepWaits(OpContext& context);
   void EndReads(OpContext& context, const std::optional<Error>& error);
   void EndWaiting(OpContext& context, const std::optional<Error>& error);
 
@@ -158,6 +186,7 @@ class DatabaseLog {
   ReplyRecords reply_records_{node_, database_};
   LogMessages messages_{database_};
   WallTime time_;
+  std::vector<LogReply> sweep_waits_;
 
   // Of the term.
   lattice::Ballot ballot_;
@@ -167,6 +196,9 @@ class DatabaseLog {
   WallTime voted_time_;
   uint64_t lock_number_ = 0;
   storage::LogOutcomes outcomes_;
+  storage::Clearings clearings_;
+  Listings listings_;
+  std::optional<std::set<std::string>> watched_;  // encoded keys
   RecentPrograms programs_;
   uint64_t entries_begun_ = 0;
   std::deque<LogEntry> open_;

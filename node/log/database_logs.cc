@@ -1,9 +1,11 @@
 #include "node/log/database_logs.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <ranges>
 
+#include "base/bytes.h"
 #include "base/words.h"
 #include "node/upkeep/background.h"
 #include "ring/token.h"
@@ -30,6 +32,11 @@ const std::string* DatabaseLogs::Unapplied(std::string_view key) const {
   if (logs_.empty()) return nullptr;
   const auto log = logs_.find(storage::BucketIn(key));
   return log == logs_.end() ? nullptr : log->second.Unapplied(key);
+}
+
+void DatabaseLogs::ApplyClearings(std::string_view key, std::string* record) const {
+  const auto log = logs_.find(storage::BucketIn(key));
+  if (log != logs_.end()) log->second.clearings().Apply(key, record);
 }
 
 bool DatabaseLogs::IsCurrent(std::string_view key, uint64_t term) {
@@ -64,27 +71,59 @@ std::optional<OpenedKey> DatabaseLogs::ReadHere(const std::string& key, storage:
 }
 
 void DatabaseLogs::AskToApply(OpContext& context, const Origin& origin, std::string_view database,
-                              Duration deadline) {
-  node_.router.Coordinate(
-      context.now, origin,
-      {.bucket = std::string(database),
-       .deadline = deadline,
-       .action = wire::GetAction{.words = PackWords({&kAwaitApplyCommand, 1})}});
+                              Duration deadline, const wire::ListAction& list) {
+  std::string step;
+  AppendU8(&step, static_cast<uint8_t>(list.step));
+  AppendVarint(&step, list.listing);
+  const std::array<std::string_view, 2> words = {kAwaitApplyCommand, step};
+  node_.router.Coordinate(context.now, origin,
+                          {.bucket = std::string(database),
+                           .deadline = deadline,
+                           .action = wire::GetAction{.words = PackWords(words)}});
 }
 
 void DatabaseLogs::AwaitApply(OpContext& context, std::string_view database, Duration deadline,
-                              AfterApply then) {
+                              AfterApply then, const wire::ListAction& list) {
   const uint64_t id = ++waits_begun_ << 32 | kListingIds;
   waits_[id] = std::move(then);
-  AskToApply(context, {.to = ToRun{id}, .since = context.now.monotonic}, database, deadline);
+  AskToApply(context, {.to = ToRun{id}, .since = context.now.monotonic}, database, deadline, list);
 }
 
 void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
-  AwaitApply(context, request.bucket, request.deadline,
-             [this, origin, request](OpContext& later, std::optional<Error> error) mutable {
-               if (error) return Answer(later, origin, {.error = std::move(error)});
-               node_.router.List(later, origin, std::move(request));
-             });
+  auto then = [this, origin, request](OpContext& later, wire::ClientReply reply) mutable {
+    auto& list = std::get<wire::ListAction>(request.action);
+    if (reply.error || list.step != wire::ListAction::Step::kPage) {
+      return Answer(later, origin, std::move(reply));
+    }
+    list.generation = ListingReply::Decode(reply.result).flush_generation;
+    if (list.count && list.generation != 0) {
+      return Answer(later, origin,
+                    {.error = Error{Code::kUnavailable, "the counts still include flushed keys"}});
+    }
+    node_.router.List(later, origin, std::move(request));
+  };
+  AwaitApply(context, request.bucket, request.deadline, std::move(then),
+             std::get<wire::ListAction>(request.action));
+}
+
+void DatabaseLogs::AnswerAfterApply(OpContext& context, const Coordination& read,
+                                    std::span<const std::string_view> words) {
+  using Step = wire::ListAction::Step;
+  ByteReader reader(words.size() > 1 ? words[1] : std::string_view());
+  const auto step = static_cast<Step>(reader.U8());
+  const uint64_t listing = reader.Varint();
+  DatabaseLog& log = Of(read.bucket);
+  LogReply reply{read.origin, {}, read.deadline};
+  if (step == Step::kAwaitSweep) return log.AwaitSweep(context, std::move(reply));
+  ListingReply result;
+  if (step == Step::kBegin && log.MayRead()) {
+    result.listing = node_.random.Next();
+    log.listings().Begin(result.listing, context.now.monotonic);
+  } else if (step == Step::kEnd) {
+    result.changes = log.listings().ChangesOf(listing);
+    log.listings().End(listing);
+  }
+  log.AwaitApply(context, std::move(reply), std::move(result));
 }
 
 void DatabaseLogs::BeginConversion(std::string database, const Leadership& leadership) {
@@ -128,7 +167,7 @@ bool DatabaseLogs::Take(OpContext& context, const OpenedKey& opened) {
 
 bool DatabaseLogs::Take(OpContext& context, EndedPart* part) {
   if (!IsAmongIds(part->program, kListingIds)) return false;
-  waits_.extract(part->program).mapped()(context, std::move(part->reply.error));
+  waits_.extract(part->program).mapped()(context, std::move(part->reply));
   return true;
 }
 
@@ -178,7 +217,7 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
     if (!row) continue;
     const auto unconfirmed = LogMessages::Decode(row->messages);
     const bool has_messages = unconfirmed && !unconfirmed->messages.empty();
-    if (row->changes.empty() && !has_messages) continue;
+    if (row->changes.empty() && row->clearings.empty() && !has_messages) continue;
     unfinished_.emplace(database, row->ballot);
     if (const auto seen = before.find(database);
         seen != before.end() && seen->second == row->ballot) {

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,12 +24,13 @@ namespace eddy::node {
 
 class Background;
 
-// A read that the leader answers once a majority has applied all acknowledged changes.
+// A read that the leader answers once a majority has applied all acknowledged changes. A
+// wire::ListAction::Step and its listing may follow, and the result is a ListingReply.
 inline constexpr std::string_view kAwaitApplyCommand = "EDDY.APPLIED";
 
 class DatabaseLogs {
  public:
-  using AfterApply = std::move_only_function<void(OpContext&, std::optional<Error>)>;
+  using AfterApply = std::move_only_function<void(OpContext&, wire::ClientReply)>;
 
   // Borrows `background`.
   DatabaseLogs(const Services& services, Background* background)
@@ -45,6 +47,9 @@ class DatabaseLogs {
   WallTime TimeFor(const OpContext& context, const Coordination& command) {
     return command.logged ? Of(command.bucket).TimeAt(context.now.wall) : context.now.wall;
   }
+  std::map<std::string, DatabaseLog, std::less<>>& all() { return logs_; }
+  // storage::Clearings::Apply, for an encoded key of any bucket.
+  void ApplyClearings(std::string_view key, std::string* record) const;
   // As in DatabaseLog, for an encoded key of any bucket.
   const std::string* Unapplied(std::string_view key) const;
   // Whether what was read of the encoded key in that term is still valid.
@@ -57,9 +62,12 @@ class DatabaseLogs {
 
   // For listings and counts, which read the replicas' records: `then` is called once a majority of
   // those have every change that is acknowledged by now. A deadline of zero is the default.
-  void AwaitApply(OpContext& context, std::string_view database, Duration deadline,
-                  AfterApply then);
+  void AwaitApply(OpContext& context, std::string_view database, Duration deadline, AfterApply then,
+                  const wire::ListAction& list = {});
   void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request);
+  // At the leader, for a kAwaitApplyCommand.
+  void AnswerAfterApply(OpContext& context, const Coordination& read,
+                        std::span<const std::string_view> words);
 
   // An eventually consistent database has got a log. The commands that this node has begun before
   // end by the old rules, and its later requests wait for that, so that none overtakes them.
@@ -89,7 +97,7 @@ class DatabaseLogs {
 
  private:
   void AskToApply(OpContext& context, const Origin& origin, std::string_view database,
-                  Duration deadline);
+                  Duration deadline, const wire::ListAction& list = {});
   void ReviewRows(OpContext& context);
 
   const Services node_;

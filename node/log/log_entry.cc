@@ -24,10 +24,11 @@ void AnswerUndecided(OpContext& context, const LogReply& waiting, Error cause, b
 
 }  // namespace
 
-void LogEntry::Add(std::string key, std::string before, std::string after) {
+const std::string& LogEntry::Add(std::string key, std::string before, std::string after) {
   std::string& record = changes.Add(std::move(key), std::move(before)).record;
   bytes += after.size();
   bytes -= std::exchange(record, std::move(after)).size();
+  return record;
 }
 
 void LogEntry::Seal(size_t patch_bytes_min) {

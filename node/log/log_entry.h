@@ -25,8 +25,8 @@ struct LogReply {
 };
 
 struct LogEntry {
-  // Keeps the first `before` of a key.
-  void Add(std::string key, std::string before, std::string after);
+  // Keeps the first `before` of a key. Returns `after`.
+  const std::string& Add(std::string key, std::string before, std::string after);
   // No more changes follow. Records with fewer bytes than this are logged whole.
   void Seal(size_t patch_bytes_min);
   // Requires Seal. The row borrows from this entry.

@@ -52,7 +52,7 @@ void LogExpiry::BeforeCommand(OpContext& context, DatabaseLog& log, OpenedKey* o
   if (!HasExpired(opened->record, log.TimeAt(context.now.wall))) return;
   LogEntry& entry = log.OpenEntry();
   std::string before = std::exchange(opened->record, TombstoneOfExpired(opened->record));
-  entry.Add(opened->key, std::move(before), opened->record);
+  log.Change(context.now.wall, entry, opened->key, std::move(before), opened->record);
   Announce(context, opened->key, &entry);
 }
 

@@ -56,6 +56,18 @@ bool AnswerIfOvertaking(OpContext& context, const EditQueue::Edit& edit) {
   return true;
 }
 
+// False: the run has none.
+bool AddClearings(OpContext& context, const Run& run, DatabaseLog& log, LogEntry& entry) {
+  bool has_any = run.outcome.flushes;
+  if (run.outcome.flushes) log.Clear(context, entry, {});
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large || !key.large->clearing) continue;
+    log.Clear(context, entry, *key.large->clearing);
+    has_any = true;
+  }
+  return has_any;
+}
+
 Result<std::string> ApplyInMemory(storage::EditVerb edit, std::string_view record,
                                   std::string* reply) {
   storage::StoreVerb verb{.action = std::move(edit)};
@@ -271,6 +283,10 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   if (!has_changed) expiry_.AfterRead(context, log, *record);
   LogEntry& entry = log.OpenEntry();
   const bool has_effect = AddEvents(context, edit, reply.result, &entry) || has_changed;
+  if (has_changed) {
+    *record = log.Change(context.now.wall, entry, opened->key, std::move(opened->record),
+                         *std::move(record));
+  }
   if (coordination.shows_context) {
     reply.result.clear();
     reply.context =
@@ -290,8 +306,7 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
                            has_effect || is_recorded ? Effect::kInThisEntry : Effect::kNone});
   if (!has_changed) return;
   entry.grows |= edit.grows;
-  std::string before = std::exchange(opened->record, *std::move(record));
-  entry.Add(opened->key, std::move(before), opened->record);
+  opened->record = *std::move(record);
   expiry_.NoteWrite(opened->key, opened->record);
   room_.Change(opened->key);
 }
@@ -333,12 +348,17 @@ void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& wr
   }
   context.counters.Add(Count::kEdits, changes.size());
   LogEntry& entry = log.OpenEntry();
-  bool has_changed = false;
+  bool has_changed = AddClearings(context, run, log, entry);
+  // A program that was taken back may come again with them.
+  if (!run.outcome.taken_back) {
+    for (const uint64_t listing : run.listings) log.listings().End(listing);
+  }
   for (size_t i = 0; i < changes.size(); ++i) {
     if (records[i] == changes[i].base.record) continue;
     has_changed = true;
     expiry_.NoteWrite(changes[i].key, records[i]);
-    entry.Add(std::move(changes[i].key), std::move(changes[i].base.record), std::move(records[i]));
+    log.Change(context.now.wall, entry, std::move(changes[i].key),
+               std::move(changes[i].base.record), std::move(records[i]));
   }
   const bool is_program = run.kind == node::Run::Kind::kProgram;
   entry.grows |= has_changed && run.outcome.grows;

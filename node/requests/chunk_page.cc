@@ -26,4 +26,15 @@ ChunkPage ChunkPageOf(const Coordination& coordination, RangePage::Listing listi
   return page;
 }
 
+ChunkPage RecordPageOf(const Coordination& coordination, RangePage::Listing listing) {
+  ChunkPage page{.program = std::get<ToRun>(coordination.origin.to).id,
+                 .key = {},
+                 .next = std::move(listing.horizon)};
+  for (RangePage::Row& row : listing.rows) {
+    if (!storage::DecodeKey(row.key)) continue;
+    page.records.emplace(std::move(row.key), row.is_agreed ? std::move(row.record) : std::nullopt);
+  }
+  return page;
+}
+
 }  // namespace eddy::node

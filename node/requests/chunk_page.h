@@ -24,5 +24,7 @@ struct ChunkPage {
 // `key`: the collection's, encoded. `from`: the first chunk.
 RangePage::Range RangeOfChunks(const std::string& key, std::string from, bool summaries);
 ChunkPage ChunkPageOf(const Coordination& coordination, RangePage::Listing listing);
+// Of RangePage::Kind::kRecords. It has encoded keys in place of the names of chunks.
+ChunkPage RecordPageOf(const Coordination& coordination, RangePage::Listing listing);
 
 }  // namespace eddy::node

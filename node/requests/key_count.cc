@@ -150,6 +150,7 @@ Progress KeyCount::Decide(OpContext& context) {
   Verdict verdict;
   const std::optional<uint8_t> r = setting_.buckets.Find(bucket_).r;
   for (const Partition& partition : partitions_) AddPartition(partition, r, &verdict);
+  counted_.is_settled = !verdict.differs;
   if (!verdict.differs || (aim_ == Aim::kSize && !verdict.lacking)) return Progress::kDone;
   const bool may_wait = context.now.monotonic < deadline_;
   if (!verdict.lacking) {

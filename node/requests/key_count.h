@@ -25,6 +25,7 @@ struct CountedBucket {
   std::vector<PeerIndex> replicas;  // for each of those, the one whose count it is
   // Set if too few replicas of some partition have a count. kBusy: they are still counting.
   std::optional<Error> incomplete;
+  bool is_settled = false;  // in every partition
 
   storage::KeyTotals Totals() const;
 };

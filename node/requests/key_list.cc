@@ -35,9 +35,10 @@ std::string_view ListedTypeOf(const RangePage::Row& row, WallTime now) {
   return type == types::Type::kNone ? std::string_view() : types::NameOf(type);
 }
 
-bool IsPlainTombstone(const RangePage::Row& row) {
+bool IsKnownToBeDeleted(const RangePage::Row& row, uint64_t generation) {
   return row.is_agreed && row.record && !storage::IsVoted(*row.record) &&
-         storage::SiblingsIn(*row.record) == 0;
+         (storage::SiblingsIn(*row.record) == 0 ||
+          (generation != 0 && storage::GenerationOf(*row.record) < generation));
 }
 
 // Replicas list one row more than the client wants, which tells the next cursor.
@@ -53,7 +54,8 @@ RangePage::Range RangeOfKeys(const wire::ListAction& action, unsigned partition_
   return {.kind = action.types ? RangePage::Kind::kTypedKeys : RangePage::Kind::kKeys,
           .from = action.cursor == 0 ? storage::FirstKeyOf(0) : LeastKeyOf(token),
           .end = storage::FirstKeyAfter(ring::TokensOf(partition, partition_bits).last.value),
-          .rows_max = std::min<uint32_t>(action.limit + 1, wire::kSegmentRowsMax)};
+          .rows_max = std::min<uint32_t>(action.limit + 1, wire::kSegmentRowsMax),
+          .generation = action.generation};
 }
 
 std::optional<std::string> KeyBehindCrowdingChunks(const RangePage::Range& range,
@@ -78,7 +80,7 @@ std::string KeyListOf(const RangePage::Range& range, RangePage::Listing listing,
   std::erase_if(rows, [&](const RangePage::Row& row) {
     // Keys that share the next cursor come with the others of their kind.
     return (next != 0 && ListCursorAt(storage::TokenOfKey(row.key)) >= next) ||
-           IsPlainTombstone(row);
+           IsKnownToBeDeleted(row, range.generation);
   });
   std::string keys;
   size_t values = 1;

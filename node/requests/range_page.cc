@@ -249,8 +249,9 @@ bool RangePage::Finish(OpContext& context) {
     listing_.rows.pop_back();
   }
   listing_.replicas = static_cast<uint8_t>(CountPlaces(answered_));
-  if (IsOfChunks()) {
-    context.inbox.pages.push_back(ChunkPageOf(coordination_, std::move(listing_)));
+  if (MakesChunkPage()) {
+    const auto page_of = IsOfChunks() ? ChunkPageOf : RecordPageOf;
+    context.inbox.pages.push_back(page_of(coordination_, std::move(listing_)));
     return true;
   }
   wire::ClientReply reply{.needed = coordination_.quorum.r, .answered = listing_.replicas};
@@ -272,7 +273,7 @@ bool RangePage::Finish(OpContext& context) {
 }
 
 bool RangePage::Fail(OpContext& context, Error error) {
-  if (IsOfChunks()) {
+  if (MakesChunkPage()) {
     context.inbox.pages.push_back({.program = std::get<ToRun>(coordination_.origin.to).id,
                                    .key = coordination_.key,
                                    .error = std::move(error)});

@@ -23,7 +23,15 @@ namespace eddy::node {
 
 class RangePage {
  public:
-  enum class Kind : uint8_t { kKeys, kTypedKeys, kChunks, kChunkSummaries, kItems, kEntries };
+  enum class Kind : uint8_t {
+    kKeys,
+    kTypedKeys,
+    kChunks,
+    kChunkSummaries,
+    kItems,
+    kEntries,
+    kRecords
+  };
   // Bounds as in storage::ScanVerb.
   struct Range {
     Kind kind = Kind::kKeys;
@@ -32,6 +40,7 @@ class RangePage {
     uint32_t rows_max = wire::kSegmentRowsMax;  // of each replica's list
     bool descends = false;
     bool asks_everyone = false;
+    uint64_t generation = 0;  // as in wire::ListAction
   };
   struct Row {
     std::string key;
@@ -61,6 +70,7 @@ class RangePage {
   bool IsOfChunks() const {
     return range_.kind == Kind::kChunks || range_.kind == Kind::kChunkSummaries;
   }
+  bool MakesChunkPage() const { return IsOfChunks() || range_.kind == Kind::kRecords; }
   bool IsOfTable() const { return range_.kind == Kind::kItems || range_.kind == Kind::kEntries; }
   bool Precedes(const std::string& a, const std::string& b) const {
     return range_.descends ? b < a : a < b;

@@ -13,6 +13,7 @@
 #include "model/types/chunks/chunks.h"
 #include "node/requests/inbox.h"
 #include "storage/key.h"
+#include "storage/log/clearings.h"
 #include "storage/record_codec.h"
 #include "storage/voted/chunk_log.h"
 #include "storage/voted/voted.h"
@@ -97,9 +98,13 @@ Result<Writes::Command> Writes::RestoreAsCommand(const wire::RestoreAction& acti
       record.context().LastOf(storage::kRestoreActor).last > INT64_MAX) {
     return Fail(Code::kInvalidArgument, "nothing restored: the record is damaged");
   }
+  const std::string restored = storage::GenerationOf(action.record) == 0
+                                   ? action.record
+                                   : storage::EncodeRecord(storage::WithoutGeneration(
+                                         *storage::DecodeRecord(action.record)));
   const bool is_chunk = !action.chunk.empty();
-  return Command{.words = PackWords(std::vector<std::string_view>{storage::kJoinCommand,
-                                                                  action.chunk, action.record}),
+  return Command{.words = PackWords(
+                     std::vector<std::string_view>{storage::kJoinCommand, action.chunk, restored}),
                  .restores = true,
                  .has_chunks = is_chunk || has(types::kBookField)};
 }

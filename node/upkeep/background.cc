@@ -134,7 +134,9 @@ void Background::CountKeys(OpContext& context, const Origin& origin, std::string
                        id = errands_.NextId()](OpContext& later, const CountedBucket& counted) {
     if (counted.incomplete) return AnswerError(later, origin, *counted.incomplete, 0, 0);
     const auto time = static_cast<uint64_t>(later.now.monotonic.time_since_epoch().count());
-    Answer(later, origin, {.result = CountResultOf(counted, bucket, bits, id ^ time)});
+    wire::ClientReply reply{.result = CountResultOf(counted, bucket, bits, id ^ time)};
+    reply.answered = counted.is_settled ? 1 : 0;
+    Answer(later, origin, std::move(reply));
   };
   auto& count =
       errands_.Begin<KeyCount>(setting_, std::move(bucket), KeyCount::Aim::kKeys, deadline, answer);

@@ -116,7 +116,11 @@ class SyncServer::Segment final : public Errand {
       // A row that rotted is as good as missing: the peer's mends it.
       if (!row.record) context.Check(row.key);
       // A range page must not treat the row as absent. No replica agrees with this digest.
-      if (!row.record && (request_.chunks || IsStrict())) {
+      const auto is_logged = [&] {
+        return !request_.bucket.empty() && setting_.buckets.Find(request_.bucket).log &&
+               storage::DecodeKey(row.key).has_value();
+      };
+      if (!row.record && (request_.chunks || IsStrict() || is_logged())) {
         reply_.rows.push_back({.key = row.key, .digest = {}});
       }
       if (!row.record) continue;

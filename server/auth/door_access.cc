@@ -13,6 +13,7 @@
 #include "model/types/key_steps.h"
 #include "model/types/run.h"
 #include "node/bucket.h"
+#include "node/log/database_logs.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
 #include "server/changes/change_hub.h"
@@ -90,6 +91,11 @@ Status MayAsk(const wire::ClientRequest& request) {
                                  : wire::IsRestoreRead(request);
   if (restores_item && IsOrderedBucket(request.bucket) && !IsIndexBucket(request.bucket)) return {};
   if (Status ok = BucketTable::IsForClients(request.bucket); !ok) return ok;
+  // Its reply names other keys than the request's.
+  if (const auto* const get = std::get_if<wire::GetAction>(&request.action);
+      get != nullptr && !get->words.empty() && FirstWord(get->words) == node::kAwaitApplyCommand) {
+    return Fail(Code::kUnsupported, "nothing done: only nodes use this command");
+  }
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   if (edit == nullptr) return {};
   if (const auto steps = types::UnpackSteps(edit->words)) {

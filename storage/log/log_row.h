@@ -41,9 +41,9 @@ struct LogRow {
   std::vector<Change> changes = {};
 
   // The sections, which must be empty until all members read kFormatOfLogSections.
-  WallTime time = {};              // no later command runs at an earlier time
-  std::string_view messages = {};  // node/log/log_messages.h
-  std::string_view clearings = {};
+  WallTime time = {};               // no later command runs at an earlier time
+  std::string_view messages = {};   // node/log/log_messages.h
+  std::string_view clearings = {};  // storage/log/clearings.h
 };
 
 // The bucket and key of the row. They give it the hash slot and the replicas of the database.

@@ -61,10 +61,13 @@ void BackupReader::TakeDatabaseLogs(const std::string& from) {
     const std::string encoded = ReadOwnRecord(bucket, key, "the log of " + database);
     const auto row = storage::DecodeLogRow(encoded);
     const auto changes = row ? storage::JoinChanges(*row) : std::unexpected(row.error());
-    if (changes) {
+    const auto clearings =
+        changes ? storage::Clearings::Decode(row->clearings) : std::unexpected(changes.error());
+    if (clearings) {
       logged_.insert(changes->lower_bound(from), changes->end());
+      clearings_[database] = *clearings;
     } else {
-      Flaw("the log of " + database, changes.error().text);
+      Flaw("the log of " + database, clearings.error().text);
     }
   }
 }
@@ -152,6 +155,9 @@ std::optional<BackupRecord> BackupReader::Read() {
       Fill(&source);
     }
     if (auto logged = logged_.extract(key)) JoinRow(0, std::move(logged.mapped()), &joined);
+    if (const auto open = clearings_.find(storage::BucketIn(key)); open != clearings_.end()) {
+      open->second.Apply(key, &joined);
+    }
     const storage::Voted row = *storage::DecodeVoted(joined);
     const bool committed = !row.holder.empty() && IsCommitted(row.holder);
     auto record = storage::DecodeRecord(committed ? row.held : row.record);
@@ -161,8 +167,9 @@ std::optional<BackupRecord> BackupReader::Read() {
       Flaw(fmt::format("key {} of bucket {}", Quoted(named->key), Quoted(named->bucket)),
            record.error().text);
     } else if (!record->empty()) {
-      return BackupRecord{
-          .key = std::move(key), .record = *std::move(record), .voted = storage::IsVoted(joined)};
+      return BackupRecord{.key = std::move(key),
+                          .record = storage::WithoutGeneration(*std::move(record)),
+                          .voted = storage::IsVoted(joined)};
     }
   }
 }

@@ -5,7 +5,8 @@
 // Of a key in a linearizable bucket, the copy with the greatest ballot counts. A key that a
 // transaction has locked gets its new value if the backup records the transaction as committed, and
 // its old value otherwise. The transactions' own records are left out. The log of a large
-// collection (storage/voted/chunk_log.h) is applied to its chunks.
+// collection (storage/voted/chunk_log.h) is applied to its chunks. A record that a clearing has
+// deleted (storage/log/clearings.h) is read as its tombstone.
 //
 // Reads page by page, and changes nothing. One thread.
 #pragma once
@@ -24,6 +25,7 @@
 #include "base/status.h"
 #include "model/record/record.h"
 #include "storage/engine.h"
+#include "storage/log/clearings.h"
 #include "storage/store.h"
 #include "tools/backup/backup_check.h"
 
@@ -91,7 +93,8 @@ class BackupReader {
   std::vector<Source> sources_;
   std::optional<BackupRecord> next_;
   std::map<std::string, std::string> logged_;  // changes of chunks that are still to come, by key
-  std::map<std::string, bool, std::less<>> verdicts_;  // a cache, by transaction
+  std::map<std::string, storage::Clearings, std::less<>> clearings_;  // by database
+  std::map<std::string, bool, std::less<>> verdicts_;                 // a cache, by transaction
   uint64_t rows_ = 0;
   uint64_t damaged_hint_keys_ = 0;  // the first flaws, which Open found
   uint64_t flaw_count_ = 0;

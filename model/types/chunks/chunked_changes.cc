@@ -259,6 +259,17 @@ void ChunkedKey::Mark() {
   Change(own, std::move(changes));
 }
 
+std::set<std::string> ChunkedKey::EditedChunks() const {
+  const auto is_new = [&](const Sibling& each) { return each.dot.actor == terms_.author.actor; };
+  std::set<std::string> chunks;
+  for (const auto& [chunk, row] : rows_) {
+    const bool is_edited = !row.dropped.empty() || !row.expiry_changes.empty() ||
+                           std::ranges::any_of(row.record().siblings(), is_new);
+    if (is_edited && !chunk.empty()) chunks.insert(chunk);
+  }
+  return chunks;
+}
+
 std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
   Mark();
   std::vector<Edit> edits;

@@ -108,6 +108,8 @@ class ChunkedKey {
   size_t bytes_added() const { return bytes_added_; }
   // Chunks with what was removed that was never read.
   const std::set<std::string>& cleared() const { return cleared_; }
+  // The chunks that get an edit.
+  std::set<std::string> EditedChunks() const;
   // Whether some command has changed the key, even if a later one has undone that.
   bool changed() const { return changed_ || !cleared_.empty(); }
   struct Edit {

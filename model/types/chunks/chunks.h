@@ -56,6 +56,8 @@ struct ChunkLimits {
 
 inline constexpr ActorId kChunksActor{.high = 0x6368756e6b730000, .low = 0};
 inline constexpr unsigned kChunkLevelsMax = 2;
+// A database with a replicated log deletes more chunks than this without reading them.
+inline constexpr size_t kChunksDeletedDirectlyMax = 16;
 
 // Of a key's own record; 0: it has never had chunks.
 inline unsigned ChunkLevels(const lattice::CausalContext& context) {

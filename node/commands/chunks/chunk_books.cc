@@ -110,6 +110,13 @@ void ChunkBooks::Doubt(const std::string& key) {
   if (const auto known = entries_.find(key); known != entries_.end()) known->second.doubted = true;
 }
 
+void ChunkBooks::NoteEmpty(const std::string& key) {
+  const auto known = entries_.find(key);
+  if (known == entries_.end()) return;
+  const types::ChunkBook& book = *known->second.book;
+  known->second.doubted |= !book.whole() || !book.chunks().empty();
+}
+
 void ChunkBooks::NoteChanged(std::string_view chunk_key) {
   const auto known = entries_.find(storage::KeyWithoutChunk(chunk_key));
   if (known == entries_.end()) return;

@@ -116,6 +116,8 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
     std::optional<ring::RegionId> region;
     if (node_.topology.RunsInSeveralRegions(bucket, node_.buckets.Find(bucket)))
       region = node_.topology.region();
+    // A clearing empties a key without a change of its chunks.
+    if (run.coordination().logged && root->siblings().empty()) indexes_.NoteEmpty(key->key);
     large.book = indexes_.Take(key->key, *root, region, context.now.monotonic, &node_.random);
   } else if (large.book != nullptr) {
     large.book->TakeBack();
@@ -201,12 +203,39 @@ bool ChunkReader::Fetch(OpContext& context, Run& run) {
   return !reads.empty();
 }
 
+void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
+  LargeKey& large = *key.large;
+  const storage::Clearings& open = node_.logs.Of(run.coordination().bucket).clearings();
+  const std::set<std::string>& cleared = large.chunked->cleared();
+  std::set<std::string>& to_read = large.to_read.emplace();
+  if (cleared.empty() && !open.CoverChunksOf(key.key)) return;
+  const std::set<std::string> edited = large.chunked->EditedChunks();
+  // A write must replace the deleted values in its chunk, or they get its generation.
+  for (const std::string& chunk : edited) {
+    if (!large.records.contains(chunk)) to_read.insert(chunk);
+  }
+  if (run.outcome.flushes || cleared.empty()) return;
+  const types::ChunkBook::Chunks& live = large.book->chunks();
+  const bool spares_live_chunks =
+      std::all_of(live.lower_bound(*cleared.begin()), live.upper_bound(*cleared.rbegin()),
+                  [&](const auto& chunk) { return edited.contains(chunk.first); });
+  if (cleared.size() > types::kChunksDeletedDirectlyMax && spares_live_chunks &&
+      node_.HasClearings() && !open.is_full()) {
+    large.clearing = storage::Clearing{.first = storage::KeyOfChunk(key.key, *cleared.begin()),
+                                       .last = storage::KeyOfChunk(key.key, *cleared.rbegin())};
+  } else {
+    to_read.insert(cleared.begin(), cleared.end());
+  }
+}
+
 bool ChunkReader::ReadCleared(OpContext& context, Run& run) {
   const size_t most = std::min(ChunksAtOnce(), kClearedAtOnce);
   std::vector<std::string> reads;
   for (const Run::Key& key : run.keys()) {
     if (!key.large || run.outcome.taken_back) continue;
-    const std::set<std::string>& cleared = key.large->chunked->cleared();
+    if (run.coordination().logged && !key.large->to_read) PlanClearing(run, key);
+    const std::set<std::string>& cleared =
+        key.large->to_read ? *key.large->to_read : key.large->chunked->cleared();
     for (auto chunk = cleared.upper_bound(key.large->last_cleared);
          chunk != cleared.end() && reads.size() < most; ++chunk) {
       key.large->last_cleared = *chunk;
@@ -248,7 +277,10 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
   if (scan.logged) run.reads.unapplied = node_.logs.Of(scan.bucket).UnappliedChunksOf(key);
   const uint64_t id = scan.op = operations.NextId();
   const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
-  const bool summaries = run.reads.counts && !run.KeyOf(key).large->chunked->lacking().records;
+  // A summary does not tell its chunk's generation.
+  const bool is_cleared = scan.logged && node_.logs.Of(scan.bucket).clearings().CoverChunksOf(key);
+  const bool summaries =
+      run.reads.counts && !is_cleared && !run.KeyOf(key).large->chunked->lacking().records;
   auto& made = operations.Make<RangePage>(std::move(scan), RangeOfChunks(key, from, summaries), n,
                                           node_.topology.layout().partition_bits());
   operations.Settle(id, made, made.Begin(context));
@@ -288,6 +320,9 @@ bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
     reads.page->records[name] = std::move(chunk.record);
   } else if (!reads.clears) {
     key.large->chunked->Add(name, *std::move(record));
+  } else if (key.large->to_read &&
+             (storage::SiblingsIn(bytes) == 0 || !key.large->chunked->cleared().contains(name))) {
+    key.large->records.try_emplace(name, bytes);
   } else if (storage::SiblingsIn(bytes) > 0) {
     lattice::Record& ended = record->ReadAll();
     ended.Delete(lattice::CausalContext(ended.context()));
@@ -315,8 +350,12 @@ bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
     }
   }
   std::vector<std::string> differing;
-  for (const auto& [chunk, record] : page.records) {
-    if (!record) differing.push_back(storage::KeyOfChunk(run.KeyOf(page.key).key, chunk));
+  for (auto& [chunk, record] : page.records) {
+    if (!record) {
+      differing.push_back(storage::KeyOfChunk(page.key, chunk));
+    } else if (run.coordination().logged && !types::IsSummary(*record)) {
+      node_.logs.ApplyClearings(storage::KeyOfChunk(page.key, chunk), &*record);
+    }
   }
   run.reads.page = std::move(page);
   ReadChunks(context, run, differing);

@@ -59,6 +59,8 @@ class ChunkReader {
   size_t order_bytes() const { return indexes_.order_bytes(); }
 
  private:
+  // With a replicated log: sets LargeKey::to_read and LargeKey::clearing.
+  void PlanClearing(const Run& run, const Run::Key& key) const;
   size_t ChunksAtOnce() const;
   void ReadChunks(OpContext& context, Run& run, std::span<const std::string> keys);
   void BeginScan(OpContext& context, Run& run, const std::string& key, const std::string& from);

@@ -38,7 +38,9 @@ std::optional<std::vector<RecordChange>> Commit::NextBatch(OpContext& context, R
   // If the disk is going to refuse the run, nothing may be removed beforehand.
   const bool is_refused = node_.no_room && run.outcome.grows &&
                           !node_.buckets.Find(run.coordination().bucket).is_cache();
-  if (!is_refused && run.reads.cleared_bytes > kClearedBytesMax) {
+  // A log has clearings for that, and stores every run in one entry.
+  const bool may_split = !is_refused && !(run.coordination().logged && node_.HasClearings());
+  if (may_split && run.reads.cleared_bytes > kClearedBytesMax) {
     parts_.chunks.AppendTombstones(run, &changes);
     return changes;
   }

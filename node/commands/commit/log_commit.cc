@@ -32,6 +32,7 @@ void LogCommit::HoldFreeKeys(Run& run) {
     if (run.keys_awaited() == 1) return;
     if (key.held || !parts().queue.IsFree(key.key)) continue;
     if (std::optional<OpenedKey> opened = node().logs.ReadHere(key.key, tier)) {
+      node().logs.ApplyClearings(key.key, &opened->record);
       parts().queue.Hold(key.key);
       run.Opened(*std::move(opened));
     }

@@ -13,13 +13,17 @@
 
 #include "base/glob.h"
 #include "base/limits.h"
+#include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
+#include "node/log/listings.h"
 #include "ring/token.h"
 #include "server/insight/key_walk.h"
 #include "server/resp/commands/resp_cluster.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
+#include "server/resp/resp_clients.h"
 #include "server/resp/resp_handlers.h"
 
 namespace eddy::server {
@@ -29,6 +33,7 @@ namespace {
 using Way = RespSteps::Way;
 using insight::CursorRange;
 using insight::KeyWalk;
+using ListingStep = wire::ListAction::Step;
 
 // One SCAN ends after about so many keys, also where none matches.
 constexpr size_t kScannedMax = 10'000;
@@ -39,6 +44,9 @@ constexpr size_t kCountedMax = 10'000;
 constexpr Duration kCountWaitMax = std::chrono::seconds(10);
 // What a pattern may cost in one round of a walk (base/glob.h), with keys of the greatest length.
 constexpr uint64_t kRoundStepsMax = 32'000'000;
+// Its client has given up, and may have written the remaining keys since.
+constexpr std::string_view kFlushStalled =
+    "ERR this node stalled, so the flush has stopped; repeat it to delete the remaining keys";
 
 struct Wanted {
   std::string pattern = "*";
@@ -48,6 +56,10 @@ struct Wanted {
   CursorRange range = {};
   size_t scanned_max = SIZE_MAX;
   std::vector<CursorRange> shard = {CursorRange()};  // keys elsewhere are skipped; in ring order
+
+  bool Matches(std::string_view key) const {
+    return GlobMatches(pattern, key) && (visible == nullptr || visible(key));
+  }
 };
 
 // The parts of the ring that a walk covers for this client: on the shard port, only the slots that
@@ -79,9 +91,7 @@ void DropBusyTail(std::vector<wire::ClientReply>* replies) {
 }
 
 RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
-  const auto filter = [&wanted](std::string_view key) {
-    return GlobMatches(wanted.pattern, key) && (wanted.visible == nullptr || wanted.visible(key));
-  };
+  const auto filter = [&wanted](std::string_view key) { return wanted.Matches(key); };
   // Other clients are served between two rounds.
   const uint64_t steps = GlobCost(wanted.pattern).StepsFor(kKeyBytesMax);
   const size_t round_keys_max = 1 + kRoundStepsMax / (steps + 1);
@@ -119,10 +129,103 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
   answer(&way, std::move(walked));
 }
 
-RespSteps Flush(Way way, uint32_t first, uint32_t last) {
+wire::ClientRequest ListingRequestOf(uint32_t database, ListingStep step, uint64_t listing = 0) {
+  return {.bucket = node::BucketTable::RedisBucket(database),
+          .key = "*",
+          .action = wire::ListAction{.step = step, .listing = listing}};
+}
+
+// `then` gets the listing (node/log/listings.h), or 0 if the database has no log.
+RespSteps BeginListing(Way way, std::function<void(Way, uint64_t)> then) {
+  for (int tries = 0; tries < kRespListingTriesMax; ++tries) {
+    wire::ClientRequest request = ListingRequestOf(way.database(), ListingStep::kBegin);
+    const auto replies = co_await way.Ask(std::move(request));
+    if (replies[0].error) co_return way.Answer(replies[0]);
+    const uint64_t listing = node::ListingReply::Decode(replies[0].result).listing;
+    if (listing != 0 || replies[0].result.empty()) co_return then(std::move(way), listing);
+  }
+  way.Error(kRespListingFailed);
+}
+
+// Nullopt: the listing has to begin again.
+using ListingEnded = std::function<void(Way, const std::optional<node::KeyChanges>&)>;
+RespSteps EndListing(Way way, uint64_t listing, ListingEnded then) {
+  wire::ClientRequest request = ListingRequestOf(way.database(), ListingStep::kEnd, listing);
+  const auto replies = co_await way.Ask(std::move(request));
+  if (replies[0].error) co_return way.Answer(replies[0]);
+  then(std::move(way), node::ListingReply::Decode(replies[0].result).changes);
+}
+
+// With a replicated log, finds the keys that the database has at one moment.
+void ListAllKeys(Way way, const Wanted& wanted, const AnswerWalk& answer, int tries) {
+  if (tries == kRespListingTriesMax) return way.Error(kRespListingFailed);
+  const auto correct = [=](Way listed, std::vector<std::string> keys, uint64_t listing) {
+    if (listing == 0) return answer(&listed, {std::move(keys), std::nullopt});
+    EndListing(std::move(listed), listing,
+               [wanted, answer, tries, found = std::move(keys)](
+                   Way ended, const std::optional<node::KeyChanges>& changes) mutable {
+                 if (!changes) return ListAllKeys(std::move(ended), wanted, answer, tries + 1);
+                 changes->Correct([&](std::string_view key) { return wanted.Matches(key); },
+                                  &found);
+                 answer(&ended, {std::move(found), std::nullopt});
+               });
+  };
+  RespListKeys(std::move(way), wanted.pattern, wanted.visible, correct);
+}
+
+bool ListsSerially(const RespCall& call) {
+  return call.clients.logged_databases.test(call.client.database) && !RespSeesOneShard(call.client);
+}
+
+struct FlushedDatabase {
+  uint32_t number = 0;
+  std::optional<wire::ClientRequest> program = {};  // with a replicated log
+  bool awaits_sweep = false;
+};
+
+std::vector<FlushedDatabase> DatabasesToFlush(const RespCall& call, uint32_t first, uint32_t last) {
+  RespProgram program = RespProgramOf(call, {});
+  program.commands = {PackWords(std::array<std::string_view, 1>{"FLUSHDB"})};
+  std::vector<FlushedDatabase> databases;
+  for (program.database = first; program.database <= last; ++program.database) {
+    FlushedDatabase& database = databases.emplace_back(FlushedDatabase{.number = program.database});
+    if (!call.clients.logged_databases.test(database.number)) continue;
+    database.program = RespRequestOf(program, {std::string(kRespAnyKey)});
+    // A size limit counts flushed keys until they are swept.
+    database.awaits_sweep = WordIs(call.arguments.back(), "SYNC") ||
+                            call.clients.size_limits().Of(database.number).bytes > 0;
+  }
+  return databases;
+}
+
+// A leader asks for the keys until all members know clearings, and a closed bucket takes only
+// deletes.
+bool NeedsFlushKeyByKey(const wire::ClientReply& reply) {
+  return reply.error ? reply.error->code == Code::kInvalidArgument : !reply.result.starts_with('+');
+}
+
+RespSteps Flush(Way way, std::vector<FlushedDatabase> databases) {
   bool has_deleted = false;
   const MonotonicTime begun_at = way.front().moment();
-  for (uint32_t database = first; database <= last; ++database) {
+  for (FlushedDatabase& each : databases) {
+    const uint32_t database = each.number;
+    if (each.program) {
+      if (way.front().HasStalledSince(begun_at)) co_return way.Error(kFlushStalled);
+      auto replies = co_await way.Ask(*std::move(each.program));
+      if (!NeedsFlushKeyByKey(replies[0])) {
+        if (replies[0].error && (has_deleted ? way.FailedMidway(replies) : way.Failed(replies))) {
+          co_return;
+        }
+        has_deleted = true;
+        // An error only ends the wait, because the keys are deleted anyway.
+        while (each.awaits_sweep) {
+          wire::ClientRequest request = ListingRequestOf(database, ListingStep::kAwaitSweep);
+          replies = co_await way.Ask(std::move(request));
+          each.awaits_sweep = node::ListingReply::Decode(replies[0].result).flush_generation != 0;
+        }
+        continue;
+      }
+    }
     KeyWalk walk(
         {.bucket = node::BucketTable::RedisBucket(database), .read = KeyWalk::Read::kUnlessDeleted},
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits()});
@@ -132,13 +235,7 @@ RespSteps Flush(Way way, uint32_t first, uint32_t last) {
       if (has_deleted ? way.FailedMidway(pages) : way.Failed(pages)) co_return;
       walk.Take(std::move(pages));
       for (std::vector<KeyWalk::Found> found = walk.TakeFound(); !found.empty();) {
-        // Its client has given up, and may have written these keys since.
-        if (way.front().HasStalledSince(begun_at)) {
-          way.Error(
-              "ERR this node stalled, so the flush has stopped; repeat it to delete the remaining "
-              "keys");
-          co_return;
-        }
+        if (way.front().HasStalledSince(begun_at)) co_return way.Error(kFlushStalled);
         std::vector<wire::ClientRequest> deletes;
         for (; !found.empty() && deletes.size() < KeyWalk::kReadsMax; found.pop_back()) {
           deletes.push_back(Way::Command(database, found.back().key.key, {"DEL"}));
@@ -250,6 +347,30 @@ RespSteps CountKeys(Way way, std::vector<CursorRange> shard) {
   }
 }
 
+// A count on which a quorum agrees is that after some entry, unless a flush is being swept.
+RespSteps CountLoggedKeys(Way way, uint64_t listing) {
+  if (listing == 0) {
+    CountKeys(std::move(way), {CursorRange()});
+    co_return;
+  }
+  wire::ClientRequest request = CountRequestOf(way.database(), kCountWaitMax);
+  const auto replies = co_await way.Ask(std::move(request));
+  const auto answer = [counted = replies[0]](Way ended,
+                                             const std::optional<node::KeyChanges>& changes) {
+    if (counted.error && counted.error->code == Code::kBusy &&
+        counted.error->reason != Reason::kSuperseded) {
+      return EstimateSize(std::move(ended), {CursorRange()});
+    }
+    if (!counted.error && changes && !changes->is_flushed) {
+      const int64_t keys = KeptCountIn(counted).count.keys;
+      // Each replica applies whole entries, so in a large database the first one's count will do.
+      if (counted.answered > 0 || std::cmp_greater(keys, kCountedMax)) return ended.Integer(keys);
+    }
+    ListAllKeys(std::move(ended), Wanted(), AnswerSize, 0);
+  };
+  EndListing(std::move(way), listing, answer);
+}
+
 // Answers with the first key of the first of the ranges that has one.
 void FindKeyIn(Way way, std::vector<CursorRange> ranges, Wanted wanted) {
   wanted.range = ranges.front();
@@ -335,22 +456,27 @@ static void RespRunScan(const RespCall& call) {
 }
 
 static void RespRunKeys(const RespCall& call) {
-  RunSteps(call, WalkKeys,
-           Wanted{.pattern = std::string(call.arguments[1]),
-                  .visible = RespVisible(call),
-                  .shard = ShardOf(call)},
-           AnswerKeys);
+  const Wanted wanted{.pattern = std::string(call.arguments[1]),
+                      .visible = RespVisible(call),
+                      .shard = ShardOf(call)};
+  if (ListsSerially(call)) return RunSteps(call, ListAllKeys, wanted, AnswerKeys, 0);
+  RunSteps(call, WalkKeys, wanted, AnswerKeys);
 }
 
 void RespListKeys(RespSteps::Way way, std::string pattern,
                   std::function<bool(std::string_view key)> visible, RespKeysListed listed) {
-  WalkKeys(std::move(way), Wanted{.pattern = std::move(pattern), .visible = std::move(visible)},
-           [listed = std::move(listed)](Way* answered, Walked walked) {
-             listed(std::move(*answered), std::move(walked.keys));
-           });
+  const Wanted wanted{.pattern = std::move(pattern), .visible = std::move(visible)};
+  BeginListing(std::move(way), [wanted, then = std::move(listed)](Way begun, uint64_t listing) {
+    WalkKeys(std::move(begun), wanted, [then, listing](Way* answered, Walked walked) {
+      then(std::move(*answered), std::move(walked.keys), listing);
+    });
+  });
 }
 
-static void RespRunDbSize(const RespCall& call) { RunSteps(call, CountKeys, ShardOf(call)); }
+static void RespRunDbSize(const RespCall& call) {
+  if (ListsSerially(call)) return RunSteps(call, BeginListing, CountLoggedKeys);
+  RunSteps(call, CountKeys, ShardOf(call));
+}
 
 void RespCountKeys(Front* front, uint32_t database, RespCounted counted) {
   front->Submit(CountRequestOf(database),
@@ -388,7 +514,6 @@ static void RespRunClusterGetKeysInSlot(const RespCall& call) {
            AnswerKeys);
 }
 
-// ASYNC and SYNC are the same here: done when it is answered.
 bool RespIsFlush(const RespCall& call) {
   return call.arguments.size() == 1 ||
          (call.arguments.size() == 2 &&
@@ -397,14 +522,15 @@ bool RespIsFlush(const RespCall& call) {
 
 static void RespRunFlushDb(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
-  RunSteps(call, Flush, call.client.database, call.client.database);
+  RunSteps(call, Flush, DatabasesToFlush(call, call.client.database, call.client.database));
 }
 
 static void RespRunFlushAll(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
   // Each port has its own database 0, which is numbered just before or just after the others.
   const uint32_t first = call.client.port == RespPort::kStandalone ? 1 : 0;
-  RunSteps(call, Flush, first, first + node::BucketTable::kRedisDatabases - 1);
+  RunSteps(call, Flush,
+           DatabasesToFlush(call, first, first + node::BucketTable::kRedisDatabases - 1));
 }
 
 std::span<const RespCommand> RespWalkCommands() {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/front.h"
 
@@ -20,6 +21,11 @@ struct RespKeyCount {
 // few nodes answer; not at all where the node stops first.
 using RespCounted = std::move_only_function<void(std::optional<RespKeyCount> count)>;
 void RespCountKeys(Front* front, uint32_t database, RespCounted counted);
+
+// A listing begins again when its database gets another leader, but only so often.
+inline constexpr int kRespListingTriesMax = 8;
+inline constexpr std::string_view kRespListingFailed =
+    "TRYAGAIN nothing done: the database's leader kept changing while its keys were listed";
 
 struct RespCall;
 // The arguments of SCAN; nullopt: they are wrong, and the call is answered.

@@ -13,9 +13,11 @@
 #include "model/types/reply.h"
 #include "node/bucket.h"
 #include "ring/token.h"
+#include "server/resp/commands/resp_walk.h"
 #include "server/resp/programs/resp_eval.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_access.h"
+#include "server/resp/resp_clients.h"
 #include "server/resp/resp_error.h"
 
 namespace eddy::server {
@@ -27,6 +29,7 @@ constexpr size_t kListsMax = 8;
 // Among the commands, and none of them: an older node refuses them.
 constexpr std::string_view kPeekCommand = "EDDY.PEEK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
+constexpr std::string_view kListingCommand = "EDDY.LISTING";  // of the list before it
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
 constexpr std::string_view kOrderCommand = "EDDY.ORDER";
 constexpr std::string_view kPartsCommand = "EDDY.PARTS";
@@ -99,7 +102,10 @@ void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespPr
   if (program.on_commit && reply.starts_with('*') && !reply.starts_with("*-1")) program.on_commit();
   const auto pattern = RespPatternLackingIn(reply);
   if (!pattern) return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
-  if (program.listed.size() >= kListsMax) {
+  const auto outdated = std::ranges::find(program.listed, *pattern, &RespListed::pattern);
+  const int tries = outdated == program.listed.end() ? 0 : outdated->tries;
+  if (tries == kRespListingTriesMax) return way.Error(kRespListingFailed);
+  if (tries == 0 && program.listed.size() >= kListsMax) {
     return way.Error(fmt::format(
         "ERR nothing written: a transaction or script can list keys by {} patterns at most",
         kListsMax));
@@ -107,9 +113,11 @@ void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespPr
   auto visible =
       RespVisible(host.authority, {{program.user, program.from, true}, program.database});
   RespListKeys(std::move(way), *pattern, std::move(visible),
-               [=](RespSteps::Way on, std::vector<std::string> found) {
+               [=](RespSteps::Way on, std::vector<std::string> found, uint64_t listing) {
                  RespProgram again = program;
-                 again.listed.push_back({*pattern, std::move(found)});
+                 std::erase_if(again.listed,
+                               [&](const RespListed& each) { return each.pattern == *pattern; });
+                 again.listed.push_back({*pattern, std::move(found), listing, tries + 1});
                  RespBringProgram(std::move(on), host, std::move(again), keys);
                });
 }
@@ -126,7 +134,12 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
                            static_cast<uint64_t>(way.front().moment().time_since_epoch().count()));
     node::ProgramOutput output =
         RunRespProgram(host, {.program = packed, .keys = &nothing, .now = now.wall});
-    if (nothing.lacking().empty()) {
+    keys = nothing.lacking();
+    if (keys.empty() && host.clients->logged_databases.test(program.database) &&
+        RespPatternLackingIn(output.reply)) {
+      keys.emplace_back(kRespAnyKey);
+    }
+    if (keys.empty()) {
       for (wire::Publication& publication : output.published) {
         host.clients->channels().Deliver(publication.channel, publication.message,
                                          publication.sharded);
@@ -135,7 +148,6 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
       FinishProgram(std::move(way), host, program, keys, output.reply);
       co_return;
     }
-    keys = nothing.lacking();
   }
   for (const std::string& key : program.digested.keys) {
     host.clients->tracking().own_writes().Begin({program.digested.client, program.database, key});
@@ -166,6 +178,10 @@ std::string RespProgram::Pack() const {
     std::vector<std::string_view> list = {kListedCommand, each.pattern};
     list.insert(list.end(), each.keys.begin(), each.keys.end());
     lists.push_back(PackWords(list));
+    if (each.listing == 0) continue;
+    std::string listing;
+    AppendBigEndian64(&listing, each.listing);
+    lists.push_back(PackWords(std::array<std::string_view, 2>{kListingCommand, listing}));
   }
   if (!digested.keys.empty()) {
     std::vector<std::string_view> list = {kDigestedCommand};
@@ -217,6 +233,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
     if (command && command->size() > 1 && command->front() == kListedCommand) {
       program.listed.push_back(
           {std::string((*command)[1]), {command->begin() + 2, command->end()}});
+      continue;
+    }
+    if (command && command->front() == kListingCommand && !program.listed.empty()) {
+      program.listed.back().listing = ByteReader(command->back()).BigEndian64();
       continue;
     }
     if (command && command->front() == kDigestedCommand) {

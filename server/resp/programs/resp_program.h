@@ -32,7 +32,12 @@ struct RespWatched {
 struct RespListed {
   std::string pattern;
   std::vector<std::string> keys;
+  uint64_t listing = 0;  // as in RespKeysListed
+  int tries = 1;         // stays on the client's node
 };
+
+// Takes a program without keys to the leader of a replicated log.
+inline constexpr std::string_view kRespAnyKey = "*";
 
 // For a client that tracks with NOLOOP (server/resp/pubsub/own_writes.h).
 struct RespDigested {

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <deque>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -16,7 +17,9 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
+#include "node/requests/key_list.h"
 #include "node/requests/write_size.h"
+#include "ring/token.h"
 #include "server/resp/commands/resp_walk.h"
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_eval.h"
@@ -173,9 +176,14 @@ class ProgramRun final : LuaHost {
  public:
   using Words = std::span<const std::string_view>;
 
-  ProgramRun(const RespProgramHost& host, const RespProgram& program, types::Overlay* keys)
-      : host_(host), program_(program), keys_(*keys), door_(ProgramDoorOf(host.clients)) {
-    door_.Open(host, keys, program);
+  ProgramRun(const RespProgramHost& host, const RespProgram& program,
+             const node::ProgramInput& input)
+      : host_(host),
+        program_(program),
+        input_(input),
+        keys_(*input.keys),
+        door_(ProgramDoorOf(host.clients)) {
+    door_.Open(host, input.keys, program);
     options_.clients = host.clients;
     options_.authority = host.authority;
     client_.user = program.user;
@@ -257,19 +265,35 @@ class ProgramRun final : LuaHost {
     return std::string(types::ReplyReader(type).Next()->text);
   }
 
-  // The keys that there were just before the program, and what it has made of its own since.
-  std::set<std::string> Listed(std::string_view pattern) {
+  // The keys that there were just before the program. Nullopt: they have to be listed.
+  std::optional<std::vector<std::string>> ListedBefore(
+      std::string_view pattern, const std::function<bool(std::string_view)>& is_wanted) const {
+    if (keys_.has_flushed()) return std::vector<std::string>();
     const auto listed = std::ranges::find(program_.listed, pattern, &RespListed::pattern);
-    if (listed == program_.listed.end()) {
+    if (listed == program_.listed.end()) return std::nullopt;
+    std::vector<std::string> keys = listed->keys;
+    if (listed->listing == 0) return keys;
+    const auto changes = input_.changes_of ? input_.changes_of(listed->listing) : std::nullopt;
+    if (!changes) return std::nullopt;
+    changes->Correct(is_wanted, &keys);
+    return keys;
+  }
+
+  // Those, and what it has made of its own since.
+  std::set<std::string> Listed(std::string_view pattern) {
+    const auto visible = RespVisible(host_.authority, asker());
+    const auto is_wanted = [&](std::string_view key) {
+      return GlobMatches(pattern, key) && (!visible || visible(key));
+    };
+    const auto before = ListedBefore(pattern, is_wanted);
+    if (!before) {
       lacks_listed_ = pattern;
       return {};
     }
-    std::set<std::string> keys(listed->keys.begin(), listed->keys.end());
-    const auto visible = RespVisible(host_.authority, asker());
+    std::set<std::string> keys(before->begin(), before->end());
     for (const std::string& key : keys_.Names()) {
       keys.erase(key);
-      const bool is_asked_for = GlobMatches(pattern, key) && (!visible || visible(key));
-      if (is_asked_for && TypeOf(key) != "none") keys.insert(key);
+      if (is_wanted(key) && TypeOf(key) != "none") keys.insert(key);
     }
     return keys;
   }
@@ -286,23 +310,41 @@ class ProgramRun final : LuaHost {
       return WriteListed(Listed(call.arguments[1]), call.pipeline.Answer());
     }
     if (!RespIsFlush(call)) return call.SyntaxError();
+    if (keys_.Flush()) return call.Ok();
     for (const std::string& key : Listed("*")) {
       keys_.Run(key, PackWords(std::array<std::string_view, 1>{"DEL"}));
     }
     call.Ok();
   }
 
-  // In one page, as a cursor may.
+  // Its cursors are those of a plain SCAN, so a client can continue in another script.
   void ScanListed(const RespCall& call) {
+    // Small pages save nothing here, and Lua can still unpack so many.
+    constexpr size_t kUsualCount = 1000;
     const auto scan = RespReadScan(call);
     if (!scan) return;
-    std::set<std::string> keys = Listed(scan->pattern);
-    if (!scan->type.empty()) {
-      std::erase_if(keys, [&](const std::string& key) { return TypeOf(key) != scan->type; });
+    std::multimap<uint64_t, std::string>& all = scans_[scan->pattern];
+    if (all.empty() || scan->cursor == 0) {
+      all.clear();
+      const std::string bucket = node::BucketTable::RedisBucket(program_.database);
+      for (const std::string& key : Listed(scan->pattern)) {
+        all.emplace(node::ListCursorAt(ring::TokenOf(bucket, key).value), key);
+      }
+    }
+    auto next = all.lower_bound(scan->cursor);
+    auto end = next;
+    for (size_t left = scan->count.value_or(kUsualCount); left > 0 && end != all.end(); --left) {
+      end = all.upper_bound(end->first);
+    }
+    std::set<std::string> keys;
+    for (; next != end; ++next) {
+      const std::string& key = next->second;
+      const bool is_deleted = keys_.Has(key) ? TypeOf(key) == "none" : keys_.has_flushed();
+      if (!is_deleted && (scan->type.empty() || TypeOf(key) == scan->type)) keys.insert(key);
     }
     RespWriter writer = call.pipeline.Answer();
     writer.Array(2);
-    writer.Bulk("0");
+    writer.Bulk(std::to_string(end == all.end() ? 0 : end->first));
     WriteListed(keys, writer);
   }
 
@@ -379,11 +421,13 @@ class ProgramRun final : LuaHost {
 
   const RespProgramHost& host_;
   const RespProgram& program_;
+  const node::ProgramInput& input_;
   types::Overlay& keys_;
   RespProgramDoor& door_;
   RespClient client_;
   RespOptions options_;
   std::optional<std::string> lacks_listed_;
+  std::map<std::string, std::multimap<uint64_t, std::string>> scans_;  // by pattern and cursor
   Duration scripts_took_{};
   uint64_t scripts_ = 0;     // that have begun
   bool reads_only_ = false;  // the last of them
@@ -443,7 +487,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
                                     const RespProgram& program) {
   node::ProgramOutput output;
   RespWriter writer(&output.reply, program.version);
-  ProgramRun run(host, program, input.keys);
+  ProgramRun run(host, program, input);
   if (!run.IsAsWatched()) {
     writer.NoArray();
     return output;

@@ -101,8 +101,10 @@ void RunSteps(const RespCall& call, Steps steps, Arguments... arguments) {
 }
 
 // Finds the keys of the database that match, as KEYS does, and hands the way on; where that fails,
-// it has answered. `visible`: null: all of them (resp_walk.cc).
-using RespKeysListed = std::function<void(RespSteps::Way way, std::vector<std::string> keys)>;
+// it has answered. `visible`: null: all of them (resp_walk.cc). `listing`: what the leader of
+// a replicated log corrects them by (node/log/listings.h); 0: there is none.
+using RespKeysListed =
+    std::function<void(RespSteps::Way way, std::vector<std::string> keys, uint64_t listing)>;
 void RespListKeys(RespSteps::Way way, std::string pattern,
                   std::function<bool(std::string_view key)> visible, RespKeysListed listed);
 

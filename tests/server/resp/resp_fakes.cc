@@ -144,6 +144,7 @@ std::string FakeFront::PerformProgram(const std::string& bucket, std::string_vie
 wire::ClientReply FakeFront::Perform(const wire::ClientRequest& request) {
   wire::ClientReply reply{.needed = 2, .answered = 2};
   if (const auto* list = std::get_if<wire::ListAction>(&request.action)) {
+    if (list->step != wire::ListAction::Step::kPage) return reply;
     if (list->count) return {.error = Error{Code::kUnavailable, "this front keeps no counts"}};
     std::vector<std::string_view> keys;
     for (const auto& [place, held] : held_) {
