@@ -125,6 +125,12 @@ class Elements {
     if (!beyond_.pending.empty()) asked_for_pending_.push_back(std::move(range));
   }
   std::span<const PendingRange> asked_for_pending() const { return asked_for_pending_; }
+  // The entries that the command removes, and how many of them its caller removes unseen.
+  struct Trim {
+    std::optional<StreamRange> range;
+    size_t unseen = 0;
+  };
+  Trim& trim() { return trim_; }
   uint64_t next_page() const { return next_page_; }
   // When any of what the record holds was written last.
   WallTime written_at() const;
@@ -244,6 +250,7 @@ class Elements {
   std::pmr::vector<size_t> expiries_{&arena_};  // places
   std::pmr::vector<StreamRange> asked_for_{&arena_};
   std::vector<PendingRange> asked_for_pending_;
+  Trim trim_;
 
   std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet
   std::vector<lattice::Sibling> added_;

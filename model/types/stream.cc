@@ -227,13 +227,16 @@ size_t Stream::Delete(StreamId id) {
 }
 
 size_t Stream::Trim(const StreamRange& range) {
-  const auto gone = Range(range);
-  if (gone.empty()) return 0;
+  key_.trim().range = range;
+  const size_t unseen = key_.trim().unseen;
+  const auto seen = Range(range);
+  const auto gone = seen.first(std::min(seen.size(), range.count - unseen));
+  if (gone.empty()) return unseen;
   for (const Entry& entry : gone) key_.Remove(entry.element);
   const auto begin = entries_.begin() + (gone.data() - entries_.data());
   entries_.erase(begin, begin + std::ssize(gone));
   SaveInfo();
-  return gone.size();
+  return gone.size() + unseen;
 }
 
 void Stream::AskForReferences(StreamId first, StreamId last) const {

@@ -228,6 +228,7 @@ bool ChunkedKey::Tend() {
 
 std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> words,
                                            uint64_t random) {
+  trimmed_.clear();
   if (words.front() == kTend) return Tend() ? std::optional<std::string>("") : std::nullopt;
   if (book_ != nullptr && !book_->whole() && levels_ > 0) {
     const Reach named = ReachOf(words, 0);
@@ -260,6 +261,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   }
   if (reach.kind == Reach::Kind::kEntries) return RunOnEntries(words, random);
   if (reach.kind == Reach::Kind::kRanks && !HasOrder()) return std::nullopt;
+  std::vector<std::string> for_view = SkipListEnds(words, &reach);
   std::vector<Seen> seen;
   if (!Gather(reach, random, &seen)) return std::nullopt;
   // What is not here may be all that there is, or of another type.
@@ -269,8 +271,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   terms_.random = random;
   terms_.dots = DotsFor(words);
   Elements key(view_, terms_, beyond_, next_page_);
-  const std::vector<std::string> for_view =
-      reach.figures == 0 ? std::vector<std::string>() : WordsForView(words, reach, skipped_);
+  if (reach.figures != 0) for_view = WordsForView(words, reach, skipped_);
   const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
   const bool looks = MannerOf(words) == Manner::kLooks;
   // A larger reply can still reach a client of this node, and a read loses nothing if it does not.
@@ -284,6 +285,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
     if (const auto why = WhyNoMore(key)) return RefusalOf(*why);
   }
   Finish(&key);
+  ClearTrimmed();
   return reply;
 }
 

@@ -240,6 +240,18 @@ class ChunkedKey {
   // One element that several rows hold, as replicas that were apart have made it, is in one again.
   bool Settle();
 
+  // --- Trims that leave whole chunks unread (chunked_trim.cc).
+
+  // Both add chunks to `trimmed_`, and return the number of their elements.
+  size_t SkipEntries(const StreamRange& range);
+  // Of the first `count` elements in `chunks`, as long as `is_within(name, contents)`.
+  template <class Chunks, class IsWithin>
+  size_t SkipChunks(const Chunks& chunks, Type type, size_t count, IsWithin is_within);
+  // For an LTRIM: reduces `reach`, and returns the command that removes the other elements. Empty:
+  // it skips nothing.
+  std::vector<std::string> SkipListEnds(std::span<const std::string_view> words, Reach* reach);
+  void ClearTrimmed();
+
   // --- What they change (chunked_changes.cc).
 
   // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.
@@ -268,6 +280,7 @@ class ChunkedKey {
   Reached reached_;
   size_t bytes_added_ = 0;
   std::set<std::string> cleared_;
+  std::set<std::string> trimmed_;              // that the current command is going to clear
   std::optional<DuplicateFinder> duplicates_;  // while chunks are counted
   bool changed_uncounted_ = false;
   bool settled_ = false;

@@ -29,11 +29,13 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
   terms_.random = random;
   terms_.dots = DotsFor(words);
   std::set<PendingRange> pending;
+  size_t unseen = 0;  // entries in `trimmed_`
   // Every command asks for that one.
   for (std::set<StreamRange> ranges = {kLastEntry};;) {
     std::set<std::string> chunks;
     for (const StreamRange& range : ranges) chunks.merge(book_->ChunksOf(range));
     for (const PendingRange& range : pending) chunks.merge(book_->ChunksOf(range));
+    for (const std::string& chunk : trimmed_) chunks.erase(chunk);
     size_t bytes = 0;
     for (const std::string& chunk : chunks) bytes += book_->chunks().at(chunk).bytes;
     if (bytes > kWholeBytesMax) return TooManyEntries(bytes);
@@ -46,12 +48,17 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
     View(std::move(seen));
 
     Elements key(view_, terms_, beyond_);
+    key.trim().unseen = unseen;
     std::string reply = RunOn(words, &key, random);
     const size_t gathered = ranges.size() + pending.size();
     ranges.insert(key.asked_for().begin(), key.asked_for().end());
     pending.insert(key.asked_for_pending().begin(), key.asked_for_pending().end());
-    if (ranges.size() + pending.size() > gathered) continue;
+    if (ranges.size() + pending.size() > gathered) {
+      if (unseen == 0 && key.trim().range) unseen = SkipEntries(*key.trim().range);
+      continue;
+    }
     if (MannerOf(words) != Manner::kLooks) Finish(&key);
+    if (!key.is_abandoned()) ClearTrimmed();
     return reply;
   }
 }
@@ -67,7 +74,9 @@ void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen
     }
   };
   take(own_row());
-  for (const std::string& chunk : book_->ChunksOf(range)) take(RowOf(chunk));
+  for (const std::string& chunk : book_->ChunksOf(range)) {
+    if (!trimmed_.contains(chunk)) take(RowOf(chunk));
+  }
   const auto end =
       within.begin() + static_cast<std::ptrdiff_t>(std::min(range.count, within.size()));
   std::ranges::nth_element(within, end, [&](const Seen& a, const Seen& b) {

@@ -135,6 +135,7 @@ bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) 
   const auto take = [&](const auto& in_order, size_t wanted) {
     for (const auto& [chunk, contents] : in_order) {
       if (wanted == 0 || !IsOfList(chunk)) break;
+      if (trimmed_.contains(chunk)) continue;
       chunks.insert(chunk);
       wanted -= std::min(wanted, contents.counts[Type::kList]);
     }

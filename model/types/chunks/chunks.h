@@ -45,6 +45,8 @@ struct ChunkLimits {
   bool chunks_pending = true;
   // The key is in a linearizable bucket, where the changes of its records are atomic.
   bool linearizable = false;
+  // A trim removes whole chunks by their counts, which requires an exact index.
+  bool trims_unread = false;
   // Such a key takes no new elements once it has so many chunks: a delete names each in one vote.
   size_t linearizable_chunks_max = size_t{1} << 16;
 

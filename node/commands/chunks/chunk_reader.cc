@@ -132,6 +132,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .writes_notes = node_.WritesNotes(properties)};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
+  limits.trims_unread = run.coordination().logged && node_.HasClearings();
   if (linearizable) AdaptToVotes(run, *key, &terms);
   if (run.coordination().logged && run.coordination().new_round) {
     terms.new_round = node_.logs.Of(run.coordination().bucket).NextLockNumber(context);
