@@ -96,7 +96,8 @@ void LogExpiry::AfterRun(OpContext& context, const Run& run, Found found, LogEnt
             {.coordination = {.key = key}, .words = PackWords({&types::kTend, 1})});
         continue;
       }
-      entry->Add(key, std::move(before), TombstoneOfExpired(after));
+      node_.logs.Of(run.coordination().bucket)
+          .Change(context.now.wall, *entry, key, std::move(before), TombstoneOfExpired(after));
     }
     Announce(context, key, entry);
   }

@@ -21,6 +21,7 @@
 #include "server/admin/admin_looks.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
+#include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 #include "storage/transaction_buckets.h"
 #include "storage/voted/intent.h"
@@ -206,6 +207,17 @@ Result<std::set<std::string, std::less<>>> ReadBucketNames(
   return buckets;
 }
 
+// A database must not lose its log while that has a clearing, which would delete newer keys if the
+// log came back. So its row is listed like a stored key that no read shows.
+std::optional<storage::RecordKey> KeyForOpenClearings(const storage::RecordKey& log,
+                                                      std::string_view place, std::string row) {
+  if (!storage::UnsealRecord(place, &row)) return std::nullopt;
+  const auto decoded = storage::DecodeLogRow(row);
+  if (!decoded || decoded->clearings.empty()) return std::nullopt;
+  const std::string_view database = log.key.substr(1, log.key.find('}') - 1);
+  return storage::RecordKey{log.token, database, log.key};
+}
+
 // As buckets.stored lists the key; nullopt: the row is a tombstone.
 std::optional<nlohmann::ordered_json> StoredKeyOf(const storage::RecordKey& key,
                                                   std::string_view place, std::string row) {
@@ -250,7 +262,10 @@ AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_
     }
     bytes += place.size() + row.size();
     const size_t owner_bytes = of_hints ? std::min(storage::kHintOwnerBytes, place.size()) : 0;
-    const auto key = storage::DecodeKey(place.substr(owner_bytes));
+    auto key = storage::DecodeKey(place.substr(owner_bytes));
+    if (key && !of_hints && storage::IsLogKey(place)) {
+      *key = KeyForOpenClearings(*key, place, std::string(row)).value_or(*key);
+    }
     if (!key || !node::BucketTable::IsOfClients(key->bucket)) return true;
     if (!buckets->empty() && !buckets->contains(key->bucket)) return true;
     if (auto stored = StoredKeyOf(*key, place, std::string(row))) {

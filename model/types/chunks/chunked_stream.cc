@@ -29,7 +29,8 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
   terms_.random = random;
   terms_.dots = DotsFor(words);
   std::set<PendingRange> pending;
-  size_t unseen = 0;  // entries in `trimmed_`
+  size_t unseen = 0;                // entries in `trimmed_`
+  std::optional<StreamRange> trim;  // that they were chosen for
   // Every command asks for that one.
   for (std::set<StreamRange> ranges = {kLastEntry};;) {
     std::set<std::string> chunks;
@@ -50,11 +51,17 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
     Elements key(view_, terms_, beyond_);
     key.trim().unseen = unseen;
     std::string reply = RunOn(words, &key, random);
+    // The limit of '~' is an estimate, which may depend on the entries in the view.
+    if (unseen > 0 && key.trim().range != trim) {
+      trimmed_.clear();
+      unseen = 0;
+      continue;
+    }
     const size_t gathered = ranges.size() + pending.size();
     ranges.insert(key.asked_for().begin(), key.asked_for().end());
     pending.insert(key.asked_for_pending().begin(), key.asked_for_pending().end());
     if (ranges.size() + pending.size() > gathered) {
-      if (unseen == 0 && key.trim().range) unseen = SkipEntries(*key.trim().range);
+      if (!trim && key.trim().range) unseen = SkipEntries(trim.emplace(*key.trim().range));
       continue;
     }
     if (MannerOf(words) != Manner::kLooks) Finish(&key);
