@@ -19,7 +19,7 @@ eddy_library(eddy_sim
           checkers/backup_judge.cc
           checkers/batch_judge.cc checkers/counter_judge.cc checkers/feed_judge.cc checkers/job_judge.cc checkers/overwrite_judge.cc checkers/pipeline_judge.cc
           checkers/entry_judge.cc checkers/sequence_history.cc checkers/sequence_judge.cc
-          checkers/member_judge.cc
+          checkers/database_judge.cc checkers/member_judge.cc
           checkers/cache_judge.cc
           checkers/range_judge.cc
           checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc

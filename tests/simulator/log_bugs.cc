@@ -6,10 +6,13 @@
 #include <utility>
 
 #include "node/bucket.h"
+#include "node/log/listings.h"
 #include "node/log/log_messages.h"
 #include "node/operation.h"
 #include "storage/key.h"
+#include "storage/log/clearings.h"
 #include "storage/log/log_row.h"
+#include "storage/record_codec.h"
 #include "storage/transaction_buckets.h"
 #include "storage/voted/voted.h"
 #include "tests/simulator/plan.h"
@@ -53,10 +56,20 @@ void PlantInVote(PlantedBug bug, const std::string& log_key, wire::WriteRequest*
   SetRecords(records, request);
 }
 
+void DropListedChanges(std::string* result) {
+  node::ListingReply listed = node::ListingReply::Decode(*result);
+  if (!listed.changes || !listed.changes->keys.contains("version")) return;
+  listed.changes->keys.clear();
+  *result = listed.Encode();
+}
+
 }  // namespace
 
 void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message) {
   if (!IsOfLogs(bug)) return;
+  if (auto* const answer = std::get_if<wire::ForwardReply>(message)) {
+    if (bug == PlantedBug::kListingMissesChange) DropListedChanges(&answer->reply.result);
+  }
   if (auto* const write = std::get_if<wire::WriteRequest>(message)) {
     if (const std::string key = LogKeyIn(*write); !key.empty()) PlantInVote(bug, key, write);
   } else if (auto* const read = std::get_if<wire::ReadRequest>(message)) {
@@ -131,6 +144,22 @@ void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult
   const std::string falsified = storage::EncodeLogRow(row);
   voted.record = storage::DecodeVoted(falsified)->record;
   result->record = storage::EncodeVoted(voted);
+}
+
+void PlantInLogPage(PlantedBug bug, const storage::StoreVerb& scan, storage::StoreResult* page) {
+  if (bug != PlantedBug::kSweepMissesRecords && bug != PlantedBug::kGenerationLost) return;
+  const std::string flushed = node::BucketTable::RedisBucket(RedisPlan::kFlushedDatabase);
+  if (std::get<storage::ScanVerb>(scan.action).bucket != flushed) return;
+  if (bug == PlantedBug::kSweepMissesRecords) {
+    // Only the sweep of a flush begins at the empty key.
+    if (storage::DecodeKey(scan.key) && storage::IsKeyEmpty(scan.key)) page->rows.clear();
+    return;
+  }
+  for (storage::ScannedRow& row : page->rows) {
+    if (!row.record || storage::GenerationOf(*row.record) == 0) continue;
+    row.record =
+        storage::EncodeRecord(storage::WithoutGeneration(*storage::DecodeRecord(*row.record)));
+  }
 }
 
 }  // namespace eddy::sim

@@ -21,5 +21,7 @@ std::vector<storage::StoreVerb> PlantBeforeLogVerb(PlantedBug bug, const storage
 std::vector<wire::Publication> PlantEarlyMessages(PlantedBug bug, const storage::StoreVerb& verb);
 // Of the first result of a storage operation on this key.
 void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result);
+// Of a page of its records.
+void PlantInLogPage(PlantedBug bug, const storage::StoreVerb& scan, storage::StoreResult* page);
 
 }  // namespace eddy::sim

@@ -59,6 +59,10 @@ node::BucketTable MakeBuckets(const Plan& plan) {
         buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
                     {.consistency = node::Consistency::kLinearizable, .log = plan.redis->has_log}));
   }
+  if (plan.FlushesDatabase()) {
+    CHECK(buckets.Set(node::BucketTable::RedisBucket(RedisPlan::kFlushedDatabase),
+                      {.consistency = node::Consistency::kLinearizable, .log = true}));
+  }
   if (plan.redis && plan.redis->cache) {
     const std::string cache = node::BucketTable::RedisBucket(*plan.redis->cache);
     const std::string other = node::BucketTable::RedisBucket(plan.redis->database);

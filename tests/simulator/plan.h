@@ -126,6 +126,7 @@ enum class Limp : uint8_t { kNone, kNetwork, kDisk };
 // Redis clients (tests/simulator/redis_workload.h).
 struct RedisPlan {
   static constexpr uint32_t kLinearizableDatabase = 2;
+  static constexpr uint32_t kFlushedDatabase = 4;
   static constexpr uint64_t kCacheBytes = 1'600;
 
   uint32_t database = 0;  // 0 is spread over the ring, 1 has one slot
@@ -281,6 +282,11 @@ struct Plan {
   bool OnlyKills() const { return focus == "kill"; }
   // Whether the first life of node 0 reports no disk format.
   bool MixesVersions() const { return OnlyKills() && seed % 4 == 0; }
+  // One judge has RedisPlan::kFlushedDatabase to itself.
+  bool FlushesDatabase() const {
+    return redis && redis->linearizable() && redis->has_log && !admission && !MixesVersions() &&
+           seed % 3 != 0;
+  }
   // Whether all running nodes see each other throughout.
   bool AllConnected() const {
     return HandsOver() || focus == kFocusNone || focus == kFocusOverload || focus == "disk-full" ||

@@ -200,6 +200,9 @@ enum class PlantedBug : uint8_t {
   kLogOrderLost,           // a leader does not know which commands share a connection
   kLogScriptEarly,         // a script runs although the one before it has to be sent again
   kLogReadTorn,            // MGET reads its keys one by one
+  kSweepMissesRecords,     // a flush ends although its records are not deleted
+  kGenerationLost,         // a page of records does not show which were written after a clearing
+  kListingMissesChange,    // KEYS is not corrected by the writes during its walk
   kBatchFollowsPartial,    // a batch runs although its predecessor has stopped early
   kReplyInLaterEntry,      // a new leader finds an entry without its long replies
   kMessageBeforeDecision,  // a replica publishes an entry's messages when it votes
@@ -395,6 +398,9 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-order-lost",
                         "log-script-early",
                         "log-read-torn",
+                        "sweep-misses-records",
+                        "generation-lost",
+                        "listing-misses-change",
                         "batch-follows-partial",
                         "reply-in-later-entry",
                         "message-before-decision",

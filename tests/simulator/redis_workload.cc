@@ -42,6 +42,7 @@ RedisWorkload::RedisWorkload(Setting setting, Random random)
       plan().seed % 2 == 1) {
     judges_.push_back(MakeEntryJudge(this));
   }
+  if (plan().FlushesDatabase()) judges_.push_back(MakeDatabaseJudge(this));
 }
 
 void RedisWorkload::Begin() {

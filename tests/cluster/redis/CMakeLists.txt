@@ -19,6 +19,7 @@ eddy_python_test(memory_limit_test SCRIPT memory_limit_test.py COST 10 PROCESSOR
 eddy_python_test(memory_test SCRIPT memory_test.py)
 eddy_python_test(queues_test SCRIPT queues_test.py)
 eddy_python_test(redis_tools_test SCRIPT redis_tools_test.py)
+eddy_python_test(clearings_test SCRIPT clearings_test.py COST 5)
 eddy_python_test(replicated_log_test SCRIPT replicated_log_test.py COST 25)
 eddy_python_test(resp_clients_test SCRIPT resp_clients_test.py QUICK)
 eddy_python_test(sentinel_test SCRIPT sentinel_test.py COST 20)

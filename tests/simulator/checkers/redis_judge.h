@@ -78,6 +78,8 @@ std::unique_ptr<RedisJudge> MakeRangeJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeSequenceJudge(RedisContext* context);
 // Requires that, no cache, and nodes that publish keyspace events.
 std::unique_ptr<RedisJudge> MakeEntryJudge(RedisContext* context);
+// Requires Plan::FlushesDatabase.
+std::unique_ptr<RedisJudge> MakeDatabaseJudge(RedisContext* context);
 // Requires a run without faults.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
 
