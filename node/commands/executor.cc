@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "node/commands/chunks/large_request.h"
-#include "node/log/database_log.h"
+#include "node/log/database_logs.h"
 #include "node/time_limit.h"
 
 namespace eddy::node {

@@ -1,4 +1,4 @@
-// Replaces the records that clearings have deleted (storage/log/clearings.h) by their tombstones, at
+// Replaces the records that clearings have deleted (storage/log/clearings.h) by tombstones, at
 // the leader of each log. It takes one clearing of a database at a time, page by page:
 //
 //   its entry is applied ──▶ list a page from a quorum ──▶ read where the replicas differ

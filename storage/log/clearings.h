@@ -1,5 +1,5 @@
 // The deletes of a replicated log that have taken effect, but have not reached the records yet
-// (docs/internals/decisions/clearings.md). A clearing says that the records in its range are deleted
+// (docs/internals/decisions/clearings.md). A clearing says that records in its range are deleted
 // unless they have at least its generation. A record's generation is the counter of
 // kGenerationActor in its context, so joins only raise it. Pure.
 //

@@ -284,8 +284,8 @@ struct Plan {
   bool MixesVersions() const { return OnlyKills() && seed % 4 == 0; }
   // One judge has RedisPlan::kFlushedDatabase to itself.
   bool FlushesDatabase() const {
-    return redis && redis->linearizable() && redis->has_log && !admission && !MixesVersions() &&
-           seed % 3 != 0;
+    return redis && redis->linearizable() && redis->has_log && !admission && !lasting &&
+           !MixesVersions() && seed % 3 != 0;
   }
   // Whether all running nodes see each other throughout.
   bool AllConnected() const {

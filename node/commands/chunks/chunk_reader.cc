@@ -436,6 +436,9 @@ void ChunkReader::Close(MonotonicTime now, Run& run) {
     } else {
       key.large->book->TakeBack();
     }
+    // Chunks that arrive after their term have not passed through its clearings.
+    if (run.coordination().logged && !node_.logs.IsCurrent(key.key, key.opened.term))
+      indexes_.Doubt(key.key);
     indexes_.GiveBack(key.key, now);
     key.large.reset();
   }

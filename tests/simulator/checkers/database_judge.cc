@@ -1,7 +1,7 @@
 // A whole database with a replicated log follows a serial model, through flushes, deletes of large
 // sets and changes of leader. Write n is a script that takes effect only on version n - 1, so the
-// model knows every state, whichever replies are lost. KEYS, DBSIZE and a script that reads all keys
-// must each show one state that existed while they ran.
+// model knows every state, whichever replies are lost. KEYS, DBSIZE and a script that reads all
+// keys must each show one state that existed while they ran.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "tests/simulator/checkers/redis_judge.h"
 
