@@ -21,6 +21,7 @@
 #include "node/replica_count.h"
 #include "node/staleness_target.h"
 #include "ring/bucket_loss.h"
+#include "ring/leader_settings.h"
 #include "storage/store.h"
 #include "storage/transaction_buckets.h"
 #include "wire/client_message.h"
@@ -203,6 +204,8 @@ class BucketTable {
   // Null if the bucket has lost nothing.
   const ring::BucketLoss* LossOf(std::string_view bucket) const;
   size_t CountLost() const;
+  void SetLeaders(ring::LeaderSettings leaders) { leaders_ = std::move(leaders); }
+  const ring::LeaderSettings& leaders() const { return leaders_; }
   // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
   // that none has had (base/ordered_bucket.h).
   void SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id);
@@ -246,6 +249,7 @@ class BucketTable {
   uint64_t replicas_since_ = 0;
   std::optional<RegionRename> rename_;
   ring::BucketLosses lost_;
+  ring::LeaderSettings leaders_;
 };
 
 }  // namespace eddy::node

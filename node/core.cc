@@ -83,6 +83,8 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
   background.caches().SetLogs(&logs_);
   topology.Follow(buckets);
+  may_have_returned_ = view.member && view.common_format >= storage::kFormatOfCandidacy &&
+                       !identity.common_format.empty();
   Follow(Now{}, std::move(view));
 }
 
@@ -357,12 +359,6 @@ void Node::Core::EndTurnOfCaches() {
   background.caches().EndTurn(context);
 }
 
-void Node::Core::UpdateStanding() {
-  wire::Fitness fitness = no_room ? wire::Fitness::kFull : wire::Fitness::kFit;
-  if (std::string_view reason; stops_ || !Ready(&reason)) fitness = wire::Fitness::kAbsent;
-  router.leadership().Want({.fitness = fitness, .layout = reading_});
-}
-
 // --- Messages
 // -------------------------------------------------------------------------------------------------
 
@@ -533,7 +529,8 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaderNotice& notice) {
   Leadership& leadership = router.leadership();
   const wire::Fitness before = leadership.FitnessOf(from);
-  leadership.Receive(from, notice);
+  leadership.Receive(context.now.monotonic, from, notice);
+  JudgeRestart(context.now.monotonic, notice);
   if (leadership.FitnessOf(from) != before) commands_.blocking().NoteNewLeaders();
   // The sender takes over keys by that layout when this node acknowledges, which may be before
   // gossip has brought the news.
@@ -656,6 +653,7 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
 void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   OpContext context = Context(now);
   peers.Down(peer, closed);
+  NoteMissedBy(now.monotonic, peer);
   NoteConnectionChanged(peer);
   resender_.PeerDown(context, peer);
   router.Reset(peer);
@@ -677,6 +675,7 @@ void Node::Core::BeginStop() {
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
   TickHangs(context);
+  TickHealth(now.monotonic);
   ticked_at_ = now.monotonic;
   receipts.Tick(now.monotonic);
   journal.Tick(now.monotonic, stops_, !hints.empty(), &effects);
@@ -706,6 +705,7 @@ void Node::Core::Tick(Now now) {
   FollowReadiness();
   router.Tick(context, topology.others());
   Resume(context);
+  tick_due_at_ = now.monotonic + (operations() == 0 ? kIdleTickPeriod : kTickPeriod);
 }
 
 std::array<TableSize, Node::kTables> Node::Core::Tables() const {

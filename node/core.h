@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <map>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "node/lease_keeper.h"
 #include "node/log/database_logs.h"
 #include "node/node.h"
+#include "node/node_health.h"
 #include "node/operation.h"
 #include "node/regions/outbox.h"
 #include "node/regions/regions.h"
@@ -90,6 +92,7 @@ class Node::Core final : public Router {
   ActorLease lease;
   WriteRouter router{&peers, lease.lease().boot};
   HangDetector hangs;
+  NodeHealth health;
   Receipts receipts;
   BatchJournal journal;
   Outbox outbox;
@@ -226,6 +229,14 @@ class Node::Core final : public Router {
   void Retake(MonotonicTime now);
   void TickHangs(OpContext& context);
 
+  void TickHealth(MonotonicTime now);
+  void FollowLeaderSettings();
+  // The peer has done without this node for a while.
+  void NoteMissedBy(MonotonicTime now, PeerIndex peer);
+  // These give the penalties for losing the majority, and for starting into a running cluster.
+  void JudgeReach(MonotonicTime now);
+  void JudgeRestart(MonotonicTime now, const wire::LeaderNotice& notice);
+
   bool MayBeHintedFor(NodeId owner) const;
   std::vector<NodeId> HintOwnersOf(const OpContext& context, const storage::RecordKey& key) const;
 
@@ -269,6 +280,16 @@ class Node::Core final : public Router {
   MonotonicTime stalled_from_ = MonotonicTime::max();  // unless there is a tick before
   bool started_ = false;
   bool stops_ = false;
+
+  std::optional<MonotonicTime> first_tick_at_;
+  std::optional<MonotonicTime> ready_at_;
+  MonotonicTime tick_due_at_;
+  bool may_have_returned_ =
+      false;  // it was a member before this start, and has no penalty for that
+  std::map<PeerIndex, MonotonicTime> missed_until_;
+  uint64_t leaders_version_ = 0;
+  bool is_avoided_ = false;
+  std::vector<uint16_t> moved_here_;  // as in wire::Candidacy
 
   cluster::Report report_;
   // Something that was placed by an older topology may be under way still.

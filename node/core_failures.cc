@@ -10,6 +10,7 @@ namespace eddy::node {
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {
   // The sender has done without this node.
   if (notice.kind == wire::FailureNotice::Kind::kHung && notice.node == id()) {
+    NoteMissedBy(context.now.monotonic, from);
     return lease.EndRounds();
   }
   hangs.Receive(context, from, notice);

@@ -17,6 +17,7 @@ void Node::Core::Follow(Now now, BucketTable table) {
   }
   buckets = std::move(table);
   topology.Follow(buckets);
+  FollowLeaderSettings();
   OpContext context = Context(now);
   regions_.Follow(context);
   background.FollowLimits(context);
@@ -30,7 +31,7 @@ void Node::Core::Follow(Now now, cluster::View view) {
   background.reaper().DoubtClock(view_.doubts_time);
   commands_.blocking().NoteNewLeaders();
   if (view_.layouts) FollowLayouts(context);
-  UpdateStanding();
+  FollowLeaderSettings();
 }
 
 void Node::Core::Believe(MonotonicTime now, const cluster::View& view) {

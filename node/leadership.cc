@@ -1,9 +1,12 @@
 #include "node/leadership.h"
 
 #include <algorithm>
+#include <forward_list>
 #include <utility>
 
 #include "base/hash.h"
+#include "base/inline_vector.h"
+#include "node/leader_choice.h"
 
 namespace eddy::node {
 
@@ -13,10 +16,67 @@ constexpr Duration kNoticeRetryPeriod = std::chrono::milliseconds(100);
 // Corrects a peer that has taken a late notice of an earlier life for the current one.
 constexpr Duration kNoticeRefreshPeriod = std::chrono::seconds(1);
 
+// After a failure the other replicas have taken over already, or the commands may never end.
+bool IsPlannedChange(const wire::Candidacy& from, const wire::Candidacy& to) {
+  return !to.store_failed && (to.moved_here != from.moved_here ||
+                              (to.penalty > from.penalty && to.penalty >= wire::Penalty::kSlow));
+}
+
+bool MayGainKeys(const wire::Candidacy& from, const wire::Candidacy& to) {
+  return to.penalty < from.penalty || to.moved_here != from.moved_here;
+}
+
 }  // namespace
 
+// The reports of a key's replicas: their own, or else as another replica has passed them on.
+class Leadership::KnownReports {
+ public:
+  KnownReports(const Leadership& leadership, const Placement& placement) {
+    for (size_t place = 0; place < placement.readers; ++place) {
+      reports_.push_back(Find(leadership, placement, placement.replicas[place]));
+    }
+  }
+  KnownReports(const KnownReports&) = delete;
+  KnownReports& operator=(const KnownReports&) = delete;
+
+  std::span<const wire::MemberReport* const> all() const {
+    return {reports_.begin(), reports_.size()};
+  }
+
+ private:
+  const wire::MemberReport* Find(const Leadership& leadership, const Placement& placement,
+                                 PeerIndex replica) {
+    if (const auto* const own = leadership.ReportOf(replica)) return own;
+    if (leadership.peers_.IsHung(replica) ||
+        std::ranges::count(leadership.members_, replica) == 0) {
+      return nullptr;
+    }
+    const NodeId id = leadership.peers_.IdOf(replica);
+    bool is_reached = false;
+    for (const PeerIndex other : placement.replicas) {
+      const auto& heard = leadership.StateOf(other).heard;
+      const wire::MemberReport* const witness = leadership.ReportOf(other);
+      if (!heard || witness == nullptr || std::ranges::count(witness->lacks, id) > 0) continue;
+      if (heard->clock == Duration{}) continue;  // it does not say what it lacks
+      is_reached = true;
+      const auto passed_on = std::ranges::find(heard->reports, id, &wire::MemberReport::node);
+      if (passed_on != heard->reports.end()) return &*passed_on;
+    }
+    if (!is_reached) return nullptr;
+    // Its report is on the way. Until then it may be the best replica of all.
+    wire::MemberReport& assumed = assumed_.emplace_front();
+    assumed.node = id;
+    assumed.fitness = wire::Fitness::kFit;
+    if (placement.log_slot) assumed.candidacy.moved_here.push_back(*placement.log_slot);
+    return &assumed;
+  }
+
+  InlineVector<const wire::MemberReport*, Placement::kPlacesMax> reports_;
+  std::forward_list<wire::MemberReport> assumed_;
+};
+
 const Leadership::PeerState& Leadership::StateOf(PeerIndex peer) const {
-  static constexpr PeerState kUnknown{};
+  static const PeerState kUnknown{};
   return peer.value < states_.size() ? states_[peer.value] : kUnknown;
 }
 
@@ -42,8 +102,90 @@ uint64_t Leadership::LifeOf(PeerIndex peer) const {
   return heard && heard->fitness != wire::Fitness::kAbsent ? heard->life : 0;
 }
 
+const wire::MemberReport* Leadership::ReportOf(PeerIndex peer) const {
+  if (peer == kSelf) return &report_;
+  const auto& heard = StateOf(peer).heard;
+  return heard && IsPresent(peer) ? &heard->reports.front() : nullptr;
+}
+
+bool Leadership::HasFailedStore(PeerIndex peer) const {
+  const wire::MemberReport* const report = ReportOf(peer);
+  return report != nullptr && report->candidacy.store_failed;
+}
+
+std::vector<NodeHealth::Peer> Leadership::TimesOf(std::span<const PeerIndex> members) const {
+  std::vector<NodeHealth::Peer> times;
+  for (const PeerIndex member : members) {
+    const PeerState& state = StateOf(member);
+    if (!state.heard || !IsPresent(member) || HasFailedStore(member)) continue;
+    times.push_back({.times = state.heard->times, .round_trip = state.round_trip});
+  }
+  return times;
+}
+
+std::optional<PeerIndex> Leadership::CandidateOf(const Placement& placement,
+                                                 PlaceMask passed_over) const {
+  PlaceMask linked = 0;
+  std::optional<size_t> best;
+  unsigned best_rank = 0;
+  for (size_t place = 0; place < placement.readers; ++place) {
+    const wire::MemberReport* const report = ReportOf(placement.replicas[place]);
+    if (report == nullptr || (passed_over & PlaceBit(place)) != 0) continue;
+    if (std::ranges::count(report->lacks, report_.node) == 0) linked |= PlaceBit(place);
+    if (const unsigned rank = LeaderRank(*report, placement); !best || rank < best_rank) {
+      best = place;
+      best_rank = rank;
+    }
+  }
+  if (!is_intact_) {
+    const KnownReports reports(*this, placement);
+    // Without a candidate, the best replica tries, and tells the client why it fails.
+    if (const auto able = LeaderChoice(placement, reports.all(), passed_over).BestOf(linked))
+      best = able;
+  }
+  return best ? std::optional(placement.replicas[*best]) : std::nullopt;
+}
+
+std::optional<PeerIndex> Leadership::ElectedOf(const Placement& placement) const {
+  const KnownReports reports(*this, placement);
+  const LeaderChoice choice(placement, reports.all(), 0);
+  const std::optional<size_t> elected = choice.Elected();
+  if (!elected) return std::nullopt;
+  // An assumed report elects nobody, and this node may be the one that is cut off.
+  PlaceMask heard = 0;
+  for (size_t place = 0; place < placement.readers; ++place) {
+    if (ReportOf(placement.replicas[place]) != nullptr) heard |= PlaceBit(place);
+  }
+  if (!choice.IsMajority(choice.VotersFor(*elected) & heard)) return std::nullopt;
+  return placement.replicas[*elected];
+}
+
+bool Leadership::HasMajority(const Placement& placement, PlaceMask passed_over) const {
+  const auto is_present = [&](PeerIndex replica) { return IsPresent(replica); };
+  if (is_intact_ && std::ranges::all_of(placement.replicas, is_present)) return true;
+  const size_t self = placement.PlaceOf(kSelf);
+  if (self >= placement.readers || (passed_over & PlaceBit(self)) != 0) return true;
+  PlaceMask usable = 0;
+  PlaceMask of_other_layout = 0;  // their choice is among other replicas
+  for (size_t place = 0; place < placement.readers; ++place) {
+    const PeerIndex replica = placement.replicas[place];
+    if (!IsPresent(replica) || HasFailedStore(replica)) continue;
+    usable |= PlaceBit(place);
+    const auto& heard = StateOf(replica).heard;
+    if (heard && heard->layout != announced_.layout) of_other_layout |= PlaceBit(place);
+  }
+  const KnownReports reports(*this, placement);
+  const LeaderChoice choice(placement, reports.all(), passed_over);
+  // A command that cannot get a quorum disturbs no leader, and should fail at once.
+  return !choice.IsMajority(usable) ||
+         choice.IsMajority((choice.VotersFor(self) & usable) | of_other_layout);
+}
+
 std::optional<PeerIndex> Leadership::LeaderOf(const Placement& placement,
                                               PlaceMask passed_over) const {
+  if (IsByMajority(placement)) {
+    if (const auto candidate = CandidateOf(placement, passed_over)) return candidate;
+  }
   std::optional<PeerIndex> best;
   for (size_t place = 0; place < placement.readers; ++place) {
     const PeerIndex replica = placement.replicas[place];
@@ -54,10 +196,12 @@ std::optional<PeerIndex> Leadership::LeaderOf(const Placement& placement,
   return best;
 }
 
-PlaceMask Leadership::Unreachable(const Placement& placement) const {
+PlaceMask Leadership::GivenUp(const Placement& placement) const {
   PlaceMask places = 0;
   for (size_t place = 0; place < placement.readers; ++place) {
-    if (!IsPresent(placement.replicas[place])) places |= PlaceBit(place);
+    const PeerIndex replica = placement.replicas[place];
+    if (IsByMajority(placement) ? peers_.IsHung(replica) : !IsPresent(replica))
+      places |= PlaceBit(place);
   }
   return places;
 }
@@ -68,9 +212,14 @@ bool Leadership::AwaitsAcknowledgement(PeerIndex peer) const {
   return !heard || heard->acknowledged != life_ + term_;
 }
 
-bool Leadership::MayLead(const Placement& placement) const {
-  if (wanted_ != announced_) return false;
-  return !takes_over_ || std::ranges::none_of(placement.replicas, [&](PeerIndex replica) {
+bool Leadership::MayLead(const Placement& placement, PlaceMask passed_over) const {
+  if (wanted_.fitness != announced_.fitness || wanted_.layout != announced_.layout) return false;
+  if (IsByMajority(placement) &&
+      (wanted_.candidacy != announced_.candidacy || !HasMajority(placement, passed_over))) {
+    return false;
+  }
+  const bool awaits = takes_over_ || (gains_votes_ && placement.linearizable);
+  return !awaits || std::ranges::none_of(placement.replicas, [&](PeerIndex replica) {
     return AwaitsAcknowledgement(replica);
   });
 }
@@ -96,18 +245,46 @@ void Leadership::End(uint64_t ticket) {
   for (; !commands_.empty() && commands_.front().ended; ++first_ticket_) commands_.pop_front();
 }
 
-void Leadership::Receive(PeerIndex from, const wire::LeaderNotice& notice) {
+void Leadership::Tell(const wire::NodeTimes& times) {
+  const bool lagged = std::exchange(times_, times).sync_lags;
+  if (!uses_reports_ || lagged == times.sync_lags) return;
+  for (PeerState& state : states_) state.sent_at.reset();
+}
+
+void Leadership::Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNotice& notice) {
   PeerState& state = MutableStateOf(from);
   const bool same_life = state.heard && state.heard->life == notice.life;
   if (same_life && notice.op < state.heard->op) return;
+  if (same_life && !notice.reports.empty() && notice.clock < state.heard->clock) return;
   if (!same_life || notice.op > state.heard->op) state.owed = Barrier{next_ticket()};
   state.wants_reply |= notice.wants_reply;
-  state.heard = notice;
+  const std::optional<wire::LeaderNotice> before = std::exchange(state.heard, notice);
+  state.heard_at = now;
+  if (notice.echo > Duration{}) {
+    state.round_trip = std::max<Duration>(now.time_since_epoch() - notice.echo, Duration(1));
+  }
   news_ = true;
+
+  // A sender that does not know of the upgrade yet has made no report.
+  std::vector<wire::MemberReport>& reports = state.heard->reports;
+  if (reports.empty()) reports.push_back({.node = peers_.IdOf(from)});
+  reports.front().fitness = notice.fitness;
+  if (!uses_reports_ || (before && before->reports.front() == reports.front())) return;
+  reports_changed_ = true;
+  is_intact_ = false;
+  // The members that lack another one get its report through this node.
+  for (PeerState& other : states_) {
+    if (!other.heard) continue;
+    const std::vector<NodeId>& lacks = other.heard->reports.front().lacks;
+    const bool is_concerned =
+        &other == &state ? !lacks.empty() : std::ranges::count(lacks, peers_.IdOf(from)) > 0;
+    if (is_concerned) other.sent_at.reset();
+  }
 }
 
 void Leadership::Reset(PeerIndex peer) {
   MutableStateOf(peer) = {};
+  is_intact_ = false;
   news_ = true;
 }
 
@@ -118,15 +295,21 @@ bool Leadership::Passed(MonotonicTime now, Barrier* barrier) const {
 
 void Leadership::Announce(MonotonicTime now) {
   Standing next = wanted_;
-  if (!resigning()) {
+  const bool is_planned = IsPlannedChange(announced_.candidacy, wanted_.candidacy);
+  if (!resigning() && !is_planned) {
     resignation_.reset();
   } else {
     if (!resignation_) resignation_ = Barrier{next_ticket()};
-    if (!Passed(now, &*resignation_)) next.fitness = announced_.fitness;
+    if (Passed(now, &*resignation_)) {
+      resignation_.reset();
+    } else {
+      next.fitness = announced_.fitness;
+      if (is_planned) next.candidacy = announced_.candidacy;
+    }
   }
   if (next == announced_) return;
   takes_over_ |= next.fitness > announced_.fitness || next.layout != announced_.layout;
-  if (next.fitness != announced_.fitness) resignation_.reset();
+  gains_votes_ |= MayGainKeys(announced_.candidacy, next.candidacy);
   announced_ = next;
   BeginTerm(now);
 }
@@ -143,6 +326,37 @@ void Leadership::Retake(MonotonicTime now) {
   BeginTerm(now);
 }
 
+void Leadership::UpdateReport(std::span<const PeerIndex> members) {
+  members_.assign(members.begin(), members.end());
+  wire::MemberReport report{
+      .node = peers_.IdOf(kSelf), .fitness = announced_.fitness, .candidacy = announced_.candidacy};
+  is_intact_ = !report.candidacy.store_failed;
+  for (const PeerIndex member : members) {
+    const wire::MemberReport* const theirs = ReportOf(member);
+    if (theirs == nullptr) report.lacks.push_back(peers_.IdOf(member));
+    is_intact_ &= theirs != nullptr && theirs->lacks.empty() && !theirs->candidacy.store_failed;
+  }
+  if (report == report_) return;
+  report_ = std::move(report);
+  if (!uses_reports_) return;
+  for (PeerState& state : states_) state.sent_at.reset();
+  news_ = reports_changed_ = true;
+}
+
+void Leadership::AddReports(MonotonicTime now, PeerIndex to, wire::LeaderNotice* notice) const {
+  notice->reports.push_back(report_);
+  notice->times = times_;
+  notice->clock = now.time_since_epoch();
+  const PeerState& state = StateOf(to);
+  if (!state.heard) return;
+  if (state.heard->clock > Duration{}) notice->echo = state.heard->clock + (now - state.heard_at);
+  for (const NodeId lacked : state.heard->reports.front().lacks) {
+    const std::optional<PeerIndex> peer = peers_.Find(lacked);
+    if (!peer || *peer == kSelf) continue;
+    if (const auto* const report = ReportOf(*peer)) notice->reports.push_back(*report);
+  }
+}
+
 void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Send>* sends) {
   PeerState& state = MutableStateOf(peer);
   if (state.owed && Passed(now, &*state.owed)) {
@@ -156,19 +370,21 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
   if (!is_due && (!state.wants_reply || state.owed)) return;
   state.wants_reply = false;
   state.sent_at = now;
-  sends->push_back({.to = peers_.IdOf(peer),
-                    .message = wire::LeaderNotice{.op = term_,
-                                                  .life = life_,
-                                                  .fitness = announced_.fitness,
-                                                  .layout = announced_.layout,
-                                                  .acknowledged = state.acknowledged,
-                                                  .wants_reply = awaits}});
+  wire::LeaderNotice notice{.op = term_,
+                            .life = life_,
+                            .fitness = announced_.fitness,
+                            .layout = announced_.layout,
+                            .acknowledged = state.acknowledged,
+                            .wants_reply = awaits};
+  if (uses_reports_) AddReports(now, peer, &notice);
+  sends->push_back({.to = peers_.IdOf(peer), .message = std::move(notice)});
 }
 
 bool Leadership::Advance(MonotonicTime now, std::span<const PeerIndex> members,
                          std::vector<wire::Send>* sends) {
   while (!commands_.empty() && now >= commands_.front().deadline) End(first_ticket_);
   Announce(now);
+  UpdateReport(members);
   bool owes = false;
   bool awaits = false;
   for (const PeerIndex member : members) {
@@ -180,6 +396,7 @@ bool Leadership::Advance(MonotonicTime now, std::span<const PeerIndex> members,
   if (patient_until_ && (!awaits || now >= *patient_until_)) {
     patient_until_.reset();
     news_ |= std::exchange(takes_over_, false);
+    news_ |= std::exchange(gains_votes_, false);
   }
   waits_ = owes || patient_until_.has_value();
   return std::exchange(news_, false);

@@ -8,6 +8,9 @@
 //   or the layout changes: announce, and take commands when the other replicas have acknowledged
 //   a notice arrives:      route by it at once, finish the running commands, then acknowledge
 //
+// For a linearizable key the notices also carry reports, from which a node works out the choice of
+// every replica (node/leader_choice.h). It runs commands only while a majority chooses it.
+//
 // Every wait ends after kHandoverMax, because a hung node must not block a key. A peer that has
 // announced nothing yet may be starting, and counts as absent. Part of the node, on its thread.
 #pragma once
@@ -18,9 +21,11 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/time.h"
+#include "node/node_health.h"
 #include "node/peers.h"
 #include "node/placement.h"
 #include "wire/peer_message.h"
@@ -36,6 +41,7 @@ class Leadership {
   struct Standing {
     wire::Fitness fitness = wire::Fitness::kAbsent;
     uint64_t layout = 0;  // the version that its reads use
+    wire::Candidacy candidacy = {};
 
     friend bool operator==(const Standing&, const Standing&) = default;
   };
@@ -45,16 +51,27 @@ class Leadership {
 
   // nullopt: no replica is connected, apart from the places in `passed_over`.
   std::optional<PeerIndex> LeaderOf(const Placement& placement, PlaceMask passed_over = 0) const;
-  // The places of the replicas that this node cannot send a command to.
-  PlaceMask Unreachable(const Placement& placement) const;
+  // The replica that a majority chooses, as this node hears from them. Requires IsByMajority.
+  std::optional<PeerIndex> ElectedOf(const Placement& placement) const;
+  bool IsByMajority(const Placement& placement) const {
+    return uses_reports_ && placement.linearizable;
+  }
+  // The places of the replicas that the receiver of a command shall not count on: those that this
+  // node cannot reach or, if IsByMajority, only those that a majority has found to hang.
+  PlaceMask GivenUp(const Placement& placement) const;
+  // The member's own, if this node reaches it. Valid until the next call that changes this.
+  const wire::MemberReport* ReportOf(PeerIndex peer) const;
+  bool HasFailedStore(PeerIndex peer) const;
+  std::vector<NodeHealth::Peer> TimesOf(std::span<const PeerIndex> members) const;
   wire::Fitness FitnessOf(PeerIndex peer) const;
   // Whether the peer has announced its fitness on this connection.
   bool Announces(PeerIndex peer) const { return StateOf(peer).heard.has_value(); }
   // 0: it is unknown, or the peer is starting or stopping.
   uint64_t LifeOf(PeerIndex peer) const;
 
-  // Whether this node may begin a command on a key that it leads. False during a handover.
-  bool MayLead(const Placement& placement) const;
+  // Whether this node may begin a command on a key that it leads. False during a handover, and
+  // while the majority chooses another replica.
+  bool MayLead(const Placement& placement, PlaceMask passed_over = 0) const;
   bool resigning() const { return wanted_.fitness < announced_.fitness; }
   // A handover waits for a command from Begin until End or its deadline. End ignores 0, and a
   // ticket that has ended. `database`: its bucket, if that is a colocated one.
@@ -67,7 +84,11 @@ class Leadership {
 
   // These take effect on the others with the next Advance.
   void Want(const Standing& standing) { wanted_ = standing; }
-  void Receive(PeerIndex from, const wire::LeaderNotice& notice);
+  void Tell(const wire::NodeTimes& times);
+  // Whether all members understand reports.
+  void UseReports(bool uses) { uses_reports_ = uses; }
+  bool uses_reports() const { return uses_reports_; }
+  void Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNotice& notice);
   // This node has stood still, so others may have taken over its keys. It takes them back as if it
   // had become fit again.
   void Retake(MonotonicTime now);
@@ -79,6 +100,8 @@ class Leadership {
   bool Advance(MonotonicTime now, std::span<const PeerIndex> members,
                std::vector<wire::Send>* sends);
   bool handing_over() const { return news_ || waits_ || wanted_ != announced_; }
+  // Whether any member's report has changed since the last call.
+  bool TakeChangeOfReports() { return std::exchange(reports_changed_, false); }
 
  private:
   // Commands with a ticket below `ticket` have to end first, but not for longer than `until`.
@@ -87,21 +110,28 @@ class Leadership {
     std::optional<MonotonicTime> until = {};  // set by the first Advance
   };
   struct PeerState {
-    std::optional<wire::LeaderNotice> heard;  // the latest on this connection
+    std::optional<wire::LeaderNotice> heard;  // the latest on this connection; it has a report
     std::optional<Barrier> owed;              // before `heard` is acknowledged
     uint64_t acknowledged = 0;                // the peer's term, by this node
     bool wants_reply = false;
-    std::optional<MonotonicTime> sent_at;  // of the current term
+    std::optional<MonotonicTime> sent_at;  // of what there is to tell
+    MonotonicTime heard_at;
+    Duration round_trip{};
   };
   struct Command {
     MonotonicTime deadline;
     uint64_t database_hash = 0;
     bool ended = false;
   };
+  class KnownReports;
 
   const PeerState& StateOf(PeerIndex peer) const;
   PeerState& MutableStateOf(PeerIndex peer);
   bool IsPresent(PeerIndex peer) const;
+  std::optional<PeerIndex> CandidateOf(const Placement& placement, PlaceMask passed_over) const;
+  bool HasMajority(const Placement& placement, PlaceMask passed_over) const;
+  void UpdateReport(std::span<const PeerIndex> members);
+  void AddReports(MonotonicTime now, PeerIndex to, wire::LeaderNotice* notice) const;
   bool AwaitsAcknowledgement(PeerIndex peer) const;
   bool Passed(MonotonicTime now, Barrier* barrier) const;
   void Announce(MonotonicTime now);
@@ -118,7 +148,15 @@ class Leadership {
   // Until then this node waits for acknowledgements of the term; nullopt: it no longer does.
   std::optional<MonotonicTime> patient_until_;
   bool takes_over_ = false;        // it may have gained keys that another replica still works on
+  bool gains_votes_ = false;       // likewise, but only linearizable keys
   std::vector<PeerState> states_;  // by peer index
+
+  bool uses_reports_ = false;
+  std::vector<PeerIndex> members_;  // as of the last Advance, like the next two
+  wire::MemberReport report_;
+  bool is_intact_ = false;  // all members reach each other, and their stores work
+  bool reports_changed_ = false;
+  wire::NodeTimes times_;
 
   std::deque<Command> commands_;  // from the oldest one that is running
   uint64_t first_ticket_ = 1;

@@ -160,6 +160,36 @@ void Node::BeginStop() { core_->BeginStop(); }
 
 bool Node::hands_over() const { return core_->router.leadership().handing_over(); }
 
+void Node::NoteStore(const StoreState& store) { core_->health.NoteStore(store); }
+
+wire::Candidacy Node::CandidacyOf(NodeId member) const {
+  const auto peer = core_->peers.Find(member);
+  const auto* const report = peer ? core_->router.leadership().ReportOf(*peer) : nullptr;
+  return report != nullptr ? report->candidacy : wire::Candidacy();
+}
+
+std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
+  const Leadership& leadership = core_->router.leadership();
+  if (!core_->buckets.Find(database).log || !leadership.uses_reports()) return std::nullopt;
+  Leaders leaders;
+  const auto placed = core_->PlaceNow({.bucket = std::string(database)});
+  if (!placed) return leaders;
+  for (size_t place = 0; place < placed->placement.readers; ++place) {
+    leaders.replicas.push_back(core_->peers.IdOf(placed->placement.replicas[place]));
+  }
+  const auto elected = leadership.ElectedOf(placed->placement);
+  if (!elected) return leaders;
+  leaders.elected = core_->peers.IdOf(*elected);
+  const auto next =
+      leadership.LeaderOf(placed->placement, PlaceBit(placed->placement.PlaceOf(*elected)));
+  const wire::MemberReport* const report = next ? leadership.ReportOf(*next) : nullptr;
+  if (report != nullptr && report->fitness == wire::Fitness::kFit &&
+      !report->candidacy.store_failed && report->candidacy.penalty < wire::Penalty::kSlow) {
+    leaders.successor = report->node;
+  }
+  return leaders;
+}
+
 void Node::TakeEffects(Effects* effects) {
   effects->clear();
   core_->EndTurn();

@@ -33,6 +33,7 @@
 #include "node/program.h"
 #include "node/regions/regions_report.h"
 #include "node/staleness.h"
+#include "node/store_state.h"
 #include "node/upkeep/background_budget.h"
 #include "ring/layout.h"
 #include "ring/member.h"
@@ -251,6 +252,18 @@ class Node {
   // Whether key leadership is passing from or to this node (node/leadership.h). After BeginStop it
   // should keep its connections until that is over.
   bool hands_over() const;
+  // Call it before each Tick.
+  void NoteStore(const StoreState& store);
+  // A member's verdict on itself (node/node_health.h); that of a healthy one if it is not reached.
+  wire::Candidacy CandidacyOf(NodeId member) const;
+  // Of a logged database: the replica that a majority chooses, and the one that would follow it.
+  struct Leaders {
+    NodeId elected;    // none: this node knows of no majority
+    NodeId successor;  // none: no other replica is fit to lead
+    std::vector<NodeId> replicas;
+  };
+  // nullopt: the database has no log, or an upgrade is not complete.
+  std::optional<Leaders> LeadersOf(std::string_view database) const;
 
   // Moves the effects out; `*effects` is cleared first, and its capacity reused.
   void TakeEffects(Effects* effects);

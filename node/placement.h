@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -58,6 +59,8 @@ struct Placement {
   // The other regions that store the key by some live layout, and get its writes from the outbox.
   ring::RegionMask other_regions = 0;
   bool votes_across_regions = false;  // of a linearizable key
+  bool linearizable = false;
+  std::optional<uint16_t> log_slot = {};  // the hash slot of a logged database
   // One for each live layout; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;
   // Who stands in for an owner that cannot be reached, in the order of the walk: the nodes behind

@@ -30,6 +30,7 @@ Placement::MachineQuorum MachineQuorumOf(const Quorum& quorum, size_t machines) 
 // What decides a quorum, without the rest, which would take allocations to copy.
 BucketProperties QuorumPropertiesOf(const BucketProperties& bucket) {
   return {.consistency = bucket.consistency,
+          .log = bucket.log,
           .n = bucket.n,
           .r = bucket.r,
           .w = bucket.w,
@@ -335,7 +336,8 @@ std::vector<PeerIndex> Topology::Sources(ring::PartitionId partition, ReplicaCou
 }
 
 template <class WalkOf>
-Result<Topology::Placed> Topology::PlaceBy(const Live& read, const BucketProperties& bucket,
+Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
+                                           const BucketProperties& bucket,
                                            const wire::QuorumOptions& request,
                                            WalkOf walk_of) const {
   const std::span<const ring::MemberIndex> walk = walk_of(read);
@@ -349,6 +351,8 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, const BucketPropert
   if (bucket.n_before && CountsBefore(read)) quorum = quorum_in(read, walk.size());
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
+  placement.linearizable = bucket.one_order();
+  if (bucket.log) placement.log_slot = ring::SlotOf(token);
   const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
                             uint8_t w, uint8_t r) {
     const size_t n = bucket.n_before && CountsBefore(live) ? *bucket.n_before : bucket.n;
@@ -401,7 +405,7 @@ Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperti
   }
   const Live& read = live_[reading_];
   const ring::PartitionId partition = read.layout.PartitionOf(token);
-  return PlaceBy(read, bucket, request,
+  return PlaceBy(read, token, bucket, request,
                  [partition](const Live& live) { return live.layout.Walk(partition); });
 }
 
@@ -431,7 +435,7 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
     }
   }
   if (read == nullptr) return StoredNowhere(bucket);
-  auto placed = PlaceBy(*read, there, request, [&](const Live& live) {
+  auto placed = PlaceBy(*read, token, there, request, [&](const Live& live) {
     return walks[static_cast<size_t>(&live - live_.data())];
   });
   if (placed && bucket.one_order()) {

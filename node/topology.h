@@ -154,7 +154,7 @@ class Topology {
   // `walk_of(const Live&)`: the owners and then the fallback nodes; empty for a layout that does
   // not count.
   template <class WalkOf>
-  Result<Placed> PlaceBy(const Live& read, const BucketProperties& bucket,
+  Result<Placed> PlaceBy(const Live& read, ring::Token token, const BucketProperties& bucket,
                          const wire::QuorumOptions& request, WalkOf walk_of) const;
 
   Peers* const peers_;

@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "node/regions/regions_report.h"
 #include "ring/layout.h"
+#include "ring/leader_settings.h"
 #include "server/insight/bucket_rules.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
@@ -69,6 +70,10 @@ class Front {
     bool is_certain = true;  // the quorum does not depend on members that are suspected
   };
   virtual Leaders LeadersOf(std::string_view /*bucket*/) { return {}; }
+  // The setting that would move a logged database to its next replica. The error is a Redis reply.
+  virtual Result<ring::LeaderSettings> PlanFailover(std::string_view /*database*/) {
+    return Fail(Code::kUnsupported, "ERR this node cannot move leaders");
+  }
   // Without the buckets' names. nullopt: the node knows no cluster.
   virtual std::optional<insight::BucketRules> BucketRules() { return std::nullopt; }
   // As Prometheus reads it (server/monitor/metrics.h).

@@ -123,7 +123,40 @@ class Listeners::PortFront final : public Front {
     const auto quorum = listeners_.QuorumOf(bucket, /*counts_suspects=*/true);
     const auto certain = listeners_.QuorumOf(bucket, /*counts_suspects=*/false);
     if (!quorum || !certain) return {};
-    return {.members = quorum->Leaders(), .is_certain = !certain->Leaders().empty()};
+    Leaders leaders{.members = quorum->Leaders(), .is_certain = !certain->Leaders().empty()};
+    const node::Node& node = backend_.shard->node();
+    std::erase_if(leaders.members, [&](NodeId id) { return node.CandidacyOf(id).store_failed; });
+    const auto chosen = node.LeadersOf(bucket);
+    if (!chosen) return leaders;
+    if (!node.Reachable(chosen->elected)) return {};
+    // Clients stay in their region.
+    const auto region_of = [&](NodeId id) {
+      const ring::Member* const member = node.layout().Find(id);
+      return member != nullptr ? member->region : std::string();
+    };
+    const auto elected = std::ranges::find(leaders.members, chosen->elected);
+    if (elected != leaders.members.end() &&
+        region_of(*elected) == region_of(leaders.members.front())) {
+      std::rotate(leaders.members.begin(), elected, elected + 1);
+    }
+    return leaders;
+  }
+  Result<ring::LeaderSettings> PlanFailover(std::string_view database) override {
+    const node::Node& node = backend_.shard->node();
+    const auto chosen = node.LeadersOf(database);
+    if (!chosen) {
+      return Fail(Code::kUnsupported,
+                  "ERR the database has no replicated log, or some members run an older version; "
+                  "to move its clients, stop the master");
+    }
+    const ring::Member* const next = node.layout().Find(chosen->successor);
+    if (next == nullptr) {
+      return Fail(Code::kUnavailable,
+                  "NOGOODSLAVE No suitable replica to promote; see 'eddyctl leader list'");
+    }
+    ring::LeaderSettings settings = node.buckets().leaders();
+    settings.moved[std::string(database)] = next->name;
+    return settings;
   }
   std::optional<insight::BucketRules> BucketRules() override {
     return backend_.monitor->BucketRules();
@@ -271,10 +304,12 @@ std::optional<QuorumView> Listeners::QuorumOf(std::string_view bucket, bool coun
   // In the node's own copy the members of other regions have no weight.
   const ring::Layout* const whole = view_.layouts->Find(node.layout().version());
   const ring::Layout& layout = whole != nullptr ? *whole : node.layout();
+  const bool votes = node.buckets().Find(bucket).one_order();
   std::vector<bool> reachable;
   for (const ring::Member& member : layout.members()) {
     const bool counts = counts_suspects || view_.LivenessOf(member.id) == gossip::Liveness::kAlive;
-    reachable.push_back(member.id == node.id() || (counts && node.Reachable(member.id)));
+    reachable.push_back((member.id == node.id() || (counts && node.Reachable(member.id))) &&
+                        !(votes && node.CandidacyOf(member.id).store_failed));
   }
   return QuorumView(layout, node.id(), std::move(reachable), bucket,
                     backend_.shard->buckets().Find(bucket));

@@ -213,7 +213,7 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
                      .tls = tls_.peer(),
                      .faults = faults_.get(),
                      .handler = this,
-                     .last_round = [this] { return loop_.last_round(); },
+                     .last_round = [this] { return commits_ ? std::nullopt : loop_.last_round(); },
                      .on_busy = [this](NodeId peer) { shard_->node().PeerBusy(now(), peer); }},
                  random_.Fork());
   if (Status ok = peers_->Open(); !ok) return ok;
@@ -314,13 +314,19 @@ void Process::RunTurn() {
   input_age_.Look(Moment());
   listeners_->RunWoken();
   shard_->BeginTurn();
+  const auto commit = [this] {
+    commits_.store(true, std::memory_order_relaxed);
+    shard_->Commit();
+    commits_.store(false, std::memory_order_relaxed);
+    return shard_->CompleteResults();
+  };
   do {
     do {
       ExchangeViews();
       RunClusterEffects();
     } while (shard_->RunEffects());
     peers_->transport().Flush();
-  } while (shard_->Commit());
+  } while (commit());
   peers_->FollowLayouts();
   admin_->EndTurn();
   input_age_.Look(Moment());

@@ -17,6 +17,7 @@
 // Constructed, started and run on one thread, which is the loop's.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -135,6 +136,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   const std::unique_ptr<FaultTable> faults_;  // null without fault injection
   TurnClock clock_{faults_.get()};
   EventLoop loop_{&clock_};
+  std::atomic<bool> commits_{false};  // the loop is writing to the store; the beacon reads this
   const ProcessContext context_;
   InputAge input_age_;
   Authority authority_;

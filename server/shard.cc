@@ -167,10 +167,9 @@ void Shard::Execute(std::vector<storage::StoreVerb>* verbs) {
   CompleteResults();
 }
 
-bool Shard::Commit() {
+void Shard::Commit() {
   store_.Commit(&results_);
   admission_.HoldWrites(store_.turns().is_behind(), clock());
-  return CompleteResults();
 }
 
 bool Shard::CompleteResults() {
@@ -206,6 +205,7 @@ void Shard::TakeLast() { store_.TakeArrived(&results_); }
 
 void Shard::Tick(Now now) {
   if (tracer_.on()) tracer_.Before(node_.effects());
+  node_.NoteStore(store_.StateAt(Moment()));
   node_.Tick(now);
   LookAtBegun();
   tracer_.Tick(now.monotonic);

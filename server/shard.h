@@ -104,7 +104,8 @@ class Shard final : AdmissionStage::Host {
   // replies have left.
   void BeginTurn();
   bool RunEffects();
-  bool Commit();
+  void Commit();  // may block on a frozen disk; CompleteResults follows it
+  bool CompleteResults();
   void EndTurn();
   // Something is left to do at once; and: nothing waits here but the node's own timers.
   bool HasMore() const {
@@ -184,7 +185,6 @@ class Shard final : AdmissionStage::Host {
   void NoteLargeRead(size_t bytes) override;
 
   MonotonicTime clock() { return host_.now().monotonic; }
-  bool CompleteResults();
   void Deliver(NodeId from, wire::PeerMessage&& message);
   void DeliverWhileBehind(NodeId from, wire::PeerMessage&& write, size_t bytes);
   void RefuseVerbsWithoutRoom();

@@ -82,6 +82,8 @@ inline constexpr uint32_t kFormatOfTablePlacement = 16;
 inline constexpr uint32_t kFormatOfGenerations = 16;
 // The leaders of logs run batches (server/resp/programs/resp_batch.h).
 inline constexpr uint32_t kFormatOfBatches = 16;
+// Leader notices carry reports, and the settings may name leaders (node/leadership.h).
+inline constexpr uint32_t kFormatOfCandidacy = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 // From which on a log has clearings (storage/log/clearings.h) and serial listings.

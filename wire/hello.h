@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "ring/member.h"
+#include "wire/candidacy.h"
 
 namespace eddy::wire {
 
@@ -131,6 +132,9 @@ struct NodeStatus {
   std::vector<std::string> replaced_homes = {};  // whose commands its region sends elsewhere
   // How far the node's clock is ahead of the majority's, or behind (negative); 0: it agrees.
   int64_t clock_error_ms = 0;
+  std::vector<std::string> leads = {};  // the logged databases
+  Penalty penalty = Penalty::kNone;
+  bool store_failed = false;  // `reason` says so, even if the node is ready
 
   friend bool operator==(const NodeStatus&, const NodeStatus&) = default;
 };

@@ -179,9 +179,30 @@ Offset<flat::ForwardReply> ToBody(FlatBufferBuilder* builder, const ForwardReply
                                   ToMicroseconds(forward.queued_for));
 }
 Offset<flat::LeaderNotice> ToBody(FlatBufferBuilder* builder, const LeaderNotice& notice) {
-  return flat::CreateLeaderNotice(*builder, notice.life, static_cast<uint8_t>(notice.fitness),
-                                  notice.layout, /*all_upgraded=*/true, notice.acknowledged,
-                                  notice.wants_reply);
+  std::vector<Offset<flat::MemberReport>> each;
+  for (const MemberReport& report : notice.reports) {
+    const flat::Id node = ToId(report.node);
+    Offset<flatbuffers::Vector<uint16_t>> moved_here;
+    if (!report.candidacy.moved_here.empty()) {
+      moved_here = builder->CreateVector(report.candidacy.moved_here);
+    }
+    Offset<flatbuffers::Vector<const flat::Id*>> lacks;
+    if (!report.lacks.empty()) {
+      lacks = builder->CreateVectorOfStructs<flat::Id>(
+          report.lacks.size(), [&](size_t i, flat::Id* id) { *id = ToId(report.lacks[i]); });
+    }
+    each.push_back(flat::CreateMemberReport(*builder, &node, static_cast<uint8_t>(report.fitness),
+                                            static_cast<uint8_t>(report.candidacy.penalty),
+                                            report.candidacy.store_failed, moved_here, lacks));
+  }
+  Offset<flatbuffers::Vector<Offset<flat::MemberReport>>> reports;
+  if (!each.empty()) reports = builder->CreateVector(each);
+  return flat::CreateLeaderNotice(
+      *builder, notice.life, static_cast<uint8_t>(notice.fitness), notice.layout,
+      /*all_upgraded=*/true, notice.acknowledged, notice.wants_reply, reports,
+      ToMicroseconds(notice.times.ready_for), ToMicroseconds(notice.times.sync),
+      ToMicroseconds(notice.times.round_trip), notice.times.sync_lags,
+      static_cast<uint64_t>(notice.clock.count()), static_cast<uint64_t>(notice.echo.count()));
 }
 Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAnnouncement& lease) {
   const flat::Id actor = ToId(lease.actor);
@@ -459,16 +480,48 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::ForwardReply& flat, size_t
                       .redirected = flat.redirected(),
                       .queued_for = FromMicroseconds(flat.queued_us())};
 }
+constexpr size_t kReportedMax = 1024;  // members, or logs
+bool FromMemberReport(const flat::MemberReport& flat, MemberReport* report) {
+  report->node = FromId<NodeId>(flat.node());
+  report->fitness = static_cast<Fitness>(flat.fitness());
+  report->candidacy.penalty = static_cast<Penalty>(flat.penalty());
+  report->candidacy.store_failed = flat.store_failed();
+  if (const auto* const slots = flat.moved_here()) {
+    if (slots->size() > kReportedMax) return false;
+    for (const uint16_t slot : *slots) report->candidacy.moved_here.push_back(slot);
+  }
+  if (const auto* const lacks = flat.lacks()) {
+    if (lacks->size() > kReportedMax || !IsAligned(*lacks)) return false;
+    for (const flat::Id* id : *lacks) report->lacks.push_back(FromId<NodeId>(id));
+  }
+  return report->fitness <= Fitness::kFit && report->candidacy.penalty <= Penalty::kAvoided;
+}
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaderNotice& flat) {
   if (flat.fitness() > static_cast<uint8_t>(Fitness::kFit)) {
     return Fail(Code::kUnsupported, "a leader notice of a newer version");
   }
-  return LeaderNotice{.op = op,
+  // A clock may exceed the limit of a duration, but sums with it must not overflow.
+  const auto clock = [](uint64_t us) {
+    return Duration(static_cast<int64_t>(us & (UINT64_MAX >> 2)));
+  };
+  LeaderNotice notice{.op = op,
                       .life = flat.life(),
                       .fitness = static_cast<Fitness>(flat.fitness()),
                       .layout = flat.layout(),
                       .acknowledged = flat.acknowledged(),
-                      .wants_reply = flat.wants_reply()};
+                      .wants_reply = flat.wants_reply(),
+                      .times = {.ready_for = FromMicroseconds(flat.ready_for_us()),
+                                .sync = FromMicroseconds(flat.sync_us()),
+                                .round_trip = FromMicroseconds(flat.round_trip_us()),
+                                .sync_lags = flat.sync_lags()},
+                      .clock = clock(flat.clock_us()),
+                      .echo = clock(flat.echo_us())};
+  if (flat.reports() == nullptr) return notice;
+  if (flat.reports()->size() > kReportedMax) return Malformed("leader notice");
+  for (const flat::MemberReport* each : *flat.reports()) {
+    if (!FromMemberReport(*each, &notice.reports.emplace_back())) return Malformed("leader notice");
+  }
+  return notice;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaseAnnouncement& flat) {
   if (flat.actor() == nullptr || flat.begin() > flat.end()) return Malformed("lease");

@@ -19,6 +19,7 @@
 #include "model/record/round.h"
 #include "ring/member.h"
 #include "ring/region.h"
+#include "wire/candidacy.h"
 #include "wire/client_message.h"
 
 namespace eddy::wire {
@@ -471,15 +472,8 @@ struct WaitNotice {
 };
 inline constexpr size_t kWaitNoticeMax = 256 * 1024;
 
-// How well a node can lead keys. Numbers travel; never renumber.
-enum class Fitness : uint8_t {
-  kAbsent = 0,  // starting or stopping
-  kFull = 1,    // its disk takes only removals
-  kFit = 2,
-};
-
 // The sender's part in choosing key leaders (node/leadership.h). `op` is its term, which grows
-// within one life whenever the next three fields change.
+// within one life whenever its fitness, layout or candidacy changes.
 struct LeaderNotice {
   uint64_t op = 0;
   uint64_t life = 0;
@@ -489,6 +483,13 @@ struct LeaderNotice {
   // heard of that term have ended.
   uint64_t acknowledged = 0;
   bool wants_reply = false;
+  // The rest is empty before disk format 16. First the sender's own report, then those of the
+  // members that the sender reaches and the receiver lacks.
+  std::vector<MemberReport> reports = {};
+  NodeTimes times = {};
+  Duration clock{};  // the sender's monotonic one
+  // The last `clock` from the receiver, plus the time since it arrived; zero: there was none.
+  Duration echo{};
 
   friend bool operator==(const LeaderNotice&, const LeaderNotice&) = default;
 };

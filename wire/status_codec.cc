@@ -95,6 +95,8 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
         status.links.size(), [&](size_t i) { return ToRegionLink(builder, status.links[i]); });
   }
   const auto replaced_homes = ToRegionNames(builder, status.replaced_homes);
+  Offset<FlatNames> leads;
+  if (!status.leads.empty()) leads = builder->CreateVectorOfStrings(status.leads);
   const flat::Id node = ToId(status.node);
   return flat::CreateNodeStatus(
       *builder, cluster, software, &node, name, status.ready, reason, status.uptime_seconds,
@@ -102,7 +104,8 @@ Offset<flat::NodeStatus> ToNodeStatus(FlatBufferBuilder* builder, const NodeStat
       status.data_bytes, status.operations_in_flight, members, owners, counters,
       status.equal_seconds_ago ? flatbuffers::Optional<uint64_t>(*status.equal_seconds_ago)
                                : flatbuffers::Optional<uint64_t>(flatbuffers::nullopt),
-      status.layout_newest, regions, links, replaced_homes, status.clock_error_ms);
+      status.layout_newest, regions, links, replaced_homes, status.clock_error_ms, leads,
+      static_cast<uint8_t>(status.penalty), status.store_failed);
 }
 
 Result<NodeStatus> FromNodeStatus(const flat::NodeStatus& flat) {
@@ -142,6 +145,13 @@ Result<NodeStatus> FromNodeStatus(const flat::NodeStatus& flat) {
   status.regions = FromRegionNames(flat.regions());
   status.replaced_homes = FromRegionNames(flat.replaced_homes());
   status.clock_error_ms = flat.clock_error_ms();
+  if (const FlatNames* const leads = flat.leads()) {
+    constexpr size_t kLeadsMax = 1024;
+    if (leads->size() > kLeadsMax) return Malformed("status");
+    for (const auto* const database : *leads) status.leads.push_back(FromText(database));
+  }
+  status.penalty = static_cast<Penalty>(flat.penalty());
+  status.store_failed = flat.store_failed();
   if (flat.links() != nullptr) {
     if (flat.links()->size() > ring::kRegionsMax * ring::kRegionsMax) return Malformed("status");
     for (const flat::RegionLink* link : *flat.links())

@@ -432,6 +432,9 @@ components:
               software: {type: string}
               uptime_seconds: {type: integer, format: int64}
               clock_error_ms: {type: integer, format: int64}
+              store_failed: {type: boolean}
+              penalty: {type: string}
+              leads: {type: array, items: {type: string}}
               keys_estimate: {type: integer, format: int64}
               data_bytes: {type: integer, format: int64}
               doors: {type: object}
@@ -902,6 +905,22 @@ paths:
       responses:
         "200":
           description: The node is ready.
+          content:
+            text/plain: {schema: {type: string}}
+        default: {$ref: "#/components/responses/Error"}
+  /quorumz:
+    get:
+      operationId: checkQuorum
+      tags: [monitoring]
+      summary: Checks that the node is ready and reaches a quorum. If not, the status is 503.
+      parameters:
+        - name: bucket
+          in: query
+          description: The bucket whose quorum counts. The default is that of the tables that name no bucket.
+          schema: {type: string}
+      responses:
+        "200":
+          description: The node reaches a quorum.
           content:
             text/plain: {schema: {type: string}}
         default: {$ref: "#/components/responses/Error"}

@@ -93,7 +93,8 @@ ForwardOp::ForwardOp(uint64_t op, const Origin& origin, wire::ClientRequest&& re
       deadline_(deadline),
       candidates_(placement, sloppy),
       coordinator_(coordinator),
-      routing_(std::move(routing)) {}
+      routing_(std::move(routing)),
+      linearizable_(placement.linearizable) {}
 
 bool ForwardOp::Begin(OpContext& context) {
   if (!request_.IsWrite()) context.hedges.Earn();
@@ -119,6 +120,8 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   tries_.push_back({context.now.monotonic});
   patient_ = true;
   queued_ = false;
+  leaves_failed_store_ = linearizable_ && (routing_.is_recorded || !request_.IsWrite()) &&
+                         !context.router.leadership().HasFailedStore(to);
   context.counters.Add(Count::kForwards);
   wire::ForwardRequest forward{.op = op_,
                                .request = request_,
@@ -230,6 +233,10 @@ bool ForwardOp::OnTick(OpContext& context) {
   const Try& last = tries_.back();
   const PeerIndex asked = tried_[tried_.size() - 1];
   if (now < deadline_) {
+    if (leaves_failed_store_ && context.router.leadership().HasFailedStore(asked) &&
+        OthersAreLeft(context)) {
+      return OnPeerDown(context, asked);
+    }
     // Nearly all are answered before it matters how long that is.
     if (now < last.at + LeastPatience(context)) return false;
     if (context.router.leadership().Announces(asked)) context.hangs.Await(context, asked);
@@ -246,6 +253,13 @@ bool ForwardOp::OnTick(OpContext& context) {
     return TryNext(context);
   }
   if (patient_) context.peers.LeftUnanswered(asked);
+  // The link or the leader may have failed without being given up yet.
+  if (routing_.is_recorded && origin_.patient && !origin_.command.repeated &&
+      context.router.leadership().uses_reports()) {
+    context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
+                          true);
+    return true;
+  }
   if (request_.IsWrite()) {
     return GiveUp(context,
                   Error{Code::kUnknownOutcome,

@@ -89,6 +89,8 @@ class ForwardOp {
   Candidates candidates_;
   PeerIndex coordinator_;
   Routing routing_;
+  bool linearizable_;
+  bool leaves_failed_store_ = false;  // it goes elsewhere if its coordinator's store fails
   // In step with each other. The last one is asked now, and of a read the others still.
   InlineVector<PeerIndex, Placement::kPlacesMax + ring::kWalkMax> tried_;
   std::vector<Try> tries_;

@@ -134,8 +134,12 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
       lanes_.Number(is_ordered ? OrderOf(target, request->key, request->connection) : 0,
                     &origin->position);
     }
-    const bool may_run = (!needs_leader || leadership_.MayLead(target.placement)) &&
-                         (target.runs_here || WasTakenHere(target));
+    // A retry belongs to the node that has its first try, whichever replica leads by now.
+    const bool is_retry = WasTakenHere(target) && leadership_.IsByMajority(target.placement);
+    const bool may_run =
+        (!needs_leader || *to != kSelf || is_retry ||
+         leadership_.MayLead(target.placement, routing->passed_over.value_or(0))) &&
+        (target.runs_here || WasTakenHere(target));
     const bool hands_over = target.awaits_home || (*to == kSelf && !may_run);
     const auto round =
         hands_over ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
@@ -168,7 +172,7 @@ std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const 
     const bool leads =
         !asks_leader ||
         (leadership_.LeaderOf(target.placement, passed_over).value_or(kSelf) == kSelf &&
-         leadership_.MayLead(target.placement));
+         leadership_.MayLead(target.placement, passed_over));
     if (!leads || !target.runs_here || (routing.round != 0 && routing.round <= redirected)) {
       redirected = std::max(redirected, routing.round);
       context.Send(from,
@@ -201,7 +205,7 @@ std::optional<PeerIndex> WriteRouter::Choose(OpContext& context, const Target& t
 
 std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing* routing) const {
   const Placement& placement = target.placement;
-  PlaceMask passed_over = leadership_.Unreachable(placement);
+  PlaceMask passed_over = leadership_.GivenUp(placement);
   for (const PeerIndex peer : routing->refused_by) {
     if (placement.IsReplica(peer)) passed_over |= PlaceBit(placement.PlaceOf(peer));
   }

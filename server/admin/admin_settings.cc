@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "server/admin/leader_checks.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/region_rename.h"
 #include "server/admin/replica_moves.h"
@@ -20,6 +21,7 @@
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
 #include "server/insight/bucket_rules.h"
+#include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
@@ -118,7 +120,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
                          change.name.starts_with(insight::kTableSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&
-      !of_regions) {
+      !of_regions && change.name != insight::kLeadersSetting) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -432,6 +434,8 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());
   }
+  if (Status ok = CheckLeaders(process, buckets->leaders()); !ok)
+    return std::unexpected(ok.error());
   const auto users = UsersOf(*next, process.authority);
   if (!users) return std::unexpected(users.error());
   if (const auto before = UsersOf(settings, process.authority)) {

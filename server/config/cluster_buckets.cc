@@ -10,6 +10,7 @@
 #include "base/nearest.h"
 #include "server/config/config_fields.h"
 #include "server/config/database_guards.h"
+#include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
 
@@ -214,6 +215,12 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
   }
   if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
   table.SetLost(LostBucketsOf(settings).losses);
+  if (const auto* value = settings.Find(insight::kLeadersSetting)) {
+    auto leaders = insight::LeaderSettingsFromJson(Json::parse(value->text, nullptr, false));
+    if (!leaders) return std::unexpected(leaders.error());
+    leaders->version = value->version;
+    table.SetLeaders(*std::move(leaders));
+  }
   if (const auto* value = settings.Find(insight::kRenamedRegionSetting)) {
     const auto rename = ParseRegionRename(value->text);
     if (!rename) return std::unexpected(rename.error());

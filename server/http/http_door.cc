@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "server/auth/door_access.h"
 #include "server/http/http_admin.h"
@@ -120,15 +121,30 @@ HttpReply TellReadiness(const wire::NodeStatus& status, std::string_view query) 
   return TextReply(200, "ready");
 }
 
+HttpReply TellQuorum(Front* front, std::string_view query) {
+  constexpr std::string_view kParameter = "bucket=";
+  std::optional<std::string> bucket = OrderedBucket().Name();
+  if (!query.empty()) {
+    const bool is_known = query.starts_with(kParameter) && !query.contains('&');
+    bucket = is_known ? DecodePercent(query.substr(kParameter.size())) : std::nullopt;
+  }
+  if (!bucket)
+    return TextReply(400, "the only parameter is a bucket, as in /quorumz?bucket=orders");
+  if (const auto why = front->WhyNotReady()) return TextReply(503, "not ready: " + *why);
+  if (front->HasQuorum(*bucket)) return TextReply(200, "ready");
+  return TextReply(503, "no quorum: this node reaches too few working replicas; use another node");
+}
+
 HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& request,
                  std::string_view client_address) {
   const std::string_view path = request.path();
-  const bool known =
-      path == "/livez" || path == "/readyz" || path == "/metrics" || path == kStatusPath;
+  const bool known = path == "/livez" || path == "/readyz" || path == "/quorumz" ||
+                     path == "/metrics" || path == kStatusPath;
   if (!known) {
-    return TextReply(404,
-                     "the paths are / (the web console), /livez, /readyz, /metrics, /admin/v1/CALL "
-                     "(/admin/v1/ lists the calls), /kv/BUCKET/KEY, /changes/BUCKET and /txn");
+    return TextReply(
+        404,
+        "the paths are / (the web console), /livez, /readyz, /quorumz, /metrics, "
+        "/admin/v1/CALL (/admin/v1/ lists the calls), /kv/BUCKET/KEY, /changes/BUCKET and /txn");
   }
   if (request.method != HTTP_GET && request.method != HTTP_HEAD) {
     HttpReply reply = TextReply(405, "only GET and HEAD");
@@ -136,6 +152,7 @@ HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& requ
     return reply;
   }
   if (path == "/livez") return TextReply(200, "live");
+  if (path == "/quorumz") return TellQuorum(front, request.query());
   if (path == "/metrics") {
     return {.type = "text/plain; version=0.0.4; charset=utf-8",
             .body = front->Metrics() + (tables != nullptr ? tables->Metrics() : "")};

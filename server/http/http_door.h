@@ -3,6 +3,7 @@
 //   GET /                 a page that shows the cluster to people (server/http/http_page.h)
 //   GET /livez            200 while the process serves
 //   GET /readyz           200 when requests are served, else 503 and the reason
+//   GET /quorumz          the same, but also 503 without a quorum for tables, or for ?bucket=NAME
 //   GET /metrics          what there is to measure, in Prometheus' text format
 //   GET /admin/v1/status  the node and what it sees of the others, as JSON
 //   /admin/v1/CALL        what eddyctl asks and orders, as JSON (server/http/http_admin.h)

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 
 namespace eddy::insight {
@@ -38,7 +39,10 @@ Json NodeObject(const NodeView& view) {
   }
   const wire::NodeStatus& status = *view.status;
   object["ready"] = status.ready;
-  if (!status.ready) object["reason"] = status.reason;
+  if (!view.ready()) object["reason"] = status.reason;
+  object["store_failed"] = status.store_failed;
+  object["penalty"] = PenaltyName(status.penalty);
+  object["leads"] = status.leads;
   object["software"] = status.software;
   object["uptime_seconds"] = status.uptime_seconds;
   object["clock_error_ms"] = status.clock_error_ms;
@@ -118,8 +122,8 @@ std::set<std::string> ReleasesIn(const std::vector<NodeView>& members) {
 std::string StateOf(const NodeView& view) {
   if (!view.status) return "unreachable";
   const std::string_view standing = StandingName(view.member.standing);
-  return fmt::format("{}{}{}", view.status->ready ? "ready" : "not ready",
-                     standing.empty() ? "" : ", ", standing);
+  return fmt::format("{}{}{}", view.ready() ? "ready" : "not ready", standing.empty() ? "" : ", ",
+                     standing);
 }
 
 Json ToJson(const ClusterView& view, const ClusterVerdict& verdict) {

@@ -128,6 +128,10 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
                          "check the node's log for the cause");
+    } else if (node.view.status->store_failed) {
+      diagnosis->Problem(
+          fmt::format("{} stores no writes: {}", member.name, node.view.status->reason),
+          "other replicas lead its databases and tables; check its disk with iostat and dmesg");
     } else if (!node.process || !node.config || !node.cluster) {
       diagnosis->Warning(
           fmt::format("{} did not answer every request, so some checks leave it out", member.name),
@@ -659,6 +663,13 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
   for (const NodeFacts& node : diagnosis->nodes()) {
     const std::string& name = node.view.member.name;
     const Slow slow = look(name);
+    if (slow.observers.empty() && node.view.status &&
+        node.view.status->penalty == wire::Penalty::kSlow) {
+      diagnosis->Warning(fmt::format("{} has recently been much slower than the other nodes", name),
+                         {"check its disk and network; it leads databases and tables again when "
+                          "its penalty ends, unless you run '{}'",
+                          Command("eddyctl leader avoid {}", name)});
+    }
     if (slow.observers.empty()) continue;
     std::vector<std::string> waits;
     for (const auto& [work, wait] : slow.waits) {

@@ -25,7 +25,8 @@ struct NodeView {
   wire::MemberStatus member;
   Result<wire::NodeStatus> status;
 
-  bool ready() const { return status && status->ready; }
+  // As a replica. A node whose disk hangs still forwards requests, and so calls itself ready.
+  bool ready() const { return status && status->ready && !status->store_failed; }
 };
 
 // A figure of those that it counts, or nothing where it does not have that.

@@ -223,7 +223,14 @@ wire::NodeStatus Monitor::Status() const {
                           .name = context_.config.name};
   const std::optional<std::string> not_ready = WhyNotReady();
   status.ready = !not_ready;
-  status.reason = not_ready.value_or("");
+  const wire::Candidacy candidacy = node.CandidacyOf(node.id());
+  status.penalty = candidacy.penalty;
+  status.store_failed = candidacy.store_failed;
+  status.reason = not_ready.value_or(status.store_failed ? "a sync of its disk hangs" : "");
+  for (const auto& [name, bucket] : node.buckets().named()) {
+    const auto leaders = bucket.log ? node.LeadersOf(name) : std::nullopt;
+    if (leaders && leaders->elected == node.id()) status.leads.push_back(name);
+  }
   status.uptime_seconds = WholeSecondsOf(now - started_at_);
   status.layout_version = node.layout().version();
   status.partitions = node.layout().partition_count();

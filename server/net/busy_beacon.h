@@ -31,7 +31,8 @@ class BusyBeacon {
  public:
   static constexpr Duration kPeriod = std::chrono::milliseconds(300);
 
-  // When the loop last completed an iteration. Called on the beacon's thread.
+  // When the loop last completed an iteration. Called on the beacon's thread. nullopt silences the
+  // beacon, as while the loop writes a file, because a frozen disk must not keep a leader.
   using LastRound = std::function<std::optional<MonotonicTime>()>;
 
   // Sends from a duplicate of the UDP socket.

@@ -57,7 +57,7 @@ constexpr std::string_view kWhyNoMemory = "use INFO memory, MEMORY USAGE or eddy
 constexpr std::string_view kWhyNoModules =
     "Eddy has no modules; use FUNCTION LOAD for your own code";
 constexpr std::string_view kWhyNoSentinel =
-    "every node is a master, so there is no failover to manage; see sentinel_names in [doors] and "
+    "every node is a Sentinel and needs no configuration; see sentinel_names in [doors] and "
     "eddyctl status";
 constexpr std::string_view kWhyNoShards =
     "every node is a master of some slots and a replica of others; use CLUSTER SHARDS or eddyctl "
@@ -119,7 +119,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"SCRIPT|DEBUG", "debug the script on a Redis server, or return values from it"},
     {"SENTINEL|CONFIG", kWhyNoSentinel},
     {"SENTINEL|DEBUG", kWhyNoSentinel},
-    {"SENTINEL|FAILOVER", kWhyNoSentinel},
     {"SENTINEL|FLUSHCONFIG", kWhyNoSentinel},
     {"SENTINEL|INFO-CACHE", kWhyNoSentinel},
     {"SENTINEL|IS-MASTER-DOWN-BY-ADDR", kWhyNoSentinel},

@@ -65,6 +65,14 @@ bool StoreRunner::IsCompacting() const {
   return usage.flushes + usage.compactions > 0;
 }
 
+node::StoreState StoreRunner::StateAt(MonotonicTime now) const {
+  const auto since = syncer_ != nullptr ? sync_since() : std::nullopt;
+  return {.has_error = turns_.failure().has_value() || engine_->Health().refuses_writes.has_value(),
+          .syncing_for = since && *since < now ? now - *since : Duration{},
+          .syncs = turns_.counters().syncs,
+          .last_sync = last_sync_};
+}
+
 void StoreRunner::BeginReads() {
   if (readers_ == nullptr) return;  // closed: nobody reads any more
   for (DiskRead& next : turns_.TakeReads()) {
@@ -118,6 +126,7 @@ void StoreRunner::TakeArrived(std::vector<StoreResult>* results) {
     std::swap(syncs, syncs_);
   }
   for (const Duration took : syncs.took) {
+    last_sync_ = took;
     sync_us_.Add(static_cast<uint64_t>(took / std::chrono::microseconds(1)));
   }
   if (!syncs.took.empty()) turns_.Synced(syncs.commit, syncs.status, results);

@@ -21,6 +21,7 @@
 #include "base/histogram.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "node/store_state.h"
 #include "server/store/reader_pool.h"
 #include "server/store/sync_thread.h"
 #include "storage/engine.h"
@@ -75,6 +76,7 @@ class StoreRunner {
   const Histogram& sync_us() const { return sync_us_; }
   // When the sync under way began; nullopt: there is none. Any thread, until Close.
   std::optional<MonotonicTime> sync_since() const { return syncer_->under_way_since(); }
+  node::StoreState StateAt(MonotonicTime now) const;
 
   // Stops the threads, after the sync and the reads that are under way.
   void Close();
@@ -99,6 +101,7 @@ class StoreRunner {
   const std::function<void()> on_arrived_;
   storage::Turns turns_;
   Histogram sync_us_;
+  Duration last_sync_{};
 
   // Heap-allocated, since libuv uses it until its close callback, which frees it.
   uv_async_t* async_;

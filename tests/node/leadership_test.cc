@@ -65,7 +65,7 @@ class LeadershipOfAKey : public ::testing::Test {
   bool Deliver(size_t from, size_t to) {
     auto& inbox = replicas_[to]->inbox[from];
     if (inbox.empty()) return false;
-    At(to).Receive(IndexAt(to, from), inbox.front());
+    At(to).Receive(now_, IndexAt(to, from), inbox.front());
     inbox.pop_front();
     Advance(to);
     return true;

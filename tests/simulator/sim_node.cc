@@ -459,6 +459,11 @@ void SimNode::OnEvent(const Event& event) {
       if (world_->now < tick_at_) return;
       cluster_->Tick(MachineNow());
       node_->HoldParcels(disk_slow_);
+      node_->NoteStore(
+          {.has_error = turns_->failure().has_value(),
+           .syncing_for = syncing_ ? MachineNow().monotonic - sync_began_at_ : Duration{},
+           .syncs = turns_->counters().syncs,
+           .last_sync = last_sync_});
       node_->Tick(ProcessNow());
       server_->Tick();
       if (tables_) tables_->service().Tick();

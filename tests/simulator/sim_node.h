@@ -380,6 +380,8 @@ class SimNode {
   std::optional<uint64_t> sync_wanted_;  // up to this commit, when the one under way has ended
   std::optional<uint64_t> syncing_;
   size_t syncing_batches_ = 0;
+  MonotonicTime sync_began_at_;
+  Duration last_sync_{};
   std::map<uint64_t, storage::DiskRead> reading_;
 
   // Of the planted bugs.

@@ -212,12 +212,14 @@ void SimNode::StoreCommit() {
 void SimNode::BeginSync() {
   syncing_ = std::exchange(sync_wanted_, std::nullopt);
   syncing_batches_ = engine_.unsynced_batches();
+  sync_began_at_ = MachineNow().monotonic;
   ScheduleMine(syncs_fail_ ? kBrokenDiskPeriod : DrawDisk(disk_.sync), Event::Kind::kSyncDone);
 }
 
 void SimNode::SyncDone() {
   if (syncs_hang_) return ScheduleMine(kBrokenDiskPeriod, Event::Kind::kSyncDone);
   if (syncs_fail_) FailNextCall(storage::MemoryEngine::Call::kSync);
+  last_sync_ = MachineNow().monotonic - sync_began_at_;
   const Status status = engine_.SyncFirst(syncing_batches_);
   const uint64_t commit = *std::exchange(syncing_, std::nullopt);
   if (setting_.bug != PlantedBug::kAckBeforeSync) turns_->Synced(commit, status, &results_);

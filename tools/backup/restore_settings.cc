@@ -13,6 +13,7 @@
 #include "node/cluster/settings.h"
 #include "ring/region.h"
 #include "server/auth/acl/user.h"
+#include "server/insight/leaders.h"
 #include "server/insight/lost_buckets.h"
 #include "server/insight/table_definition.h"
 #include "tools/json_input.h"
@@ -201,6 +202,7 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
   for (const auto& [name, value] : backup) {
     if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName) continue;
     if (name == insight::LostBuckets::kSetting || IsTableSetting(name)) continue;
+    if (name == insight::kLeadersSetting) continue;  // it names the nodes of another cluster
     const auto there = target.settings.find(name);
     if (there != target.settings.end()) {
       if (SameSetting(name, value, there->second)) continue;

@@ -71,6 +71,7 @@ void AddInspectCommand(Verb app);
 void AddBenchCommand(Verb app);
 void AddChaosCommand(Verb app);
 void AddConfigCommands(Verb app);    // config .., log-level
+void AddLeaderCommands(Verb app);    // leader list, move, avoid, reset
 void AddSettingsCommands(Verb app);  // settings show, history
 void AddHistoryCommand(Verb app);    // history
 void AddSlowCommand(Verb app);       // slow

@@ -317,6 +317,7 @@ void AddVerbs(CommandLine* line) {
   AddTraceCommand(program);
   AddBucketCommands(program);
   AddTableCommands(program);
+  AddLeaderCommands(program);
   AddSettingsCommands(program);
   AddHistoryCommand(program);
   AddUserCommands(program);

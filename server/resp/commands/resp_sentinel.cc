@@ -7,9 +7,12 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "base/glob.h"
+#include "server/insight/leaders.h"
 #include "server/resp/commands/resp_cluster.h"
+#include "server/resp/commands/resp_settings.h"
 #include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
@@ -356,6 +359,17 @@ void RespRunSentinelSentinels(const RespCall& call) {
   }
 }
 
+// As in Redis the new master stays, so this is a move and not a penalty, which would end.
+void RespRunSentinelFailover(const RespCall& call) {
+  if (!SentinelView(call).CheckMaster()) return;
+  const auto moved = call.front.PlanFailover(BucketOfSentinel());
+  if (!moved) return call.Error(moved.error().text);
+  const cluster::SettingsChange change{.name = std::string(insight::kLeadersSetting),
+                                       .value = insight::LeaderSettingsToJson(*moved).dump(),
+                                       .seen = moved->version};
+  RespDecide(call, {change}, RespWriteOk);
+}
+
 void RespRunSentinelCheckQuorum(const RespCall& call) {
   const SentinelView view(call);
   if (!view.CheckMaster()) return;
@@ -375,6 +389,8 @@ std::span<const RespCommand> RespSentinelCommands() {
        "Directs Sentinel clients to the standalone port of a live node."},
       {"SENTINEL|CKQUORUM", 3, kDoor, kNoKeys, RespRunSentinelCheckQuorum, "server", "2.8.4",
        "Checks that this node has the quorum to name a master."},
+      {"SENTINEL|FAILOVER", 3, kDoor | kAdmin, kNoKeys, RespRunSentinelFailover, "server", "2.8.4",
+       "Moves the leadership of database 0 to the next healthy replica."},
       {"SENTINEL|GET-MASTER-ADDR-BY-NAME", 3, kDoor, kNoKeys, RespRunSentinelAddress, "server",
        "2.8.4",
        "Returns the address to connect to, or null for an unknown name or without a quorum."},

@@ -12,6 +12,7 @@
 #include "client/routing.h"
 #include "server/insight/cluster_view.h"
 #include "server/insight/health.h"
+#include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 #include "server/insight/safety.h"
 #include "tools/ctl/admin_json.h"
@@ -93,6 +94,9 @@ void ShowCluster(const Output& output, const ClusterView& view,
   const bool has_regions = insight::SpansRegions(view.members);
   if (has_regions) {
     output.Paragraph("region lag    " + verdict.lag);
+  }
+  if (const std::string leaders = insight::SayLeaders(view.members); !leaders.empty()) {
+    output.Paragraph("leaders       " + leaders);
   }
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   output.Line("");
