@@ -132,6 +132,11 @@ def crash_during(transaction, outcome, delay_ms):
     """Kills and restarts all nodes. Returns whether the transaction's record is certain to have that outcome."""
     deployment, coordinator = transaction.deployment, transaction.coordinator
     peers = [name for name in deployment.member_names() if name != coordinator.name]
+    # With a penalty from an earlier restart, a node would not lead its keys.
+    for node in json.loads(deployment.run("status", "--json").stdout)["nodes"]:
+        if node.get("penalty"):
+            deployment.ctl("leader", "avoid", node["name"])
+            deployment.ctl("leader", "reset", node["name"])
     deployment.set_faults(coordinator.name, [{"peer": name, "way": "out", "delay_ms": delay_ms, "tunnel": False} for name in peers])
     first, second = transaction.other_replicas()
     with first, second, deployment.http(coordinator) as client:

@@ -189,6 +189,67 @@ TEST_F(LeadershipOfAKey, DoesNotGoToAReplicaThatHasOnlyConnected) {
   EXPECT_EQ(LeaderSeenBy(1), 1u);
 }
 
+class LeadershipOfALog : public LeadershipOfAKey {
+ protected:
+  LeadershipOfALog() {
+    now_ += std::chrono::seconds(1);
+    for (size_t i = 0; i < kReplicas; ++i) {
+      replicas_[i]->placement.linearizable = true;
+      At(i).UseReports(true);
+      Advance(i);
+    }
+    DeliverAll();
+  }
+
+  void Disconnect(size_t one, size_t other) {
+    for (const auto& [at, peer] : {std::pair(one, other), std::pair(other, one)}) {
+      replicas_[at]->peers.Down(IndexAt(at, peer));
+      At(at).Reset(IndexAt(at, peer));
+      Advance(at);
+    }
+  }
+  void Declare(size_t number, const wire::Candidacy& candidacy) {
+    At(number).Want({.fitness = Fitness::kFit, .layout = 1, .candidacy = candidacy});
+    Advance(number);
+    DeliverAll();
+  }
+};
+
+TEST_F(LeadershipOfALog, StaysWithOneReplicaBesideABrokenLink) {
+  Disconnect(0, 1);
+  EXPECT_EQ(Acting(), Only(0));
+  DeliverAll();
+  EXPECT_EQ(Acting(), Only(0));
+  EXPECT_FALSE(At(1).ElectedOf(replicas_[1]->placement).has_value());
+  EXPECT_TRUE(At(2).ElectedOf(replicas_[2]->placement) == IndexAt(2, 0));
+  Declare(0, {.penalty = wire::Penalty::kSlow});
+  EXPECT_EQ(Acting(), Only(1));
+}
+
+TEST_F(LeadershipOfALog, PassesOnAtOnceWhenAMajorityHasFoundTheLeaderHung) {
+  replicas_[1]->peers.NoteHung(IndexAt(1, 0));
+  EXPECT_EQ(LeaderSeenBy(1), 1U);
+  EXPECT_TRUE(At(1).MayLead(replicas_[1]->placement));
+}
+
+TEST_F(LeadershipOfALog, WaitsForTheCommandsOfAnAvoidedLeaderButNotForAFailedStore) {
+  const uint64_t ticket = BeginCommand(0);
+  Declare(0, {.penalty = wire::Penalty::kAvoided});
+  EXPECT_TRUE(Acting().empty());
+  EndCommand(0, ticket);
+  EXPECT_EQ(Acting(), Only(1));
+  BeginCommand(1);
+  Declare(1, {.penalty = wire::Penalty::kStoreFailed, .store_failed = true});
+  EXPECT_EQ(Acting(), Only(2));
+}
+
+TEST_F(LeadershipOfALog, APenaltyDoesNotMoveEventualKeys) {
+  Declare(0, {.penalty = wire::Penalty::kRestarted});
+  EXPECT_EQ(Acting(), Only(1));
+  for (const auto& replica : replicas_) replica->placement.linearizable = false;
+  EXPECT_EQ(Acting(), Only(0));
+}
+
 TEST_F(LeadershipOfAKey, NeverOverlapsInAnyOrderOfEvents) {
   Random random(1);
   std::array<std::deque<uint64_t>, kReplicas> running;

@@ -23,7 +23,7 @@ eddy_library(eddy_sim
           checkers/cache_judge.cc
           checkers/range_judge.cc
           checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc
-          log_bugs.cc region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
+          leader_bugs.cc log_bugs.cc region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
           checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           checkers/wait_checker.cc sim_admission.cc

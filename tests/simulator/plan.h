@@ -232,6 +232,7 @@ struct Plan {
   // or all nodes are set so.
   enum class Joining : uint8_t { kFreely, kWaiting, kOrdered };
   Joining joining = Joining::kFreely;
+  uint32_t common_format_max = UINT32_MAX;  // lower: as during a rolling upgrade
   uint32_t zones = 1;
   // By node, the machine of which it is a core. Empty: each has its own. The cores of a machine are
   // in one zone, and lose their power, their disk and their network together.

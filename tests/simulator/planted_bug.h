@@ -188,6 +188,9 @@ enum class PlantedBug : uint8_t {
   kDroppedRowsKept,          // the rows of a deleted table stay
   // Of lasting faults (tests/simulator/availability.h).
   kTunnelReportsClosed,  // the end of a tunnel counts as the end of the peer's process
+  kLeadsByOwnView,       // a node takes a replica that it lacks for one that all nodes lack
+  kFailedDiskLeads,      // the other nodes go on choosing a replica whose store has failed
+  kSlowNodeLeads,        // a slow network brings no penalty
   // Of replicated logs (tests/simulator/log_bugs.h).
   kLogAppliedUndecided,    // a replica applies an entry as soon as it votes for it
   kLogAppliedAtLeader,     // the other replicas acknowledge an entry's records without storing them
@@ -387,6 +390,9 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "table-id-reused",
                         "dropped-rows-kept",
                         "tunnel-reports-closed",
+                        "leads-by-own-view",
+                        "failed-disk-leads",
+                        "slow-node-leads",
                         "log-applied-undecided",
                         "log-applied-at-leader",
                         "log-unsynced",

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text.h"
+#include "storage/identity.h"
 #include "tests/simulator/scenario_parser.h"
 
 namespace eddy::sim {
@@ -103,6 +104,9 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
     words.Need("by");
     words.Need("order");
     scenario_.joining_by_order = true;
+  } else if (words.Accept("format")) {
+    scenario_.common_format_max =
+        static_cast<uint32_t>(words.TakeNumber("the common format", 1, storage::kFormatVersion));
   } else if (words.Accept("bucket")) {
     ParseBucket(words);
   } else if (words.Accept("place")) {

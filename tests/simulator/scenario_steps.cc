@@ -108,9 +108,9 @@ Action ScenarioParser::ParseAction(Words& words) {
     if (words.Accept("until")) return ParseCheck(words, true);
     return WaitStep{words.TakeTime()};
   }
-  static constexpr std::array<std::string_view, 12> kSettings = {
-      "nodes",        "spares", "zones", "joining",  "bucket",  "place",
-      "anti-entropy", "reap",   "hints", "deadline", "machine", "operations"};
+  static constexpr std::array<std::string_view, 13> kSettings = {
+      "nodes", "spares", "zones",    "joining", "bucket",     "place", "anti-entropy",
+      "reap",  "hints",  "deadline", "machine", "operations", "format"};
   const bool setting = verb == "fails" || std::ranges::find(kSettings, verb) != kSettings.end();
   words.Wrong(
       setting ? fmt::format("the setting '{}' comes after the first step: move it up", verb)

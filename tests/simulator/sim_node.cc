@@ -499,9 +499,10 @@ void SimNode::ExchangeViews() {
     view_ = cluster_->views();
     settings_told_ = settings().version();
     views_.push_back({.view = cluster_->View(), .buckets = {}});
-    if (IsOld()) views_.back().view.common_format = 0;
     // A leader that doubts its clock deletes nothing.
     views_.back().view.doubts_time |= setting_.bug == PlantedBug::kReadKeepsExpired;
+    uint32_t& format = views_.back().view.common_format;
+    format = IsOld() ? 0 : std::min(format, setting_.plan->common_format_max);
     region_bugs_.PlantInView(&views_.back().view);
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);

@@ -15,6 +15,7 @@
 #include "storage/record_patch.h"
 #include "storage/voted/intent.h"
 #include "storage/voted/voted.h"
+#include "tests/simulator/leader_bugs.h"
 #include "tests/simulator/log_bugs.h"
 #include "tests/simulator/sim_node.h"
 #include "tests/simulator/sim_server.h"
@@ -416,6 +417,7 @@ void SimNode::PlantInDigests(wire::DigestReply* reply) {
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
   server_->table_bugs().PlantInMessage(message);
+  PlantInLeaderNotice(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {
     setting_.listener->Sent(setting_.index, from, *std::move(reply));

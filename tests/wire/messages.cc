@@ -358,12 +358,20 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                              ? std::optional(EvictionOrder{"pages", {0, 300}, op / 2, op / 3})
                              : std::nullopt};
     case 31:
-      return LeaderNotice{op,
-                          MakeNumber(random),
-                          static_cast<Fitness>(random->Below(3)),
-                          MakeNumber(random),
-                          MakeNumber(random),
-                          random->Chance(1, 2)};
+      return LeaderNotice{
+          op,
+          MakeNumber(random),
+          static_cast<Fitness>(random->Below(3)),
+          MakeNumber(random),
+          MakeNumber(random),
+          random->Chance(1, 2),
+          std::vector<MemberReport>(op % 3, MemberReport{NodeId{op, 1},
+                                                         Fitness::kFull,
+                                                         {Penalty::kSlow, true, {7, 16383}},
+                                                         {NodeId{op, 2}}}),
+          {Duration(1), Duration(2), Duration(3), true},
+          std::chrono::hours(1000),
+          Duration(5)};
     case 32:
       return OutcomeRequest{op,
                             {MakeNumber(random), MakeNumber(random)},

@@ -45,7 +45,7 @@ class OperatorTest(unittest.TestCase):
 
     def test_status_says_first_whether_one_is_safe(self):
         harness.wait_until(lambda: not self.ask_json("status")["safety"]["unproven"], "all to be found equal")
-        lines = self.ask("status").splitlines()
+        lines = [line for line in self.ask("status").splitlines() if not line.startswith("leaders ")]
         self.assertIn("SAFE: all 3 nodes are ready", lines[0])
         self.assertTrue(lines[2].startswith("availability  any 1 node, or any 1 zone of 3 may fail"), lines)
         self.assertTrue(lines[3].startswith("durability    any 1 node, or any 1 zone of 3 may be permanently lost"), lines)

@@ -18,6 +18,7 @@ TAKE = "local job = redis.call('LMOVE', KEYS[1], KEYS[2], 'LEFT', 'RIGHT') redis
 
 
 def leader_of(cluster, bucket):
+    cluster.end_penalties()
     shown = json.loads(cluster.nodes[0].ctl("explain", "any", "--bucket", bucket, "--json").stdout)
     return next(node for node in cluster.nodes if node.name == shown["layouts"][0]["owners"][0])
 

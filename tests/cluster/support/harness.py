@@ -144,6 +144,14 @@ class Cluster(local_cluster.Cluster):
         super().close()
         shutil.rmtree(self.folder)
 
+    def end_penalties(self):
+        """Lets the first replicas lead again, whatever earlier tests have done to them."""
+        ctl = self.nodes[0].ctl
+        for name in json.loads(ctl("leader", "list", "--json").stdout)["penalties"]:
+            for verb in ("avoid", "reset"):
+                ended = ctl("leader", verb, name)
+                assert ended.returncode == OK, ended
+
 
 class RespError(Exception):
     """An error reply."""

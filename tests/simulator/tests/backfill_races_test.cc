@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "node/node_health.h"
 #include "tests/simulator/tests/directed_table.h"
 
 namespace eddy::sim {
@@ -36,7 +37,7 @@ class BackfillRace {
     AddIndex();
     table_.RunFor(kSettlingTime);
     table_.Reconnect(leader_);
-    table_.RunFor(kSettlingTime);
+    table_.RunFor(kSettlingTime + node::NodeHealth::kPenaltyMin);
     EXPECT_EQ(table_.Definition(leader_)->indexes.size(), 1U);
     table_.Write(leader_, IndexedPut());
     table_.Drop({});

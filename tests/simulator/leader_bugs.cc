@@ -1,0 +1,25 @@
+#include "tests/simulator/leader_bugs.h"
+
+#include <variant>
+#include <vector>
+
+namespace eddy::sim {
+
+void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
+  auto* const notice = std::get_if<wire::LeaderNotice>(message);
+  if (notice == nullptr) return;
+  std::vector<wire::MemberReport>& reports = notice->reports;
+  if (bug == PlantedBug::kLeadsByOwnView) {
+    for (; reports.size() > 1; reports.pop_back()) {
+      reports.front().lacks.push_back(reports.back().node);
+    }
+  } else if (bug == PlantedBug::kFailedDiskLeads) {
+    for (wire::MemberReport& report : reports) {
+      if (report.candidacy.store_failed) report.candidacy = {};
+    }
+  } else if (bug == PlantedBug::kSlowNodeLeads) {
+    notice->echo = {};
+  }
+}
+
+}  // namespace eddy::sim
