@@ -256,6 +256,10 @@ void DatabaseLog::Elect(OpContext& context) {
   if (context.now.monotonic < elects_at_ || operations.full()) return;
   const auto placed = Place();
   if (!placed) return EndWaiting(context, placed.error());
+  // It could not store its own promise, and would only depose its successor.
+  if (context.router.leadership().HasFailedStore(kSelf) && HasOtherLeader()) {
+    return EndWaiting(context, LeaderOfLogIsChanging());
+  }
   const auto counter = node_.lease.Mint();
   if (!counter) return;
   context.counters.Add(Count::kLogElections);
