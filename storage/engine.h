@@ -2,8 +2,8 @@
 // and explicit durability. RocksDB is behind it in eddyd, a memory twin (which loses what was not
 // synced when it crashes) in tests and in the simulator.
 //
-// Threads: one thread owns an engine and calls everything; Get with Tier::kDisk, Scan, Browse and
-// Sync may also be called from other threads at the same time.
+// Threads: one thread owns an engine and calls everything; Get with Tier::kDisk, Scan, Browse,
+// BrowseEach and Sync may also be called from other threads at the same time.
 #pragma once
 
 #include <cstdint>
@@ -102,6 +102,17 @@ class Engine {
                                       Direction direction, const Visitor& visit) {
     if (direction == Direction::kAscending) return Scan(Space::kData, from, to, visit);
     return Fail(Code::kUnsupported, "this engine cannot read in descending order");
+  }
+
+  // As an ascending Browse from each key that `next_start` gives, until it gives none. An engine
+  // can keep its place in its files from one to the next.
+  using NextStart = std::function<std::optional<std::string>()>;
+  [[nodiscard]] virtual Status BrowseEach(const NextStart& next_start, std::string_view to,
+                                          const Visitor& visit) {
+    while (const std::optional<std::string> from = next_start()) {
+      if (Status read = Browse(*from, to, Direction::kAscending, visit); !read) return read;
+    }
+    return {};
   }
 
   virtual EngineEstimate Estimate() = 0;

@@ -68,8 +68,9 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     if (span != scan.spans.end() && TokenOfKey(key) > span->last) {
       span =
           std::ranges::lower_bound(span, scan.spans.end(), TokenOfKey(key), {}, &TokenSpan::last);
-      seeks = span != scan.spans.end();
-      return false;
+      if (span == scan.spans.end()) return false;
+      seeks = TokenOfKey(key) < span->first;
+      if (seeks) return false;
     }
     if (IsSummaryKey(key)) return true;
     const bool is_wanted = BucketIn(key) == scan.bucket;
@@ -95,16 +96,21 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     skipped += is_wanted ? 0 : 1 + stored.size() / 4096;
     return true;
   };
-  const auto direction =
-      scan.descends ? Engine::Direction::kDescending : Engine::Direction::kAscending;
-  while (std::exchange(seeks, false)) {
-    const std::string begin = scan.spans.empty() ? from : std::max(from, FirstKeyOf(span->first));
-    // A scan of a whole table must not push what queries read out of the cache.
-    const Status scanned = scan.is_strict && scan.spans.empty()
-                               ? engine->Browse(begin, scan.end, direction, visit)
-                               : engine->Scan(Space::kData, begin, scan.end, visit);
-    if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};
+  const auto next_start = [&]() -> std::optional<std::string> {
+    if (!std::exchange(seeks, false)) return std::nullopt;
+    return scan.spans.empty() ? from : std::max(from, FirstKeyOf(span->first));
+  };
+  Status scanned;
+  if (scan.is_strict && scan.descends && scan.spans.empty()) {
+    scanned = engine->Browse(verb.key, scan.end, Engine::Direction::kDescending, visit);
+  } else if (scan.is_strict) {
+    scanned = engine->BrowseEach(next_start, scan.end, visit);
+  } else {
+    for (auto begin = next_start(); begin && scanned; begin = next_start()) {
+      scanned = engine->Scan(Space::kData, *begin, scan.end, visit);
+    }
   }
+  if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};
   return page;
 }
 

@@ -3,9 +3,17 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "storage/damage.h"
 #include "storage/key.h"
+#include "storage/scan.h"
 
 namespace eddy::storage {
+
+namespace {
+
+uint64_t SlotBitOf(uint64_t token) { return uint64_t{1} << (TokenRangeOf(token) % 64); }
+
+}  // namespace
 
 void BucketDirectory::Replace(std::string_view key, const BucketTally::Row& before,
                               const BucketTally::Row& after) {
@@ -41,6 +49,7 @@ void BucketDirectory::Replace(std::string_view key, const BucketTally::Row& befo
 
 void BucketDirectory::AddRow(Bucket* bucket, uint64_t token) {
   ++bucket->rows;
+  bucket->slots |= SlotBitOf(token);
   if (bucket->is_large) return;
   auto place = std::ranges::lower_bound(bucket->places, token, {}, &Place::token);
   if (place != bucket->places.end() && place->token == token) {
@@ -73,6 +82,13 @@ const BucketDirectory::Bucket* BucketDirectory::Find(std::string_view name) cons
 std::optional<std::vector<TokenSpan>> BucketDirectory::SpansOf(std::string_view bucket,
                                                                TokenSpan within) const {
   const Bucket* const found = Find(bucket);
+  if (is_exact_ && found != nullptr && found->is_large && IsOrderedBucket(bucket)) {
+    std::vector<TokenSpan> shares = SpansOfTable(bucket, within);
+    std::erase_if(shares, [&](const TokenSpan& share) {
+      return (found->slots & SlotBitOf(share.first)) == 0;
+    });
+    return shares;
+  }
   const bool is_known = found != nullptr ? !found->is_large : lists_all_ || IsOrderedBucket(bucket);
   if (!is_exact_ || !is_known) return std::nullopt;
   std::vector<TokenSpan> spans;

@@ -43,6 +43,7 @@ class BucketDirectory {
   struct Bucket {
     uint64_t hash = 0;
     uint64_t rows = 0;
+    uint64_t slots = 0;  // a bit for each hash slot, modulo 64, in which it has had a row
     bool is_large = false;
     std::vector<Place> places = {};  // ascending; empty if it is large
     // Only of a table.

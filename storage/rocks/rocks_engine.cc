@@ -302,6 +302,28 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
   return ToStatus(row->status());
 }
 
+// The cache evicts blocks that were read only once first, so a long scan leaves the hot ones there.
+Status RocksEngine::BrowseEach(const NextStart& next_start, std::string_view to,
+                               const Visitor& visit) {
+  CountNothing();
+  const rocksdb::Slice end = ToSlice(to);
+  rocksdb::ReadOptions options;
+  options.ignore_range_deletions = true;  // as in Scan
+  options.iterate_upper_bound = &end;
+  const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
+  while (const std::optional<std::string> from = next_start()) {
+    row->Seek(ToSlice(*from));
+    while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) {
+      row->Next();
+    }
+    if (!row->status().ok()) {
+      watch_->OnReadError(ToError(row->status()));
+      return ToStatus(row->status());
+    }
+  }
+  return {};
+}
+
 EngineEstimate RocksEngine::Estimate() {
   const auto property = [&](const std::string& name) {
     uint64_t value = 0;
