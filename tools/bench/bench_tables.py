@@ -8,6 +8,8 @@ the headers of an SDK with made-up credentials.
   tombstones  the first item behind 100,000 deleted ones
   scan        CreateTable, and a Scan of ten items, alone and beside a million other keys
   backfill    adding an index to 10,000 and to 100,000 items
+  beside      a Scan and a Query from disk, cold and warm, alone and beside a hundred times as much data; then, beside that data:
+              idle CPU time, an index of keys, the writes of a busy item, contended transactions, and the memory of large batches
   memory      ten times as much data as storage.memory_limit; only if --only names it
   ttl         the CPU use of an idle node, before and while it searches a table for expired items; only if --only names it
 
@@ -19,6 +21,7 @@ import http.client
 import itertools
 import json
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -45,9 +48,10 @@ SIZES = (("rounds", "how often each cost is measured", 3, 1), ("requests", "per 
          ("items", "in the tables of items and members", 5000, 2000), ("members", "of the larger cluster", 12, 12),
          ("partition-items", "of the large partition key", 1_000_000, 30_000), ("tombstones", "before the first item", 100_000, 10_000),
          ("other-keys", "beside the scanned table", 1_000_000, 100_000), ("backfill-items", "of the larger backfill", 100_000, 5000),
-         ("memory-mib", "storage.memory_limit of the part memory", 128, 128), ("connections", "of each measurement", 24, 24),
+         ("memory-mib", "storage.memory_limit of the parts beside and memory", 128, 128), ("connections", "of each measurement", 24, 24),
          ("ttl-items", "in the table of the part ttl", 10_000, 1000), ("ttl-item-bytes", "of each, besides its keys and its time", 20, 20),
-         ("idle-seconds", "of each measurement of the part ttl", 20, 2))
+         ("idle-seconds", "of each measurement of an idle node", 20, 2),
+         ("beside-items", "in the smaller table of the part beside", 6000, 300), ("batch-clients", "that read 15 MB each", 48, 4))
 
 Options = argparse.Namespace
 Json = dict[str, Any]
@@ -163,9 +167,9 @@ class Table:
     def delete(self, number: int) -> bytes:
         return api_request("DeleteItem", TableName=self.name, Key=self.key(number))
 
-    def update(self, number: int) -> bytes:
+    def update(self, number: int, **more: Any) -> bytes:
         return api_request("UpdateItem", TableName=self.name, Key=self.key(number), UpdateExpression="SET #c = #c + :one",
-                           ExpressionAttributeNames={"#c": "count"}, ExpressionAttributeValues={":one": {"N": "1"}})
+                           ExpressionAttributeNames={"#c": "count"}, ExpressionAttributeValues={":one": {"N": "1"}}, **more)
 
     def query(self, number: int, limit: int = PAGE_ITEMS) -> bytes:
         first = self.key(number % self.size // PAGE_ITEMS * PAGE_ITEMS)
@@ -356,8 +360,111 @@ def measure_ttl(options: Options) -> Iterator[Json]:
         yield row("deletion of a new item after its time", 1000 * (time.time() - due), "ms")
 
 
+def cpu_milliseconds_of(servers: Servers, action: Callable[[], object]) -> float:
+    before = cpu_seconds(servers.processes)
+    action()
+    return float(1000 * (cpu_seconds(servers.processes) - before))
+
+
+def process_figures(servers: Servers, file: str, name: str) -> list[int]:
+    """One field of /proc/PID/FILE for each node."""
+    texts = (pathlib.Path(f"/proc/{process.pid}/{file}").read_text() for process in servers.processes)
+    return [int(text.split(name + ":")[1].split()[0]) for text in texts]
+
+
+def restart_cold(eddy: Eddy) -> None:
+    """Leaves the data in neither the nodes' caches nor the kernel's."""
+    for node in eddy.group.nodes:
+        node.stop()
+    eddy.processes.clear()
+    for node in eddy.group.nodes:
+        node.start()
+    for node in eddy.group.nodes:
+        node.wait_ready()
+    settle(eddy)
+    for path in pathlib.Path(eddy.folder).rglob("*.sst"):
+        with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def read_costs(eddy: Eddy, scanned: Table, queried: Table) -> dict[str, float]:
+    def scan() -> None:
+        start: Json = {}
+        while key := call(eddy, api_request("Scan", TableName=scanned.name, **start)).get("LastEvaluatedKey"):
+            start = {"ExclusiveStartKey": key}
+
+    def query() -> None:
+        for first in range(0, queried.size, PAGE_ITEMS):
+            call(eddy, queried.query(first))
+
+    restart_cold(eddy)
+    return {f"{state} {name}": cpu_milliseconds_of(eddy, action)
+            for name, action in (("Query", query), ("Scan", scan)) for state in ("cold", "warm")}
+
+
+def put_large(table: Table, number: int, size: int) -> bytes:
+    item = {"pk": {"S": f"p{number}"}, "sk": {"S": "0"}, "group": {"S": "g0"}, "text": {"S": random.randbytes(size // 2).hex()}}
+    return api_request("PutItem", TableName=table.name, Item=item)
+
+
+def busy_item_rows(options: Options, eddy: Eddy) -> Iterator[Json]:
+    table, total = Table(options, eddy, "busy", 1, indexed=True), max(options.requests // QUERIES_FEWER, 16)
+
+    def change(number: int) -> Json:
+        return {"TableName": table.name, "Key": table.key(0), "UpdateExpression": "SET #g = :g",
+                "ExpressionAttributeNames": {"#g": "group"}, "ExpressionAttributeValues": {":g": {"S": f"g{number}"}}}
+
+    def written_bytes(id_header: bytes) -> float:
+        before = sum(process_figures(eddy, "io", "wchar"))
+        for _ in range(total):
+            call(eddy, table.update(0, ReturnValues="ALL_NEW").replace(b"amz-sdk-invocation-id", id_header))
+        return (sum(process_figures(eddy, "io", "wchar")) - before) / total
+
+    def transaction_us(clients: int) -> float:
+        requests = [api_request("TransactWriteItems", TransactItems=[{"Update": change(number)}]) for number in range(total)]
+        spread = argparse.Namespace(connections=clients)
+        return 1000 * cpu_milliseconds_of(eddy, lambda: send_all(spread, eddy, requests.__getitem__, total)) / total
+
+    plain = ("writes to files and sockets per update", written_bytes(b"x-ignored"))
+    yield from (row(*plain, "bytes"), row(plain[0] + " by an SDK", written_bytes(b"amz-sdk-invocation-id"), "bytes", plain, 4))
+    alone = ("transaction", transaction_us(1))
+    yield from (row(*alone, "us"), row("transaction, 16 clients on one item", transaction_us(16), "us", alone, 3))
+
+
+def large_item_rows(options: Options, eddy: Eddy) -> Iterator[Json]:
+    table = Table(options, eddy, "large", 0)
+    send_all(options, eddy, lambda number: put_large(table, number, 150_000), PAGE_ITEMS)
+    call(eddy, api_request("UpdateTable", TableName=table.name, AttributeDefinitions=[{"AttributeName": "group", "AttributeType": "S"}],
+                           GlobalSecondaryIndexUpdates=[{"Create": {**INDEX, "Projection": {"ProjectionType": "KEYS_ONLY"}}}]))
+    table.wait_until_active()
+    yield row("first page of the keys of 100 large items", call(eddy, table.query_index(0))["Count"], "keys")
+    keys = [{"pk": {"S": f"p{number}"}, "sk": {"S": "0"}} for number in range(PAGE_ITEMS)]
+    batch = api_request("BatchGetItem", RequestItems={table.name: {"Keys": keys}})
+    with Load(eddy, [Script(addresses_of(eddy)[0], [(batch, 1)]) for _ in range(options.batch_clients)], http_replies_in) as load:
+        load.play()
+    # Four replies and the client buffers may come on top of the limit.
+    allowed = options.memory_mib + 64 + max(options.memory_mib // 4, 32)
+    yield row(f"peak memory with {options.batch_clients} large batches", max(process_figures(eddy, "status", "VmHWM")) / 1024, "MiB",
+              most=allowed)
+
+
+def measure_beside(options: Options) -> Iterator[Json]:
+    with cluster(options, settings={"EDDY_STORAGE_MEMORY_LIMIT": f"{options.memory_mib}MiB"}) as eddy:
+        scanned = Table(options, eddy, "scanned", options.beside_items, run=1)
+        queried = Table(options, eddy, "queried", options.beside_items)
+        alone = read_costs(eddy, scanned, queried)
+        other = Table(options, eddy, "other", 0)
+        send_all(options, eddy, lambda number: put_large(other, number, 4 * ITEM_BYTES), 25 * options.beside_items)
+        for name, cost in read_costs(eddy, scanned, queried).items():
+            yield row(name, alone[name], "ms")
+            yield row(name + " beside other data", cost, "ms", (name, alone[name]), 2)
+        yield row("idle node with tables on disk", idle_percent(options, eddy), "% of a core")
+        yield from busy_item_rows(options, eddy)
+        yield from large_item_rows(options, eddy)
+
+
 PARTS = {"items": measure_items, "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
-         "scan": measure_scan, "backfill": measure_backfill, "memory": measure_memory, "ttl": measure_ttl}
+         "scan": measure_scan, "backfill": measure_backfill, "beside": measure_beside, "memory": measure_memory, "ttl": measure_ttl}
 
 
 def parse_options(arguments: list[str]) -> Options:

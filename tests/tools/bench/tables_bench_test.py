@@ -20,9 +20,10 @@ class TablesBenchTest(unittest.TestCase):
 
     def test_every_part_gives_its_rows_and_small_sizes_are_not_judged(self):
         rows = self.rows_of("--requests=100", "--items=200", "--members=4", "--partition-items=1100", "--tombstones=100",
-                            "--other-keys=1000", "--backfill-items=300")
+                            "--other-keys=1000", "--backfill-items=300", "--beside-items=20", "--idle-seconds=1")
         self.assertTrue(all(row["value"] > 0 for row in rows.values()), rows)
-        for name in ("UpdateItem", "PutItem, new index key", "Query of 100 on an index, 4 members", "CreateTable", "backfill of 300"):
+        for name in ("UpdateItem", "PutItem, new index key", "Query of 100 on an index, 4 members", "CreateTable", "backfill of 300",
+                     "cold Scan beside other data", "transaction, 16 clients on one item", "peak memory with 4 large batches"):
             self.assertIn(rows[name]["met"], (True, False), name)
         for name in ("GetItem, partition key of 1,100", "first item behind 100 tombstones", "Scan of 10 beside 1,000 keys"):
             self.assertIsNone(rows[name]["met"], name)
