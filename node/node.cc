@@ -14,7 +14,7 @@ Node::Node(NodeOptions options, BucketTable buckets, ring::Member self, cluster:
 Node::~Node() = default;
 
 void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
-  const Origin origin{.to = ToClient{ticket},
+  const Origin origin{.to = ToClient{ticket, request.is_background},
                       .request = request.id,
                       .since = now.monotonic,
                       .read_bytes_max = core_->read_bytes_max};

@@ -39,7 +39,7 @@ void Answer(OpContext& context, const Origin& origin, wire::ClientReply&& reply)
   }
   context.router.Answered(origin, reply);
   if (const auto* const client = std::get_if<ToClient>(&origin.to)) {
-    context.budget.OnForeground(context.now.monotonic - origin.since);
+    if (!client->is_background) context.budget.OnForeground(context.now.monotonic - origin.since);
     AwaitedLast awaited;
     if (context.heard) {
       awaited = {context.peers.IdOf(context.heard->peer),

@@ -24,6 +24,7 @@ struct LanePosition {
 struct ToNobody {};
 struct ToClient {
   uint64_t ticket = 0;
+  bool is_background = false;  // as in wire::ClientRequest
 };
 // The reply's id names the client (node/commands/blocking/blocked_clients.h).
 struct ToBlockedClient {};

@@ -57,7 +57,7 @@ eddy_library(eddy_changes
 eddy_library(eddy_route_policy SOURCES net/route_policy.cc LINKS eddy_base)
 eddy_library(eddy_admission
   SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
-          memory/write_cost.cc
+          memory/reply_memory.cc memory/write_cost.cc
   LINKS eddy_base eddy_ring eddy_storage eddy_wire eddy_node fmt::fmt nlohmann_json::nlohmann_json)
 
 file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)

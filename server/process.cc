@@ -272,7 +272,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                   .compactor = directory_.compactor()},
                    start);
   tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
-                                            config_.deadline, random_.Fork());
+                                            &shard_->admission(), config_.deadline, random_.Fork());
   admin_.emplace(context_,
                  AdminRouter::Parts{.cluster = *cluster_,
                                     .shard = *shard_,

@@ -15,6 +15,10 @@ using Json = nlohmann::ordered_json;
 
 }  // namespace
 
+void ProcessTables::AdmitReply(ReplyMemory::Admitted admitted) {
+  admission_.AdmitReply(front_.now().monotonic, std::move(admitted));
+}
+
 void ProcessTables::ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
                                    Changed done) {
   Json all = Json::array();

@@ -3,6 +3,7 @@
 
 #include "node/cluster/cluster.h"
 #include "node/node.h"
+#include "server/memory/admission_stage.h"
 #include "server/tables/table_service.h"
 
 namespace eddy::server {
@@ -11,14 +12,19 @@ class ProcessTables final : private TableHost {
  public:
   // The pointers outlive it.
   ProcessTables(Front* front, const cluster::Cluster* cluster, const node::Node* node,
-                Duration deadline, Random random)
-      : front_(*front), cluster_(*cluster), node_(*node), service_(this, deadline, random) {}
+                AdmissionStage* admission, Duration deadline, Random random)
+      : front_(*front),
+        cluster_(*cluster),
+        node_(*node),
+        admission_(*admission),
+        service_(this, deadline, random) {}
 
   TableService& service() { return service_; }
 
  private:
   Front& front() override { return front_; }
   const node::BucketTable& buckets() override { return node_.buckets(); }
+  void AdmitReply(ReplyMemory::Admitted admitted) override;
   void ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
                       Changed done) override;
   std::vector<Member> MembersWithoutSettings(uint64_t version) override;
@@ -29,6 +35,7 @@ class ProcessTables final : private TableHost {
   Front& front_;
   const cluster::Cluster& cluster_;
   const node::Node& node_;
+  AdmissionStage& admission_;
   TableService service_;
 };
 

@@ -148,6 +148,7 @@ class Shard final : AdmissionStage::Host {
   size_t requests_waiting() const { return admission_.waiting(); }
   // Which the sessions of the doors share.
   RequestMemory& memory() { return admission_.memory(); }
+  AdmissionStage& admission() { return admission_; }
   const AdmissionStage& admission() const { return admission_; }
   // The account of the records that transactions, scripts and large reads hold.
   size_t LargeRecordBytes() const;

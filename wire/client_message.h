@@ -151,6 +151,11 @@ struct ClientRequest {
   // Not 0: writes to one key with the same number take effect in the order of their submission, as
   // long as only edits or only other writes are in flight together. It stays on the client's node.
   uint64_t connection = 0;
+  // These two stay on the client's node too. Of a part of a larger request: how long ago that
+  // arrived, which shortens the part's wait for admission.
+  Duration age{};
+  // The process makes it for its own work, so background work does not yield to it.
+  bool is_background = false;
 
   bool IsWrite() const {
     return !std::holds_alternative<GetAction>(action) &&

@@ -131,6 +131,8 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   wire::ClientRequest& request = forward.request;
   forward.patient = !request.IsWrite() && request.deadline == Duration{};
   request.connection = 0;
+  request.age = {};
+  request.is_background = false;
   request.deadline = context.Left(deadline_);
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
   if (origin_.waits_since) forward.waited = context.now.monotonic - *origin_.waits_since;

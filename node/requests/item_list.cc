@@ -57,7 +57,9 @@ std::string ItemList::Encode(const RangePage::Listing& listing, RangePage::Kind 
     }
     // One tombstone proves that an entry is gone, and its item decides about all others.
     const bool is_removed = row.record && storage::SiblingsIn(*row.record) == 0;
-    AppendListedItem(&out, is_removed ? State::kDeleted : State::kLive, row.key);
+    // Unless all have it, they may have listed before the entry that replaces it was written.
+    const State removed = row.is_agreed ? State::kDeleted : State::kUncertain;
+    AppendListedItem(&out, is_removed ? removed : State::kLive, row.key);
   }
   return out;
 }

@@ -19,7 +19,8 @@ struct ItemList {
     // its record has removed it.
     kLive,
     kDeleted,
-    kUncertain,  // only of an item, which has to be read by itself
+    // The item has to be read by itself. An entry: only some replicas have removed it.
+    kUncertain,
   };
   struct Row {
     State state = State::kLive;

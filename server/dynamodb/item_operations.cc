@@ -27,6 +27,8 @@ constexpr size_t kBatchReplyBytesMax = 16 * 1024 * 1024;
 constexpr size_t kBatchTextBytesMax = 2 * kBatchReplyBytesMax;
 // Bounds the items that a batch holds beyond its reply.
 constexpr size_t kBatchReadsAtOnce = 32;
+// Until the size of an item is known.
+constexpr size_t kBatchFirstReads = 8;
 constexpr std::string_view kConditionFailed = "The conditional request failed";
 
 Checked<ReadRequest> Authorized(const Call& call, Checked<ReadRequest> request) {
@@ -91,11 +93,14 @@ class BatchReply {
     return bytes_ > kBatchReplyBytesMax || found_.size() > kBatchTextBytesMax;
   }
   bool has_processed() const { return has_processed_; }
+  // An estimate of its memory with so many more items. Text is copied when it grows and is sent.
+  size_t MemoryWith(size_t items) const { return 2 * (found_.size() + items * item_bytes_max_); }
 
   // nullopt: the key was not read.
   void Add(const TableRead& read, const std::string& key, std::optional<std::string> item) {
     if (&key == &read.keys.front()) found_.Name(read.given_name).BeginArray();
     if (item) bytes_ += Value(*item).StoredBytes();
+    if (item) item_bytes_max_ = std::max(item_bytes_max_, item->size());
     if (!item || is_full()) {
       WriteAttributes(&keys_left_, key);
     } else {
@@ -126,6 +131,7 @@ class BatchReply {
   JsonWriter left_;
   JsonWriter keys_left_;  // of the current table
   size_t bytes_ = 0;
+  size_t item_bytes_max_ = 0;
   bool has_processed_ = false;
 };
 
@@ -300,15 +306,24 @@ Task<Answer> BatchGetItem(Call call, Json request) {
   for (const TableRead& read : decoded->reads) {
     for (const std::string& key : read.keys) keys.emplace_back(&read, &key);
   }
+  server::TableContext& context = call.service->context();
+  const server::RequestScope scope{.arrival = context.now().monotonic};
+  const auto admission = context.AdmitReply();
+  const server::TableContext::Charged charge = co_await admission;
+  if (!charge) co_return std::unexpected(call.ErrorOf(charge.error()));
   BatchReply reply(decoded->capacity);
   std::deque<Task<Result<std::string>>> reading;
   std::optional<Error> error;
   size_t started = 0;
   for (size_t i = 0; i < keys.size(); ++i) {
-    // After an error nothing more is begun, so the batch ends within about one deadline.
-    while (started < std::min(keys.size(), i + kBatchReadsAtOnce) && !error && !reply.is_full()) {
+    const size_t end = std::min(keys.size(), i + (i == 0 ? kBatchFirstReads : kBatchReadsAtOnce));
+    (*charge)->GrowTo(reply.MemoryWith(reading.size()));
+    // After an error nothing more is begun, so the batch ends within about one deadline. Once a key
+    // has been left out for lack of memory, so are all that follow.
+    while (started >= i && started < end && !error && !reply.is_full() &&
+           (*charge)->TryGrowTo(reply.MemoryWith(reading.size() + 1))) {
       const auto [read, key] = keys[started++];
-      reading.push_back(call.service->reader().Get(NameOfItem(*read, *key)));
+      reading.push_back(call.service->reader().Get(NameOfItem(*read, *key), scope));
     }
     std::optional<std::string> item;
     if (!reading.empty()) {

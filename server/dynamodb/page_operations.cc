@@ -1,4 +1,4 @@
-// Query and Scan. The reader gives whole items; filters and projections apply here.
+// Query and Scan. Filters and projection expressions apply here, after the page has been read.
 #include <optional>
 #include <string>
 #include <utility>
@@ -31,16 +31,15 @@ void ChargePage(const PageQuery& query, const ItemPage& page, Capacity* capacity
 
 // Whether the item passes the filter. If so, it is written to `out`, unless that is null.
 bool ShowItem(const PageQuery& query, std::string_view item, JsonWriter* out) {
-  std::string in_index;
-  if (query.shows_index)
-    in_index = ProjectOntoIndex(*query.page.table, *query.page.index, Value(item));
-  const Value known(query.shows_index && !query.fetches ? in_index : item);
+  const Value known(item);
   if (query.filter && !tables::Holds(*query.filter, known)) return false;
   if (out == nullptr) return true;
   if (query.projection) {
     WriteAttributes(out, tables::Project(*query.projection, known));
+  } else if (query.shows_index && query.fetches) {
+    WriteAttributes(out, ProjectOntoIndex(*query.page.table, *query.page.index, known));
   } else {
-    WriteAttributes(out, query.shows_index ? in_index : item);
+    WriteAttributes(out, item);
   }
   return true;
 }
@@ -78,9 +77,20 @@ Checked<PageQuery> Authorized(const Call& call, Checked<PageQuery> query) {
   return query;
 }
 
+server::PageRequest ProjectedPage(const PageQuery& query) {
+  server::PageRequest page = query.page;
+  if (query.shows_index && !query.fetches) {
+    page.project = [table = page.table, index = page.index](Value item) {
+      return ProjectOntoIndex(*table, *index, item);
+    };
+  }
+  return page;
+}
+
 bool StartsInSegment(const PageQuery& query) {
-  const auto& [table, index, start, limit] = query.page;
-  const std::optional<std::string> key = tables::KeyOf(query.keys(), Value(start));
+  const server::TableRef& table = query.page.table;
+  const insight::TableIndex* const index = query.page.index;
+  const std::optional<std::string> key = tables::KeyOf(query.keys(), Value(query.page.start));
   return !key || query.segment.Contains(
                      index == nullptr ? table->Bucket() : table->BucketOfIndex(index->id), *key);
 }
@@ -90,7 +100,8 @@ bool StartsInSegment(const PageQuery& query) {
 Task<Answer> Query(Call call, Json request) {
   auto query = Authorized(call, DecodeQuery(request, call.known_tables()));
   if (!query) co_return std::unexpected(query.error());
-  auto reading = call.service->reader().Query(query->page, std::move(query->range), query->reverse);
+  auto reading =
+      call.service->reader().Query(ProjectedPage(*query), std::move(query->range), query->reverse);
   const Result<ItemPage> page = co_await reading;
   co_return PageReply(call, *query, page);
 }
@@ -105,7 +116,7 @@ Task<Answer> Scan(Call call, Json request) {
                     "ExclusiveStartKey with correct Segment. TotalSegments: {} Segment: {}",
                     query->segment.total, query->segment.segment));
   }
-  auto reading = call.service->reader().Scan(query->page, query->segment);
+  auto reading = call.service->reader().Scan(ProjectedPage(*query), query->segment);
   const Result<ItemPage> page = co_await reading;
   co_return PageReply(call, *query, page);
 }

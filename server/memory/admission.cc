@@ -100,6 +100,7 @@ bool Admission::Admit(Request* request) {
   if (!QueueOf(line).waiting.empty() || !MayBegin(line)) {
     followers_.Hold(request->order);
     Park(line, std::move(*request));
+    OvertakeBackground(line);
     return false;
   }
   request->charge = ChargeOf(request->request, line, cost);
@@ -112,6 +113,17 @@ void Admission::Park(Line line, Request&& request) {
   ++(IsApart(line) ? memory_.parked_apart : memory_.parked);
   if (IsApart(line)) ++queue.keys[Hash64(request.request.key)];
   queue.waiting.push_back(std::move(request));
+}
+
+void Admission::OvertakeBackground(Line line) {
+  std::deque<Request>& waiting = QueueOf(line).waiting;
+  if (waiting.back().request.is_background) return;
+  const MonotonicTime now = waiting.back().limit.since;
+  for (size_t place = waiting.size() - 1; place > 0; --place) {
+    Request& before = waiting[place - 1];
+    if (!before.request.is_background || now - before.limit.since > write_time_max_) return;
+    std::swap(before, waiting[place]);
+  }
 }
 
 Admission::Request Admission::TakeFirst(Line line) {
@@ -157,7 +169,8 @@ MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
   const MonotonicTime moved_at = std::max(request.limit.since, QueueOf(line).moved_at);
   // The running writes have that much time, too.
   const bool is_held = line != Line::kReads && (writes_held_ || IsLoaded(moved_at));
-  return std::min(request.limit.since + (line == Line::kLargeWrites ? long_patience : patience),
+  const MonotonicTime arrival = request.limit.since - request.request.age;
+  return std::min(arrival + (line == Line::kLargeWrites ? long_patience : patience),
                   moved_at + (is_held ? patience : wait));
 }
 

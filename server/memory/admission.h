@@ -128,6 +128,8 @@ class Admission {
   MonotonicTime ExpiryOf(const Request& request, Line line) const;
   void NoteLoad(MonotonicTime now);
   void Park(Line line, Request&& request);
+  // Moves the last request of the line ahead of background work that has not waited long yet.
+  void OvertakeBackground(Line line);
   Request TakeFirst(Line line);
   // The first request of this order has left the queues, so the next one enters them.
   void AdvanceOrder(uint64_t order);

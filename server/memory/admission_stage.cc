@@ -11,7 +11,8 @@ AdmissionStage::AdmissionStage(const Options& options, const storage::RecordSize
       host_(*host),
       clients_(options.request_bytes, options.deadline / 4, sizes),
       forwarded_(options.forwarded_bytes, patience(), sizes),
-      large_reads_(options.large_read_bytes) {}
+      large_reads_(options.large_read_bytes),
+      replies_(options.large_read_bytes, [host] { return host->HasRoomForReply({}); }) {}
 
 // --- Requests of this node's clients
 
@@ -189,6 +190,7 @@ void AdmissionStage::BeginWaiting(MonotonicTime now) {
     }
   }
   BeginLargeReads(now);
+  replies_.BeginWaiting();
 }
 
 void AdmissionStage::RefuseExpired(MonotonicTime now) {
@@ -200,6 +202,7 @@ void AdmissionStage::RefuseExpired(MonotonicTime now) {
     ReleaseFollowers(now, late.requester);
     host_.Refuse(late.requester, late.request.id);
   }
+  replies_.RefuseExpired(now);
 }
 
 void AdmissionStage::HoldWrites(bool held, MonotonicTime now) {

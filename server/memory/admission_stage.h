@@ -27,6 +27,7 @@
 #include "server/memory/forwarded_writes.h"
 #include "server/memory/large_reads.h"
 #include "server/memory/pending_request.h"
+#include "server/memory/reply_memory.h"
 #include "storage/record_sizes.h"
 
 namespace eddy::server {
@@ -37,7 +38,7 @@ class AdmissionStage {
     Duration deadline{};  // the default
     size_t request_bytes = 0;
     size_t forwarded_bytes = 0;
-    size_t large_read_bytes = 0;
+    size_t large_read_bytes = 0;  // and as much again for ReplyMemory
   };
 
   class Host {
@@ -72,6 +73,10 @@ class AdmissionStage {
   // True: the caller gives it to the node now, with read_bytes_max(). False: it has been taken.
   [[nodiscard]] bool AdmitForwarded(MonotonicTime now, NodeId from, wire::ForwardRequest* message,
                                     bool has_log);
+  // For a request that builds its reply from many reads, each of which it then submits.
+  void AdmitReply(MonotonicTime now, ReplyMemory::Admitted admitted) {
+    replies_.Admit(now + patience(), std::move(admitted));
+  }
   // The node has stopped a read that needs more memory than it was allowed.
   void HandBack(MonotonicTime now, node::OversizedRead&& read);
   // `reply_bytes` is nullopt if the request has failed.
@@ -84,7 +89,7 @@ class AdmissionStage {
   void BeginWaiting(MonotonicTime now);
   void RefuseExpired(MonotonicTime now);
   bool HasNext() const {
-    return waiting() > 0 && (clients_.HasNext() || forwarded_.HasNext() ||
+    return waiting() > 0 && (clients_.HasNext() || forwarded_.HasNext() || replies_.HasNext() ||
                              (large_reads_changed_ && large_reads_.waiting() > 0));
   }
 
@@ -97,12 +102,14 @@ class AdmissionStage {
   uint32_t read_bytes_max() const { return clients_.read_bytes_max(); }
   RequestMemory& memory() { return clients_.memory(); }
   // The use of each budget in Options.
-  size_t request_bytes() const { return clients_.memory().bytes() + clients_.large_write_bytes(); }
+  size_t request_bytes() const {
+    return clients_.memory().bytes() + clients_.large_write_bytes() + replies_.bytes();
+  }
   size_t forwarded_bytes() const { return forwarded_.bytes(); }
   size_t large_read_bytes() const { return large_reads_.running_bytes(); }
 
   size_t waiting() const {
-    return clients_.waiting() + forwarded_.waiting() + large_reads_.waiting();
+    return clients_.waiting() + forwarded_.waiting() + large_reads_.waiting() + replies_.waiting();
   }
   size_t tickets_in_use() const { return tickets_.size() - free_tickets_.size(); }
 
@@ -135,6 +142,7 @@ class AdmissionStage {
   Admission clients_;
   ForwardedWrites forwarded_;
   LargeReads large_reads_;
+  ReplyMemory replies_;
   std::multimap<node::Requester, OrderedRead> ordered_reads_;  // all wait in large_reads_
   bool allows_large_ = true;
   bool large_reads_changed_ = false;  // since BeginLargeReads

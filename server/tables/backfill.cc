@@ -95,7 +95,8 @@ Task<bool> Backfill::AwaitOtherRegions() {
 
 Task<Result<Backfill::Position>> Backfill::Load(TableRef table, uint64_t id) {
   Position position{.rest = RowRange::OfTokens(table->Bucket(), ring::TokensOf({0}, 0))};
-  const auto sent = context_.Submit(GetRequest(table->SystemBucket(), ProgressKeyOf(id)));
+  const auto sent =
+      context_.Submit(GetRequest(table->SystemBucket(), ProgressKeyOf(id)), kBackgroundScope);
   const wire::ClientReply reply = co_await sent;
   if (reply.error) co_return std::unexpected(*reply.error);
   if (reply.siblings.empty()) co_return position;
@@ -125,14 +126,14 @@ Task<Status> Backfill::Build(TableRef table, uint64_t id) {
     const MonotonicTime now = context_.now().monotonic;
     if (!filled || now >= saved_at + std::chrono::seconds(1)) {
       saved_at = now;
-      const auto saved =
-          context_.Submit(ProgressRequest(*table, id, position->rest.from, position->items));
+      const auto saved = context_.Submit(
+          ProgressRequest(*table, id, position->rest.from, position->items), kBackgroundScope);
       co_await saved;
     }
     if (!filled) co_return filled;
-    const unsigned percent = std::clamp(context_.host().BackgroundPercent(), 1U, 100U);
-    if (percent == 100) continue;
-    const Future<bool> pause = context_.Pause((now - begun_at) * (100 - percent) / percent);
+    const Duration rest = context_.RestAfter(now - begun_at);
+    if (rest == Duration::zero()) continue;
+    const Future<bool> pause = context_.Pause(rest);
     co_await pause;
   }
   const Task<Status> changed = catalogue_.Change(
@@ -156,7 +157,7 @@ Task<Status> Backfill::FillPage(TableRef table, uint64_t id, Position* position)
   wire::ClientRequest request = range.ListRequest(kRows);
   // A write to a global table that has failed may be on a single replica, and spread later.
   std::get<wire::ListAction>(request.action).asks_everyone = !catalogue_.IsLinearizable(*table);
-  const auto sent = context_.Submit(std::move(request));
+  const auto sent = context_.Submit(std::move(request), kBackgroundScope);
   const wire::ClientReply reply = co_await sent;
   if (reply.error) co_return std::unexpected(*reply.error);
   const node::ItemList list = node::ItemList::Decode(reply.result);
@@ -189,7 +190,7 @@ Task<Result<bool>> Backfill::FillRow(TableRef table, uint64_t id, std::string ke
     request.action = wire::GetAction{.all_siblings = true};
     request.quorum.r = replicas;
   }
-  const auto sent = context_.Submit(std::move(request));
+  const auto sent = context_.Submit(std::move(request), kBackgroundScope);
   const wire::ClientReply answer = co_await sent;
   if (answer.error) co_return std::unexpected(*answer.error);
   std::vector<tables::Entry> named;
@@ -202,7 +203,7 @@ Task<Result<bool>> Backfill::FillRow(TableRef table, uint64_t id, std::string ke
     if (!reply) co_return std::unexpected(reply.error());
     named = std::move(reply->named);
   }
-  const Task<Status> writing = entries_.Write(table, key, named);
+  const Task<Status> writing = entries_.Write(table, key, named, kBackgroundScope);
   const Status written = co_await writing;
   if (!written) co_return std::unexpected(written.error());
   co_return !named.empty();

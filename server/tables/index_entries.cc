@@ -1,6 +1,7 @@
 #include "server/tables/index_entries.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "model/record/record.h"
@@ -31,14 +32,14 @@ wire::ClientRequest RequestOfEntry(const insight::Table& table, std::string_view
 }  // namespace
 
 Task<Status> IndexEntries::Write(TableRef table, std::string item_key,
-                                 std::vector<tables::Entry> entries) {
+                                 std::vector<tables::Entry> entries, RequestScope scope) {
   // The replica that coordinates one may fail. Another one takes the second try.
   constexpr int kTries = 2;
   for (int tries = 1; !entries.empty(); ++tries) {
     std::vector<Future<wire::ClientReply>> replies;
     replies.reserve(entries.size());
     for (const tables::Entry& entry : entries) {
-      replies.push_back(context_.Submit(RequestOfEntry(*table, item_key, entry, false)));
+      replies.push_back(context_.Submit(RequestOfEntry(*table, item_key, entry, false), scope));
     }
     std::vector<tables::Entry> unknown;
     for (size_t place = 0; place < entries.size(); ++place) {
@@ -64,8 +65,7 @@ void IndexEntries::Remove(const insight::Table& table, const std::string& item_k
                           const std::vector<tables::Entry>& entries) {
   for (const tables::Entry& entry : entries) {
     ++context_.counters().entries_removed;
-    context_.host().front().Submit(RequestOfEntry(table, item_key, entry, true),
-                                   [](const wire::ClientReply& /*reply*/) {});
+    std::ignore = context_.Submit(RequestOfEntry(table, item_key, entry, true), kBackgroundScope);
   }
 }
 
@@ -87,7 +87,8 @@ Task<Status> IndexEntries::Clean(TableRef table, std::string item_key, tables::E
   tables::ItemCommand fence{.kind = tables::ItemCommand::Kind::kFence};
   fence.entries.push_back(entry);
   UseDefinition(*table, true, &fence);
-  const auto sent = context_.Submit(EditRequest(table->Bucket(), item_key, WordsOf(fence)));
+  const auto sent =
+      context_.Submit(EditRequest(table->Bucket(), item_key, WordsOf(fence)), kBackgroundScope);
   const wire::ClientReply answer = co_await sent;
   cleaning_.erase(tables::EntryKey{entry.index_key, item_key, entry.stamp}.Encode());
   const Result<tables::ItemReply> reply = ItemReplyIn(answer);

@@ -18,7 +18,8 @@ class IndexEntries {
       : context_(*context), catalogue_(*catalogue) {}
 
   // Ends when all are at a majority. No error is kUnknownOutcome, because entries show nothing.
-  Task<Status> Write(TableRef table, std::string item_key, std::vector<tables::Entry> entries);
+  Task<Status> Write(TableRef table, std::string item_key, std::vector<tables::Entry> entries,
+                     RequestScope scope);
   // Requires that the item does not name them, and never will. One that stays is only stale.
   void Remove(const insight::Table& table, const std::string& item_key,
               const std::vector<tables::Entry>& entries);

@@ -18,6 +18,8 @@ namespace {
 using RowState = node::ItemList::State;
 
 constexpr uint32_t kListedRowsMax = 1024;
+// As it was read, in the page, and as the text of the reply.
+constexpr size_t kCopiesOfItem = 3;
 // Segments divide the bits of a token that depend on the partition key: the slot, and the lower 32.
 constexpr uint64_t kScanPositions = uint64_t{1} << (ring::kSlotBits + 32);
 
@@ -79,12 +81,13 @@ bool IsRefusedAsBusy(const wire::ClientReply& reply) {
 
 // What a page reads ahead can itself take the node's last operations. They end soon, so the read
 // that was refused waits for them instead of failing the page.
-Task<wire::ClientReply> ReadWhenThereIsRoom(TableContext* context, wire::ClientRequest request) {
+Task<wire::ClientReply> ReadWhenThereIsRoom(TableContext* context, RequestScope scope,
+                                            wire::ClientRequest request) {
   const MonotonicTime until = context->now().monotonic + context->deadline() / 2;
   for (;;) {
     const auto pause = context->Pause(std::chrono::milliseconds(5));
     co_await pause;
-    const auto sent = context->Submit(request);
+    const auto sent = context->Submit(request, scope);
     wire::ClientReply reply = co_await sent;
     if (!IsRefusedAsBusy(reply) || context->now().monotonic >= until) co_return reply;
   }
@@ -100,10 +103,10 @@ bool ScanSegment::Contains(std::string_view bucket, std::string_view key) const 
 
 // --- Items by their keys
 
-Task<Result<std::string>> ItemReader::Get(ItemName item) {
+Task<Result<std::string>> ItemReader::Get(ItemName item, RequestScope scope) {
   const MonotonicTime until = context_.now().monotonic + context_.deadline();
   for (;;) {
-    const auto sent = context_.Submit(GetRequest(item.table->Bucket(), item.key));
+    const auto sent = context_.Submit(GetRequest(item.table->Bucket(), item.key), scope);
     const wire::ClientReply reply = co_await sent;
     if (!reply.error) co_return std::string(StoredItemIn(reply).item().encoded());
     const auto refreshed = Refresh(item.table, *reply.error, until);
@@ -128,9 +131,13 @@ Task<Result<std::vector<std::string>>> ItemReader::GetAtomically(std::vector<Ite
     if (!ok) co_return std::unexpected(ok.error());
     steps.push_back({item.table->Bucket(), item.key, std::vector<std::string>(1, "GET")});
   }
+  const RequestScope scope{.arrival = context_.now().monotonic};
+  const auto admission = context_.AdmitReply();
+  const TableContext::Charged charge = co_await admission;
+  if (!charge) co_return std::unexpected(charge.error());
   const MonotonicTime until = context_.now().monotonic + context_.deadline();
   while (found.size() < items.size()) {
-    const auto sent = context_.Submit(StepsRequest(steps));
+    const auto sent = context_.Submit(StepsRequest(steps), scope);
     const wire::ClientReply reply = co_await sent;
     if (reply.error) {
       Error error = *reply.error;
@@ -145,6 +152,7 @@ Task<Result<std::vector<std::string>>> ItemReader::GetAtomically(std::vector<Ite
       }
       continue;
     }
+    (*charge)->GrowTo(kCopiesOfItem * reply.result.size());
     const auto words = UnpackWords(reply.result);
     if (!words || words->size() != items.size() + 1) {
       co_return Fail(Code::kCorruption, "the transaction's reply is malformed");
@@ -160,6 +168,7 @@ Task<Result<std::vector<std::string>>> ItemReader::GetAtomically(std::vector<Ite
 Task<TableSize> ItemReader::Measure(std::string bucket) {
   wire::ClientRequest request{.bucket = std::move(bucket), .key = "*"};
   request.action = wire::ListAction{.count = true};
+  request.is_background = true;  // or a client that polls for a backfill's end would slow it down
   // A description must not wait for a node that is counting its rows after a start.
   const Future<std::optional<wire::ClientReply>> first;
   context_.host().front().Submit(std::move(request), first.Callback());
@@ -197,7 +206,9 @@ size_t ItemReader::Filling::ReadsWanted() const {
   // Items may have 400 KB each, so few are read until their size is known.
   constexpr size_t kFirstReads = 16;
   constexpr size_t kReadsMax = 256;
-  return std::min<size_t>(RowsWanted(), page.items.empty() ? kFirstReads : kReadsMax);
+  const size_t fitting =
+      read_bytes_max == 0 ? kFirstReads : ItemPage::kBytesMax / read_bytes_max + 1;
+  return std::min<size_t>({RowsWanted(), fitting, kReadsMax});
 }
 
 size_t ItemReader::Filling::PartitionsWanted(size_t listed) const {
@@ -219,9 +230,41 @@ void ItemReader::Filling::Add(std::string_view key, std::string_view item) {
     return;
   }
   last_row = key;
-  page.items.emplace_back(item);
+  Insert(page.items.size(), std::string(item));
+}
+
+void ItemReader::Filling::AddIndexed(std::string_view reached) {
+  while (!is_full) {
+    std::optional<IndexPage::Placed> next = index_page.Take(reached);
+    if (!next) return;
+    // The next page must begin after this item, even if no row has its key.
+    if (last_row.empty() || index_page.Precedes(last_row, next->key)) last_row = next->key;
+    if (open_row.empty() || index_page.Precedes(open_row, next->key)) open_row = next->key;
+    Insert(next->rank, std::move(next->item));
+  }
+}
+
+void ItemReader::Filling::Insert(size_t rank, std::string item) {
   bytes += tables::Value(item).StoredBytes();
+  page.items.insert(page.items.begin() + static_cast<std::ptrdiff_t>(rank), std::move(item));
   is_full = page.items.size() >= request.limit || bytes >= ItemPage::kBytesMax;
+  if (charge != nullptr) charge->GrowTo(kCopiesOfItem * bytes + index_page.held_bytes());
+}
+
+std::string_view ItemReader::Filling::PlanRead(const node::ItemList::Row& row) {
+  // An index that serves as a queue has a tombstone for each item that has left it.
+  constexpr size_t kFollowedTombstonesMax = 1024;
+  if (request.index == nullptr) return row.state == RowState::kUncertain ? row.key() : "";
+  const auto entry = tables::EntryKey::Decode(row.key());
+  if (!entry || named.contains(entry->item_key)) return {};
+  if (row.state == RowState::kDeleted) {
+    // Its item may have moved into a part of the range that was listed earlier.
+    const bool may_hide_item = listings > 0 && request.index->keys.sort.has_value();
+    if (!may_hide_item || followed_tombstones == kFollowedTombstonesMax) return {};
+    ++followed_tombstones;
+  }
+  named.emplace(entry->item_key, std::nullopt);
+  return entry->item_key;
 }
 
 ItemPage ItemReader::Filling::Finish() {
@@ -243,11 +286,15 @@ Task<Result<ItemPage>> ItemReader::Scan(PageRequest request, ScanSegment segment
 }
 
 Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
+  request.scope.arrival = context_.now().monotonic;
+  const auto admission = context_.AdmitReply();
+  const TableContext::Charged charge = co_await admission;
+  if (!charge) co_return std::unexpected(charge.error());
   const MonotonicTime until = context_.now().monotonic + context_.deadline();
   for (;;) {
     RowRange range = rows(BucketOfPage(request));
     if (!request.start.empty()) range.SkipKey(StartKeyOf(request));
-    const auto filled = Fill(request, std::move(range));
+    const auto filled = Fill(request, std::move(range), charge->get());
     Result<ItemPage> page = co_await filled;
     // Writers stop naming the entries of an index once it is deleted or rebuilt.
     if (page && request.index != nullptr && !IsMaintained(catalogue_, request)) {
@@ -268,18 +315,21 @@ Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
   }
 }
 
-Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest) {
+Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest,
+                                        ReplyMemory::Charge* charge) {
   // Applications take an empty page for the end, so it goes on over deleted rows for a while.
   const MonotonicTime until = context_.now().monotonic + context_.deadline() / 2;
   const unsigned partition_bits = context_.host().front().layout().partition_bits();
-  Filling filling{.request = std::move(request)};
+  Filling filling{.request = std::move(request),
+                  .index_page = IndexPage(rest, ItemPage::kBytesMax),
+                  .charge = charge};
   std::deque<std::pair<RowRange, Future<wire::ClientReply>>> ahead;
   bool is_cut_short = false;
   for (size_t listed = 0; !ahead.empty() || !rest.empty();) {
     while (!rest.empty() && ahead.size() < filling.PartitionsWanted(listed)) {
       RowRange range = rest.TakePartition(partition_bits);
       if (range.empty()) continue;
-      auto list = context_.Submit(range.ListRequest(filling.RowsWanted()));
+      auto list = context_.Submit(range.ListRequest(filling.RowsWanted()), filling.request.scope);
       ahead.emplace_back(std::move(range), std::move(list));
     }
     if (ahead.empty()) break;
@@ -289,24 +339,28 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest) {
     const Status taken = co_await taking;
     if (!taken) co_return std::unexpected(taken.error());
     const bool is_late = context_.now().monotonic >= until && !filling.last_row.empty();
-    is_cut_short = filling.is_full || is_late;
+    const bool is_at_end = range.empty() && ahead.size() == 1 && rest.empty();
+    is_cut_short = filling.is_full || (is_late && !is_at_end);
     if (is_cut_short) break;
     if (range.empty()) {
       ahead.pop_front();
       ++listed;
     } else {
-      list = context_.Submit(range.ListRequest(filling.RowsWanted()));
+      list = context_.Submit(range.ListRequest(filling.RowsWanted()), filling.request.scope);
     }
   }
+  if (!is_cut_short) filling.AddIndexed({});
   skipped_rows_.NotePage(context_.now().monotonic, filling.request.table->name,
                          filling.page.items.size(), filling.skipped);
-  if (is_cut_short) co_return filling.Finish();
+  if (is_cut_short || filling.is_full) co_return filling.Finish();
   co_return std::move(filling.page);
 }
 
 Task<Result<ItemPage>> ItemReader::Walk(PageRequest request, RowRange* range) {
-  Filling filling{.request = std::move(request)};
-  const auto list = context_.Submit(range->ListRequest(filling.RowsWanted()));
+  Filling filling{.request = std::move(request),
+                  .index_page = IndexPage(*range, ItemPage::kBytesMax)};
+  const auto list =
+      context_.Submit(range->ListRequest(filling.RowsWanted()), filling.request.scope);
   const Task<Status> taking = TakeRows(&filling, range, list);
   const Status taken = co_await taking;
   if (!taken) co_return std::unexpected(taken.error());
@@ -316,16 +370,19 @@ Task<Result<ItemPage>> ItemReader::Walk(PageRequest request, RowRange* range) {
 
 Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
                                   Future<wire::ClientReply> listing) {
+  const RequestScope scope = filling->request.scope;
   wire::ClientReply reply = co_await listing;
   if (IsRefusedAsBusy(reply)) {
-    const auto later = ReadWhenThereIsRoom(&context_, range->ListRequest(filling->RowsWanted()));
+    const auto later =
+        ReadWhenThereIsRoom(&context_, scope, range->ListRequest(filling->RowsWanted()));
     reply = co_await later;
   }
   if (reply.error) co_return std::unexpected(*reply.error);
   node::ItemList list = node::ItemList::Decode(reply.result);
   std::string end = range->end;  // of what the list covers, if it is the last
   bool ends_range = true;
-  if (std::ranges::count(list.rows, RowState::kUncertain, &node::ItemList::Row::state) > 0) {
+  if (filling->request.index == nullptr &&
+      std::ranges::count(list.rows, RowState::kUncertain, &node::ItemList::Row::state) > 0) {
     // The replicas have listed at different times. An item that one of them shows may have been
     // written after another one that neither shows, and a second list finds that one.
     RowRange seen = *range;
@@ -333,10 +390,11 @@ Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
     seen.end.push_back('\0');
     end = seen.end;
     ends_range = list.is_last || range->descends;
-    const auto again = context_.Submit(seen.ListRequest(filling->RowsWanted()));
+    const auto again = context_.Submit(seen.ListRequest(filling->RowsWanted()), scope);
     reply = co_await again;
     if (IsRefusedAsBusy(reply)) {
-      const auto later = ReadWhenThereIsRoom(&context_, seen.ListRequest(filling->RowsWanted()));
+      const auto later =
+          ReadWhenThereIsRoom(&context_, scope, seen.ListRequest(filling->RowsWanted()));
       reply = co_await later;
     }
     if (reply.error) co_return std::unexpected(*reply.error);
@@ -345,6 +403,7 @@ Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
   const Task<Result<size_t>> reading = ReadRows(filling, &list.rows);
   const Result<size_t> taken = co_await reading;
   if (!taken) co_return std::unexpected(taken.error());
+  ++filling->listings;
   if (list.is_last && *taken == list.rows.size()) {
     range->from = ends_range ? range->end : end;
   } else if (*taken > 0) {
@@ -357,33 +416,33 @@ Task<Result<size_t>> ItemReader::ReadRows(Filling* filling,
                                           const std::vector<node::ItemList::Row>* rows) {
   const bool is_index = filling->request.index != nullptr;
   const std::string bucket = filling->request.table->Bucket();
-  const auto key_to_read = [&](const node::ItemList::Row& row) -> std::string_view {
-    if (row.state != (is_index ? RowState::kLive : RowState::kUncertain)) return {};
-    if (!is_index) return row.key();
-    return tables::EntryKey::Decode(row.key()).value_or(tables::EntryKey()).item_key;
-  };
+  const RequestScope scope = filling->request.scope;
   std::deque<Future<wire::ClientReply>> reads;
-  size_t asked = 0;
+  std::vector<std::string_view> keys;  // to read, by row
   size_t taken = 0;
   for (; taken < rows->size() && !filling->is_full; ++taken) {
-    for (; asked < rows->size() && reads.size() < filling->ReadsWanted(); ++asked) {
-      const std::string_view key = key_to_read((*rows)[asked]);
-      if (!key.empty()) reads.push_back(context_.Submit(GetRequest(bucket, key)));
+    while (keys.size() < rows->size() && reads.size() < filling->ReadsWanted()) {
+      const std::string_view key = keys.emplace_back(filling->PlanRead((*rows)[keys.size()]));
+      if (!key.empty()) reads.push_back(context_.Submit(GetRequest(bucket, key), scope));
     }
     const node::ItemList::Row& row = (*rows)[taken];
+    const bool is_read = !keys[taken].empty();
     wire::ClientReply reply;
-    if (!key_to_read(row).empty()) {
+    if (is_read) {
       const Future<wire::ClientReply>& read = reads.front();
       reply = co_await read;
       reads.pop_front();
       if (IsRefusedAsBusy(reply)) {
-        const auto later = ReadWhenThereIsRoom(&context_, GetRequest(bucket, key_to_read(row)));
+        const auto later = ReadWhenThereIsRoom(&context_, scope, GetRequest(bucket, keys[taken]));
         reply = co_await later;
       }
       if (reply.error) co_return std::unexpected(*reply.error);
+      size_t& largest = filling->read_bytes_max;
+      largest = std::max(largest, StoredItemIn(reply).item().encoded().size());
+      if (filling->charge != nullptr) filling->charge->GrowTo(reads.size() * largest);
     }
     if (is_index) {
-      TakeEntry(filling, row, reply);
+      TakeEntry(filling, row, is_read ? &reply : nullptr);
     } else {
       const bool is_listed = row.state == RowState::kLive;
       const auto stored = is_listed ? tables::StoredItem(row.value) : StoredItemIn(reply);
@@ -394,17 +453,27 @@ Task<Result<size_t>> ItemReader::ReadRows(Filling* filling,
 }
 
 void ItemReader::TakeEntry(Filling* filling, const node::ItemList::Row& row,
-                           const wire::ClientReply& item) {
+                           const wire::ClientReply* item) {
   const auto entry = tables::EntryKey::Decode(row.key());
   if (!entry) return;
-  const insight::TableIndex& index = *filling->request.index;
-  const tables::StoredItem stored = StoredItemIn(item);
-  const auto named = stored.EntryIn(index.id, index.keys);
-  const bool is_named =
-      named && named->index_key == entry->index_key && named->stamp == entry->stamp;
-  filling->Add(WithoutStamp(*entry), is_named ? stored.item().encoded() : "");
-  if (!is_named && row.state == RowState::kLive) {
-    entries_.NoteStale(filling->request.table, *entry, index.id);
+  const PageRequest& request = filling->request;
+  const auto known = filling->named.find(entry->item_key);
+  if (item != nullptr) {
+    const tables::StoredItem stored = StoredItemIn(*item);
+    known->second = stored.EntryIn(request.index->id, request.index->keys);
+    if (known->second) {
+      filling->index_page.Add(
+          known->second->index_key + known->first,
+          request.project ? request.project(stored.item()) : std::string(stored.item().encoded()));
+    }
+  }
+  const size_t items_before = filling->page.items.size();
+  filling->AddIndexed(WithoutStamp(*entry));
+  if (filling->page.items.size() == items_before) filling->Add(WithoutStamp(*entry), "");
+  if (row.state != RowState::kLive) return;
+  const std::optional<tables::Entry>& named = known->second;
+  if (!named || named->index_key != entry->index_key || named->stamp != entry->stamp) {
+    entries_.NoteStale(request.table, *entry, request.index->id);
   }
 }
 

@@ -1,11 +1,13 @@
 // Reads items: one, several at one moment, or a page of a query or scan. In a linearizable table
 // each item, or its absence, is read linearizably at some moment during the call. Items are encoded
-// (model/tables/value.h), and whole; an empty one is absent. Errors are those of the node, and
+// (model/tables/value.h); an empty one is absent. Errors are those of the node, and
 // kConflict if the table or index has been deleted. Loop thread only.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,6 +16,7 @@
 #include "node/requests/item_list.h"
 #include "server/tables/catalogue.h"
 #include "server/tables/index_entries.h"
+#include "server/tables/index_page.h"
 #include "server/tables/row_range.h"
 #include "server/tables/skipped_rows.h"
 
@@ -30,6 +33,9 @@ struct PageRequest {
   // The page begins after the item with these attributes: valid keys of the table and of the index.
   std::string start = {};
   uint32_t limit = UINT32_MAX;  // of the items
+  // What a page of an index keeps of each item, and is measured by. Null: all of it.
+  std::function<std::string(tables::Value)> project = {};
+  RequestScope scope = {};
 };
 
 struct ItemPage {
@@ -58,7 +64,7 @@ class ItemReader {
   ItemReader(TableContext* context, Catalogue* catalogue, IndexEntries* entries)
       : context_(*context), catalogue_(*catalogue), entries_(*entries) {}
 
-  Task<Result<std::string>> Get(ItemName item);
+  Task<Result<std::string>> Get(ItemName item, RequestScope scope = {});
   // kInvalidArgument unless the tables are linearizable and in the same regions.
   Task<Result<std::vector<std::string>>> GetAtomically(std::vector<ItemName> items);
   // `range`: tables::RangeOf.
@@ -76,6 +82,8 @@ class ItemReader {
   // A page that is being filled.
   struct Filling {
     PageRequest request;
+    IndexPage index_page;
+    ReplyMemory::Charge* charge = nullptr;  // null in background work
     ItemPage page = {};
     size_t bytes = 0;
     size_t skipped = 0;  // rows without an item
@@ -83,6 +91,11 @@ class ItemReader {
     std::string last_row = {};
     std::string open_row = {};
     bool is_full = false;
+    size_t listings = 0;        // that have been taken
+    size_t read_bytes_max = 0;  // of the items that were read one by one
+    // Of an index: the keys of the items that have been asked for, and the entries that they name.
+    std::map<std::string, std::optional<tables::Entry>, std::less<>> named = {};
+    size_t followed_tombstones = 0;
 
     // As many as are likely to fill it.
     uint32_t RowsWanted() const;
@@ -91,6 +104,11 @@ class ItemReader {
     ItemPage Finish();
     // Requires that it is not full. `item` is empty for a row without one.
     void Add(std::string_view key, std::string_view item);
+    // Adds the items that IndexPage::Take gives, until it is full.
+    void AddIndexed(std::string_view reached);
+    void Insert(size_t rank, std::string item);
+    // The key of the item that has to be read for this row, or nothing. Call it once for each row.
+    std::string_view PlanRead(const node::ItemList::Row& row);
   };
 
   using Rows = std::function<RowRange(const std::string& bucket)>;
@@ -99,12 +117,13 @@ class ItemReader {
   Task<Result<TableRef>> Refresh(TableRef table, Error error, MonotonicTime until);
   // Begins anew if the index has been rebuilt meanwhile.
   Task<Result<ItemPage>> Read(PageRequest request, Rows rows);
-  Task<Result<ItemPage>> Fill(PageRequest request, RowRange rest);
+  Task<Result<ItemPage>> Fill(PageRequest request, RowRange rest, ReplyMemory::Charge* charge);
   // Adds the rows of a listing, as far as the page takes them, and moves the range on.
   Task<Status> TakeRows(Filling* filling, RowRange* range, Future<wire::ClientReply> listing);
   // Returns how many of them the page has taken.
   Task<Result<size_t>> ReadRows(Filling* filling, const std::vector<node::ItemList::Row>* rows);
-  void TakeEntry(Filling* filling, const node::ItemList::Row& row, const wire::ClientReply& item);
+  // `item` is null unless it was read for this row.
+  void TakeEntry(Filling* filling, const node::ItemList::Row& row, const wire::ClientReply* item);
 
   TableContext& context_;
   Catalogue& catalogue_;

@@ -89,7 +89,9 @@ Task<Result<tables::ItemResult>> ItemWriter::Expire(TableRef table, std::string 
   item = tables::AttributesOf(table->keys,
                               tables::KeyOf(table->keys, tables::Value(item)).value_or(""));
   write.item = std::move(item);
-  return WritePart({.table = std::move(table), .command = {.write = std::move(write)}});
+  return WritePart({.table = std::move(table),
+                    .command = {.write = std::move(write)},
+                    .scope = kBackgroundScope});
 }
 
 Status ItemWriter::Complete(Part* part) const {
@@ -98,6 +100,7 @@ Status ItemWriter::Complete(Part* part) const {
   if (!key)
     return Fail(Code::kInvalidArgument, "The provided key element does not match the schema");
   part->key = *std::move(key);
+  part->scope.arrival = context_.now().monotonic;
   UseDefinition(*part->table, catalogue_.IsLinearizable(*part->table), &part->command);
   return {};
 }
@@ -112,8 +115,8 @@ Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
       Tidy(&part, {});
       co_return std::unexpected(ok.error());
     }
-    const auto sent =
-        context_.Submit(EditRequest(part.table->Bucket(), part.key, WordsOf(part.command)));
+    const auto sent = context_.Submit(
+        EditRequest(part.table->Bucket(), part.key, WordsOf(part.command)), part.scope);
     const wire::ClientReply answer = co_await sent;
     Result<tables::ItemReply> reply = ItemReplyIn(answer);
     if (!reply) {
@@ -149,7 +152,7 @@ Task<Status> ItemWriter::Prepare(Part* part, tables::ItemReply reply) {
     tables::ItemCommand fence{.kind = tables::ItemCommand::Kind::kFence};
     UseDefinition(*part->table, true, &fence);
     const auto sent =
-        context_.Submit(EditRequest(part->table->Bucket(), part->key, WordsOf(fence)));
+        context_.Submit(EditRequest(part->table->Bucket(), part->key, WordsOf(fence)), part->scope);
     const wire::ClientReply answer = co_await sent;
     const Result<tables::ItemReply> fenced = ItemReplyIn(answer);
     if (!fenced) {
@@ -163,7 +166,7 @@ Task<Status> ItemWriter::Prepare(Part* part, tables::ItemReply reply) {
   for (tables::Entry& entry : command.entries) {
     entry.stamp = {.made_at = context_.now().wall, .random = context_.random().Next()};
   }
-  const Task<Status> written = entries_.Write(part->table, part->key, command.entries);
+  const Task<Status> written = entries_.Write(part->table, part->key, command.entries, part->scope);
   co_return co_await written;
 }
 
@@ -237,7 +240,7 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
     steps.push_back({part.table->Bucket(), part.key, WordsOf(part.command)});
   }
   if (token) steps.push_back(*token);
-  const auto sent = context_.Submit(StepsRequest(steps));
+  const auto sent = context_.Submit(StepsRequest(steps), parts->front().scope);
   const wire::ClientReply answer = co_await sent;
   if (answer.error) co_return std::unexpected(*answer.error);
   const auto words = UnpackWords(answer.result);

@@ -66,6 +66,7 @@ class ItemWriter {
     TableRef table;
     tables::ItemCommand command = {};
     std::string key = {};
+    RequestScope scope = {};
   };
 
   // Derives its key, and gives its command the table's definition.

@@ -1,13 +1,33 @@
 #include "server/tables/table_context.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace eddy::server {
 
-Future<wire::ClientReply> TableContext::Submit(wire::ClientRequest request) {
+Future<wire::ClientReply> TableContext::Submit(wire::ClientRequest request,
+                                               const RequestScope& scope) {
+  if (scope.arrival) request.age = now().monotonic - *scope.arrival;
+  request.is_background = scope.is_background;
   Future<wire::ClientReply> reply;
   host_.front().Submit(std::move(request), reply.Callback());
   return reply;
+}
+
+Future<TableContext::Charged> TableContext::AdmitReply() {
+  Future<Charged> charged;
+  host_.AdmitReply([resume = charged.Callback()](std::unique_ptr<ReplyMemory::Charge> charge) {
+    if (charge != nullptr) return resume(std::move(charge));
+    resume(Fail(Code::kBusy,
+                "this node has no memory for more large replies; try again, or raise "
+                "storage.memory_limit"));
+  });
+  return charged;
+}
+
+Duration TableContext::RestAfter(Duration work) {
+  const unsigned percent = std::clamp(host_.BackgroundPercent(), 1U, 100U);
+  return work * (100 - percent) / percent;
 }
 
 Future<bool> TableContext::Pause(Duration length) {

@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
 #include "base/random.h"
 #include "base/time.h"
+#include "server/tables/request_scope.h"
 #include "server/tables/table_host.h"
 #include "server/task.h"
 #include "wire/client_message.h"
@@ -33,7 +35,12 @@ class TableContext {
   TableContext(TableHost* host, Duration deadline, Random random)
       : host_(*host), deadline_(deadline), random_(random) {}
 
-  Future<wire::ClientReply> Submit(wire::ClientRequest request);
+  Future<wire::ClientReply> Submit(wire::ClientRequest request, const RequestScope& scope = {});
+  // Waits until there is memory for a reply of many items. kBusy: that has taken too long.
+  using Charged = Result<std::unique_ptr<ReplyMemory::Charge>>;
+  Future<Charged> AdmitReply();
+  // How long background work has to pause after it has run for so long, to yield to clients.
+  Duration RestAfter(Duration work);
   // Ends with the first tick after that time.
   Future<bool> Pause(Duration length);
   void After(Duration length, std::function<void()> call);

@@ -13,6 +13,7 @@
 #include "node/cluster/settings.h"
 #include "ring/partition.h"
 #include "server/front.h"
+#include "server/memory/reply_memory.h"
 
 namespace eddy::server {
 
@@ -23,6 +24,8 @@ class TableHost {
   // Only for Submit, SyncSettings, layout and now.
   virtual Front& front() = 0;
   virtual const node::BucketTable& buckets() = 0;
+  // As AdmissionStage::AdmitReply.
+  virtual void AdmitReply(ReplyMemory::Admitted admitted) = 0;
 
   // `done` is called once, perhaps from inside. kConflict: a setting has changed since it was seen.
   using Changed = std::move_only_function<void(Status)>;

@@ -18,6 +18,8 @@ namespace {
 constexpr size_t kSchedulesBytesMax = 4 * 1024 * 1024;
 constexpr size_t kRunningJobsMax = 4;
 constexpr std::chrono::milliseconds kJobTurn{200};
+// Expiry yields to clients only so far, because their writes would otherwise fill the disk.
+constexpr Duration kJobRestMax = 4 * kJobTurn;
 constexpr std::chrono::seconds kWalkRetryPause{2};
 // The other replicas leave an item to the first one for so long, which may not know of it.
 constexpr std::chrono::seconds kFirstReplicaLead{10};
@@ -75,6 +77,7 @@ void TableWalk::Follow() {
     }
     const auto [job, is_new] = jobs_.try_emplace(bucket, bucket, first_read);
     job->second.request = std::move(request);
+    job->second.request.scope = kBackgroundScope;
     if (is_new && job->second.expires()) job->second.budget = kFirstBudget;
   };
   size_t expiring = 0;
@@ -190,6 +193,11 @@ Task<bool> TableWalk::RunTurn(Job* job) {
     const Task<bool> reading = ReadPage(job);
     co_await reading;
   }
+  const Duration rest = std::min(context_.RestAfter(kJobTurn), kJobRestMax);
+  if (rest > Duration::zero() && HasWork(*job)) {
+    const Future<bool> pause = context_.Pause(rest);
+    co_await pause;
+  }
   co_return true;
 }
 
@@ -237,7 +245,7 @@ Task<bool> TableWalk::ReadPage(Job* job) {
 }
 
 Task<bool> TableWalk::ReadAndExpire(Job* job, std::string key) {
-  const auto reading = reader_.Get({job->request.table, key});
+  const auto reading = reader_.Get({job->request.table, key}, kBackgroundScope);
   Result<std::string> item = co_await reading;
   if (!item) {
     Schedule(job, key, context_.now().wall + kWalkRetryPause);

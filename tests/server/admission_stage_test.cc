@@ -168,5 +168,29 @@ TEST_F(AdmissionStageTest, TheRoundsOfAPeerEndWithItsConnection) {
   EXPECT_EQ(Advance(), (Events{"queued 1", "large in round 0"}));
 }
 
+TEST_F(AdmissionStageTest, ClientsOvertakeBackgroundWorkUnlessItHasWaitedLong) {
+  const auto submit = [&](std::string key, bool is_background) {
+    wire::ClientRequest request = Put(std::move(key));
+    request.is_background = is_background;
+    Submit(std::move(request), 0, false);
+  };
+  stage_.HoldWrites(true, now_);
+  submit("old", true);
+  Advance(seconds(1));
+  submit("new", true);
+  submit("client", false);
+  stage_.HoldWrites(false, now_);
+  EXPECT_EQ(Advance(), (Events{"old", "client", "new"}));
+}
+
+TEST_F(AdmissionStageTest, APartWaitsOnlyAsLongAsItsWholeRequestMay) {
+  stage_.HoldWrites(true, now_);
+  wire::ClientRequest part = Put("part");
+  part.age = seconds(8);
+  Submit(std::move(part), 0, false);
+  Submit(Put("whole"), 0, false);
+  EXPECT_EQ(Advance(seconds(3)), Events{"refused part"});
+}
+
 }  // namespace
 }  // namespace eddy::server

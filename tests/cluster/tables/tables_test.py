@@ -171,6 +171,29 @@ class TablesTest(TablesCase):
         self.assert_fails("ValidationException", self.db.scan, TableName=name, IndexName="staged", Select="ALL_ATTRIBUTES")
         self.assert_fails("ValidationException", self.db.put_item, TableName=name, Item=typed({"id": "a", "at": 3, "stage": 1}))
 
+    def test_a_page_of_an_index_is_measured_by_its_projection(self):
+        name = self.table("id:N", index_keys=("holder",), GlobalSecondaryIndexes=[index("held", "holder", projection="KEYS_ONLY")])
+        self.load(name, [{"id": id, "holder": "ann", "filler": "x" * 300_000} for id in range(6)])
+        page = self.db.query(TableName=name, IndexName="held", KeyConditionExpression="holder = :h",
+                             ExpressionAttributeValues=typed({":h": "ann"}))
+        self.assertEqual(page["Count"], 6)
+
+    def test_an_index_shows_an_item_that_keeps_moving_within_the_range(self):
+        name = self.table("id:N", index_keys=("holder", "score:N"), GlobalSecondaryIndexes=[index("ranked", "holder", "score")])
+        self.load(name, [{"id": id, "holder": "ann", "score": 20 * id} for id in range(5)])
+
+        def move():
+            for step in range(80):
+                self.db.put_item(TableName=name, Item=typed({"id": 0, "holder": "ann", "score": step * 37 % 100}))
+
+        with ThreadPoolExecutor(1) as pool:
+            moving = pool.submit(move)
+            for forward in itertools.takewhile(lambda _: not moving.done(), itertools.cycle((True, False))):
+                items = self.query(name, "holder = :h", {":h": "ann"}, IndexName="ranked", ScanIndexForward=forward)
+                self.assertCountEqual([item["id"] for item in items], range(5))
+                self.assertEqual(items, sorted(items, key=lambda item: item["score"], reverse=not forward))
+            moving.result()
+
     def test_an_index_is_added_to_a_table_in_use_then_rebuilt_and_deleted(self):
         name = self.table("id:N")
         self.load(name, [{"id": id, "colour": "red"} for id in range(50)] + [{"id": 50}, {"id": 51, "colour": 7}])

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -61,6 +62,9 @@ class SimTables final : private server::TableHost {
   // server::TableHost.
   server::Front& front() override { return *setting_.front; }
   const node::BucketTable& buckets() override { return setting_.node->buckets(); }
+  void AdmitReply(server::ReplyMemory::Admitted admitted) override {
+    replies_.Admit(MonotonicTime::max(), std::move(admitted));
+  }
   void ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
                       Changed done) override;
   std::vector<Member> MembersWithoutSettings(uint64_t version) override;
@@ -70,6 +74,7 @@ class SimTables final : private server::TableHost {
 
   const Setting setting_;
   Random random_;
+  server::ReplyMemory replies_{SIZE_MAX, [] { return true; }};
   server::TableService service_;
   std::map<std::string, Changed> orders_;  // by id
   std::list<Running> running_;

@@ -1,0 +1,19 @@
+// What all parts of one request on tables share, however many requests to the node it takes. A
+// value.
+#pragma once
+
+#include <optional>
+
+#include "base/time.h"
+
+namespace eddy::server {
+
+struct RequestScope {
+  // The parts' waits for admission count from here. nullopt: each counts from its own start.
+  std::optional<MonotonicTime> arrival = {};
+  bool is_background = false;  // as in wire::ClientRequest
+};
+
+inline constexpr RequestScope kBackgroundScope{.is_background = true};
+
+}  // namespace eddy::server
