@@ -52,6 +52,7 @@ struct Services {
   bool WritesNotes(const BucketProperties& bucket) const {
     return !bucket.one_order() && view.common_format >= storage::kFormatOfNotes;
   }
+  bool WritesItemReceipts() const { return view.common_format >= storage::kFormatOfReceipts; }
 };
 
 }  // namespace eddy::node

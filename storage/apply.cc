@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "model/tables/attempt.h"
 #include "model/tables/item_edit.h"
+#include "model/tables/receipts.h"
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
@@ -185,6 +186,39 @@ std::string WithOutcome(const Voted& before, Outcome outcome, uint64_t done_belo
   return noted.Encode();
 }
 
+std::string ItemOfRecord(std::string_view encoded) {
+  const Result<Record> record = DecodeRecord(encoded);
+  return record.has_value() ? tables::ItemIn(*record) : std::string();
+}
+
+// Brings the receipts up to date with `record`. `reply`: of the invocation, if that is to get one.
+void UpdateReceipts(const EditVerb& edit, const tables::ItemHeader& header, const Voted& before,
+                    std::string_view record, std::optional<std::string_view> reply,
+                    Outcomes* outcomes) {
+  const std::string old_item = ItemOfRecord(before.record);
+  const std::string new_item = ItemOfRecord(record);
+  tables::Receipts receipts(outcomes->receipts());
+  receipts.Follow(old_item, new_item);
+  receipts.Forget(header.invocation);
+  if (reply) {
+    receipts.Add({.header = header,
+                  .body = edit.words.unpacked().back(),
+                  .reply = *reply,
+                  .before = old_item,
+                  .after = new_item},
+                 edit.terms.now);
+  }
+  // A command that changes nothing should need no vote, unless values are due to leave the disk.
+  if (reply || record != before.record) {
+    receipts.Trim(edit.terms.now, new_item.size());
+  } else if (header.invocation.IsNone() &&
+             edit.words.unpacked().front() == tables::kItemShrinkCommand) {
+    receipts.Trim(edit.terms.now, new_item.size());
+    outcomes->DropExpired(edit.terms.now);
+  }
+  outcomes->SetReceipts(receipts.Encode());
+}
+
 Outcome::State StateOfCommand(bool repeated) {
   return repeated ? Outcome::State::kResent : Outcome::State::kCommand;
 }
@@ -255,6 +289,9 @@ Result<VotedChange> ChangeVoted(EditVerb* edit, const Voted& before, uint64_t re
     Result<Outcomes> outcomes = Outcomes::Decode(before.outcomes);
     if (!outcomes.has_value()) return std::unexpected(outcomes.error());
     outcomes->Settle(settle->committed);
+    if (!outcomes->receipts().empty()) {
+      UpdateReceipts(*edit, {}, before, change.record, std::nullopt, &*outcomes);
+    }
     change.outcomes = outcomes->Encode();
     return change;
   }
@@ -337,23 +374,48 @@ bool IsOutdated(EditVerb* edit, const Voted& before, std::string* outcomes) {
   return false;
 }
 
+Result<bool> ReplayReceipt(const tables::Receipts& receipts, RequestId invocation,
+                           const EditVerb& edit, const Voted& before, std::string* reply) {
+  const auto effect =
+      receipts.Replay(invocation, edit.words.unpacked().back(), ItemOfRecord(before.record));
+  if (!effect) {
+    return Fail(Code::kUnknownOutcome,
+                "the write has run, but the values that it returned have been overwritten too "
+                "often since; read the item");
+  }
+  types::ReplyWriter writer(reply);
+  effect->is_done ? writer.Status(effect->reply) : writer.Error(effect->reply);
+  return true;
+}
+
 // Whether the edit's request, or its invocation, was done before. Then `*reply` is its answer.
 Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
                          const Voted& before, std::string* reply) {
   const Result<bool> done =
       edit.request ? WasDone(*edit.request, before, edit.terms.now, reply) : false;
-  if (!done.has_value() || *done || header.invocation.IsNone()) return done;
+  if (done.value_or(false) || header.invocation.IsNone()) return done;
+  if (edit.words.unpacked().empty()) return CommandIsDamaged();
   const WallTime now = edit.terms.now;
   const Result<Outcomes> list =
       before.outcomes.empty() ? Outcomes() : Outcomes::Decode(before.outcomes);
   if (!list.has_value()) return std::unexpected(list.error());
-  if (const Outcome* const recorded = list->Find(header.invocation)) {
-    const tables::AttemptKind kind = tables::KindOfAttempt(header.attempt, recorded->attempt);
+  const tables::Receipts receipts(list->receipts());
+  const std::optional<uint8_t> receipted = receipts.AttemptOf(header.invocation);
+  if (!done.has_value()) {
+    // A node has resent the command, whose outcome leaves the reply to the receipt.
+    if (receipted != header.attempt || list->Find(edit.request->id) == nullptr) return done;
+    return ReplayReceipt(receipts, header.invocation, edit, before, reply);
+  }
+  if (const Outcome* const recorded = list->Find(header.invocation);
+      receipted || recorded != nullptr) {
+    const tables::AttemptKind kind =
+        tables::KindOfAttempt(header.attempt, receipted ? *receipted : recorded->attempt);
     if (kind == tables::AttemptKind::kNewRequest) return false;
     if (kind == tables::AttemptKind::kOvertaken) {
       return Fail(Code::kUnknownOutcome, tables::kOvertakenAttempt);
     }
   }
+  if (receipted) return ReplayReceipt(receipts, header.invocation, edit, before, reply);
   const auto known = list->ReplyTo(header.invocation, false, now);
   if (!known.has_value()) return std::unexpected(known.error());
   if (known->has_value()) *reply = **known;
@@ -374,21 +436,30 @@ std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header
   // What was resent is recorded even if it changes nothing, or its first try could still do so. The
   // same goes for an SDK's retry, because a second copy of it would pass for a new request.
   const bool is_retry = !header.invocation.IsNone() && header.attempt != 1;
+  std::optional<std::string_view> answer;  // set: the invocation is to be recorded
+  if (!header.invocation.IsNone() && (has_changed || is_retry)) {
+    const auto value = types::ReplyReader(reply).Next();
+    if (value && !tables::AsksForEntries(value->text)) answer = value->text;
+  }
+  const bool has_receipts =
+      Outcomes::HasReceipts(outcomes) || (answer && edit.terms.writes_receipts);
   if (edit.request &&
       (has_changed || is_retry || (edit.request->is_command && edit.request->repeated))) {
-    before.outcomes = outcomes = NoteOutcome(*edit.request, before, record, reply, now);
+    const std::string left_out;
+    const bool is_in_receipt = has_receipts && answer && tables::CarriesAttributes(*answer);
+    before.outcomes = outcomes =
+        NoteOutcome(*edit.request, before, record, is_in_receipt ? left_out : reply, now);
   }
-  if (header.invocation.IsNone()) return outcomes;
+  if (header.invocation.IsNone() && !has_receipts) return outcomes;
+  if (!answer && outcomes.empty()) return outcomes;
   const Outcomes none = FirstOutcomes(before, now);
   Outcomes noted = outcomes.empty() ? none : Outcomes::Decode(outcomes).value_or(none);
-  const auto answer = types::ReplyReader(reply).Next();
-  if ((has_changed || is_retry) && answer && !tables::AsksForEntries(answer->text)) {
+  // A retry of this request must not get the reply of an earlier one with the same id.
+  if (!header.invocation.IsNone()) noted.ForgetInvocation(header.invocation);
+  if (has_receipts) {
+    UpdateReceipts(edit, header, before, record, answer, &noted);
+  } else if (answer) {
     noted.AddInvocation(header.invocation, header.attempt, now, reply);
-  } else if (noted.Find(header.invocation) != nullptr) {
-    // A retry of this request must not get the reply of an earlier one with the same id.
-    noted.ForgetInvocation(header.invocation);
-  } else {
-    return outcomes;
   }
   return noted.Encode();
 }

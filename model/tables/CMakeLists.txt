@@ -5,4 +5,6 @@ eddy_library(eddy_expressions
   LINKS eddy_base fmt::fmt)
 
 # Items as the store keeps them.
-eddy_library(eddy_items SOURCES item_command.cc item_edit.cc item_key.cc stored_item.cc LINKS eddy_expressions eddy_lattice fmt::fmt)
+eddy_library(eddy_items
+  SOURCES item_command.cc item_delta.cc item_edit.cc item_key.cc receipts.cc stored_item.cc
+  LINKS eddy_expressions eddy_lattice fmt::fmt)

@@ -128,6 +128,26 @@ std::optional<ItemCommand> ItemCommand::DecodeBody(std::string_view body) {
   return command;
 }
 
+std::string ReturnedBy(const ItemWrite& write, Value before, Value after) {
+  switch (write.returns) {
+    case ItemWrite::Returns::kAllOld:
+      return std::string(before.encoded());
+    case ItemWrite::Returns::kAllNew:
+      return std::string(after.encoded());
+    case ItemWrite::Returns::kUpdatedOld:
+      return write.update && before ? ProjectUpdated(*write.update, before, Image::kOld) : "";
+    case ItemWrite::Returns::kUpdatedNew:
+      return write.update ? ProjectUpdated(*write.update, after, Image::kNew) : "";
+    default:
+      return {};
+  }
+}
+
+bool CarriesAttributes(std::string_view reply) {
+  const ItemResult result = ItemReply::Decode(reply).value_or(ItemReply()).result;
+  return !result.attributes.empty() || !result.old_image.empty() || !result.new_image.empty();
+}
+
 bool AsksForEntries(std::string_view reply) { return ByteReader(reply).Varint() > 0; }
 
 std::string ItemReply::Encode() const {

@@ -61,6 +61,9 @@ struct ItemCommand {
   static std::optional<ItemCommand> DecodeBody(std::string_view body);
 };
 
+// The attributes that a successful write returns.
+std::string ReturnedBy(const ItemWrite& write, Value before, Value after);
+
 struct ItemReply {
   std::vector<Entry> needed = {};  // without stamps; if there are any, nothing else has happened
   uint64_t epoch = 0;              // 0: the item has none until it is fenced

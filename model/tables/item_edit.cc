@@ -119,12 +119,12 @@ class ItemEditor {
     if (write.kind == ItemWrite::Kind::kDelete) return std::string();
     const bool is_update = write.kind == ItemWrite::Kind::kUpdate;
     const Value before = stored_.item();
+    if (!before && write.update && OnlyRemoves(*write.update)) return std::string();
     const Value base = is_update && before ? before : Value(write.item);
     Result<std::string> after = !is_update     ? std::move(write.item)
                                 : write.update ? ApplyUpdate(*write.update, base)
                                                : std::string(base.encoded());
     if (!after) return after;
-    if (!before && write.update && OnlyRemoves(*write.update)) return std::string();
     reply_.result.new_bytes = Value(*after).StoredBytes();
     if (reply_.result.new_bytes > kItemBytesMax) {
       return Fail(Code::kInvalidArgument,
@@ -169,22 +169,6 @@ class ItemEditor {
     return entries;
   }
 
-  std::string Returned(Value before, Value after) const {
-    const ItemWrite& write = command_.write;
-    switch (write.returns) {
-      case ItemWrite::Returns::kAllOld:
-        return std::string(before.encoded());
-      case ItemWrite::Returns::kAllNew:
-        return std::string(after.encoded());
-      case ItemWrite::Returns::kUpdatedOld:
-        return write.update && before ? ProjectUpdated(*write.update, before, Image::kOld) : "";
-      case ItemWrite::Returns::kUpdatedNew:
-        return write.update ? ProjectUpdated(*write.update, after, Image::kNew) : "";
-      default:
-        return {};
-    }
-  }
-
   void Write() {
     const ItemWrite& write = command_.write;
     const Value before = stored_.item();
@@ -208,7 +192,7 @@ class ItemEditor {
       if (reply_.epoch == 0 && !command_.is_global && !terms_.is_provisional) BeginEpoch();
       return;
     }
-    result.attributes = Returned(before, Value(*after));
+    result.attributes = ReturnedBy(write, before, Value(*after));
     if (write.returns_images) {
       result.old_image = before.encoded();
       result.new_image = *after;
@@ -242,6 +226,11 @@ class ItemEditor {
 };
 
 }  // namespace
+
+std::string ItemIn(const lattice::Record& record) {
+  const lattice::Sibling* const value = record.LastWriter(WallTime::min());
+  return value == nullptr ? "" : std::string(StoredItem(value->value).item().encoded());
+}
 
 ItemEffect RunItemCommand(std::string_view body, const lattice::Record& record,
                           const ItemTerms& terms) {

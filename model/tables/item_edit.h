@@ -36,6 +36,9 @@ ItemHeader HeaderIn(std::string_view words);
 
 // The command has not been done, and will be sent again.
 bool AsksForEntries(std::string_view reply);
+bool CarriesAttributes(std::string_view reply);
+// The encoded item; empty if it is absent.
+std::string ItemIn(const lattice::Record& record);
 
 struct ItemEffect {
   enum class Change : uint8_t {

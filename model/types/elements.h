@@ -63,6 +63,8 @@ struct EditTerms {
   bool is_provisional = false;
   // An earlier command of the same transaction or script has looked at the key.
   bool has_read = false;
+  // All nodes read model/tables/receipts.h.
+  bool writes_receipts = false;
 
   // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
   void MakeProvisional(ActorId unique) {

@@ -123,7 +123,8 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .ttl = bucket.ttl,
                                    .random = node_.random.Next(),
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
-                                   .writes_notes = node_.WritesNotes(bucket)},
+                                   .writes_notes = node_.WritesNotes(bucket),
+                                   .writes_receipts = node_.WritesItemReceipts()},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;
   verb.round = opened->round;

@@ -1,11 +1,13 @@
 #include "server/tables/item_writer.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/words.h"
 #include "model/tables/attempt.h"
+#include "model/tables/receipts.h"
 #include "model/types/reply.h"
 #include "server/tables/item_requests.h"
 
@@ -127,6 +129,7 @@ Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
     }
     const bool has_lost_race = !part.command.entries.empty();
     Tidy(&part, *reply);
+    ScheduleTrim(part, reply->result);
     if (reply->needed.empty()) co_return std::move(reply->result);
     const std::string name = part.table->Bucket() + part.key;
     if (!turn && (has_lost_race || contended_.IsTaken(name))) {
@@ -179,6 +182,25 @@ void ItemWriter::Tidy(Part* part, const tables::ItemReply& reply) {
   entries_.Remove(*part->table, part->key, reply.obsolete);
 }
 
+void ItemWriter::ScheduleTrim(const Part& part, const tables::ItemResult& result) {
+  constexpr size_t kTrimsMax = 10'000;
+  // The margin is for the clock of the item's leader.
+  constexpr Duration kDelay = tables::Receipts::kKeptFor + std::chrono::seconds(30);
+  const std::optional<tables::Expression>& update = part.command.write.update;
+  const bool removes = result.new_bytes < result.old_bytes ||
+                       (update && std::ranges::count(update->operands, tables::Operator::kRemove,
+                                                     &tables::Expression::op) > 0);
+  // The receipts of a deleted item go with its tombstone.
+  if (!removes || result.new_bytes == 0 || part.command.is_global || trims_ == kTrimsMax) return;
+  ++trims_;
+  context_.After(kDelay, [this, bucket = part.table->Bucket(), key = part.key] {
+    --trims_;
+    const tables::ItemCommand vote{.kind = tables::ItemCommand::Kind::kVote};
+    context_.host().front().Submit(EditRequest(bucket, key, WordsOf(vote)),
+                                   [](const wire::ClientReply& /*reply*/) {});
+  });
+}
+
 Task<Status> ItemWriter::Recover(std::span<Part> parts, Error error, MonotonicTime until) {
   if (MayBeWritten(error)) co_return Fail(Code::kUnknownOutcome, std::move(error.text));
   for (Part& part : parts) Tidy(&part, {});
@@ -211,6 +233,17 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   const std::optional<types::KeyStep> step = TokenStep(*parts.front().table, token, invocation);
   const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
   const uint64_t stalls = context_.Stalls();
+  // All transactions take their turns in one order, so no two wait for each other.
+  std::set<std::string> names;
+  for (const Part& part : parts) names.insert(part.table->Bucket() + part.key);
+  std::vector<Turnstiles::Turn> turns;
+  for (const std::string& name : names) {
+    const Future<Turnstiles::Turn> entered = contended_.Enter(name);
+    turns.push_back(co_await entered);
+    if (context_.now().monotonic >= until) {
+      co_return Fail(Code::kBusy, "nothing written: too many writes wait for an item; try again");
+    }
+  }
   for (;;) {
     if (Status ok = context_.CheckNoStallSince(stalls); !ok) {
       for (Part& part : parts) Tidy(&part, {});
@@ -266,6 +299,7 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
   if (is_committed || has_ended) {
     for (size_t place = 0; place < parts->size(); ++place) {
       Tidy(&(*parts)[place], is_committed ? replies[place] : tables::ItemReply());
+      if (is_committed) ScheduleTrim((*parts)[place], result.results[place]);
     }
     if (!by_token || *by_token) co_return by_token;
     co_return result;

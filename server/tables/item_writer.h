@@ -80,14 +80,17 @@ class ItemWriter {
   Task<Status> Prepare(Part* part, tables::ItemReply reply);
   // Removes the entries that no item names after this reply, or after a refusal.
   void Tidy(Part* part, const tables::ItemReply& reply);
+  // What a write has removed may live on in the item's receipts, which only a command trims.
+  void ScheduleTrim(const Part& part, const tables::ItemResult& result);
   // Continues with newer definitions if the error calls for them, and otherwise returns it.
   Task<Status> Recover(std::span<Part> parts, Error error, MonotonicTime until);
 
   TableContext& context_;
   Catalogue& catalogue_;
   IndexEntries& entries_;
-  // By item, the writes whose entries depend on its value. Side by side, all but one would have to
-  // prepare theirs again.
+  size_t trims_ = 0;  // that are scheduled
+  // By item, transactions and the writes whose entries depend on its value. Side by side, all but
+  // one would have to begin again.
   Turnstiles contended_{&context_};
 };
 

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "model/tables/attempt.h"
+#include "model/tables/receipts.h"
 
 namespace eddy::storage {
 
@@ -36,6 +37,7 @@ Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
   Outcomes outcomes;
   const bool has_commands = HasCommands(encoded);
   if (has_commands) reader.U8();
+  if (HasReceipts(encoded)) outcomes.receipts_ = reader.Bytes();
   outcomes.forgotten_ = ReadOutcomeTime(&reader);
   if (has_commands) outcomes.evicted_ = ReadOutcomeTime(&reader);
   while (reader.ok() && !reader.AtEnd()) {
@@ -60,7 +62,8 @@ Result<Outcomes> Outcomes::Decode(std::string_view encoded) {
 
 std::string Outcomes::Encode() const {
   std::string encoded;
-  if (evicted_) encoded.push_back(kSecondForm);
+  if (evicted_) encoded.push_back(receipts_.empty() ? kSecondForm : kThirdForm);
+  if (!receipts_.empty()) AppendBytes(&encoded, receipts_);
   AppendOutcomeTime(&encoded, forgotten_);
   if (evicted_) AppendOutcomeTime(&encoded, *evicted_);
   for (const Outcome& outcome : kept_) {
@@ -152,21 +155,25 @@ void Outcomes::EvictOne() {
   kept_.erase(oldest);
 }
 
-namespace {
+void Outcomes::SetReceipts(std::string encoded) {
+  receipts_ = std::move(encoded);
+  if (!receipts_.empty() && !evicted_) evicted_ = WallTime();
+}
 
-// An SDK repeats a request within a few seconds, unless that has timed out.
-constexpr std::chrono::seconds kInvocationIsRecent{10};
-constexpr size_t kOlderInvocationsMax = 16;
-
-}  // namespace
+void Outcomes::DropExpired(WallTime now) {
+  std::erase_if(kept_, [&](const Outcome& each) { return each.at + kKeptFor < now; });
+}
 
 bool Outcomes::IsTooLateForInvocation(WallTime sent_at, WallTime now) const {
-  if (sent_at >= now - kInvocationIsRecent) return false;
+  if (sent_at >= now - tables::Receipts::kRecent) return false;
   const auto count = std::ranges::count(kept_, Outcome::State::kInvocation, &Outcome::state);
-  return static_cast<size_t>(count) >= kOlderInvocationsMax || sent_at < now - kKeptFor;
+  return static_cast<size_t>(count) + tables::Receipts(receipts_).size() >=
+             tables::Receipts::kOlderMax ||
+         sent_at < now - kKeptFor;
 }
 
 bool Outcomes::AwaitsInvocation(WallTime now) const {
+  if (tables::Receipts(receipts_).AwaitsRetry(now)) return true;
   return std::ranges::any_of(kept_, [&](const Outcome& each) {
     return each.state == Outcome::State::kInvocation && now <= each.at + kKeptFor;
   });
@@ -183,10 +190,10 @@ void Outcomes::AddInvocation(RequestId id, uint8_t attempt, WallTime now, std::s
   for (size_t place = kept_.size(); place-- > 0;) {
     Outcome& each = kept_[place];
     if (each.state != Outcome::State::kInvocation) continue;
-    const bool is_recent = now <= each.at + kInvocationIsRecent;
+    const bool is_recent = now <= each.at + tables::Receipts::kRecent;
     bytes += each.reply.size();
     if (bytes > (is_recent ? kCommandReplyBytesMax : kOlderBytesMax)) each.reply.clear();
-    if (++newer > kOlderInvocationsMax && !is_recent)
+    if (++newer > tables::Receipts::kOlderMax && !is_recent)
       kept_.erase(kept_.begin() + std::ptrdiff_t(place));
   }
   Add({.request = id,

@@ -4,6 +4,7 @@
 //
 //   outcomes = forgotten(varint) outcome*
 //   outcomes = 1(varint) forgotten(varint) evicted(varint) (state(1 byte) outcome)*
+//   outcomes = 2(varint) receipts(bytes), and the second form without its 1
 //   outcome = client(be64) sequence(be64) at(varint) reply(bytes)
 //
 // An outcome goes when its client says that it has its answer (the idea is RIFL's), or after
@@ -15,7 +16,7 @@
 //
 // The second form begins with the first floor, or the first command that a node may resend
 // (wire::CommandId). Such a command is always recorded, so only `evicted` limits what the list says
-// about it.
+// about it. The third form is that of an item with receipts (model/tables/receipts.h).
 #pragma once
 
 #include <chrono>
@@ -69,8 +70,14 @@ class Outcomes {
   explicit Outcomes(WallTime forgotten = {}) : forgotten_(forgotten) {}
   [[nodiscard]] static Result<Outcomes> Decode(std::string_view encoded);
   std::string Encode() const;
-  // Whether the encoded list has the second form.
-  static bool HasCommands(std::string_view encoded) { return encoded.starts_with(kSecondForm); }
+  // Whether the encoded list has the second form or the third.
+  static bool HasCommands(std::string_view encoded) {
+    return encoded.starts_with(kSecondForm) || HasReceipts(encoded);
+  }
+  static bool HasReceipts(std::string_view encoded) { return encoded.starts_with(kThirdForm); }
+
+  const std::string& receipts() const { return receipts_; }
+  void SetReceipts(std::string encoded);
 
   // The request's outcome, or the floor that covers it. Null: not done, or forgotten.
   const Outcome* Find(RequestId request) const;
@@ -86,7 +93,8 @@ class Outcomes {
                                                            WallTime now) const;
   // `done_below`: the same client has the answers of all requests with a lesser sequence.
   void Add(Outcome outcome, uint64_t done_below);
-  // Every vote carries the list, so it keeps only the latest invocations, and few long replies.
+  void DropExpired(WallTime now);
+  // Until all nodes read receipts. It keeps only the latest invocations, and few long replies.
   void AddInvocation(RequestId id, uint8_t attempt, WallTime now, std::string reply);
   void ForgetInvocation(RequestId id);
   // Whether an attempt comes so late that a later one may have been done and dropped meanwhile.
@@ -98,6 +106,7 @@ class Outcomes {
 
  private:
   static constexpr char kSecondForm = 1;
+  static constexpr char kThirdForm = 2;
 
   void RaiseFloor(uint64_t client, uint64_t done_below);
   void EvictOne();
@@ -105,6 +114,7 @@ class Outcomes {
   WallTime forgotten_;
   std::optional<WallTime> evicted_;  // set: it has the second form
   std::vector<Outcome> kept_;        // oldest first
+  std::string receipts_;
 };
 
 // Outcomes::ReplyTo, of an encoded list.

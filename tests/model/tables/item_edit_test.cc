@@ -10,6 +10,7 @@
 #include "base/words.h"
 #include "model/tables/attempt.h"
 #include "model/tables/item_command.h"
+#include "model/tables/receipts.h"
 #include "model/tables/stored_item.h"
 #include "model/types/reply.h"
 #include "storage/apply.h"
@@ -68,7 +69,8 @@ class ItemEditTest : public testing::Test {
                       .first_counter = counter_,
                       .dots = 5,
                       .now = now_,
-                      .random = counter_},
+                      .random = counter_,
+                      .writes_receipts = writes_receipts_},
             .round = kRound}};
     storage::Applied applied;
     Result<std::string> row = storage::Apply(&verb, row_, 0, {kLeader, counter_ + 5}, &applied);
@@ -98,6 +100,7 @@ class ItemEditTest : public testing::Test {
     return value == nullptr ? "" : notation::Shown(StoredItem(value->value).item());
   }
 
+  bool writes_receipts_ = true;
   std::string row_;
   WallTime now_{std::chrono::seconds(1'700'000'000)};
   uint64_t counter_ = 0;
@@ -201,8 +204,8 @@ TEST_F(ItemEditTest, AnItemCarriesFewOldInvocations) {
   now_ += std::chrono::minutes(1);
   Run(Increment(101));
   const auto outcomes = storage::Outcomes::Decode(storage::DecodeVoted(row_)->outcomes);
-  EXPECT_NE(outcomes->Find({1, 86}), nullptr);
-  EXPECT_EQ(outcomes->Find({1, 85}), nullptr);
+  EXPECT_TRUE(Receipts(outcomes->receipts()).AttemptOf({1, 86}));
+  EXPECT_FALSE(Receipts(outcomes->receipts()).AttemptOf({1, 85}));
 }
 
 TEST_F(ItemEditTest, AFirstAttemptThatArrivesAfterAFailedRetryDoesNothing) {
@@ -217,7 +220,52 @@ TEST_F(ItemEditTest, AFirstAttemptThatArrivesAfterAFailedRetryDoesNothing) {
   EXPECT_EQ(Shown(), "{id:1}");
 }
 
+TEST_F(ItemEditTest, RetriesGetTheirFirstRepliesFromReceiptsThatHoldNoCopies) {
+  Run(Put("{id:1,text:'" + std::string(300'000, 'x') + "'}"));
+  std::vector<std::pair<ItemCommand, std::string>> writes;
+  for (uint64_t invocation = 1; invocation <= 20; ++invocation) {
+    ItemCommand command = Increment(invocation);
+    command.write.returns = static_cast<ItemWrite::Returns>(invocation % 5);
+    command.write.returns_images = true;
+    if (invocation % 2 == 0) {
+      command.write.update = notation::Parsed(ExpressionKind::kUpdate, "SET z = :one").value();
+    }
+    writes.emplace_back(command, Run(command).result.attributes);
+  }
+  EXPECT_LT(row_.size(), 301'000U);
+  for (const ItemCommand& other : {Increment(21), Put("{id:1,a:2}"), Delete()}) {
+    Run(other);
+    for (auto& [command, returned] : writes) {
+      ++command.header.attempt;
+      EXPECT_TRUE(Run(command).result.attributes == returned) << command.header.invocation.sequence;
+    }
+  }
+  EXPECT_EQ(Shown(), "");
+}
+
+TEST_F(ItemEditTest, ARemovedAttributeLeavesWithTheReceiptThatReturnedIt) {
+  const std::string secret(100, 's');
+  Run(Put("{id:1,text:'" + secret + "'}"));
+  ItemCommand command = Increment(1);
+  command.write.returns = ItemWrite::Returns::kAllNew;
+  Run(command);
+  Run(Put("{id:1}"));
+  now_ += std::chrono::minutes(11);
+  Run(Command(ItemCommand::Kind::kVote));
+  EXPECT_FALSE(row_.contains(secret));
+}
+
+TEST_F(ItemEditTest, AnInvocationFromBeforeAnUpgradeTakesEffectOnce) {
+  writes_receipts_ = false;
+  Run(Increment(1));
+  EXPECT_LT(storage::FormatNeeded(row_), 16U);
+  writes_receipts_ = true;
+  Run(Increment(2));
+  EXPECT_EQ(Run(Increment(1, 2)).result.attributes, Encoded("{n:1}"));
+}
+
 TEST_F(ItemEditTest, ARetryWhoseReplyWasTooLongToKeepIsUnknownAndNotRepeated) {
+  writes_receipts_ = false;
   Run(Put("{id:1,text:'" + std::string(20'000, 'x') + "'}"));
   ItemCommand command = Increment(1);
   command.write.returns = ItemWrite::Returns::kAllNew;

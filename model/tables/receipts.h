@@ -1,0 +1,83 @@
+// What an item remembers of the latest writes through SDKs, so that it can answer their retries.
+// Every vote carries the receipts, so they hold no copies of the item. The image that a write has
+// returned is a delta (model/tables/item_delta.h) from the next newer image, and the newest is one
+// from the item itself. Pure.
+//
+//   receipts = hash-of-item(u64) receipt*
+//   receipt  = flags(1 byte) id(u64) after(varint) [summary(bytes)] [delta(bytes)]
+//
+// `flags` is the attempt, plus 0x40 with a summary and 0x80 with a delta. A receipt without a
+// summary has that of the one before it, and `after` counts milliseconds from that one too.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "model/tables/item_edit.h"
+
+namespace eddy::tables {
+
+class Receipts {
+ public:
+  static constexpr size_t kMax = 128;
+  // An SDK repeats a request within a few seconds, unless that has timed out.
+  static constexpr std::chrono::seconds kRecent{10};
+  static constexpr size_t kOlderMax = 16;
+  static constexpr std::chrono::minutes kKeptFor{10};
+
+  // One command. Items and replies are encoded, and `body` is that of an ItemCommand.
+  struct Write {
+    ItemHeader header;
+    std::string_view body;
+    std::string_view reply;
+    std::string_view before;
+    std::string_view after;
+  };
+
+  explicit Receipts(std::string_view encoded);
+  // Empty if there are none.
+  std::string Encode() const;
+
+  size_t size() const { return kept_.size(); }
+  bool AwaitsRetry(WallTime now) const {
+    return !kept_.empty() && now <= kept_.back().at + kKeptFor;
+  }
+  // The attempt that has run, if any.
+  std::optional<uint8_t> AttemptOf(RequestId invocation) const;
+  // The reply for a retry with this body, given the item as it is now. nullopt: the invocation or
+  // its image is no longer kept.
+  std::optional<ItemEffect> Replay(RequestId invocation, std::string_view body,
+                                   std::string_view item) const;
+
+  // Must be told of every change of the item. One that it misses costs all images.
+  void Follow(std::string_view before, std::string_view after);
+  // Requires that Follow was told of the write.
+  void Add(const Write& write, WallTime now);
+  void Forget(RequestId invocation);
+  // Drops the oldest receipts and images beyond the limits.
+  void Trim(WallTime now, size_t item_bytes);
+
+ private:
+  struct Receipt {
+    uint64_t id = 0;  // 0: forgotten, but older images may build on its image
+    uint8_t attempt = 1;
+    WallTime at = {};
+    std::string summary = {};  // needs-image(1 byte), and the ItemReply without images and entries
+    std::optional<std::string> delta = {};
+  };
+
+  // Makes the newest image, which is a delta from `base`, one from `new_base`.
+  void Rebase(std::string_view base, std::string_view new_base);
+
+  uint64_t item_hash_ = 0;
+  std::vector<Receipt> kept_;  // ascending by time
+};
+
+}  // namespace eddy::tables
