@@ -338,7 +338,8 @@ void Listeners::Serve(const Backend& backend) {
                             .hosts = options_.exposure->beyond_machine() ? std::nullopt
                                                                          : std::optional(hosts),
                             .hosts_of_orders = hosts,
-                            .tables = backend.tables});
+                            .tables = backend.tables,
+                            .cors_origins = SplitNames(context_.config.cors_origins)});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
     // Several scripts in one turn are not one stall.

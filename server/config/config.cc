@@ -304,7 +304,7 @@ std::vector<Section> SectionsOf(Config* config) {
         PortField("peer", &config->peer), PortField("resp", &config->resp),
         PortField("standalone", &config->standalone), PortField("shard", &config->shard),
         PortField("http", &config->http), TextField("http_names", &config->http_names),
-        PortField("sentinel", &config->sentinel),
+        TextField("cors_origins", &config->cors_origins), PortField("sentinel", &config->sentinel),
         TextField("sentinel_names", &config->sentinel_names),
         SwitchField("trust_local", &config->trust_local),
         SwitchField("insecure", &config->insecure)}},

@@ -73,7 +73,8 @@ struct Config {
   // Where other machines could do everything without logging in: true, it is meant so; false, the
   // node does not start; not set, it warns.
   std::optional<bool> insecure;
-  std::string http_names;  // further ones of this node, where that door is on loopback alone
+  std::string http_names;    // further ones of this node, where that door is on loopback alone
+  std::string cors_origins;  // of the web pages that may use DynamoDB's API
 
   // [announce]: where clients reach the node, if not at `host` and the ports above
   struct Announce {

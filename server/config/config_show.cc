@@ -59,6 +59,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
     {"listeners", "http_names",
      "Extra host names, separated by commas, that HTTP accepts when listening on loopback."},
+    {"listeners", "cors_origins",
+     "Origins of web pages that may use DynamoDB's API, separated by commas, such as "
+     "https://app.example. There are no wildcards."},
     {"listeners", "sentinel",
      "Port that is only a Redis Sentinel, usually 26379. The standalone port is one as well. 0 "
      "disables it."},

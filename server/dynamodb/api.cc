@@ -65,6 +65,7 @@ constexpr auto kOperations = std::to_array<OperationRow>({
     {"DescribeLimits", DescribeLimits, kDescribes},
     {"DescribeEndpoints", DescribeEndpoints, kDescribes | access::kConnection},
     {"DescribeContinuousBackups", DescribeContinuousBackups, kDescribes},
+    {"UpdateContinuousBackups", UpdateContinuousBackups, kChangesTable},
     {"DescribeKinesisStreamingDestination", DescribeKinesisStreamingDestination, kDescribes},
     {"DescribeContributorInsights", DescribeContributorInsights, kDescribes},
     {"GetResourcePolicy", GetResourcePolicy, kDescribes},
@@ -124,6 +125,11 @@ server::Invocation InvocationOf(const Request& request, std::string_view access_
 }
 
 Checked<Json> ParseRequest(JsonParser* parser, std::string_view body, const Shape& shape) {
+  if (body.starts_with("\x1f\x8b")) {
+    return Refusal(
+        ErrorType::kSerialization,
+        "The request is compressed with gzip: turn off request compression in the client");
+  }
   const Result<Json> json = parser->Parse(body.empty() ? "{}" : body);
   if (!json && json.error().code == Code::kTooLarge) {
     return Refusal(ErrorType::kValidation, std::string(kNestedTooDeeply));

@@ -1,7 +1,9 @@
 #include "server/dynamodb/authenticator.h"
 
 #include <algorithm>
+#include <cctype>
 #include <chrono>
+#include <ctime>
 #include <utility>
 #include <vector>
 
@@ -62,8 +64,49 @@ std::string SignatureTime(WallTime at) {
                      time.hours().count(), time.minutes().count(), time.seconds().count());
 }
 
+// From X-Amz-Date, or else from Date, which may also have HTTP's format.
+std::string TimeOfSigning(const Request& request) {
+  if (const auto time = request.Header(kTimeHeader); !time.empty()) return std::string(time);
+  std::string date(request.Header("date"));
+  std::tm parts{};
+  if (strptime(date.c_str(), "%a, %d %b %Y %H:%M:%S", &parts) == nullptr) return date;
+  return SignatureTime(WallTime(std::chrono::seconds(timegm(&parts))));
+}
+
+// Without empty and relative segments, and percent-encoded once more.
+std::string CanonicalPath(std::string_view path) {
+  std::string canonical;
+  for (std::string_view rest = path; !rest.empty();) {
+    const std::string_view segment = TakeUntil(&rest, '/');
+    if (segment == ".." && !canonical.empty()) canonical.resize(canonical.rfind('/'));
+    if (segment.empty() || segment == "." || segment == "..") continue;
+    canonical += '/';
+    for (const char c : segment) {
+      const auto byte = static_cast<unsigned char>(c);
+      const bool is_plain = std::isalnum(byte) != 0 || std::string_view("-._~").contains(c);
+      canonical += is_plain ? std::string(1, c) : fmt::format("%{:02X}", unsigned{byte});
+    }
+  }
+  return canonical.empty() || path.ends_with('/') ? canonical + "/" : canonical;
+}
+
+std::string CanonicalQuery(std::string_view query) {
+  std::vector<std::pair<std::string_view, std::string_view>> parameters;
+  while (!query.empty()) {
+    std::string_view value = TakeUntil(&query, '&');
+    const std::string_view name = TakeUntil(&value, '=');
+    parameters.emplace_back(name, value);
+  }
+  std::ranges::sort(parameters);
+  std::string canonical;
+  for (const auto& [name, value] : parameters) {
+    canonical.append(canonical.empty() ? "" : "&").append(name).append("=").append(value);
+  }
+  return canonical;
+}
+
 // All headers of that name, with commas between them and single spaces within them.
-std::string CanonicalValue(const Request& request, std::string_view name) {
+std::string CanonicalValue(const Request& request, std::string_view name, std::string_view blanks) {
   std::string joined;
   bool is_first = true;
   for (const auto& [each, value] : request.headers) {
@@ -71,14 +114,16 @@ std::string CanonicalValue(const Request& request, std::string_view name) {
     if (!std::exchange(is_first, false)) joined.push_back(',');
     bool is_first_word = true;
     for (std::string_view rest = value; !rest.empty();) {
-      const std::string_view word = TakeUntil(&rest, ' ');
+      const std::string_view word = rest.substr(0, rest.find_first_of(blanks));
+      rest.remove_prefix(std::min(word.size() + 1, rest.size()));
       if (!word.empty()) joined.append(std::exchange(is_first_word, false) ? "" : " ").append(word);
     }
   }
   return joined;
 }
 
-Checked<SignedHeaders> ReadSignedHeaders(const Request& request, std::string_view names) {
+Checked<SignedHeaders> ReadSignedHeaders(const Request& request, std::string_view names,
+                                         std::string_view blanks) {
   SignedHeaders headers;
   while (!names.empty()) {
     const std::string_view name = TakeUntil(&names, ';');
@@ -86,7 +131,7 @@ Checked<SignedHeaders> ReadSignedHeaders(const Request& request, std::string_vie
       return Refusal(ErrorType::kIncompleteSignature,
                      "'SignedHeaders' must list at most 100 headers, in ascending order.");
     }
-    headers.emplace_back(name, CanonicalValue(request, name));
+    headers.emplace_back(name, CanonicalValue(request, name, blanks));
   }
   // Without the target, an eavesdropper could replay a GetItem as a DeleteItem.
   for (const std::string_view name : {std::string_view("host"), kTargetHeader}) {
@@ -132,22 +177,32 @@ Checked<void> CheckScope(const Authorization& given, std::string_view time, Wall
 
 Checked<void> Verify(const Request& request, const Authorization& given,
                      std::string_view signing_key) {
-  const Checked<SignedHeaders> headers = ReadSignedHeaders(request, given.header_names);
-  if (!headers) return std::unexpected(headers.error());
   const std::string body_hash = access::HashOfBody(request.body);
-  const std::string signature = access::Sign({.method = "POST",
-                                              .path = request.path,
-                                              .query = request.query,
-                                              .headers = *headers,
-                                              .body_hash = body_hash,
-                                              .time = request.Header(kTimeHeader),
-                                              .scope = given.scope},
-                                             signing_key);
-  if (access::SignaturesAreEqual(signature, given.signature)) return {};
-  return Refusal(ErrorType::kInvalidSignature,
-                 "The request signature we calculated does not match the signature you provided. "
-                 "Check your AWS Secret Access Key and signing method. Consult the service "
-                 "documentation for details.");
+  const std::string time = TimeOfSigning(request);
+  // Some clients sign the request as they send it, and others normalize it first.
+  for (const bool normalizes : {false, true}) {
+    const Checked<SignedHeaders> headers =
+        ReadSignedHeaders(request, given.header_names, normalizes ? " \t" : " ");
+    if (!headers) return std::unexpected(headers.error());
+    const std::string path = normalizes ? CanonicalPath(request.path) : std::string(request.path);
+    const std::string query =
+        normalizes ? CanonicalQuery(request.query) : std::string(request.query);
+    const std::string signature = access::Sign({.method = "POST",
+                                                .path = path,
+                                                .query = query,
+                                                .headers = *headers,
+                                                .body_hash = body_hash,
+                                                .time = time,
+                                                .scope = given.scope},
+                                               signing_key);
+    if (access::SignaturesAreEqual(signature, given.signature)) return {};
+  }
+  return Refusal(
+      ErrorType::kInvalidSignature,
+      fmt::format("The request signature we calculated does not match the signature you provided. "
+                  "Check your AWS Secret Access Key and signing method. A proxy must pass on the "
+                  "Host header unchanged, with its port; this node received '{}'.",
+                  request.Header("host")));
 }
 
 }  // namespace
@@ -159,7 +214,7 @@ Checked<Identity> Authenticator::Authenticate(const Request& request, WallTime n
   if (authority_ == nullptr) return identity;
   const server::AccessKey* const key = authority_->FindAccessKey(given.access_key);
   if (key != nullptr) {
-    Checked<void> ok = CheckScope(given, request.Header(kTimeHeader), now);
+    Checked<void> ok = CheckScope(given, TimeOfSigning(request), now);
     if (ok) ok = Verify(request, given, SigningKeyOf(given.access_key, key->secret, given.scope));
     if (!ok) {
       authority_->NoteBadSignature(key->user, request.from, "wrong or stale signature");

@@ -72,7 +72,7 @@ Operation Query, Scan;
 Operation CreateTable, UpdateTable, DeleteTable, DescribeTable, ListTables, RebuildIndex;
 Operation UpdateTimeToLive, DescribeTimeToLive;
 Operation TagResource, UntagResource, ListTagsOfResource;
-Operation DescribeLimits, DescribeEndpoints, DescribeContinuousBackups;
+Operation DescribeLimits, DescribeEndpoints, DescribeContinuousBackups, UpdateContinuousBackups;
 Operation DescribeKinesisStreamingDestination, DescribeContributorInsights, GetResourcePolicy;
 
 }  // namespace eddy::dynamodb

@@ -108,7 +108,7 @@ void WriteIndexes(JsonWriter* out, const Table& table, const TableState& state, 
   out->EndArray();
 }
 
-void WriteDetails(JsonWriter* out, const Details& details, const TableState& state) {
+void WriteDetails(JsonWriter* out, const Details& details) {
   WriteThroughput(out, details);
   if (!details.provisioned || details.on_demand_since_ms != 0) {
     out->Name("BillingModeSummary").BeginObject();
@@ -123,13 +123,8 @@ void WriteDetails(JsonWriter* out, const Details& details, const TableState& sta
         .String(details.table_class)
         .EndObject();
   }
-  if (const std::string& key = details.kms_key; !key.empty()) {
-    const std::string arn = fmt::format("arn:aws:kms:{}:{}:{}{}", state.region, kAccount,
-                                        key.starts_with("alias/") ? "" : "key/", key);
-    out->Name("SSEDescription").BeginObject().Name("Status").String("ENABLED");
-    out->Name("SSEType").String("KMS");
-    out->Name("KMSMasterKeyArn").String(key.starts_with("arn:") ? key : arn).EndObject();
-  }
+  // A request for encryption is accepted, so that templates work, but nothing is encrypted.
+  if (!details.kms_key.empty()) out->Name("SSEDescription").Raw(R"({"Status":"DISABLED"})");
   out->Name("DeletionProtectionEnabled").Boolean(details.is_protected);
 }
 
@@ -151,7 +146,7 @@ void WriteDescription(JsonWriter* out, const Table& table, const TableState& sta
   out->Name("ItemCount").Raw(std::to_string(state.size.items));
   WriteIndexes(out, table, state, /*local=*/true);
   WriteIndexes(out, table, state, /*local=*/false);
-  WriteDetails(out, Details::Decode(table.details), state);
+  WriteDetails(out, Details::Decode(table.details));
   out->Name("EddyConsistency").String(state.is_linearizable ? "linearizable" : "eventual");
   out->EndObject();
 }

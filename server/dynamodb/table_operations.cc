@@ -123,16 +123,20 @@ Task<Answer> Describe(const Call* call, TableRef table, std::string_view member,
   co_return out.EndObject().Take();
 }
 
+// Of a table of which only the name is left.
+std::string DescribeDeleted(std::string_view name) {
+  JsonWriter out;
+  out.BeginObject().Name("TableDescription").BeginObject().Name("TableName").String(name);
+  return out.Name("TableStatus").String("DELETING").EndObject().EndObject().Take();
+}
+
 // The reply to a change that `changing` makes.
 Task<Answer> DescribeAfter(const Call* call, Task<Checked<void>> changing, std::string name,
                            std::string_view status) {
   const Checked<void> changed = co_await changing;
   if (!changed) co_return std::unexpected(changed.error());
   TableRef table = call->service->catalogue().Find(name);
-  if (table == nullptr) {
-    co_return Refusal(ErrorType::kInternalServerError,
-                      "The change was made, but the table has been deleted since");
-  }
+  if (table == nullptr) co_return DescribeDeleted(name);
   auto describing = Describe(call, std::move(table), "TableDescription", status);
   co_return co_await describing;
 }
@@ -199,12 +203,8 @@ Task<Answer> DeleteTable(Call call, Json request) {
   auto deleting = EditTable(&call, name, std::move(edit));
   const Checked<void> changed = co_await deleting;
   if (!changed) co_return std::unexpected(changed.error());
+  if (deleted == nullptr) co_return DescribeDeleted(name);  // by an earlier attempt
   JsonWriter out;
-  if (deleted == nullptr) {
-    // An earlier attempt has deleted it, and only the name is left.
-    out.BeginObject().Name("TableDescription").BeginObject().Name("TableName").String(name);
-    co_return out.Name("TableStatus").String("DELETING").EndObject().EndObject().Take();
-  }
   const TableState state{.region = call.region,
                          .status = "DELETING",
                          .is_linearizable = call.service->catalogue().IsLinearizable(*deleted)};
@@ -304,6 +304,18 @@ Task<Answer> DescribeContinuousBackups(Call call, Json request) {
   }
   co_return R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
             R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})";
+}
+
+Task<Answer> UpdateContinuousBackups(Call call, Json request) {
+  if (NamedTable(call, request) &&
+      request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"].is_true()) {
+    co_return Refusal(
+        ErrorType::kValidation,
+        "Eddy has no point-in-time recovery: turn it off, and use 'eddyctl backup'. If Terraform "
+        "has just created the table, run 'terraform untaint' to keep it");
+  }
+  auto describing = DescribeContinuousBackups(std::move(call), request);
+  co_return co_await describing;
 }
 
 Task<Answer> DescribeKinesisStreamingDestination(Call call, Json request) {

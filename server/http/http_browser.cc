@@ -2,6 +2,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <fmt/core.h>
 
@@ -48,6 +49,44 @@ std::optional<HttpReply> RefuseForeignPage(const HttpRequest& request, const Htt
                   "knows: log in, use its address, or add {} to http_names in [listeners]",
                   Quoted(request.host)),
       Code::kDenied);
+}
+
+std::string ListedOrigin(const HttpRequest& request, std::span<const std::string> listed) {
+  const std::string* const origin = request.Header("origin");
+  if (origin == nullptr) return {};
+  for (std::string_view each : listed) {
+    if (each.ends_with('/')) each.remove_suffix(1);  // as copied from an address bar
+    if (LowerCase(each) == *origin) return *origin;
+  }
+  return {};
+}
+
+std::optional<HttpReply> AnswerPreflight(const HttpRequest& request,
+                                         std::span<const std::string> listed) {
+  if (request.method != HTTP_OPTIONS || request.path() != "/" ||
+      request.Header("origin") == nullptr)
+    return std::nullopt;
+  const std::string origin = ListedOrigin(request, listed);
+  if (origin.empty()) {
+    return RefuseInJson(403, "add the page's origin to cors_origins in [listeners]", Code::kDenied);
+  }
+  HttpReply reply{
+      .status = 204,
+      .type = {},
+      .body = {},
+      .headers = {{"Access-Control-Allow-Methods", "POST"}, {"Access-Control-Max-Age", "600"}}};
+  if (const std::string* const names = request.Header("access-control-request-headers")) {
+    reply.headers.emplace_back("Access-Control-Allow-Headers", *names);
+  }
+  return SharedWith(origin, std::move(reply));
+}
+
+HttpReply SharedWith(const std::string& origin, HttpReply reply) {
+  reply.headers.emplace_back("Access-Control-Allow-Origin", origin);
+  reply.headers.emplace_back("Access-Control-Expose-Headers",
+                             "x-amzn-RequestId, x-amz-crc32, Date");
+  reply.headers.emplace_back("Vary", "Origin");
+  return reply;
 }
 
 bool IsFromPage(const HttpRequest& request) { return request.Header("x-eddy-page") != nullptr; }

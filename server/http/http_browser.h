@@ -2,11 +2,13 @@
 // it. Programs say nothing of the kind, and are not concerned.
 //
 // A page can have its visitor's browser send requests elsewhere. Those with a JSON body, which
-// orders must have, a browser sends only where the other side has agreed; this door never does. It
-// refuses them as well, by what the browser says of the page. Pure functions.
+// orders must have, a browser sends only where the other side has agreed; this door does so only
+// for DynamoDB's API and the origins that the operator lists. It refuses the others as well, by what the browser says of the page. Pure functions.
 #pragma once
 
 #include <optional>
+#include <span>
+#include <string>
 
 #include "server/http/http_hosts.h"
 #include "server/http/http_message.h"
@@ -18,6 +20,14 @@ namespace eddy::server {
 // door could give orders as if it came from here, so that the name must be known.
 std::optional<HttpReply> RefuseForeignPage(const HttpRequest& request, const HttpHosts* own,
                                            bool logged_in);
+
+// The request's Origin if it is among `listed`; otherwise empty.
+std::string ListedOrigin(const HttpRequest& request, std::span<const std::string> listed);
+// Answers a browser that asks whether its page may use DynamoDB's API. nullopt: another request.
+std::optional<HttpReply> AnswerPreflight(const HttpRequest& request,
+                                         std::span<const std::string> listed);
+// Lets the pages of that origin read the reply.
+HttpReply SharedWith(const std::string& origin, HttpReply reply);
 
 // The page at '/' has a login of its own: to it the browser's is not to be proposed.
 bool IsFromPage(const HttpRequest& request);

@@ -239,7 +239,11 @@ class HttpSession final : public Session {
     const Asked asked{.keep_alive = request.keep_alive, .head = request.method == HTTP_HEAD};
     const std::optional<HttpHosts>& hosts = door_->options_.hosts;
     if (hosts && !request.host.empty() && !hosts->Knows(request.host)) {
+      if (IsDynamoDbRequest(request)) return Reply(RefuseDynamoDbRequest(request, 421), asked);
       return Reply(RefuseHost(request.host), asked);
+    }
+    if (const auto answer = AnswerPreflight(request, door_->options_.cors_origins)) {
+      return Reply(*answer, asked);
     }
     if (door_->tables_ != nullptr && IsDynamoDbRequest(request)) return AskTables(request, asked);
     if (IsPagePath(request.path())) return Reply(PageReply(request), asked);
@@ -308,11 +312,16 @@ class HttpSession final : public Session {
   }
 
   void AskTables(const HttpRequest& request, const Asked& asked) {
-    if (auto refusal = RefuseBrowser(request)) return Reply(*refusal, asked);
+    const std::string origin = ListedOrigin(request, door_->options_.cors_origins);
+    if (const auto refusal = origin.empty() ? RefuseBrowser(request) : std::nullopt) {
+      return Reply(RefuseDynamoDbRequest(request, refusal->status), asked);
+    }
+    const auto share = [origin](const HttpReply& reply) { return SharedWith(origin, reply); };
     asked_ = asked;
     asking_ = true;
-    door_->tables_->Handle(request, HttpUser(door_->options_.authority, request, *outlet_, from_),
-                           from_, Later<HttpReply>(std::identity()));
+    door_->tables_->Handle(
+        request, HttpUser(door_->options_.authority, request, *outlet_, from_), from_,
+        origin.empty() ? Later<HttpReply>(std::identity()) : Later<HttpReply>(share));
     asking_ = false;
   }
 

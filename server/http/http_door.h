@@ -23,6 +23,7 @@
 #include <string_view>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "base/limits.h"
 #include "server/auth/authority.h"
@@ -44,7 +45,8 @@ struct HttpOptions {
   std::optional<HttpHosts> hosts = {};  // requests for others are refused; nullopt: for nobody
   // Likewise, of orders that a browser sends for somebody who is not logged in.
   std::optional<HttpHosts> hosts_of_orders = {};
-  TableService* tables = nullptr;  // borrowed; null: there are none
+  TableService* tables = nullptr;              // borrowed; null: there are none
+  std::vector<std::string> cors_origins = {};  // whose pages may use DynamoDB's API
 };
 
 class HttpSession;

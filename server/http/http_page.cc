@@ -25,7 +25,10 @@ std::string HashOf(std::string_view digits) {
 
 HttpReply PageReply(const HttpRequest& request) {
   if (request.method != HTTP_GET && request.method != HTTP_HEAD) {
-    return {.status = 405, .type = {}, .body = {}, .headers = {{"Allow", "GET, HEAD"}}};
+    return {.status = 405,
+            .type = "text/plain; charset=utf-8",
+            .body = "only GET and HEAD; DynamoDB's API needs a POST with the header X-Amz-Target\n",
+            .headers = {{"Allow", "GET, HEAD"}}};
   }
   const DoorPage& page = PageOfDoor();
   std::string policy = fmt::format(

@@ -2,6 +2,10 @@
 
 #include <utility>
 
+#include <fmt/core.h>
+
+#include "base/text.h"
+#include "server/dynamodb/requests/api_error.h"
 #include "server/http/http_items.h"
 #include "server/monitor/metrics.h"
 #include "server/tables/table_service.h"
@@ -10,6 +14,20 @@ namespace eddy::server {
 
 bool IsDynamoDbRequest(const HttpRequest& request) {
   return request.method == HTTP_POST && request.Header(dynamodb::kTargetHeader) != nullptr;
+}
+
+HttpReply RefuseDynamoDbRequest(const HttpRequest& request, int status) {
+  const std::string* const origin = request.Header("origin");
+  const dynamodb::ApiError error{
+      dynamodb::ErrorType::kAccessDenied,
+      status == 403 && origin != nullptr
+          ? fmt::format(
+                "Pages of {} may not use this node: add that origin to cors_origins in [listeners]",
+                Quoted(*origin))
+          : fmt::format("This node does not know the name {}: use its address, or add the name to "
+                        "http_names in [listeners]",
+                        Quoted(request.host))};
+  return {.status = status, .type = dynamodb::kContentType, .body = error.Body()};
 }
 
 void HttpTables::Handle(const HttpRequest& request, Result<std::string> login,

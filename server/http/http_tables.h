@@ -14,6 +14,8 @@
 namespace eddy::server {
 
 bool IsDynamoDbRequest(const HttpRequest& request);
+// In the form that SDKs show: the request's Host is unknown (421), or its Origin not listed (403).
+HttpReply RefuseDynamoDbRequest(const HttpRequest& request, int status);
 
 class HttpTables {
  public:

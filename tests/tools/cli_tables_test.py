@@ -190,12 +190,31 @@ class ExportTest(TableCase):
         forms = {"plain": text, "windows": codecs.BOM_UTF8 + b"\r\n" + text.replace(b"\n", b"\r\n\r\n").rstrip(),
                  "utf-16": text.decode().encode("utf-16"),
                  "two-gzips": gzip.compress(codecs.BOM_UTF8 + text[:99]) + gzip.compress(text[99:]),
+                 "scan": json.dumps({"Items": self.ITEMS[:4], "Count": 4, "ConsumedCapacity": None}, indent=4).encode(),
+                 "bare": "\n".join(map(json.dumps, self.ITEMS[:4])).encode(),
+                 "batch": json.dumps({"old-name": [{"PutRequest": {"Item": item}} for item in self.ITEMS[:4]]}, indent=2).encode(),
                  "array": json.dumps([{"Item": item} for item in self.ITEMS[:4]], indent=2).encode()}
         for name, content in forms.items():
             with self.subTest(name):
                 self.assertEqual(self.imported(self.create(name), self.folder_file(name, content)), (4, 0, 0))
                 self.assertEqual(self.items(name), self.ITEMS[:4])
         self.assertEqual(self.imported("plain", "-", stdin=gzip.compress(text)), (0, 4, 0))
+
+    def test_an_incremental_export_changes_adds_and_deletes_items(self):
+        def change(number, at, **images):
+            key = {name: order(number)[name] for name in ("customer", "number")}
+            return json.dumps({"Metadata": {"WriteTimestampMicros": {"N": str(at)}}, "Keys": key, **images})
+
+        table, data = self.create("changed", map(order, range(3))), "AWSDynamoDB/data/a.json"
+        lines = [change(1, 5, NewImage=order(1, "new")), change(1, 4), change(2, 5, OldImage=order(2)), change(3, 5, NewImage=order(3))]
+        manifest = json.dumps({"itemCount": len(lines), "dataFileS3Key": data})
+        for name, text in ((data, "\n".join(lines)), ("AWSDynamoDB/02/manifest-files.json", manifest)):
+            path = os.path.join(self.folder, "incremental", name)
+            os.makedirs(os.path.dirname(path))
+            with open(path, "w") as file:
+                file.write(text)
+        self.assertEqual(self.ctl_json("table", "import", table, os.path.dirname(path))["deleted"], 1)
+        self.assertEqual(self.items(table), [order(0), order(1, "new"), order(3)])
 
     def test_a_bad_line_is_named_and_the_others_are_imported(self):
         bad = (b'{"Item":{"customer"\n', b'{"customer":"ann"}\n', lines_of([{"customer": {"S": "ann"}}]),

@@ -29,8 +29,8 @@ namespace eddy::tools {
 
 namespace {
 
-// DynamoDB's JSON can take ten times an item's 400 KB.
-constexpr size_t kItemLineBytesMax = size_t{8} << 20;
+// The output of a scan is one object with all items.
+constexpr size_t kImportedObjectBytesMax = size_t{1} << 30;
 constexpr size_t kExportReadBytes = size_t{4} << 20;
 
 bool IsS3Url(std::string_view path) { return LowerCase(path).starts_with("s3:"); }
@@ -175,6 +175,7 @@ Result<ExportFiles> ExportFiles::Find(const ExportLocation& location) {
     found.files_.push_back({.name = location.path, .bytes = error ? 0 : bytes});
     return found;
   }
+  found.root_ = folder;
   found.store_ = *std::move(store);
   auto objects = found.store_->List("");
   if (!objects) return std::unexpected(objects.error());
@@ -207,11 +208,28 @@ Status ExportFiles::ChooseAmong(const std::vector<StoredObject>& objects, const 
                           kExportManifestName));
 }
 
+Result<std::vector<StoredObject>> ExportFiles::OpenSharedData(const std::string& folder) {
+  ExportLocation shared = root_;
+  shared.path += "/" + folder;
+  if (IsS3Url(shared.path)) {
+    constexpr size_t kSchemeBytes = std::string_view("s3://").size();
+    const std::filesystem::path key = shared.path.substr(kSchemeBytes) + "../data";
+    shared.path = "s3://" + key.lexically_normal().string();
+  } else {
+    shared.path += "../data";
+  }
+  auto store = OpenExportStore(shared);
+  if (!store) return std::unexpected(store.error());
+  store_ = *std::move(store);
+  return store_->List("");
+}
+
 Status ExportFiles::FollowManifest(const StoredObject& manifest,
                                    const std::vector<StoredObject>& objects) {
   const std::string folder = manifest.name.substr(0, manifest.name.rfind('/') + 1);
   std::map<std::string, uint64_t> sizes;
   for (const StoredObject& object : objects) sizes[object.name] = object.bytes;
+  bool is_shared = false;
   auto lines = Read({.name = manifest.name, .bytes = manifest.bytes});
   if (!lines) return std::unexpected(lines.error());
   for (JsonReader::Line line;;) {
@@ -225,23 +243,34 @@ Status ExportFiles::FollowManifest(const StoredObject& manifest,
                   fmt::format("{}, line {}: expected an object with dataFileS3Key and itemCount",
                               store_->PathOf(manifest.name), line.number));
     }
-    const std::string listed =
-        folder + "data/" + FileNameOf(entry.at("dataFileS3Key").get<std::string>());
+    const std::string key = entry.at("dataFileS3Key").get<std::string>();
+    const std::string listed = FileNameOf(key);
+    is_shared = key.ends_with("AWSDynamoDB/data/" + listed);
     if (listed.contains(".ion")) {
       return Fail(Code::kUnsupported,
                   "the export is in Amazon Ion: export the table again as DynamoDB JSON");
     }
+    files_.push_back({.name = listed, .items = entry.at("itemCount").get<uint64_t>()});
+  }
+  std::string data = folder + "data/";
+  const auto is_data = [&](const StoredObject& object) { return object.name.starts_with(data); };
+  if (is_shared && std::ranges::none_of(objects, is_data)) {
+    const auto shared = OpenSharedData(folder);
+    if (!shared) return std::unexpected(shared.error());
+    data.clear();
+    sizes.clear();
+    for (const StoredObject& object : *shared) sizes[object.name] = object.bytes;
+  }
+  for (File& file : files_) {
+    const std::string listed = data + file.name;
     // Browsers and people unpack what they download.
-    const std::string name =
-        sizes.contains(listed) ? listed : listed.substr(0, listed.rfind(".gz"));
-    if (!sizes.contains(name)) {
-      return Fail(Code::kInvalidArgument,
-                  fmt::format("nothing was imported: the manifest lists {}, which is missing. Copy "
-                              "the whole export; an incremental one cannot be imported",
-                              store_->PathOf(listed)));
+    file.name = sizes.contains(listed) ? listed : listed.substr(0, listed.rfind(".gz"));
+    if (!sizes.contains(file.name)) {
+      return Fail(Code::kInvalidArgument, fmt::format("nothing was imported: the manifest lists "
+                                                      "{}, which is missing. Copy the whole export",
+                                                      store_->PathOf(listed)));
     }
-    files_.push_back(
-        {.name = name, .bytes = sizes.at(name), .items = entry.at("itemCount").get<uint64_t>()});
+    file.bytes = sizes.at(file.name);
   }
   bytes_read_ = 0;
   return {};
@@ -266,8 +295,8 @@ Result<JsonReader> ExportFiles::Read(const File& file, uint64_t first_line) {
     return piece;
   });
   const auto source = [plain](char* into, size_t bytes) { return plain->Read(into, bytes); };
-  return JsonReader(LineReader(PathOf(file), source, kItemLineBytesMax), kItemLineBytesMax,
-                    first_line, R"({"Item":{"id":{"S":"ann"}}})");
+  return JsonReader(LineReader(PathOf(file), source, kImportedObjectBytesMax),
+                    kImportedObjectBytesMax, first_line, R"({"Item":{"id":{"S":"ann"}}})");
 }
 
 }  // namespace eddy::tools

@@ -3,6 +3,8 @@
 //   manifest-summary.json   the table, the time, the format and the number of items
 //   manifest-files.json     a line for each data file, with its name and its number of items
 //   data/NAME.json.gz       a line {"Item": ...} for each item, in DynamoDB's JSON
+//
+// Incremental exports share one directory data/, which lies beside their own directories.
 #pragma once
 
 #include <cstdint>
@@ -54,8 +56,11 @@ class ExportFiles {
 
  private:
   Status ChooseAmong(const std::vector<StoredObject>& objects, const std::string& path);
+  // Continues in the directory data/ beside `folder`, and lists it.
+  Result<std::vector<StoredObject>> OpenSharedData(const std::string& folder);
   Status FollowManifest(const StoredObject& manifest, const std::vector<StoredObject>& objects);
 
+  ExportLocation root_;                 // that was searched
   std::unique_ptr<ObjectStore> store_;  // null: the one file is local, and may be a pipe
   std::vector<File> files_;
   uint64_t bytes_read_ = 0;

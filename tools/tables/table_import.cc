@@ -1,10 +1,11 @@
 // table import: the items of a DynamoDB export (tools/tables/export_files.h) into a table. Each
-// item is a PutItem of its own, so that the node's verdict on it belongs to one line.
+// item is a request of its own, so that the node's verdict on it belongs to one line.
 #include <algorithm>
 #include <charconv>
 #include <memory>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "tools/ctl/session.h"
 #include "tools/file_limit.h"
 #include "tools/tables/export_files.h"
+#include "tools/tables/import_records.h"
 #include "tools/tables/json_parts.h"
 #include "tools/tables/table_api.h"
 #include "tools/tables/table_commands.h"
@@ -32,10 +34,11 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// Both count from 1.
+// All count from 1.
 struct ImportPosition {
   uint64_t file = 1;
   uint64_t line = 1;
+  uint64_t item = 0;  // within the object on that line; 0: it has only one
 };
 
 struct TableImportOptions {
@@ -58,20 +61,10 @@ Status ReadImportPosition(const std::string& text, ImportPosition* position) {
               "expected the position that an import printed, such as 3:1200");
 }
 
-Result<std::string_view> ItemOfLine(std::string_view line) {
-  if (!Json::accept(line)) return Fail(Code::kInvalidArgument, "this is not valid JSON");
-  const std::string_view item = JsonMember(line, "Item");
-  if (item.starts_with('{')) return item;
-  if (!JsonMember(line, "Keys").empty()) {
-    return Fail(Code::kInvalidArgument, "this is from an incremental export: import a full one");
-  }
-  return Fail(Code::kInvalidArgument,
-              R"(expected an item in DynamoDB's JSON, such as {"Item":{"id":{"S":"ann"}}})");
-}
-
 // The same text for all ways to write a value in DynamoDB's JSON. `name`: its member's.
 std::string CanonicalValue(std::string_view json, std::string_view name = {}, int depth = 0) {
   constexpr int kDepthMax = 80;  // more than a valid item has
+  json = json.substr(0, json.find_last_not_of(" \t\r\n") + 1);
   if (json.starts_with('"')) {
     const Json text = Json::parse(json, nullptr, false);
     if (!text.is_string() || (name != R"("N")" && name != R"("NS")")) return text.dump();
@@ -117,6 +110,11 @@ class TableImport {
       ImportFile(at);
     }
     progress_.Hide();
+    if (has_pages_ && !has_last_page_ && !stopped_at_) {
+      output_.Aside(
+          "The scan has further pages. Import them too, or scan again without --max-items, --limit "
+          "and --no-paginate.");
+    }
     return Report();
   }
 
@@ -124,7 +122,8 @@ class TableImport {
   struct Slot {
     TableApi api;
     std::optional<ImportPosition> sent = {};
-    std::string item = {};  // canonical
+    std::string item = {};  // canonical; empty: it is deleted
+    std::string key = {};
     bool compares = false;  // the table has the key, and a GetItem is under way
   };
 
@@ -144,6 +143,7 @@ class TableImport {
     if (!table) return std::unexpected(table.error());
     for (const Json& key : table->at("KeySchema"))
       key_names_.push_back(key.at("AttributeName").dump());
+    table_name_ = Json(options_.table).dump();
     Json request = {{"TableName", options_.table}};
     if (!options_.overwrite) {
       request["ConditionExpression"] = "attribute_not_exists(#k)";
@@ -165,12 +165,9 @@ class TableImport {
       if (!state) read = std::unexpected(state.error());
       if (!state || *state == JsonReader::State::kEnd) break;
       at.line = line.number;
-      Put(at, line.text);
-      progress_.Update(export_.bytes_read(), bytes_ > 0 ? std::optional(bytes_) : std::nullopt,
-                       imported() + present());
+      ImportObject(at, line.text);
     }
-    // Twice round, because a PutItem may be followed by a GetItem.
-    for (size_t i = 0; i < 2 * slots_.size(); ++i) Settle(&slots_[(next_ + i) % slots_.size()]);
+    SettleAll();
     if (!stopped_at_ && (Interrupted() || !read)) {
       stopped_at_ = at;
       if (!Interrupted()) error_ = read.error();
@@ -183,16 +180,37 @@ class TableImport {
     }
   }
 
-  void Put(ImportPosition at, std::string_view line) {
-    const auto item = ItemOfLine(line);
-    if (!item) return Reject(at, item.error());
-    std::string canonical = CanonicalValue(*item);
-    if (const std::string key = KeyOfItem(canonical);
-        !key.empty() && !claims_.Claim(key, canonical)) {
-      ++collisions_;
-      return Reject(at,
-                    {Code::kInvalidArgument, "an earlier, different item has the same key " + key});
+  void ImportObject(ImportPosition at, std::string_view object) {
+    const ImportRecords found =
+        ImportRecordsIn(object, {.table = table_name_, .partition_key = key_names_.front()});
+    (found.has_next_page ? has_pages_ : has_last_page_) = true;
+    for (const Result<ImportRecord>& record : found.records) {
+      if (stopped_at_ || Interrupted()) return;
+      if (found.records.size() > 1) ++at.item;
+      record ? Apply(at, *record) : Reject(at, record.error());
+      progress_.Update(export_.bytes_read(), bytes_ > 0 ? std::optional(bytes_) : std::nullopt,
+                       imported() + present() + deleted_);
     }
+  }
+
+  void Apply(ImportPosition at, const ImportRecord& record) {
+    const bool is_change = !record.key.empty();
+    std::string canonical = CanonicalValue(record.item);
+    std::string key = is_change ? CanonicalValue(record.key) : KeyOfItem(canonical);
+    if (is_change ? key != KeyOfItem(key) : !key.empty() && !claims_.Claim(key, canonical)) {
+      ++collisions_;
+      return Reject(at, {Code::kInvalidArgument,
+                         is_change ? key + " is not a key of this table"
+                                   : "an earlier, different item has the same key " + key});
+    }
+    if (record.changed_at_us != 0) {
+      // The files of several exports in one directory have random names.
+      uint64_t& newest_us = changed_at_us_[key];
+      if (record.changed_at_us < newest_us) return;
+      newest_us = record.changed_at_us;
+    }
+    const auto has_key = [&](const Slot& other) { return other.sent && other.key == key; };
+    if (std::ranges::any_of(slots_, has_key)) SettleAll();
     Slot* slot = nullptr;
     do {
       slot = &slots_[next_++ % slots_.size()];
@@ -201,7 +219,18 @@ class TableImport {
     if (stopped_at_) return;
     slot->sent = at;
     slot->item = std::move(canonical);
-    slot->api.Send("PutItem", fmt::format(R"({},"Item":{}}})", request_head_, *item));
+    slot->key = std::move(key);
+    const std::string head = is_change ? R"({"TableName":)" + table_name_ : request_head_;
+    if (record.item.empty()) {
+      slot->api.Send("DeleteItem", fmt::format(R"({},"Key":{}}})", head, record.key));
+    } else {
+      slot->api.Send("PutItem", fmt::format(R"({},"Item":{}}})", head, record.item));
+    }
+  }
+
+  // Twice round, because a PutItem may be followed by a GetItem.
+  void SettleAll() {
+    for (size_t i = 0; i < 2 * slots_.size(); ++i) Settle(&slots_[(next_ + i) % slots_.size()]);
   }
 
   // Empty if the item lacks a key attribute.
@@ -219,7 +248,7 @@ class TableImport {
     if (!found) return account_.Add(KeyOutcome::kUnchecked);
     const bool is_equal = CanonicalValue(JsonMember(*found, "Item")) == slot.item;
     account_.Add(is_equal ? KeyOutcome::kEqual : KeyOutcome::kNewer,
-                 [&] { return PlainItem(KeyOfItem(slot.item)); });
+                 [&] { return PlainItem(slot.key); });
   }
 
   // In the order of sending, so that the first failure is at the earliest position.
@@ -230,13 +259,15 @@ class TableImport {
     }
     if (!at || stopped_at_) return;
     const auto answer = slot->api.Take();
-    if (answer) {
+    if (answer && slot->item.empty()) {
+      ++deleted_;
+    } else if (answer) {
       account_.Add(KeyOutcome::kRestored);
     } else if (answer.error().code == Code::kConflict) {
       slot->sent = at;
       slot->compares = true;
       slot->api.Send("GetItem", fmt::format(R"({{"TableName":{},"ConsistentRead":true,"Key":{}}})",
-                                            Json(options_.table).dump(), KeyOfItem(slot->item)));
+                                            table_name_, slot->key));
     } else if (answer.error().code == Code::kInvalidArgument) {
       Reject(*at, answer.error());
     } else {
@@ -249,6 +280,7 @@ class TableImport {
     constexpr uint64_t kShownMax = 100;
     std::string place =
         fmt::format("{}, line {}", export_.PathOf(export_.files()[at.file - 1]), at.line);
+    if (at.item > 0) place += fmt::format(", item {}", at.item);
     account_.Add(KeyOutcome::kFailed, [&] { return place; });
     if (rejected() > kShownMax) return;
     progress_.Hide();
@@ -272,11 +304,13 @@ class TableImport {
       const uint64_t count = account_.count(outcome);
       return count > 0 ? fmt::format(", {} {}", FormatCount(count), what) : "";
     };
-    output_.Line(fmt::format(
-        "{} item{} imported, {} already present{}{}, {} rejected", FormatCount(imported()),
-        imported() == 1 ? "" : "s", FormatCount(account_.count(KeyOutcome::kEqual)),
-        if_any(KeyOutcome::kNewer, "kept because they are newer"),
-        if_any(KeyOutcome::kUnchecked, "kept without a comparison"), FormatCount(rejected())));
+    output_.Line(fmt::format("{} item{} imported{}, {} already present{}{}, {} rejected",
+                             FormatCount(imported()), imported() == 1 ? "" : "s",
+                             deleted_ > 0 ? fmt::format(", {} deleted", FormatCount(deleted_)) : "",
+                             FormatCount(account_.count(KeyOutcome::kEqual)),
+                             if_any(KeyOutcome::kNewer, "kept because they are newer"),
+                             if_any(KeyOutcome::kUnchecked, "kept without a comparison"),
+                             FormatCount(rejected())));
     for (const std::string& line : account_.Advice()) output_.Aside(line);
     if (collisions_ > 0) {
       output_.Aside(fmt::format(
@@ -291,7 +325,7 @@ class TableImport {
   ExitCode Report() {
     account_.SetCommand(KeyOutcome::kNewer, FromTheStart().With("--overwrite").Text());
     account_.SetCommand(KeyOutcome::kFailed, FromTheStart().Text());
-    if (error_ && imported() + present() + rejected() == 0) {
+    if (error_ && imported() + present() + rejected() + deleted_ == 0) {
       return output_.FailOutsideCluster(*error_);
     }
     ExitCode code =
@@ -303,6 +337,7 @@ class TableImport {
       Json report = {{"table", options_.table},  {"imported", imported()},
                      {"there", present()},       {"rejected", rejected()},
                      {"complete", !stopped_at_}, {"exit_code", static_cast<int>(code)}};
+      report["deleted"] = deleted_;
       report["outcomes"] = account_.ToJson();
       if (stopped_at_) report["continue_from"] = from;
       if (error_) report["error"] = error_->text;
@@ -326,8 +361,13 @@ class TableImport {
   uint64_t bytes_ = 0;        // of the files to read
   std::string request_head_;  // a PutItem without its item and its closing brace
   std::vector<Slot> slots_;
-  size_t next_ = 0;                     // counts round the slots
-  std::vector<std::string> key_names_;  // as JSON strings
+  size_t next_ = 0;                                          // counts round the slots
+  std::vector<std::string> key_names_;                       // as JSON strings
+  std::string table_name_;                                   // likewise
+  std::unordered_map<std::string, uint64_t> changed_at_us_;  // by key, of its newest change
+  uint64_t deleted_ = 0;
+  bool has_pages_ = false;
+  bool has_last_page_ = false;
   KeyClaims claims_;
   KeyAccount account_;
   uint64_t collisions_ = 0;  // rejected because another item has their key
@@ -342,12 +382,13 @@ void AddTableImportCommand(Verb table) {
   const Verb verb = table.Add(
       "import",
       "Load a DynamoDB export into an existing table. Items that the table has already stay as "
-      "they are, so an import can be repeated");
+      "they are, unless an incremental export or a DeleteRequest changes them");
   const auto options = std::make_shared<TableImportOptions>(TableImportOptions{.verb = verb});
   verb.Take("TABLE", &options->table, "The table").Required();
   AddExportLocation(verb, "SOURCE",
                     "The export's directory or s3://BUCKET/PREFIX; or one data file, gzipped or "
-                    "not; - for standard input",
+                    "not, which may also hold bare items, the output of a scan, or "
+                    "batch-write-item requests; - for standard input",
                     &options->location);
   verb.Flag("--overwrite", &options->overwrite, "Replace items that the table has already");
   verb.Take("--window", &options->window, "Items in flight at a time [32]")

@@ -117,8 +117,12 @@ class LegacyReader {
         all.operands.push_back(OnAttribute(test.op, attribute, test.values));
         continue;
       }
-      all.operands.push_back(Expression::Of(
-          Operator::kNot, {OnAttribute(Operator::kContains, attribute, test.values)}));
+      Expression lacks = Expression::Of(Operator::kNot,
+                                        {OnAttribute(Operator::kContains, attribute, test.values)});
+      if (parameter_ == "Expected") {
+        lacks = Expression::Of(Operator::kAnd, {OnAttribute(Operator::kExists, attribute), lacks});
+      }
+      all.operands.push_back(std::move(lacks));
     }
     return all;
   }

@@ -125,6 +125,11 @@ Result<Json> JsonParser::Parse(std::string_view text) {
   dom::element root;
   const simdjson::error_code error = state_->parser.parse(text.data(), text.size()).get(root);
   if (error == simdjson::SUCCESS) return Json(PositionOf(root));
+  if (error == simdjson::STRING_ERROR) {
+    return Fail(Code::kInvalidArgument,
+                "A string has an invalid escape, or half of a surrogate pair such as a cut emoji: "
+                "cut strings between characters, or store them as binary");
+  }
   return Fail(error == simdjson::DEPTH_ERROR ? Code::kTooLarge : Code::kInvalidArgument,
               simdjson::error_message(error));
 }

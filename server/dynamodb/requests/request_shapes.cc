@@ -259,6 +259,11 @@ constexpr Structure kListTables("ListTables",
 constexpr Structure kUpdateTimeToLive("UpdateTimeToLive",
                                       {kNamedTable,
                                        {"TimeToLiveSpecification", &kExpiry, kRequired}});
+constexpr Structure kRecovery("PointInTimeRecoverySpecification",
+                              {{"PointInTimeRecoveryEnabled", &kFlag, kRequired}});
+constexpr Structure kUpdateContinuousBackups(
+    "UpdateContinuousBackups",
+    {kNamedTable, {"PointInTimeRecoverySpecification", &kRecovery, kRequired}});
 constexpr Structure kTagResource("TagResource", {kResource, {"Tags", &kTags, kRequired}});
 constexpr Structure kUntagResource("UntagResource", {kResource, {"TagKeys", &kTagKeys, kRequired}});
 constexpr Structure kAboutTable("", {kNamedTable});
@@ -290,6 +295,7 @@ constexpr auto kRequests = std::to_array<Field>({
     {"DescribeLimits", &kAboutNothing},
     {"DescribeEndpoints", &kAboutNothing},
     {"DescribeContinuousBackups", &kAboutTable},
+    {"UpdateContinuousBackups", &kUpdateContinuousBackups},
     {"DescribeKinesisStreamingDestination", &kAboutTable},
     {"DescribeContributorInsights", &kAboutIndex},
     {"GetResourcePolicy", &kAboutResource},

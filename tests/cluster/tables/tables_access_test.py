@@ -25,7 +25,7 @@ GET = {"TableName": "orders", "Key": typed({"customer": "acme#1", "number": 1})}
 class AccessTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.node = cls.enterClassContext(harness.Cluster(1)).nodes[0]
+        cls.node = cls.enterClassContext(harness.Cluster(1, environment={"EDDY_LISTENERS_CORS_ORIGINS": "https://app.example/"})).nodes[0]
         cls.redis = cls.enterClassContext(cls.node.resp())
         support.create_table(support.client(cls.node), "orders", "customer", "number:N", index_keys=("stage",),
                              GlobalSecondaryIndexes=[index("staged", "stage")], LocalSecondaryIndexes=[index("own", "customer", "stage")])
@@ -75,6 +75,15 @@ class AccessTest(unittest.TestCase):
 
     def assert_denied(self, call, **request):
         self.assertEqual(error_of(call, **request)["Error"]["Code"], "AccessDeniedException")
+
+    def test_only_listed_origins_get_cors(self):
+        for method, origin in itertools.product(("OPTIONS", "POST"), ("https://app.example", "https://app.example.other")):
+            connection = http.client.HTTPConnection(self.node.address, harness.HTTP, timeout=60)
+            self.addCleanup(connection.close)
+            connection.request(method, "/", headers={**ADMIN, "Origin": origin, "X-Amz-Target": "DynamoDB_20120810.ListTables"})
+            reply, is_listed = connection.getresponse(), origin == "https://app.example"
+            self.assertEqual(reply.getheader("Access-Control-Allow-Origin"), origin if is_listed else None)
+            self.assertEqual((reply.status < 300, b"cors_origins" not in reply.read()), (is_listed, is_listed))
 
     def test_an_unsigned_altered_or_stale_request_is_refused_before_it_is_parsed(self):
         key, body = self.user("allkeys", "allcommands"), json.dumps(GET).encode()

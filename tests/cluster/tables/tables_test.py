@@ -310,6 +310,30 @@ class TablesTest(TablesCase):
         self.assertEqual(self.attempts("TransactWriteItems", {"TransactItems": [{"Update": add}]}, 2, 1, 3), [200, 500, 200])
         self.assertEqual(self.get(name, id="a")["n"], 2)
 
+    def test_a_table_claims_neither_encryption_nor_recovery(self):
+        name = self.table("id", SSESpecification={"Enabled": True})
+        self.assertEqual(self.db.describe_table(TableName=name)["Table"]["SSEDescription"], {"Status": "DISABLED"})
+        for is_enabled, status in ((False, 200), (True, 400)):
+            request = {"TableName": name, "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": is_enabled}}
+            self.assertEqual(self.attempts("UpdateContinuousBackups", request, 1), [status])
+
+    def test_a_missing_item_has_nothing_to_remove_and_fails_not_contains(self):
+        item = {"TableName": self.table("id"), "Key": typed({"id": "a"})}
+        self.db.update_item(**item, UpdateExpression="REMOVE prefs.theme")
+        self.assert_fails("ConditionalCheckFailedException", self.db.delete_item, **item,
+                          Expected={"id": {"ComparisonOperator": "NOT_CONTAINS", "AttributeValueList": [{"S": "b"}]}})
+
+    def test_a_retry_gets_its_large_item_after_a_transaction_has_changed_it(self):
+        name = self.table("id")
+        self.load(name, [{"id": "a", "text": "x" * 390_000}])
+        add = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}
+        for attempt in (1, 2):
+            _, reply = support.post(self.node.address, "UpdateItem", {**add, "ReturnValues": "ALL_NEW"},
+                                    {"amz-sdk-invocation-id": "large", "amz-sdk-request": "attempt=%d" % attempt})
+            self.assertEqual(reply["Attributes"]["n"], {"N": "1"})
+            self.db.transact_write_items(TransactItems=[{"Update": add}])
+        self.assertEqual(self.get(name, id="a")["n"], 3)
+
     def test_retries_of_the_sdks_for_php_and_java_take_effect_once(self):
         name = self.table("id")
         add = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}
