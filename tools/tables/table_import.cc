@@ -34,7 +34,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// All count from 1.
+// They count from 1.
 struct ImportPosition {
   uint64_t file = 1;
   uint64_t line = 1;

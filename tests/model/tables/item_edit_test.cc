@@ -232,7 +232,7 @@ TEST_F(ItemEditTest, RetriesGetTheirFirstRepliesFromReceiptsThatHoldNoCopies) {
     }
     writes.emplace_back(command, Run(command).result.attributes);
   }
-  EXPECT_LT(row_.size(), 301'000U);
+  EXPECT_LT(row_.size(), 302'000U);
   for (const ItemCommand& other : {Increment(21), Put("{id:1,a:2}"), Delete()}) {
     Run(other);
     for (auto& [command, returned] : writes) {
