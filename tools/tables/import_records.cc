@@ -78,7 +78,7 @@ ImportRecords ImportRecordsOfBatch(const std::vector<JsonPart>& lists, std::stri
 
 }  // namespace
 
-ImportRecords ImportRecordsIn(std::string_view object, const ImportTarget& target) {
+ImportRecords ImportRecordsIn(std::string_view object, const ImportedTable& target) {
   const auto only = [](Result<ImportRecord> record) {
     ImportRecords found;
     found.records.push_back(std::move(record));

@@ -28,11 +28,11 @@ struct ImportRecords {
 };
 
 // Both as JSON strings.
-struct ImportTarget {
+struct ImportedTable {
   std::string_view table;
   std::string_view partition_key;
 };
 
-ImportRecords ImportRecordsIn(std::string_view object, const ImportTarget& target);
+ImportRecords ImportRecordsIn(std::string_view object, const ImportedTable& target);
 
 }  // namespace eddy::tools
