@@ -11,8 +11,31 @@ namespace eddy::ring {
 namespace {
 
 constexpr uint64_t kHistoryFormat = 1;
+constexpr uint64_t kProgressNoteFormat = 2;
 
 }  // namespace
+
+std::string ProgressNote::Encode() const {
+  std::string out;
+  AppendVarint(&out, kProgressNoteFormat);
+  AppendBigEndian64(&out, newest.high);
+  AppendBigEndian64(&out, newest.low);
+  AppendVarint(&out, progress.acked);
+  AppendVarint(&out, progress.synced);
+  AppendVarint(&out, progress.reading);
+  return out;
+}
+
+std::optional<ProgressNote> ProgressNote::Decode(std::string_view bytes) {
+  ByteReader reader(bytes);
+  if (reader.Varint() != kProgressNoteFormat) return std::nullopt;
+  ProgressNote note;
+  note.newest.high = reader.BigEndian64();
+  note.newest.low = reader.BigEndian64();
+  note.progress = {.acked = reader.Varint(), .synced = reader.Varint(), .reading = reader.Varint()};
+  if (!reader.AtEnd()) return std::nullopt;
+  return note;
+}
 
 LayoutHistory::LayoutHistory(Layout only) {
   const uint64_t version = only.version();

@@ -20,6 +20,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,6 +39,18 @@ struct LayoutProgress {
   uint64_t reading = 0;
 
   friend bool operator==(const LayoutProgress&, const LayoutProgress&) = default;
+};
+
+// One member's progress, for those who know the same newest layout. Every member sends each of its
+// steps to all others, so its size must not grow with the cluster.
+struct ProgressNote {
+  Digest newest;
+  LayoutProgress progress;
+
+  // note := format(2) digest acked synced reading
+  std::string Encode() const;
+  // nullopt for any other bytes, such as those of a whole history.
+  static std::optional<ProgressNote> Decode(std::string_view bytes);
 };
 
 class LayoutHistory {

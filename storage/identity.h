@@ -78,6 +78,8 @@ inline constexpr uint32_t kFormatOfRedis8Commands = 16;
 inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 // With a setting that places the tables that name no bucket (base/ordered_bucket.h).
 inline constexpr uint32_t kFormatOfTablePlacement = 16;
+// Members report their progress without the layouts (ring::ProgressNote).
+inline constexpr uint32_t kFormatOfProgressNotes = 16;
 // Older versions do not say which generation they have witnessed (node/disk_generation.h).
 inline constexpr uint32_t kFormatOfGenerations = 16;
 // The leaders of logs run batches (server/resp/programs/resp_batch.h).

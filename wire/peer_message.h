@@ -281,8 +281,8 @@ struct JoinReply {
 // the layouts (node/cluster/layout_log.h).
 struct LayoutNews {
   uint64_t op = 0;
-  std::string history;
-  std::string stage;  // empty: nothing was ever staged
+  std::string history;  // or a ring::ProgressNote, without stage, settings and log
+  std::string stage;    // empty: nothing was ever staged
   // The number of the settings' next version; 0: the sender is of a version of Eddy without them.
   uint64_t settings_next = 0;
   std::string settings;         // empty: none, or the receiver is taken to have them

@@ -132,7 +132,7 @@ class Cluster {
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
   static constexpr uint64_t kFormatVerb = kLayoutsVerb + 4;
 
-  Context ContextAt(Now now) { return {now, connected_, counters_, effects_}; }
+  Context ContextAt(Now now) { return {now, connected_, counters_, effects_, format_.value()}; }
   bool IsStranger(NodeId peer) const;
   // After anything that may have changed what is to be written, or the view.
   void WriteRows();

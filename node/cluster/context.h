@@ -1,6 +1,7 @@
 // What the parts of a cluster may look at and act through; lives for one call.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <utility>
@@ -18,6 +19,7 @@ struct Context {
   const std::set<NodeId>& connected;
   Counters& counters;
   Effects& effects;
+  uint32_t common_format = 0;  // node/cluster/common_format.h
 
   // `message`: any that a wire::PeerMessage can hold.
   template <class Message>

@@ -466,11 +466,13 @@ void Membership::Receive(Context&, NodeId from, const wire::JoinReply& reply) {
 wire::LayoutNews Membership::News(Detail detail) const {
   const Settings& settings = settings_.now();
   const bool with_settings = detail == Detail::kWhole && settings.version() > 0;
-  return {.history = history_->Encode(),
-          .stage = stage_.Encode(),
+  const bool is_note = detail == Detail::kProgress;
+  const ring::ProgressNote note{history_->newest().digest(), history_->ProgressOf(self_.id)};
+  return {.history = is_note ? note.Encode() : history_->Encode(),
+          .stage = is_note ? "" : stage_.Encode(),
           .settings_next = settings.version() + 1,
           .settings = with_settings ? settings.Encode() : "",
-          .log = log_told_,
+          .log = is_note ? "" : log_told_,
           .settings_format = Settings::kFormat,
           .disk_format = storage::kFormatVersion,
           .settings_stored = SettingsStoredBy(self_.id)};
@@ -497,6 +499,15 @@ void Membership::TellAll(Context& context, Detail detail) const {
   if (IsTold()) context.SendToAll(News(detail));
 }
 
+void Membership::ApplyProgressNotes() {
+  if (!history_) return;
+  std::erase_if(unmatched_notes_, [this](const auto& sent) {
+    if (sent.second.newest != history_->newest().digest()) return false;
+    if (history_->Advance(sent.first, sent.second.progress)) Changed();
+    return true;
+  });
+}
+
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
   const uint8_t reads = news.settings_next == 0 ? 0 : news.settings_format;
   if (reads < Settings::kFormat) {
@@ -509,6 +520,12 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   // by a majority of the members, before its upgrade.
   if (news.settings_next <= settings_.now().version() + 1 || !news.settings.empty()) {
     machine_counters_.insert(from);
+  }
+  if (const auto note = ring::ProgressNote::Decode(news.history)) {
+    // Progress may depend on settings, such as the record of a loss, so those come first.
+    if (news.settings_next > settings_.now().version() + 1) return Tell(context, from);
+    if (unmatched_notes_.size() < ring::kMembersMax) unmatched_notes_[from] = *note;
+    return ApplyProgressNotes();
   }
   // Most news is none, and looking into it costs more than all else that a quiet node does.
   if (history_ && news.history == history_->Encode() && news.stage == stage_.Encode() &&
@@ -576,6 +593,12 @@ void Membership::Tick(Context& context) {
   if (!started_at_) started_at_ = now;
   if (!history_) return LookForCluster(context);
   if (!IsMember()) return;
+  ApplyProgressNotes();
+  if (!unmatched_notes_.empty()) {
+    // One of the two lacks a layout.
+    Tell(context, unmatched_notes_.begin()->first);
+    unmatched_notes_.erase(unmatched_notes_.begin());
+  }
   if (now >= tell_at_) {
     tell_at_ = now + kTellEvery;
     if (const auto next = context.NextAfter(told_last_, [](NodeId) { return true; })) {

@@ -174,10 +174,13 @@ class Membership {
   // A cluster that was founded here is not spoken of before that is durable.
   bool IsTold() const { return history_ && !layouts_durable_.empty(); }
   // Whether the settings go with the news: who lacks them asks by telling what it knows.
-  enum class Detail : uint8_t { kBrief, kWhole };
+  // kProgress is only a ring::ProgressNote.
+  enum class Detail : uint8_t { kProgress, kBrief, kWhole };
   wire::LayoutNews News(Detail detail) const;
   void Tell(Context& context, NodeId peer, Detail detail = Detail::kBrief) const;
   void TellAll(Context& context, Detail detail = Detail::kBrief) const;
+  // Applies those of unmatched_notes_ that are about the newest layout.
+  void ApplyProgressNotes();
 
   const Options options_;
   Random random_;
@@ -189,6 +192,8 @@ class Membership {
   MonotonicTime ask_at_;
   MonotonicTime tell_at_;
   NodeId told_last_;
+  // By sender. A note often overtakes its layout, so it waits here before the sender is asked.
+  std::map<NodeId, ring::ProgressNote> unmatched_notes_;
 
   // Those who asked: to be founders with this node, or to be let in where that takes an order, or
   // cannot be as things are. One of a name.

@@ -188,7 +188,8 @@ void Membership::RowWritten(Context& context, Row row, bool done) {
     layouts_durable_ = std::move(written);
     const bool further = history_->Advance(self_.id, reached_writing_);
     if (further) Changed();
-    if (further || first) TellAll(context);
+    const bool note_suffices = !first && context.common_format >= storage::kFormatOfProgressNotes;
+    if (further || first) TellAll(context, note_suffices ? Detail::kProgress : Detail::kBrief);
     return;
   }
   voting_.RowWritten(context, done,

@@ -58,6 +58,16 @@ TEST_F(MemberTest, NewsThatIsNoneChangesNothing) {
   EXPECT_EQ(layouts(), before);
 }
 
+TEST_F(MemberTest, AProgressNoteCountsOnlyForItsLayout) {
+  HearOf({.kind = LayoutChange::Kind::kLeave, .id = Bench::Peer(2), .member = {}});
+  ring::ProgressNote note{layouts().oldest().digest(), {.acked = 2}};
+  bench_.Receive(Bench::Peer(3), wire::LayoutNews{.history = note.Encode()});
+  EXPECT_EQ(layouts().ProgressOf(Bench::Peer(3)).acked, 1U);
+  note.newest = layouts().newest().digest();
+  bench_.Receive(Bench::Peer(3), wire::LayoutNews{.history = note.Encode()});
+  EXPECT_EQ(layouts().ProgressOf(Bench::Peer(3)).acked, 2U);
+}
+
 TEST_F(MemberTest, WhoIsNoMemberMayAskToJoinAndNothingElse) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);

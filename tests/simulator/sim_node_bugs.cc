@@ -363,9 +363,9 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   }
   if (setting_.bug == PlantedBug::kSyncedAtOnce || setting_.bug == PlantedBug::kRegionReadsEarly) {
     if (auto* news = std::get_if<wire::LayoutNews>(message)) {
-      auto history = ring::LayoutHistory::Decode(news->history);
-      history->Advance(member_.id, {.synced = history->newest().version()});
-      news->history = history->Encode();
+      auto history = ring::LayoutHistory::Decode(news->history).value_or(*layouts());
+      history.Advance(member_.id, {.synced = history.newest().version()});
+      news->history = history.Encode();
     }
   }
   if (setting_.bug == PlantedBug::kHandoverUnheard) {

@@ -259,6 +259,10 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::JoinReply>) {
           return "join reply" + DescribeError(body.error);
         } else if constexpr (std::is_same_v<Body, wire::LayoutNews>) {
+          if (const auto note = ring::ProgressNote::Decode(body.history)) {
+            return fmt::format("progress {}/{}/{}", note->progress.acked, note->progress.synced,
+                               note->progress.reading);
+          }
           return DescribeHistory(body.history);
         } else if constexpr (std::is_same_v<Body, wire::LayoutBallot>) {
           return fmt::format("ballot {} of layout {}{}", body.ballot.round, body.version,
