@@ -1,6 +1,7 @@
 #include "ring/layout_change.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/core.h>
 
@@ -200,6 +201,38 @@ std::vector<Succession> SuccessionsOf(std::span<const LayoutChange> changes) {
     successions.push_back({.from = change.id, .to = change.member.id});
   }
   return successions;
+}
+
+Result<Layout> ReversalOf(const Layout& before, const Layout& changed) {
+  for (const Member& member : before.members()) {
+    const Member* const now = changed.Find(member.id);
+    if (now != nullptr && now->region == member.region) continue;
+    return Fail(
+        Code::kConflict,
+        fmt::format(
+            "nothing was changed: {} cannot be cancelled; 'eddyctl cluster wait' waits for its end",
+            now == nullptr ? "the removal of " + member.name : "the renaming of a region"));
+  }
+  LayoutParts parts = changed.parts();
+  ++parts.version;
+  for (Member& member : parts.members) {
+    const Member* const was = before.Find(member.id);
+    member.weight = was == nullptr ? 0 : was->weight;
+    member.leaving = was == nullptr || was->leaving;
+    if (was != nullptr) member.zone = was->zone;
+  }
+  const auto renumbered = [&](std::vector<MemberIndex> owners) {
+    for (MemberIndex& owner : owners) owner = *changed.IndexOf(before.member(owner).id);
+    return owners;
+  };
+  if (!changed.has_regions()) parts.owners = renumbered(before.parts().owners);
+  for (RegionParts& region : parts.regions) {
+    region.owners.clear();
+    if (before.FindRegion(region.id) == nullptr) continue;
+    const auto was = std::ranges::find(before.parts().regions, region.id, &RegionParts::id);
+    region.owners = renumbered(before.has_regions() ? was->owners : before.parts().owners);
+  }
+  return Layout::Make(std::move(parts));
 }
 
 std::string EncodeChanges(std::span<const LayoutChange> changes) {

@@ -57,6 +57,10 @@ std::string RegionToJoin(const Layout& layout, const Member& member);
 // nothing else moves. For PlanRequest::successions.
 std::vector<Succession> SuccessionsOf(std::span<const LayoutChange> changes);
 
+// The layout after `changed` that gives every partition the owners that it had in `before`. Members
+// that have joined since are leaving in it. kConflict: a member was removed or a region renamed.
+Result<Layout> ReversalOf(const Layout& before, const Layout& changed);
+
 // The canonical encoding.
 std::string EncodeChanges(std::span<const LayoutChange> changes);
 Result<std::vector<LayoutChange>> DecodeChanges(std::string_view bytes);

@@ -55,7 +55,7 @@ struct ProgressNote {
 
 class LayoutHistory {
  public:
-  // Changes are made one at a time, but for those that replace or remove what was lost for ever
+  // Changes are made one at a time, but for those that cancel one, or replace or remove what was lost for ever
   // while one is under way: two of those on top of it.
   static constexpr size_t kLiveMax = 4;
 

@@ -119,12 +119,17 @@ void Cluster::Follow(const Report& report) {
 }
 
 void Cluster::GoWhenEmptied(Now now) {
-  if (report_.emptied_by == 0 || !membership_.IsMember()) return;
+  if ((report_.emptied_by == 0 && !has_asked_to_go_) || !membership_.IsMember()) return;
   const ring::Layout& newest = layouts()->newest();
+  const ring::LayoutChange go{.kind = ring::LayoutChange::Kind::kRemove, .id = id()};
+  // Its leave was cancelled at the last moment, so it holds data again.
+  if (!newest.Find(id())->leaving && std::exchange(has_asked_to_go_, false)) {
+    membership_.Withdraw(go);
+  }
   const bool may_go = layouts()->live().size() == 1 && newest.version() == report_.emptied_by &&
                       newest.Find(id())->leaving;
   if (!may_go) return;
-  const ring::LayoutChange go{.kind = ring::LayoutChange::Kind::kRemove, .id = id()};
+  has_asked_to_go_ = true;
   const Orderer itself{
       .by = fmt::format("{} itself, after handing over its data", membership_.self().name),
       .at = now.wall};

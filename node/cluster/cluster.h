@@ -80,6 +80,9 @@ class Cluster {
     return membership_.Order(changes, orderer);
   }
   const std::vector<ring::LayoutChange>& orders() const { return membership_.orders(); }
+  Result<ring::Layout> PlanCancel() const { return membership_.PlanCancel(); }
+  Status Cancel(const Orderer& orderer = {}) { return membership_.Cancel(orderer); }
+  bool IsCancelling() const { return membership_.IsCancelling(); }
   // Without a vote; see Membership::Force for what that may break.
   Status Force(Now now, std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
   // What would come of these changes, with those that wait already; nothing is ordered.
@@ -149,6 +152,7 @@ class Cluster {
   Gossiper gossiper_;
   CommonFormat format_;
   Report report_;
+  bool has_asked_to_go_ = false;
 
   // Of the present view.
   uint64_t views_ = 0;

@@ -609,7 +609,8 @@ void Membership::Tick(Context& context) {
   ReviewOrders();
   ReviewStage(context);
   settings_.Review(now);
-  const bool wants = settings_.has_orders() || ((!orders_.empty() || OwesLayout()) && MayPropose());
+  const bool wants = settings_.has_orders() || IsCancelling() ||
+                     ((!orders_.empty() || OwesLayout()) && MayPropose());
   voting_.Tick(context, decided(), wants, &random_);
 }
 

@@ -79,6 +79,15 @@ class Membership {
   // others are not lost, there may be two layouts of one version, and each side refuses the other.
   Status Force(Context& context, std::span<const ring::LayoutChange> changes,
                const Orderer& orderer = {});
+  // The layout that takes back the change of members in progress. kConflict says why there is none.
+  Result<ring::Layout> PlanCancel() const;
+  // Proposes that layout until it or another one is chosen.
+  Status Cancel(const Orderer& orderer);
+  bool IsCancelling() const {
+    return reversal_ && reversal_->version() > history_->newest().version();
+  }
+  // Forgets an order that waits.
+  void Withdraw(const ring::LayoutChange& order) { std::erase(orders_, order); }
   // The layout that these, and those that wait already, would make.
   Result<ring::Plan> PlanOf(std::span<const ring::LayoutChange> changes) const;
   // What is staged: see node/cluster/layout_stage.h. Staged changes are ordered by Commit, at the
@@ -221,6 +230,8 @@ class Membership {
     Orderer orderer;
   };
   std::vector<OrderNote> order_notes_;
+  std::optional<ring::Layout> reversal_;  // of the last Cancel
+  Orderer canceller_;
   LayoutLog log_;
   std::string log_told_;  // log_, encoded
   bool log_due_ = false;

@@ -53,6 +53,36 @@ void Membership::ReviewOrders() {
   ReviewNotes();
 }
 
+Result<ring::Layout> Membership::PlanCancel() const {
+  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
+  if (!DataMoves()) {
+    return Fail(
+        Code::kConflict,
+        "nothing was changed: no change is in progress; 'eddyctl cluster clear' discards staged "
+        "changes, and 'eddyctl cluster set-weight' keeps a node that is about to leave");
+  }
+  // The last place among the live layouts is kept for the loss of a member.
+  if (history_->live().size() > 2) {
+    return Fail(Code::kConflict,
+                "nothing was changed: the change is cancelled already, or a member was removed "
+                "during it; 'eddyctl cluster wait' waits for its end");
+  }
+  if (settings_.now().replicas_since() > history_->oldest().version()) {
+    return Fail(Code::kConflict,
+                "nothing was changed: the n or the regions of buckets are changing; to cancel "
+                "that, set the former values again, which 'eddyctl settings history' shows");
+  }
+  return ring::ReversalOf(history_->oldest(), history_->newest());
+}
+
+Status Membership::Cancel(const Orderer& orderer) {
+  auto reversal = PlanCancel();
+  if (!reversal) return std::unexpected(reversal.error());
+  reversal_ = *std::move(reversal);
+  canceller_ = orderer;
+  return {};
+}
+
 bool Membership::OwesLayout() const {
   return history_ && settings_.now().replicas_since() > history_->newest().version();
 }
@@ -128,6 +158,11 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
   CHECK(chosen.has_value());  // the acceptors looked at it
   if (!history_->Add(*std::move(chosen))) return;
   context.counters.Add(Count::kLayoutsChosen);
+  if (reversal_ && *reversal_ == history_->newest() && !canceller_.by.empty()) {
+    LayoutNote note{.version = reversal_->version(), .at = canceller_.at, .by = canceller_.by};
+    note.changes.emplace_back("the previous change is cancelled");
+    AddNote(std::move(note));
+  }
   ReviewOrders();
   Changed();
   // At once, and also to whom it lets in or sends away; it is chosen, whatever becomes of us.
@@ -139,6 +174,7 @@ std::string Membership::NextDecision() const {
   if (std::string settings = settings_.Next(newest, DataMoves()); !settings.empty()) {
     return settings;
   }
+  if (IsCancelling()) return reversal_->Encode();
   if ((orders_.empty() && !OwesLayout()) || !MayPropose()) return {};
   auto plan = PlanOf({});
   return plan ? plan->layout.Encode() : std::string();

@@ -68,6 +68,26 @@ TEST_F(MemberTest, AProgressNoteCountsOnlyForItsLayout) {
   EXPECT_EQ(layouts().ProgressOf(Bench::Peer(3)).acked, 2U);
 }
 
+TEST_F(MemberTest, CancellingAJoinRestoresEveryOwnerAndLetsTheNewNodeLeave) {
+  EXPECT_FALSE(bench_.cluster().Cancel().has_value());
+  const ring::Layout before = layouts().newest();
+  HearOf({.kind = LayoutChange::Kind::kJoin, .id = Bench::Peer(4), .member = NumberedMember(4)});
+  const auto reversal = bench_.cluster().PlanCancel();
+  ASSERT_TRUE(reversal.has_value());
+  EXPECT_EQ(reversal->version(), 3U);
+  EXPECT_TRUE(reversal->Find(Bench::Peer(4))->leaving);
+  for (uint32_t i = 0; i < before.partition_count(); ++i) {
+    EXPECT_EQ(reversal->member(reversal->OwnerOf({i})), before.member(before.OwnerOf({i})));
+  }
+}
+
+TEST_F(MemberTest, ARemovalCannotBeCancelled) {
+  HearOf({.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(3), .member = {}});
+  const Status cancelled = bench_.cluster().Cancel();
+  ASSERT_FALSE(cancelled.has_value());
+  EXPECT_THAT(cancelled.error().text, HasSubstr("the removal of"));
+}
+
 TEST_F(MemberTest, WhoIsNoMemberMayAskToJoinAndNothingElse) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);
