@@ -196,6 +196,12 @@ class BucketTable {
   void SetBefore(uint64_t since, const std::map<std::string, uint8_t>& before,
                  const std::map<std::string, RegionShares>& regions_before = {});
   uint64_t replicas_since() const { return replicas_since_; }
+  // After a cancelled change, n_before counts only from this layout on.
+  void SetReplicasFrom(uint64_t layout) { replicas_from_ = layout; }
+  uint64_t replicas_from() const { return replicas_from_; }
+  bool CountsBefore(uint64_t layout) const {
+    return layout >= replicas_from_ && layout < replicas_since_;
+  }
   // Call it after the buckets are set.
   void SetRename(const RegionRename& rename);
   const std::optional<RegionRename>& rename() const { return rename_; }
@@ -247,6 +253,7 @@ class BucketTable {
   bool uses_built_in_parent_ = false;
   DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;
+  uint64_t replicas_from_ = 0;
   std::optional<RegionRename> rename_;
   ring::BucketLosses lost_;
   ring::LeaderSettings leaders_;

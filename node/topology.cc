@@ -56,6 +56,7 @@ Topology::Topology(ring::Layout alone, Peers* peers) : peers_(peers) {
 
 void Topology::Follow(const BucketTable& buckets) {
   CountReplicasSince(buckets.replicas_since());
+  replicas_from_ = buckets.replicas_from();
   spreads_ = buckets.Spreads();
 }
 

@@ -132,7 +132,9 @@ class Topology {
   // and returns on how many machines the list is.
   size_t NoteSharedMachines(PlaceMask list, Placement* placement) const;
   bool IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const;
-  bool CountsBefore(const Live& live) const { return live.layout.version() < replicas_since_; }
+  bool CountsBefore(const Live& live) const {
+    return live.layout.version() >= replicas_from_ && live.layout.version() < replicas_since_;
+  }
   void FindRegions();
 
   using List = InlineVector<ring::MemberIndex, ring::kWalkMax>;
@@ -161,6 +163,7 @@ class Topology {
   std::vector<Live> live_;  // oldest first
   size_t reading_ = 0;
   uint64_t replicas_since_ = 0;
+  uint64_t replicas_from_ = 0;
   uint64_t epoch_ = 0;
   std::vector<PeerIndex> others_;
   std::vector<uint8_t> roles_;  // by peer

@@ -334,6 +334,7 @@ void Shard::Follow(cluster::View view) {
 void Shard::Follow(node::BucketTable buckets) {
   // Whose trees count a record by another name from now on.
   if (buckets.replicas_since() != buckets_.replicas_since() ||
+      buckets.replicas_from() != buckets_.replicas_from() ||
       buckets.uses_regions() != buckets_.uses_regions()) {
     trees_.ForgetAll();
   }

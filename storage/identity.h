@@ -80,6 +80,8 @@ inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 inline constexpr uint32_t kFormatOfTablePlacement = 16;
 // Members report their progress without the layouts (ring::ProgressNote).
 inline constexpr uint32_t kFormatOfProgressNotes = 16;
+// A change of n can be cancelled (cluster::Settings::kReplicasFromName).
+inline constexpr uint32_t kFormatOfCancelledReplicas = 16;
 // Older versions do not say which generation they have witnessed (node/disk_generation.h).
 inline constexpr uint32_t kFormatOfGenerations = 16;
 // The leaders of logs run batches (server/resp/programs/resp_batch.h).

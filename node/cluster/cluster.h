@@ -110,6 +110,7 @@ class Cluster {
     return membership_.Order(now.monotonic, std::move(order));
   }
   Status MayMoveData() const { return membership_.MayMoveData(); }
+  bool MayCancelMove() const { return membership_.MayCancelMove(); }
   bool OwesLayout() const { return membership_.OwesLayout(); }
   // Nodes that have asked to join and were not let in by themselves, each of another name.
   std::vector<ring::Member> Askers() const { return membership_.Askers(); }

@@ -114,8 +114,15 @@ Status Membership::Order(MonotonicTime now, SettingsOrder order) {
                             "settings of the cluster; upgrade it first",
                             member.name));
   }
-  if (Status ok = MayMoveData(); order.moves_data() && !ok) return ok;
+  const bool cancels = order.cancels_move() && MayCancelMove();
+  if (Status ok = MayMoveData(); order.moves_data() && !cancels && !ok) return ok;
   return settings_.Order(now, std::move(order));
+}
+
+bool Membership::MayCancelMove() const {
+  const Settings& settings = settings_.now();
+  return history_ && history_->live().size() <= 2 && settings.replicas_from() == 0 &&
+         settings.replicas_since() > history_->oldest().version();
 }
 
 Status Membership::MayMoveData() const {

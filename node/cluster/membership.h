@@ -116,6 +116,8 @@ class Membership {
   Status Order(MonotonicTime now, SettingsOrder order);
   // Whether an order can be given that has data moved. kBusy: some moves.
   Status MayMoveData() const;
+  // Whether such an order is in progress and can be taken back.
+  bool MayCancelMove() const;
   // The settings say that buckets have other numbers of replicas from the next layout on.
   bool OwesLayout() const;
 

@@ -110,6 +110,9 @@ bool Membership::LeavesLostCore() const {
 // One change at a time, but that what is lost for ever need not be waited for.
 bool Membership::MayPropose() const {
   if (history_->live().size() == 1) return true;
+  if (history_->live().size() == 2 && OwesLayout() && settings_.now().replicas_from() != 0) {
+    return true;
+  }
   if (history_->live().size() == LayoutHistory::kLiveMax) return false;
   // No layout can follow the last one until all its members have caught up.
   if (history_->live().size() + 1 == LayoutHistory::kLiveMax && LeavesLostCore()) return false;

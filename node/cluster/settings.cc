@@ -1,6 +1,7 @@
 #include "node/cluster/settings.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include <fmt/core.h>
@@ -52,6 +53,26 @@ size_t BytesOf(const SettingsOrder& order) {
 bool SettingsOrder::moves_data() const {
   return std::ranges::find(changes, Settings::kReplicasBeforeName, &SettingsChange::name) !=
          changes.end();
+}
+
+bool SettingsOrder::cancels_move() const {
+  return std::ranges::count(changes, Settings::kReplicasFromName, &SettingsChange::name) > 0;
+}
+
+uint64_t Settings::replicas_from() const {
+  const Value* const from = Find(kReplicasFromName);
+  const Value* const before = Find(kReplicasBeforeName);
+  if (from == nullptr || before == nullptr || from->version != before->version) return 0;
+  uint64_t layout = 0;
+  std::from_chars(from->text.data(), from->text.data() + from->text.size(), layout);
+  return layout;
+}
+
+SettingsChange Settings::CancelOfMove() const {
+  const Value* const from = Find(kReplicasFromName);
+  return {.name = std::string(kReplicasFromName),
+          .value = std::to_string(replicas_since_),
+          .seen = from == nullptr ? 0 : from->version};
 }
 
 const Settings::Value* Settings::Find(std::string_view name) const {

@@ -33,6 +33,8 @@ struct SettingsChange {
 struct SettingsOrder {
   // Whether data moves for it: see Settings::kReplicasBeforeName.
   bool moves_data() const;
+  // Whether it takes back the last such order: see Settings::kReplicasFromName.
+  bool cancels_move() const;
 
   std::string id;  // no other order's
   std::string by;  // who wants it, and from where: for people
@@ -69,6 +71,9 @@ class Settings {
   // changing it an order says that data moves: it counts from the next layout on, which the members
   // make for its sake.
   static constexpr std::string_view kReplicasBeforeName = "replicas_before";
+  // Set together with that value by an order that restores all numbers to what it said: the first
+  // layout of the cancelled change. Such an order need not wait until the data has moved.
+  static constexpr std::string_view kReplicasFromName = "replicas_from";
   // The value that is there once a table has been created (server/insight/table_definition.h).
   // From then on members tell each other which version they have stored.
   static constexpr std::string_view kTableIdsName = "table_ids";
@@ -91,6 +96,10 @@ class Settings {
   // The layout from which on the present numbers of replicas count, and before which those did that
   // kReplicasBeforeName has. 0: they never changed.
   uint64_t replicas_since() const { return replicas_since_; }
+  // In the layouts before this one the present numbers count too. 0: the last change cancelled none.
+  uint64_t replicas_from() const;
+  // What makes an order the cancellation of the last change.
+  SettingsChange CancelOfMove() const;
 
   // Which a reader must know: the least that they can be written in.
   uint8_t format() const;

@@ -45,8 +45,9 @@ bool SettingsBook::Waits(std::string_view id) const {
 }
 
 std::string SettingsBook::Next(uint64_t newest_layout, bool data_moves) const {
-  const auto order = std::ranges::find_if(
-      orders_, [&](const Waiting& waiting) { return !data_moves || !waiting.order.moves_data(); });
+  const auto order = std::ranges::find_if(orders_, [&](const Waiting& waiting) {
+    return !data_moves || !waiting.order.moves_data() || waiting.order.cancels_move();
+  });
   if (order == orders_.end()) return {};
   const auto next = now_.With(order->order, newest_layout);
   return next ? next->Encode() : std::string();

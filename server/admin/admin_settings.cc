@@ -26,6 +26,7 @@
 #include "server/insight/table_definition.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -454,7 +455,12 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   answer.update(*amendments);
   const auto changed = ReplicasChanged(process.buckets, *buckets, unused);
   if (!changed.empty() && !renames) {
-    if (Status ok = process.cluster.MayMoveData(); !ok) return std::unexpected(ok.error());
+    if (process.cluster.common_format() >= storage::kFormatOfCancelledReplicas &&
+        process.cluster.MayCancelMove() && RestoresReplicas(process.buckets, *buckets, unused)) {
+      order.changes.push_back(settings.CancelOfMove());
+    } else if (Status ok = process.cluster.MayMoveData(); !ok) {
+      return std::unexpected(ok.error());
+    }
     auto plan = PlanReplicas(process, changed, *buckets);
     if (!plan) return std::unexpected(plan.error());
     answer["replicas"] = *std::move(plan);

@@ -62,7 +62,7 @@ std::vector<insight::ReplicaGroup> GroupsOfBucket(const ring::Layout& layout,
     if (groups.empty() || !bucket.one_order()) groups.emplace_back();
     groups.back().shares.push_back(std::move(share));
   }
-  const bool is_former = layout.version() < table.replicas_since();
+  const bool is_former = table.CountsBefore(layout.version());
   for (insight::ReplicaGroup& group : groups) {
     if (!ResolveGroup(layout, bucket, is_former, &group)) return {};
   }

@@ -91,6 +91,7 @@ Status ReadReplicasBefore(const cluster::Settings& settings, const std::string& 
     if (value.is_object()) regions_before.emplace(name, *regions);
   }
   table->SetBefore(settings.replicas_since(), before, regions_before);
+  table->SetReplicasFrom(settings.replicas_from());
   return {};
 }
 
@@ -250,7 +251,7 @@ Result<std::vector<cluster::SettingsChange>> FirstSettingsOf(const Config& confi
 
 node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::BucketTable& table,
                                     node::BucketProperties bucket) {
-  if (layout.version() >= table.replicas_since()) return bucket;
+  if (!table.CountsBefore(layout.version())) return bucket;
   bucket.n = bucket.n_before.value_or(bucket.n);
   bucket.regions = bucket.regions_before.value_or(bucket.regions);
   return bucket;
@@ -296,6 +297,22 @@ std::map<std::string, uint8_t> ReplicasChanged(const node::BucketTable& before,
     }
   }
   return changed;
+}
+
+bool RestoresReplicas(const node::BucketTable& before, const node::BucketTable& after,
+                      const std::set<std::string>& unused) {
+  const auto restores = [](const node::BucketProperties& from, const node::BucketProperties& to) {
+    return to.n == from.n_before.value_or(from.n) &&
+           to.regions == from.regions_before.value_or(from.regions);
+  };
+  const auto is_restored = [&](const auto& named) {
+    const std::string& name = named.first;
+    return unused.contains(name) ||
+           restores(FormerPropertiesOf(before, after, name), after.Find(name));
+  };
+  return restores(before.defaults(), after.defaults()) &&
+         std::ranges::all_of(before.named(), is_restored) &&
+         std::ranges::all_of(after.named(), is_restored);
 }
 
 const node::BucketProperties& PropertiesNamed(const node::BucketTable& table,

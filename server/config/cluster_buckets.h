@@ -89,4 +89,8 @@ node::BucketTable BucketsInForce(const Config& config, const cluster::Settings& 
 // not obeyed.
 std::vector<std::string> BucketsNotObeyed(const Config& config, const node::BucketTable& in_force);
 
+// Whether `after` gives all buckets in use the n and regions from before the last change of them.
+bool RestoresReplicas(const node::BucketTable& before, const node::BucketTable& after,
+                      const std::set<std::string>& unused);
+
 }  // namespace eddy::server

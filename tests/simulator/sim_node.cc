@@ -520,6 +520,7 @@ void SimNode::TakeView() {
   views_.pop_front();
   if (news.buckets) {
     const bool moves = news.buckets->replicas_since() != buckets_.replicas_since() ||
+                       news.buckets->replicas_from() != buckets_.replicas_from() ||
                        news.buckets->uses_regions() != buckets_.uses_regions();
     if (moves && setting_.bug != PlantedBug::kTreesMiscount) trees_->ForgetAll();
     buckets_ = *std::move(news.buckets);

@@ -200,7 +200,9 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
                 const SettingsScope& scope, SettingsPlan* plan) {
   const bool adds = !scope.keep && (target.is_new || scope.add);
   for (const auto& [name, value] : backup) {
-    if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName) continue;
+    if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName ||
+        name == cluster::Settings::kReplicasFromName)
+      continue;
     if (name == insight::LostBuckets::kSetting || IsTableSetting(name)) continue;
     if (name == insight::kLeadersSetting) continue;  // it names the nodes of another cluster
     const auto there = target.settings.find(name);
