@@ -313,6 +313,50 @@ void Cluster::ChangeReplicas() {
   static_cast<void>(asked->Order(std::move(order)));
 }
 
+void Cluster::CancelChange() {
+  SimNode& asked = *nodes_[cancel_random_.Below(plan_.nodes)];
+  if (!asked.ready() || asked.stopping() || asked.layouts() == nullptr) return;
+  if (plan_.replicas_change && asked.MayCancelMove() && cancel_random_.Chance(1, 8)) {
+    world_.trace.Tell(world_.now, "{} is to cancel the change of n", asked.name());
+    static_cast<void>(
+        asked.Order(settings_.OrderOf(CancelReplicaChange(asked.settings()), kWallAtStart)));
+  }
+  if (!plan_.MembersChange() || !plan_.focus.empty() || !cancel_random_.Chance(1, 24)) return;
+  // Enough must stay, and Leave counts a cancellation as one member that goes.
+  const std::vector<ring::Member>& before = asked.layouts()->oldest().members();
+  if (std::ranges::count(before, false, &ring::Member::leaving) < 3 ||
+      asked.layouts()->newest().members().size() > before.size() + 1 ||
+      std::ranges::any_of(nodes_, [](const auto& each) { return each->orders() > 0; })) {
+    return;
+  }
+  if (asked.Cancel()) world_.trace.Tell(world_.now, "{} is to cancel the change", asked.name());
+}
+
+void Cluster::CheckReplicaCounts() {
+  if (!plan_.replicas_change) return;
+  for (const auto& each : nodes_) {
+    if (!each->ready() || each->layouts() == nullptr) continue;
+    const node::BucketTable& table = each->buckets_in_force();
+    const node::ReplicaCount n = table.Find(kMovingBucket).replicas();
+    // Its newest settings may still be on their way from the cluster to the node.
+    if (table.replicas_since() != each->settings().replicas_since() ||
+        n.now() != BucketsOf(buckets_, each->settings(), false).Find(kMovingBucket).n) {
+      continue;
+    }
+    // An older layout may be live only because this node has not heard of its end.
+    const uint64_t from = each->settings().replicas_from();
+    const uint64_t first_changed = from != 0 ? from : table.replicas_since();
+    for (const ring::Layout& layout : each->layouts()->live()) {
+      if (layout.version() + 1 < first_changed) continue;
+      const uint8_t count = table.CountsBefore(layout.version()) ? n.before() : n.now();
+      const uint8_t known = replicas_by_layout_.emplace(layout.version(), count).first->second;
+      if (count == known) continue;
+      return checker_.Fail(fmt::format("{} counts {} replicas in layout {}, which had {}",
+                                       each->name(), count, layout.version(), known));
+    }
+  }
+}
+
 // Where one node was told to take over from another one, with its weight and zone, and nothing else
 // has changed, the one owns what the other did, and nothing else has moved.
 void Cluster::CheckSuccession(const ring::Layout& before, const ring::Layout& after) {

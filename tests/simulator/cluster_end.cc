@@ -107,6 +107,8 @@ void Cluster::OnPhase() {
       CommitStaged();
       ChangeSettings();
       ChangeReplicas();
+      CancelChange();
+      CheckReplicaCounts();
       if (redis_ && HasFormed(!plan_.focus.empty())) redis_->Begin();
       AskEdits();
       AskRegisters();

@@ -108,6 +108,10 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   bool Tell(SimNode* asked, const ring::LayoutChange& change);
   // Now and then what is staged is committed, or dropped.
   void CommitStaged();
+  // Now and then the change in progress is cancelled.
+  void CancelChange();
+  // A layout has the same number of replicas at every node for as long as it is live.
+  void CheckReplicaCounts();
   // Now and then somebody wants other settings.
   void ChangeSettings();
   // Or another number of replicas.
@@ -210,6 +214,8 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   bool converged_unread_ = false;
   VirtualTime converged_at_;
   uint64_t events_ = 0;
+  Random cancel_random_{plan_.seed ^ 0xca9ce1U};
+  std::map<uint64_t, uint8_t> replicas_by_layout_;  // of kMovingBucket
 };
 
 }  // namespace eddy::sim

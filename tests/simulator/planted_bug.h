@@ -54,6 +54,7 @@ enum class PlantedBug : uint8_t {
   kDamageForgotten,    // a replica that has lost a record answers as if it had not
   kNewerRefused,       // what a node of a newer version says is taken for damaged
   kStageMute,          // members do not tell each other what is staged
+  kCancelMiscounts,    // a cancelled n also counts in the layout from before its change
   kLimitsForgotten,    // a node remembers more than it was given room for
   kColdIsEmpty,        // a row that is not in memory is taken for an empty one
   kScanEndsEarly,      // a scan that meets a row it cannot read ends as if there were no more
@@ -259,6 +260,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "damage-forgotten",
                         "newer-refused",
                         "stage-mute",
+                        "cancel-miscounts",
                         "limits-forgotten",
                         "cold-is-empty",
                         "scan-ends-early",

@@ -53,6 +53,16 @@ std::vector<cluster::SettingsChange> DrawReplicaChange(const Plan& plan,
                    fmt::format("{} {}", bucket, now))};
 }
 
+std::vector<cluster::SettingsChange> CancelReplicaChange(const cluster::Settings& known) {
+  const std::string& before = known.Find(cluster::Settings::kReplicasBeforeName)->text;
+  const std::string bucket = before.substr(0, before.find(' '));
+  const std::string name = fmt::format("{}{}", kPrefix, bucket);
+  return {ChangeOf(known, name, before.substr(bucket.size() + 1)),
+          ChangeOf(known, std::string(cluster::Settings::kReplicasBeforeName),
+                   fmt::format("{} {}", bucket, known.Find(name)->text)),
+          known.CancelOfMove()};
+}
+
 std::vector<cluster::SettingsChange> DrawRegionsChange(const Plan& plan,
                                                        const cluster::Settings& known,
                                                        Random* random) {
@@ -120,6 +130,7 @@ node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settin
     }
   }
   buckets.SetBefore(settings.replicas_since(), counts, regions);
+  buckets.SetReplicasFrom(settings.replicas_from());
   return buckets;
 }
 

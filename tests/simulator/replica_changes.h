@@ -44,4 +44,7 @@ std::vector<cluster::SettingsChange> CloseOrOpenBucket(const cluster::Settings& 
 node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settings& settings,
                             bool at_once = false);
 
+// Takes back the last change, which DrawReplicaChange must have made.
+std::vector<cluster::SettingsChange> CancelReplicaChange(const cluster::Settings& known);
+
 }  // namespace eddy::sim

@@ -314,8 +314,8 @@ bool SimNode::ready() const {
 
 bool SimNode::Settled() const {
   const ring::LayoutHistory* history = layouts();
-  return history != nullptr && history->live().size() == 1 && cluster_->orders().empty() &&
-         views_.empty() && node_->handed_over();
+  return history != nullptr && history->live().size() == 1 && orders() == 0 && views_.empty() &&
+         node_->handed_over();
 }
 
 bool SimNode::Believes(NodeId other) const {
@@ -524,6 +524,7 @@ void SimNode::TakeView() {
                        news.buckets->uses_regions() != buckets_.uses_regions();
     if (moves && setting_.bug != PlantedBug::kTreesMiscount) trees_->ForgetAll();
     buckets_ = *std::move(news.buckets);
+    if (setting_.bug == PlantedBug::kCancelMiscounts) buckets_.SetReplicasFrom(0);
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);
   }

@@ -157,7 +157,12 @@ class SimNode {
   // The process has found that the other one is well.
   bool Believes(NodeId other) const;
   // Changes of the cluster wait here.
-  size_t orders() const { return running() ? cluster_->orders().size() : 0; }
+  size_t orders() const {
+    return running() ? cluster_->orders().size() + (cluster_->IsCancelling() ? 1U : 0U) : 0;
+  }
+  [[nodiscard]] Status Cancel() { return cluster_->Cancel(); }
+  bool MayCancelMove() const { return cluster_->MayCancelMove(); }
+  const node::BucketTable& buckets_in_force() const { return buckets_; }
   [[nodiscard]] Status Order(ring::LayoutChange change);
   [[nodiscard]] Status Order(std::span<const ring::LayoutChange> changes) {
     return cluster_->Order(changes);
