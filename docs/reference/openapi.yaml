@@ -1050,6 +1050,27 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/ChangesNextResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/cluster.cancel:
+    post:
+      operationId: clusterCancel
+      tags: [admin]
+      summary: "Cancels the membership change in progress."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "plan": {type: boolean}
+                "by": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/cluster.clear:
     post:
       operationId: clusterClear

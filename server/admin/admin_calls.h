@@ -79,6 +79,9 @@ AdminAnswer StageCluster(const AdminSubject& subject, const nlohmann::ordered_js
 // Orders all that is staged, if its plan is still the one of the argument `digest`; or drops it.
 AdminAnswer CommitCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer ClearCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+// Takes back the change of members that is in progress; with `plan`, only says what that does.
+AdminAnswer CancelClusterChange(const AdminSubject& subject,
+                                const nlohmann::ordered_json& arguments);
 // The order to make `changes` now, whatever is staged.
 AdminAnswer OrderCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // Removals alone, without a vote.

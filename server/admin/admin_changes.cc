@@ -18,6 +18,8 @@
 #include "server/admin/admin_calls.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
+#include "server/config/cluster_buckets.h"
+#include "server/insight/bucket_rules.h"
 
 namespace eddy::server {
 
@@ -257,6 +259,34 @@ void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
   }
 }
 
+bool ReachesMajority(const AdminSubject& subject) {
+  const ring::Layout& newest = subject.cluster.layouts()->newest();
+  std::set<NodeId> reached = {subject.cluster.id()};
+  for (const ring::Member& member : newest.members()) {
+    if (subject.node.Reachable(member.id)) reached.insert(member.id);
+  }
+  return newest.IsMajority(reached);
+}
+
+// Each of them lies in one partition, so the average size of a partition says nothing about it.
+Json MovesOfDatabases(const ring::Layout& before, const ring::Layout& after,
+                      const node::BucketTable& buckets) {
+  Json databases = Json::array();
+  for (const std::string& name : DistinctBuckets(buckets)) {
+    const auto only = insight::OnlyPartitionOf(before, name);
+    if (!only) continue;
+    const node::BucketProperties& bucket = buckets.Find(name);
+    size_t replicas = 0;
+    for (const ring::Layout::Region& region : before.regions()) {
+      replicas += region.PreferenceList(*only, ReplicasIn(before, region, bucket)).size();
+    }
+    databases.push_back({{"name", name},
+                         {"replicas", replicas},
+                         {"moves", MovesOf(before, bucket, after, bucket, only)}});
+  }
+  return databases;
+}
+
 AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>& changes) {
   const auto plan = subject.cluster.PlanOf(changes);
   if (!plan) return std::unexpected(plan.error());
@@ -320,6 +350,8 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
       {"bytes_per_second", subject.node.background_bytes_per_second()},
       {"warnings", warnings},
       {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
+  answer["databases"] = MovesOfDatabases(before, after, subject.node.buckets());
+  if (!ReachesMajority(subject)) answer["lacks_majority"] = true;
   if (const auto names = BucketsToRename(before, after, subject.node.buckets()); !names.empty()) {
     answer["buckets_to_rename"] = names.size();
   }
@@ -398,6 +430,35 @@ AdminAnswer CommitCluster(const AdminSubject& subject, const Json& arguments) {
   if (Status ok = subject.cluster.Commit(subject.now, *plan, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
   return Json{{"ordered", staged}};
+}
+
+AdminAnswer CancelClusterChange(const AdminSubject& subject, const Json& arguments) {
+  const auto reversal = subject.cluster.PlanCancel();
+  if (!reversal) return std::unexpected(reversal.error());
+  const ring::Layout& newest = subject.cluster.layouts()->newest();
+  if (Status ok = CheckRegionsOfLayout(newest, *reversal, subject.node.buckets()); !ok) {
+    return std::unexpected(ok.error());
+  }
+  if (!ReachesMajority(subject)) {
+    return Fail(Code::kUnavailable,
+                "nothing was changed: this node reaches no majority of the members; start those "
+                "that are down");
+  }
+  Json effects = Json::array();
+  for (const ring::Member& member : reversal->members()) {
+    const ring::Member& now = *newest.Find(member.id);
+    if (member.leaving != now.leaving) {
+      effects.push_back(member.name + (member.leaving ? " leaves" : " stays"));
+    } else if (member != now) {
+      effects.push_back(
+          fmt::format("{} gets weight {} and zone '{}'", member.name, member.weight, member.zone));
+    }
+  }
+  if (arguments.value("plan", Json()) != true) {
+    const Status cancelled = subject.cluster.Cancel(OrdererOf(subject, arguments));
+    if (!cancelled) return std::unexpected(cancelled.error());
+  }
+  return Json{{"version", reversal->version()}, {"changes", effects}};
 }
 
 AdminAnswer ClearCluster(const AdminSubject& subject, const Json& /*none*/) {

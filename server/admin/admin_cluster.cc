@@ -83,6 +83,7 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   for (const LayoutChange& order : cluster.orders()) {
     answer["orders"].push_back(Describe(newest, order));
   }
+  if (cluster.IsCancelling()) answer["orders"].push_back("the last change is cancelled");
   if (cluster.OwesLayout()) answer["orders"].push_back("the replication factor of buckets changes");
   if (answer["member"] == false) return answer;
   for (const LayoutChange& change : cluster.StagedWith({})) {

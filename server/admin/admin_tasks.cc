@@ -25,7 +25,7 @@ struct TaskKind {
 };
 constexpr std::array<TaskKind, 7> kTaskKinds = {{
     {"repair", ""},
-    {"transfer", "a layout change cannot be cancelled: make another change when it has finished"},
+    {"transfer", "it belongs to a layout change, which 'eddyctl cluster cancel' takes back"},
     {"handover", "a handover cannot be cancelled: the new replicas need this node's data"},
     {"hints",
      "hinted handoff ends when the replica has the hints, or has been removed from the cluster"},

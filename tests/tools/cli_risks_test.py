@@ -15,7 +15,7 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
             "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
-            "cluster accept-loss, region accept-loss, region promote",
+            "cluster cancel, cluster accept-loss, region accept-loss, region promote",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
@@ -38,7 +38,7 @@ PROPERTIES = {
 }
 # An API cannot ask, so each dangerous call has a preview, which eddyctl shows. Calls that accept GET change nothing.
 ADMIN_CALLS = {
-    "has the argument plan": "settings.change",
+    "has the argument plan": "cluster.cancel, settings.change",
     "is previewed by cluster.plan": "cluster.commit, cluster.force, cluster.order",
     "is refused by a node that belongs to a cluster": "cluster.found",
     "changes no stored data, and is refused by a node that holds the vote": "region.promote",

@@ -88,6 +88,20 @@ class ReplicasTest(unittest.TestCase):
         for item in items:
             self.assertEqual(self.n1.dynamodb("GetItem", {"TableName": "orders", "Key": item}), {"Item": item})
 
+    def test_a_change_that_is_held_up_can_be_cancelled(self):
+        self.fill()
+        absent = self.cluster.nodes[4]
+        for change, cancel in ((("bucket", "create", "carts", "n=4"), ("bucket", "set", "carts", "n=3")),
+                               (("cluster", "leave", "n4"), ("cluster", "cancel"))):
+            absent.kill()
+            self.ask(self.n1, *change, "--yes")
+            harness.wait_until(lambda: b"no change" not in self.n1.ctl("cluster", "cancel", "--plan").stderr, "the vote")
+            self.ask(self.n1, *cancel, "--yes")
+            absent.start()
+            self.ask(self.n1, "cluster", "wait")
+            self.assertIn("n4", self.ask(self.n1, "members"))
+            self.assertEqual(self.ask(self.n2, "get", "--bucket", "carts", "k7"), "v7")
+
     def test_a_member_that_is_down_holds_it_up_and_the_next_one_waits(self):
         self.fill()
         self.cluster.nodes[4].kill()

@@ -19,7 +19,9 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "tools/ctl/cluster/accept_loss.h"
+#include "tools/ctl/cluster/free_space.h"
 #include "tools/ctl/cluster/member_calls.h"
+#include "tools/ctl/cluster/replica_plan.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
@@ -54,22 +56,79 @@ ExitCode WaitForLayout(const GlobalOptions& global) {
 }
 
 // The bytes that a replica of a partition has on average, over the members that answer; nothing
-// where none does that holds any. `plan` says how many replicas each has.
+// where none does that holds any. `plan` says how many replicas each has. Colocated databases are not part of the average: their `bytes` are added to the plan.
 std::optional<uint64_t> BytesOfReplica(const GlobalOptions& global, const wire::NodeStatus& status,
-                                       const Json& plan) {
+                                       Json* plan) {
+  constexpr uint64_t kWorthSamplingBytes = 1 << 20;
+  bool all_answer = true;
   std::map<std::string, uint64_t> held;
-  for (const Json& member : plan.at("members")) {
+  for (const Json& member : plan->at("members")) {
     held[member.at("name").get<std::string>()] = member.at("replicas_before").get<uint64_t>();
   }
   uint64_t bytes = 0;
   uint64_t replicas = 0;
   for (const auto& answer : AskStatusOfAll(global, AddressesOfMembers(status))) {
+    all_answer = all_answer && answer.has_value();
     if (!answer) continue;
     bytes += answer->data_bytes;
     replicas += held[answer->name];
   }
   if (replicas == 0) return std::nullopt;
+  if (all_answer && bytes >= kWorthSamplingBytes && plan->contains("databases")) {
+    for (Json& database : plan->at("databases")) {
+      const uint64_t size = EstimateBytes(global, status, database.at("name").get<std::string>());
+      database["bytes"] = size;
+      bytes -= std::min(bytes, size * database.at("replicas").get<uint64_t>());
+    }
+  }
   return bytes / replicas;
+}
+
+// Replaces the plan's list of databases with `database_bytes` in the moves that carry them.
+void FoldDatabasesIntoMoves(Json* plan) {
+  Json& moves = plan->at("moves");
+  for (const Json& database : plan->value("databases", Json::array())) {
+    const uint64_t bytes = database.value("bytes", uint64_t{0});
+    if (bytes == 0) continue;
+    for (const Json& own : database.at("moves")) {
+      auto same = std::find_if(moves.begin(), moves.end(), [&](const Json& move) {
+        return move.at("from") == own.at("from") && move.at("to") == own.at("to");
+      });
+      Json& carrier = same != moves.end() ? *same : moves.emplace_back(own);
+      carrier["database_bytes"] = carrier.value("database_bytes", uint64_t{0}) + bytes;
+    }
+  }
+  plan->erase("databases");
+}
+
+void WarnOfFullDisks(const GlobalOptions& global, const wire::NodeStatus& status, Json* plan) {
+  std::map<std::string, uint64_t> received;
+  for (const Json& move : plan->at("moves")) {
+    const Json& bytes = move.at("bytes");
+    received[move.at("to").get<std::string>()] += bytes.is_number() ? bytes.get<uint64_t>() : 0;
+  }
+  const SpaceShortage shortage = FindSpaceShortage(global, status, received);
+  for (const std::string& warning : shortage.warnings) plan->at("warnings").push_back(warning);
+  if (!shortage.full.empty()) (*plan)["full_nodes"] = shortage.full;
+}
+
+// Refuses a plan that would be stuck from the start. A command that `waits` may wait for the vote.
+Status CheckCanFinish(const Json& plan, bool waits) {
+  if (plan.contains("lacks_majority") && !waits) {
+    return Fail(
+        Code::kUnavailable,
+        "nothing was changed: a majority of the members must vote, and cannot be reached. Start "
+        "them, or, if they are permanently lost, see 'eddyctl help cluster force-layout'");
+  }
+  if (!plan.contains("full_nodes")) return {};
+  for (const Json& member : plan.at("members")) {
+    // These are the ways out of trouble.
+    if (member.at("change") == "joins" || member.at("change") == "removed") return {};
+  }
+  return Fail(Code::kConflict,
+              fmt::format("nothing was changed: there is no room for the data on {}; free disk "
+                          "space or add a node first",
+                          fmt::join(plan.at("full_nodes").get<std::vector<std::string>>(), ", ")));
 }
 
 // The plan as the node gives it, with what follows from it: shares in percent, and bytes where they
@@ -91,7 +150,8 @@ Json WithEstimates(Json plan, std::optional<uint64_t> bytes_of_replica) {
   for (Json& move : plan.at("moves")) {
     move["bytes"] = nullptr;
     if (!bytes_of_replica) continue;
-    const uint64_t bytes = move.at("partitions").get<uint64_t>() * *bytes_of_replica;
+    const uint64_t bytes = move.at("partitions").get<uint64_t>() * *bytes_of_replica +
+                           move.value("database_bytes", uint64_t{0});
     move["bytes"] = bytes;
     if (move.contains("wan")) wan_bytes = wan_bytes.value_or(0) + bytes;
     most = std::max(most, received[move.at("to").get<std::string>()] += bytes);
@@ -219,8 +279,11 @@ Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status
   if (!plan) return std::unexpected(plan.error());
   try {
     if (!confirmed) WarnOfLostKeys(global, status, &*plan);
-    const auto bytes_of_replica = BytesOfReplica(global, status, *plan);
-    return WithEstimates(*std::move(plan), bytes_of_replica);
+    const auto bytes_of_replica = BytesOfReplica(global, status, &*plan);
+    FoldDatabasesIntoMoves(&*plan);
+    Json estimated = WithEstimates(*std::move(plan), bytes_of_replica);
+    WarnOfFullDisks(global, status, &estimated);
+    return estimated;
   } catch (const Json::exception&) {
     return std::unexpected(kUnreadable);
   }
@@ -328,11 +391,34 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
                         "help cluster lists them"});
   }
   if (const ExitCode shown = ShowPlan(output, *plan, false); shown != ExitCode::kOk) return shown;
+  if (Status ok = CheckCanFinish(*plan, options.wait); !ok) return output.Fail(ok.error());
   if (const auto ended = AskToContinue(output, options.yes, "Make these changes?",
                                        "review them with 'eddyctl cluster plan'"))
     return *ended;
   const auto ordered =
       OrderAt(global, AddressOfSelf(*status), "cluster.commit", {{"digest", plan->at("digest")}});
+  if (!ordered) return output.Fail(ordered.error());
+  return Ordered(global, *status, *ordered, options.wait);
+}
+
+ExitCode CancelChange(const GlobalOptions& global, const ChangeOptions& options) {
+  const Output& output = global.output;
+  const auto status = AskStatus(global);
+  if (!status) return output.Fail(status.error());
+  const auto plan = AskJson(global, AddressOfSelf(*status), "cluster.cancel", {{"plan", true}});
+  if (!plan) return output.Fail(plan.error());
+  if (!output.json()) {
+    output.Line(fmt::format("Layout {} returns all data to its former replicas: {}",
+                            plan->value("version", uint64_t{0}),
+                            fmt::join(plan->value("changes", std::vector<std::string>()), ", ")));
+  } else if (options.plan) {
+    output.Json(*plan);
+  }
+  if (options.plan) return ExitCode::kOk;
+  if (const auto ended =
+          AskToContinue(output, options.yes, "Cancel the change?", "--plan to preview"))
+    return *ended;
+  const auto ordered = OrderAt(global, AddressOfSelf(*status), "cluster.cancel", Json::object());
   if (!ordered) return output.Fail(ordered.error());
   return Ordered(global, *status, *ordered, options.wait);
 }
@@ -409,6 +495,9 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   if (!plan) return output.Fail(plan.error());
   const ExitCode shown = ShowPlan(output, *plan, change.plan);
   if (change.plan || shown != ExitCode::kOk) return shown;
+  if (Status ok = CheckCanFinish(*plan, change.wait); !ok && !change.without_vote) {
+    return output.Fail(ok.error());
+  }
   if (!change.note.empty()) output.Note(change.note);
   if (const auto ended =
           AskToContinue(output, change.yes, "Make this change?", "--plan to preview"))
@@ -488,6 +577,14 @@ void AddChangeCommands(Verb app) {
       [committing](const GlobalOptions& global) { return CommitChanges(global, *committing); });
   const Verb clear = cluster.Add("clear", "Discard all staged changes");
   clear.Does([](const GlobalOptions& global) { return Clear(global); });
+
+  const Verb cancel = cluster.Add("cancel", "Take back the membership change that is in progress");
+  const auto cancelling = std::make_shared<ChangeOptions>();
+  cancel.Flag("--plan", &cancelling->plan, "Show the effect without changing anything");
+  cancel.Flag("--yes", &cancelling->yes, "Do not ask for confirmation");
+  cancel.Flag("--wait", &cancelling->wait, "Wait until the data has moved");
+  cancel.Does(
+      [cancelling](const GlobalOptions& global) { return CancelChange(global, *cancelling); });
 
   const Verb wait = cluster.Add("wait", "Wait until rebalancing is complete");
   wait.Does([](const GlobalOptions& global) { return WaitForLayout(global); });

@@ -1,6 +1,7 @@
 #include "tools/ctl/cluster/member_calls.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <set>
 #include <thread>
@@ -80,7 +81,9 @@ client::Address AddressOfSelf(const wire::NodeStatus& status) {
   for (const wire::MemberStatus& member : status.members) {
     if (member.id == status.node) return {.host = member.doors.host, .port = member.doors.native};
   }
-  return {};
+  // A node that has left still knows the members.
+  const std::vector<client::Address> members = AddressesOfMembers(status);
+  return members.empty() ? client::Address() : members.front();
 }
 
 ExitCode WaitUntilSettled(const GlobalOptions& global,
@@ -89,12 +92,20 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   const Output& output = global.output;
   // An order begins to show only a moment after it was given.
   constexpr int kLooksSettled = 3;
+  // Nodes that move data can be slow to answer.
+  constexpr std::chrono::seconds kSilenceMax{30};
+  auto answered_at = std::chrono::steady_clock::now();
   int settled = 0;
   Moving moving;
   const auto waited = WaitFor(output, "comparisons", [&]() -> Result<HowFar> {
     try {
       auto now = LookAtMoves(global, addresses);
+      if (!now && now.error().code == Code::kUnavailable &&
+          std::chrono::steady_clock::now() - answered_at < kSilenceMax) {
+        return HowFar{.done = moving.filled, .total = moving.fills, .ended = false};
+      }
       if (!now) return std::unexpected(now.error());
+      answered_at = std::chrono::steady_clock::now();
       moving = *std::move(now);
     } catch (const Json::exception&) {
       return std::unexpected(kUnreadable);

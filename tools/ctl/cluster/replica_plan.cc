@@ -14,6 +14,7 @@
 #include "ring/token.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/change_commands.h"
+#include "tools/ctl/cluster/free_space.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
@@ -91,6 +92,12 @@ void AddBytes(Json* list, uint64_t bytes, uint32_t partitions) {
 
 }  // namespace
 
+uint64_t EstimateBytes(const GlobalOptions& global, const wire::NodeStatus& status,
+                       const std::string& bucket) {
+  const auto sample = SampleKeys(global, status, bucket, Json::object());
+  return sample ? sample->InAll(sample->bytes) : 0;
+}
+
 Result<Json> PlanReplicaMoves(const GlobalOptions& global, const Json& settings,
                               const Json& changes, const std::vector<std::string>& unused) {
   const auto status = AskStatus(global);
@@ -122,6 +129,7 @@ Result<Json> PlanReplicaMoves(const GlobalOptions& global, const Json& settings,
       for (const auto& [node, of_node] : received) most = std::max(most, of_node);
       if (rate > 0) plan["seconds_least"] = (most + rate - 1) / rate;
     }
+    plan["warnings"] = FindSpaceShortage(global, *status, received).warnings;
     return plan;
   } catch (const Json::exception&) {
     return std::unexpected(kUnreadable);
@@ -170,6 +178,9 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
   }
   if (empty_databases > 0)
     output.Line(fmt::format("Empty databases that change too: {}.", empty_databases));
+  for (const Json& warning : plan.value("warnings", Json::array())) {
+    output.Line("Warning: " + warning.get<std::string>());
+  }
   const Json& seconds = plan.at("seconds_least");
   if (seconds.is_number() && seconds.get<uint64_t>() > 0) {
     output.Line(fmt::format("This takes at least {}, at {} a second per node (bytes_per_second).",

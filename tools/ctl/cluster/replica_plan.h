@@ -2,6 +2,7 @@
 // drops what.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/status.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
+#include "wire/hello.h"
 
 namespace eddy::tools {
 
@@ -22,5 +24,9 @@ Result<nlohmann::ordered_json> PlanReplicaMoves(const GlobalOptions& global,
                                                 const std::vector<std::string>& unused);
 
 void PrintReplicaPlan(const Output& output, const nlohmann::ordered_json& plan);
+
+// Of one copy of a named bucket, from a sample of its keys; 0 if they cannot be read.
+uint64_t EstimateBytes(const GlobalOptions& global, const wire::NodeStatus& status,
+                       const std::string& bucket);
 
 }  // namespace eddy::tools
