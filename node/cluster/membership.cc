@@ -37,6 +37,10 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
     orders_.push_back({.kind = Kind::kJoin, .id = self_.id, .member = self_});
   }
+  // It began without a zone. One that the layout has already is only changed by an operator.
+  if (IsMember() && history_->newest().Find(self_.id)->zone.empty() && !self_.zone.empty()) {
+    orders_.push_back({.kind = Kind::kZone, .id = self_.id, .member = self_});
+  }
 }
 
 std::string_view Membership::Awaits() const {
