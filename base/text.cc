@@ -94,4 +94,17 @@ std::string Quoted(std::string_view bytes) {
   return text + (shown < bytes.size() ? "...'" : "'");
 }
 
+bool NaturalLess(std::string_view left, std::string_view right) {
+  const auto digits = [](std::string_view text) {
+    return std::min(text.find_first_not_of("0123456789"), text.size());
+  };
+  for (; !left.empty() && !right.empty(); left.remove_prefix(1), right.remove_prefix(1)) {
+    const size_t in_left = digits(left);
+    const size_t in_right = digits(right);
+    if (in_left > 0 && in_right > 0 && in_left != in_right) return in_left < in_right;
+    if (left.front() != right.front()) break;
+  }
+  return left < right;
+}
+
 }  // namespace eddy

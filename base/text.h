@@ -32,4 +32,7 @@ bool WordIs(std::string_view typed, std::string_view word);
 // 60 bytes of it.
 std::string Quoted(std::string_view bytes);
 
+// Orders names with their numbers by value: n1, n2, n10.
+bool NaturalLess(std::string_view left, std::string_view right);
+
 }  // namespace eddy

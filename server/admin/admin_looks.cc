@@ -93,6 +93,7 @@ Json Describe(const lattice::Record& record, std::string_view encoded, WallTime 
   if (has_parts) {
     described["type"] = types::NameOf(key.type());
     described["elements"] = key.size();
+    if (storage::HasChunks(encoded)) described["has_chunks"] = true;
   }
   return described;
 }

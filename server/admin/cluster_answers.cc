@@ -360,7 +360,7 @@ Result<MemberQuestions> QuestionsFor(const ClusterSubject& subject,
   const AdminAnswer arguments = AdminArgumentsOf(request);
   if (!arguments) return std::unexpected(arguments.error());
   auto members = insight::CurrentMembers(subject.status);
-  std::ranges::sort(members, {}, &wire::MemberStatus::name);
+  std::ranges::sort(members, NaturalLess, &wire::MemberStatus::name);
   const auto handler = FindAdminHandler<ClusterHandler>(request.call);
   if (handler == nullptr) return ForwardToNode(std::move(members), request.call, *arguments);
   auto questions = handler->questions(subject, *arguments);

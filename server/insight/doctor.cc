@@ -13,6 +13,7 @@
 #include "base/figures.h"
 #include "ring/machine.h"
 #include "ring/partition.h"
+#include "ring/region.h"
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/diagnosis.h"
 #include "server/insight/doctor_access.h"
@@ -263,6 +264,27 @@ void ExamineClocks(Diagnosis* diagnosis, std::string& good) {
   diagnosis->Problem(text, advice);
 }
 
+// Whether a lower weight would move data away from the member, to a machine with room for it.
+bool CanShedData(const std::vector<NodeFacts>& nodes, const wire::MemberStatus& member) {
+  constexpr size_t kUsualReplicas = 3;
+  std::set<std::string_view> machines;
+  std::set<std::string_view> zones;
+  std::set<std::string_view> zones_with_room;
+  for (const NodeFacts& node : nodes) {
+    const wire::MemberStatus& other = node.view.member;
+    if (other.region != member.region || other.weight == 0) continue;
+    machines.insert(ring::MachineOf(other.name));
+    zones.insert(other.zone);
+    if (ring::MachineOf(other.name) != ring::MachineOf(member.name) &&
+        CounterOf(node.view, "now_disk_free_percent").value_or(100) >= kDiskPercentWarning) {
+      zones_with_room.insert(other.zone);
+    }
+  }
+  if (machines.size() <= kUsualReplicas) return false;
+  return zones.size() > kUsualReplicas ? !zones_with_room.empty()
+                                       : zones_with_room.contains(member.zone);
+}
+
 void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
   uint64_t least_percent = 100;
   bool known = false;
@@ -302,9 +324,12 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
     if (percent >= kDiskPercentWarning || out_of_space) continue;
     const std::string text = fmt::format("{} has {} free ({}%) at {}", name, FormatBytes(*free),
                                          percent, Text(node.process, "data_dir"));
-    const Advice advice("free disk space, enlarge the disk, or move data to other nodes: {}",
-                        Command("eddyctl cluster set-weight {} {}", name,
-                                std::max(node.view.member.weight / 2, 1U)));
+    const Advice advice =
+        !CanShedData(diagnosis->nodes(), node.view.member)
+            ? Advice("free disk space, enlarge the disk, or add nodes")
+            : Advice("free disk space, enlarge the disk, or move data to other nodes: {}",
+                     Command("eddyctl cluster set-weight {} {}", name,
+                             std::max(node.view.member.weight / 2, 1U)));
     percent < kDiskPercentProblem ? diagnosis->Problem(text, advice)
                                   : diagnosis->Warning(text, advice);
   }
@@ -363,6 +388,22 @@ void ExaminePendingChanges(Diagnosis* diagnosis) {
   }
 }
 
+// A new one until there are three, and then the one with the least weight.
+std::string ZoneToPropose(std::map<std::string, uint64_t> weight_of_zone) {
+  weight_of_zone.erase("");
+  if (weight_of_zone.size() >= 3) {
+    return std::ranges::min_element(weight_of_zone, {},
+                                    [](const auto& zone) { return zone.second; })
+        ->first;
+  }
+  const std::string& model = weight_of_zone.begin()->first;
+  const std::string stem = model.substr(0, model.find_last_not_of("0123456789") + 1);
+  for (int number = 1;; ++number) {
+    std::string name = fmt::format("{}{}", stem, number);
+    if (!weight_of_zone.contains(name)) return name;
+  }
+}
+
 void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
   std::set<uint64_t> reading;
   std::set<uint64_t> newest;
@@ -414,7 +455,7 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
         fmt::format("no zone is set for {}, although other members have one", Listed(without_zone)),
         {"set the zone, for example: {}",
          Command("eddyctl cluster set-zone {} {}", without_zone.front(),
-                 weight_of_zone.rbegin()->first)});
+                 ZoneToPropose(weight_of_zone))});
   } else if (weight_of_zone.size() < 3) {
     diagnosis->Warning(
         fmt::format("the three replicas of each key are in only {} zone{}", weight_of_zone.size(),
@@ -599,7 +640,7 @@ void ExamineNetwork(Diagnosis* diagnosis, std::string& good) {
 }
 
 // What one node's reads, or writes, usually take another one, in microseconds, and those of the
-// quickest of all others.
+// typical other node.
 struct Wait {
   uint64_t time = 0;
   uint64_t others = 0;
@@ -610,7 +651,8 @@ std::optional<Wait> FindSlow(const NodeFacts& observer, const std::string& name,
                              const char* figure) {
   if (!observer.cluster || !observer.cluster->contains("members")) return std::nullopt;
   std::optional<uint64_t> own;
-  std::optional<uint64_t> quickest;
+  const std::string region = ring::ShownRegionName(observer.view.member.region);
+  std::vector<uint64_t> others;
   for (const Json& member : observer.cluster->at("members")) {
     const std::string other = member.value("name", "");
     const auto time = Figure(member, figure);
@@ -618,11 +660,16 @@ std::optional<Wait> FindSlow(const NodeFacts& observer, const std::string& name,
     if (other == name) {
       own = time;
     } else if (other != observer.view.member.name) {
-      quickest = std::min(quickest.value_or(*time), *time);
+      const bool is_near = member.value("region", region) == region;
+      if (is_near && member.value("reachable", true)) others.push_back(*time);
     }
   }
-  const bool slow = own && quickest && *own >= kSlowMicroseconds && *own >= kSlowTimes * *quickest;
-  return slow ? std::optional(Wait{*own, *quickest}) : std::nullopt;
+  if (!own || others.empty()) return std::nullopt;
+  // The median, because in a large cluster some node is always far quicker than most.
+  std::ranges::sort(others);
+  const uint64_t typical = others[(others.size() - 1) / 2];
+  const bool slow = *own >= kSlowMicroseconds && *own >= kSlowTimes * typical;
+  return slow ? std::optional(Wait{*own, typical}) : std::nullopt;
 }
 
 void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
@@ -670,7 +717,7 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
                           "its penalty ends, unless you run '{}'",
                           Command("eddyctl leader avoid {}", name)});
     }
-    if (slow.observers.empty()) continue;
+    if (slow.observers.empty() || (!node.view.status && !node.view.member.reachable)) continue;
     std::vector<std::string> waits;
     for (const auto& [work, wait] : slow.waits) {
       waits.push_back(fmt::format("{:.1f} ms for its {} ({:.1f} ms for other nodes)",

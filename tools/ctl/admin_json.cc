@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
 
@@ -45,7 +46,7 @@ client::Address AddressOf(const wire::MemberStatus& member) {
 
 std::vector<wire::MemberStatus> MembersByName(const wire::NodeStatus& status) {
   std::vector<wire::MemberStatus> members = CurrentMembers(status);
-  std::ranges::sort(members, {}, &wire::MemberStatus::name);
+  std::ranges::sort(members, NaturalLess, &wire::MemberStatus::name);
   return members;
 }
 

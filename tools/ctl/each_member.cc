@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace eddy::tools {
 
 std::vector<AskedMember> MembersOf(const wire::NodeStatus& status) {
@@ -11,7 +13,7 @@ std::vector<AskedMember> MembersOf(const wire::NodeStatus& status) {
                        .name = member.name,
                        .address = {.host = member.doors.host, .port = member.doors.native}});
   }
-  std::ranges::sort(members, {}, &AskedMember::name);
+  std::ranges::sort(members, NaturalLess, &AskedMember::name);
   return members;
 }
 

@@ -424,6 +424,16 @@ TEST(Doctor, NamesTheNodeThatIsSlowAndTheWayThatIs) {
   }));
 }
 
+TEST(Doctor, ProposesAZoneThatNoOtherReplicaHas) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[0].view.member.zone = "";
+  nodes[1].view.member.zone = "z2";
+  nodes[2].view.member.zone = "z3";
+  EXPECT_TRUE(std::ranges::any_of(Diagnose(nodes, "1.2"), [](const Finding& finding) {
+    return finding.advice.contains("set-zone n1 z1");
+  }));
+}
+
 TEST(Doctor, WarnsOfTooFewPartitions) {
   std::vector<NodeFacts> nodes = GoodNodes();
   for (NodeFacts& node : nodes) node.view.status->partitions = 16;

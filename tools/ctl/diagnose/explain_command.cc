@@ -74,6 +74,8 @@ std::string Summary(const Json& record) {
     what = "expired elements";
   } else if (type == "string") {
     what = "a counter";
+  } else if (record.contains("has_chunks")) {
+    what = fmt::format("the head of a {} that continues in chunks", type);
   } else if (!type.empty()) {
     const auto elements = record.at("elements").get<uint64_t>();
     what =
