@@ -177,6 +177,35 @@ groups:
           summary: "A membership change has been in progress for an hour"
           description: "eddyctl members shows which node is not done: restart it, or remove it with eddyctl cluster leave NODE --force."
 
+      - alert: EddyElectionsRepeat
+        expr: >-
+          rate(eddy_log_elections_total[2m]) * 60 > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps starting elections"
+          description: "Commands wait during each one. Run eddyctl doctor to find the slow node or link."
+
+      - alert: EddyDatabaseOrTableFails
+        expr: >-
+          sum without (outcome) (rate(eddy_bucket_requests_total{outcome="failed"}[5m]))
+          / sum without (outcome) (rate(eddy_bucket_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests to {{ $labels.bucket }} fail on {{ $labels.instance }}"
+          description: "Run eddyctl status to see which of its replicas are missing."
+
+      - alert: EddyDynamoDbFails
+        expr: >-
+          sum without (outcome) (rate(eddy_dynamodb_requests_total{outcome=~"throttled|unavailable|unknown"}[5m]))
+          / sum without (outcome) (rate(eddy_dynamodb_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.operation }} fails on {{ $labels.instance }}"
+          description: "The node is overloaded or lacks a quorum. Run eddyctl doctor."
+
       - alert: EddyCertificateExpires
         expr: eddy_certificate_days_left < 14
         for: 10m

@@ -55,6 +55,8 @@ class Front {
   virtual void Admin(wire::AdminRequest request, Answered answered) = 0;
   // Tells the other nodes, for their clients.
   virtual void Publish(wire::Publication publication) = 0;
+  // Records in the node's history and log that a client has asked to empty databases.
+  virtual void NoteFlush(std::string_view /*command*/, std::string_view /*by*/) {}
   virtual wire::NodeStatus Status() = 0;
   // With the members' addresses that this client can reach (server/net/announcement.h).
   virtual wire::NodeStatus StatusFor(std::string_view /*client_address*/) { return Status(); }

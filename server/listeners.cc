@@ -105,6 +105,9 @@ class Listeners::PortFront final : public Front {
       return !sharded || interest.Wants(peer, slot, now().monotonic);
     });
   }
+  void NoteFlush(std::string_view command, std::string_view by) override {
+    backend_.monitor->events().NoteFlush(command, by);
+  }
   wire::NodeStatus Status() override { return backend_.monitor->Status(); }
   wire::NodeStatus StatusFor(std::string_view client_address) override {
     wire::NodeStatus status = Status();

@@ -496,6 +496,7 @@ void Shard::Answer(node::ClientAnswer&& answer) {
       clock(), ticket,
       answer.reply.error ? std::nullopt : std::optional<size_t>(BytesOf(answer.reply)));
   latencies_.Ended(asked.operation, EndingOf(answer.reply.error), asked.since);
+  bucket_requests_.Count(asked.sketch.bucket.shown(), answer.reply.error.has_value());
   LookAtEnded(asked, answer.reply, answer.awaited);
   if (asked.sample != KeySamples::kNone) {
     keys_.Ended(asked.sample, asked.sketch.bytes + BytesOf(answer.reply));

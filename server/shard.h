@@ -33,6 +33,7 @@
 #include "server/front.h"
 #include "server/memory/admission_stage.h"
 #include "server/memory/memory_governor.h"
+#include "server/monitor/bucket_requests.h"
 #include "server/monitor/key_samples.h"
 #include "server/monitor/key_tracer.h"
 #include "server/monitor/latencies.h"
@@ -141,6 +142,7 @@ class Shard final : AdmissionStage::Host {
   // What the store has changed, for those who follow.
   storage::ChangeLog& changes() { return changes_; }
   const Latencies& latencies() const { return latencies_; }
+  const BucketRequests& bucket_requests() const { return bucket_requests_; }
   const SlowOperations& slow() const { return slow_; }
   const KeySamples& keys() const { return keys_; }
   const node::ReadChoice& reads() const { return reads_; }
@@ -244,6 +246,7 @@ class Shard final : AdmissionStage::Host {
   uint64_t too_late_ = 0;
   uint64_t crowded_out_ = 0;
   Latencies latencies_;
+  BucketRequests bucket_requests_;
   SlowOperations slow_;
   KeySamples keys_;
   KeyTracer tracer_;

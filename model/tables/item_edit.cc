@@ -1,6 +1,7 @@
 #include "model/tables/item_edit.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -239,6 +240,18 @@ ItemEffect RunItemCommand(std::string_view body, const lattice::Record& record,
   const ItemReply malformed{.result = {.outcome = ItemResult::Outcome::kInvalid,
                                        .message = "the command on the item is malformed"}};
   return {.reply = malformed.Encode()};
+}
+
+std::string_view OperationIn(std::string_view words, std::string_view otherwise) {
+  static constexpr std::array<std::string_view, 4> kByKind = {"PutItem", "UpdateItem", "DeleteItem",
+                                                              "ConditionCheck"};
+  ByteReader reader(words);
+  if (!reader.Bytes().starts_with(kItemCommand) || reader.Bytes().empty()) return otherwise;
+  // The first bytes of ItemCommand::EncodeBody: kind, is_global and write.kind.
+  const std::string_view body = reader.Bytes();
+  if (body.size() < 3 || body[0] != static_cast<char>(ItemCommand::Kind::kWrite)) return otherwise;
+  const auto kind = static_cast<uint8_t>(body[2]);
+  return kind < kByKind.size() ? kByKind[kind] : otherwise;
 }
 
 }  // namespace eddy::tables

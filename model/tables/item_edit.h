@@ -34,6 +34,9 @@ struct ItemHeader {
 // Of packed words; the default for any other command.
 ItemHeader HeaderIn(std::string_view words);
 
+// "UpdateItem" or the like, of packed words; `otherwise` unless they write an item.
+std::string_view OperationIn(std::string_view words, std::string_view otherwise);
+
 // The command has not been done, and will be sent again.
 bool AsksForEntries(std::string_view reply);
 bool CarriesAttributes(std::string_view reply);

@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/limits.h"
 #include "ring/token.h"
+#include "server/config/cluster_buckets.h"
 #include "server/monitor/key_samples.h"
 #include "server/monitor/key_tracer.h"
 #include "storage/key.h"
@@ -68,6 +69,7 @@ AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
   if (process.keys == nullptr) return Fail(Code::kUnsupported, "this node has no clients");
   const KeyLoads loads = process.keys->Loads(process.now.monotonic, most->value_or(kUsual));
   Json keys = Json::array();
+  const insight::HiddenNames names = HiddenNamesOf(process.cluster.settings());
   for (const KeyLoad& load : loads.keys) {
     keys.push_back({{"bucket_base64", InBase64(load.bucket)},
                     {"key_base64", InBase64(load.key)},
@@ -75,6 +77,7 @@ AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
                     {"reads", load.reads},
                     {"writes", load.writes},
                     {"bytes", load.bytes}});
+    NameItem(names, load.bucket, load.key, &keys.back());
   }
   return Json{{"seconds", std::chrono::duration<double>(loads.over).count()},
               {"requests", loads.requests},

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
+#include "base/ordered_bucket.h"
 #include "node/program.h"
 #include "server/admin/admin_calls.h"
 #include "server/config/cluster_buckets.h"
@@ -167,6 +168,13 @@ std::string NameOfMember(const cluster::Cluster& cluster, NodeId id) {
 
 std::string_view ShownCommand(std::string_view command) {
   return command == node::kProgramCommand ? "EXEC, EVAL" : command;
+}
+
+void NameItem(const insight::HiddenNames& names, std::string_view bucket, std::string_view key,
+              nlohmann::ordered_json* entry) {
+  if (!IsOrderedBucket(bucket)) return;
+  (*entry)["table"] = names.Bucket(bucket);
+  if (const auto item = names.Key(bucket, key)) (*entry)["item"] = *item;
 }
 
 wire::AdminReply RunProcessCall(const ProcessSubject& process, const wire::AdminRequest& request) {

@@ -15,6 +15,7 @@
 #include "ring/member.h"
 #include "server/admin/admin_table.h"
 #include "server/config/config.h"
+#include "server/insight/hidden_names.h"
 #include "server/monitor/event_log.h"
 #include "server/monitor/key_samples.h"
 #include "server/monitor/key_tracer.h"
@@ -64,6 +65,9 @@ struct ProcessSubject {
 std::string NameOfMember(const cluster::Cluster& cluster, NodeId id);
 // Transactions and scripts run under a name that nobody types.
 std::string_view ShownCommand(std::string_view command);
+// Adds `table` and `item`, for people, to an entry about a row of a table or an index.
+void NameItem(const insight::HiddenNames& names, std::string_view bucket, std::string_view key,
+              nlohmann::ordered_json* entry);
 
 AdminAnswer ShowProcess(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer ShowSettings(const ProcessSubject& process, const nlohmann::ordered_json& arguments);

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "server/config/cluster_buckets.h"
 #include "server/monitor/slow_operations.h"
 
 namespace eddy::server {
@@ -19,6 +20,7 @@ using Json = nlohmann::ordered_json;
 AdminAnswer ShowSlowOperations(const ProcessSubject& process,
                                const nlohmann::ordered_json& /*none*/) {
   if (process.slow == nullptr) return Fail(Code::kUnsupported, "this node has no slow log");
+  const insight::HiddenNames names = HiddenNamesOf(process.cluster.settings());
   Json operations = Json::array();
   for (const SlowOperation& each : process.slow->all()) {
     const bool waited = !each.awaited.node.IsNone();
@@ -35,6 +37,7 @@ AdminAnswer ShowSlowOperations(const ProcessSubject& process,
          {"awaited", waited ? NameOfMember(process.cluster, each.awaited.node) : ""},
          {"awaited_us", each.awaited.took.count()},
          {"ending", each.ending}});
+    NameItem(names, each.what.bucket.shown(), each.what.key.shown(), &operations.back());
   }
   return Json{{"slower_than_us", process.slow->limits().slower_than_us},
               {"operations", std::move(operations)}};

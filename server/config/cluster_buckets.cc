@@ -267,6 +267,17 @@ std::set<std::string> DistinctBuckets(const node::BucketTable& table) {
   return names;
 }
 
+insight::HiddenNames HiddenNamesOf(const cluster::Settings& settings) {
+  std::map<std::string, insight::Table> defined;
+  for (const auto& [setting, value] : settings.values()) {
+    if (!setting.starts_with(insight::kTableSettingPrefix)) continue;
+    const std::string name = setting.substr(insight::kTableSettingPrefix.size());
+    if (auto table = insight::Table::Decode(name, value.text))
+      defined.emplace(name, *std::move(table));
+  }
+  return insight::HiddenNames(defined);
+}
+
 insight::LostBuckets LostBucketsOf(const cluster::Settings& settings) {
   const auto* const value = settings.Find(insight::LostBuckets::kSetting);
   if (value == nullptr) return {};

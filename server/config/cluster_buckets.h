@@ -25,6 +25,7 @@
 #include "node/bucket.h"
 #include "node/cluster/settings.h"
 #include "server/config/config.h"
+#include "server/insight/hidden_names.h"
 #include "server/insight/lost_buckets.h"
 
 namespace eddy::server {
@@ -92,5 +93,7 @@ std::vector<std::string> BucketsNotObeyed(const Config& config, const node::Buck
 // Whether `after` gives all buckets in use the n and regions from before the last change of them.
 bool RestoresReplicas(const node::BucketTable& before, const node::BucketTable& after,
                       const std::set<std::string>& unused);
+
+insight::HiddenNames HiddenNamesOf(const cluster::Settings& settings);
 
 }  // namespace eddy::server

@@ -19,6 +19,10 @@ void EventLog::Open(const std::string& directory) {
 }
 
 void EventLog::Note(insight::Event event) {
+  if (event.kind == kFlush &&
+      std::ranges::count(events_, event.kind, &insight::Event::kind) >= kFlushesMax) {
+    events_.erase(std::ranges::find(events_, event.kind, &insight::Event::kind));
+  }
   if (events_.size() == kEventsMax) events_.pop_front();
   events_.push_back(std::move(event));
   unwritten_ = !path_.empty();

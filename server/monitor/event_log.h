@@ -16,6 +16,9 @@ namespace eddy::server {
 class EventLog {
  public:
   static constexpr size_t kEventsMax = 200;
+  // Clients cause events of this kind, which must not displace all others.
+  static constexpr std::string_view kFlush = "flush";
+  static constexpr int kFlushesMax = 20;
 
   // Reads what is there. Without this call nothing is kept beyond the process.
   void Open(const std::string& directory);

@@ -35,6 +35,12 @@ void NodeEvents::NoteOf(const std::string& member, std::string kind, std::string
              .by = {context_.config.name}});
 }
 
+void NodeEvents::NoteFlush(std::string_view command, std::string_view by) {
+  const std::string text = fmt::format("received {} from {}", command, by);
+  context_.limited_log.Log(context_.monotonic(), "flush", LogLevel::kInfo, "this node " + text);
+  Note(std::string(EventLog::kFlush), text);
+}
+
 void NodeEvents::NoteSighting(const std::string& member, const gossip::Event& sighting) {
   using Kind = gossip::EventKind;
   if (member != context_.config.name) {

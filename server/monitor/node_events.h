@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "node/cluster/cluster.h"
 #include "server/monitor/event_log.h"
@@ -20,6 +21,7 @@ class NodeEvents {
   void NoteStop();
   // An event of this node. The next WriteOn stores it.
   void Note(std::string kind, std::string text);
+  void NoteFlush(std::string_view command, std::string_view by);
   // `member` is the name of the member that gossip or a peer reports on. An outage makes two
   // events, its start and its end, however often gossip repeats itself.
   void NoteSighting(const std::string& member, const gossip::Event& sighting);

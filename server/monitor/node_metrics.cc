@@ -9,8 +9,10 @@
 
 #include <fmt/format.h>
 
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "server/changes/change_hub.h"
+#include "server/config/cluster_buckets.h"
 #include "server/monitor/metrics.h"
 #include "server/monitor/process_figures.h"
 
@@ -91,6 +93,34 @@ void AddStaleness(MetricsPage* page, const node::Staleness& staleness) {
                "buckets. Label: bucket.");
   for (const auto& [name, bucket] : buckets) {
     if (const auto stale = bucket->Observed()) page->SampleMillionths({{"bucket", name}}, *stale);
+  }
+}
+
+void AddBucketRequests(MetricsPage* page, const MonitoredParts& parts) {
+  const insight::HiddenNames names = HiddenNamesOf(parts.cluster.settings());
+  BucketRequests::ByBucket by_label = {{"other", {}}};
+  for (const auto& [bucket, counts] : parts.shard.bucket_requests().counts()) {
+    const std::string label = IsOrderedBucket(bucket) ? names.Bucket(bucket) : bucket;
+    BucketRequests::Counts& sum = by_label[label.empty() || !IsUtf8(label) ? "other" : label];
+    sum.ok += counts.ok;
+    sum.failed += counts.failed;
+  }
+  page->Family("eddy_bucket_requests_total", "counter",
+               "Requests to colocated databases, tables and indexes; a batch of commands is one. "
+               "Labels: bucket (other beyond the first 128), and outcome (ok or failed).");
+  for (const auto& [label, counts] : by_label) {
+    page->Sample({{"bucket", label}, {"outcome", "ok"}}, counts.ok);
+    page->Sample({{"bucket", label}, {"outcome", "failed"}}, counts.failed);
+  }
+}
+
+void AddDatabaseLeaders(MetricsPage* page, const node::Node& node) {
+  page->Family("eddy_database_leader", "gauge",
+               "1 if this node is the chosen leader of a database with a log. Label: database.");
+  for (uint32_t number = 0; number <= node::BucketTable::kStandaloneDatabase; ++number) {
+    const std::string name = node::BucketTable::RedisBucket(number);
+    if (!node.buckets().Find(name).log) continue;
+    page->Sample({{"database", name}}, node.LeaderOfDatabase(name) == node.id() ? 1 : 0);
   }
 }
 
@@ -291,6 +321,8 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   AddConnections(&page, parts);
   AddBackgroundWork(&page, parts);
   AddAnswerTimes(&page, parts.shard.node(), context.clock.Read());
+  AddBucketRequests(&page, parts);
+  AddDatabaseLeaders(&page, parts.shard.node());
   AddStaleness(&page, parts.shard.node().staleness());
   page.Family("eddy_hint_keys", "gauge",
               "Keys stored on this node as hints for an unreachable replica. Label: peer.");

@@ -3,6 +3,8 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/ordered_bucket.h"
+#include "model/tables/item_edit.h"
 
 namespace eddy::server {
 
@@ -28,7 +30,8 @@ OperationSketch::OperationSketch(const wire::ClientRequest& request, Door by) : 
     command = std::string_view("PUT");
     brought = put->value.size();
   } else if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) {
-    command = CommandIn(edit->words, "EDIT");
+    const std::string_view name = CommandIn(edit->words, "EDIT");
+    command = IsOrderedBucket(request.bucket) ? tables::OperationIn(edit->words, name) : name;
     brought = edit->words.size();
   } else if (const auto* restore = std::get_if<wire::RestoreAction>(&request.action)) {
     command = std::string_view("RESTORE");

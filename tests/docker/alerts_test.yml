@@ -280,3 +280,36 @@ tests:
         exp_alerts: [{exp_labels: {severity: warning, instance: n1},
                       exp_annotations: {summary: "60 logins a minute fail on n1",
                                         description: "A client has an outdated password, or someone is guessing. The node's log and ACL LOG show the user and the address."}}]
+
+  - name: n1 keeps starting elections
+    interval: 1m
+    input_series:
+      - {series: 'eddy_log_elections_total{instance="n1"}', values: "0+60x20"}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: EddyElectionsRepeat
+        exp_alerts: [{exp_labels: {severity: warning, instance: "n1"},
+                      exp_annotations: {summary: "n1 keeps starting elections",
+                                        description: "Commands wait during each one. Run eddyctl doctor to find the slow node or link."}}]
+
+  - name: Requests to redis:0 fail on n1
+    interval: 1m
+    input_series:
+      - {series: 'eddy_bucket_requests_total{instance="n1", bucket="redis:0", outcome="failed"}', values: "0+60x20"}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: EddyDatabaseOrTableFails
+        exp_alerts: [{exp_labels: {severity: warning, bucket: "redis:0", instance: "n1"},
+                      exp_annotations: {summary: "Requests to redis:0 fail on n1",
+                                        description: "Run eddyctl status to see which of its replicas are missing."}}]
+
+  - name: Query fails on n1
+    interval: 1m
+    input_series:
+      - {series: 'eddy_dynamodb_requests_total{instance="n1", operation="Query", outcome="throttled"}', values: "0+60x20"}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: EddyDynamoDbFails
+        exp_alerts: [{exp_labels: {severity: warning, operation: "Query", instance: "n1"},
+                      exp_annotations: {summary: "Query fails on n1",
+                                        description: "The node is overloaded or lacks a quorum. Run eddyctl doctor."}}]

@@ -6,6 +6,7 @@ const kActivityRowsMax = 10;
 function sampledKey(entry) {
   const [bucket, key] = [bytesIn(entry, 'bucket'), bytesIn(entry, 'key')];
   if (key === '') return '–';
+  if (entry.table) return h('code', {}, entry.item ?? `${readable(key)}…`);
   return entry.key_bytes > key.length ? h('code', {}, `${readable(key)}… (${bytes(entry.key_bytes)})`) : keyButton(bucket, key);
 }
 
@@ -32,7 +33,7 @@ function hotKeysTable(received) {
   if (loads.size === 0) return h('p', {}, 'No requests in the last minute.');
   const hottest = [...loads.values()].sort((a, b) => b.reads + b.writes - a.reads - a.writes).slice(0, kActivityRowsMax);
   return table([['Key', 'name'], ['Bucket'], ['Share', 'n'], ['Reads/s', 'n'], ['Writes/s', 'n'], ['Size', 'n']],
-    hottest.map(({entry, reads, writes, size}) => [sampledKey(entry), readable(bytesIn(entry, 'bucket')),
+    hottest.map(({entry, reads, writes, size}) => [sampledKey(entry), entry.table ?? readable(bytesIn(entry, 'bucket')),
       `${((100 * (reads + writes)) / total).toFixed(1)} %`, rate(reads), rate(writes), bytes(size)]));
 }
 
@@ -56,7 +57,7 @@ function slowLogTable(received) {
   const slowest = entries.sort((a, b) => b.us - a.us).slice(0, kActivityRowsMax);
   return [
     table([['Duration', 'n'], ['Key', 'name'], ['Bucket'], ['Command'], ['Size', 'n'], ['Node'], ['API'], ['Time', 'whole'], ['Time spent', 'name']],
-      slowest.map((entry) => [took(entry.us), sampledKey(entry), readable(bytesIn(entry, 'bucket')),
+      slowest.map((entry) => [took(entry.us), sampledKey(entry), entry.table ?? readable(bytesIn(entry, 'bucket')),
         [entry.command, entry.ending !== 'ok' && h('span', {class: 'wrong'}, ` ${entry.ending}`)],
         bytes(entry.bytes), entry.node, entry.door, moment(entry.at_ms), timeBreakdown(entry)])),
     entries.length > slowest.length && h('p', {class: 'quiet'}, `The ${slowest.length} slowest of ${count(entries.length)} entries. `,

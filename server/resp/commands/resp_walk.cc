@@ -13,6 +13,7 @@
 
 #include "base/glob.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
@@ -520,13 +521,24 @@ bool RespIsFlush(const RespCall& call) {
           (WordIs(call.arguments[1], "ASYNC") || WordIs(call.arguments[1], "SYNC")));
 }
 
+void RespNoteFlush(const RespCall& call, Front* front) {
+  std::string command(call.command.name);
+  if (command == "FLUSHDB")
+    command += " of " + node::BucketTable::RedisBucket(call.client.database);
+  const std::string& address = call.client.peer_address;
+  front->NoteFlush(command,
+                   "user " + Quoted(call.client.user) + (address.empty() ? "" : " at " + address));
+}
+
 static void RespRunFlushDb(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
+  RespNoteFlush(call, &call.front);
   RunSteps(call, Flush, DatabasesToFlush(call, call.client.database, call.client.database));
 }
 
 static void RespRunFlushAll(const RespCall& call) {
   if (!RespIsFlush(call)) return call.SyntaxError();
+  RespNoteFlush(call, &call.front);
   // Each port has its own database 0, which is numbered just before or just after the others.
   const uint32_t first = call.client.port == RespPort::kStandalone ? 1 : 0;
   RunSteps(call, Flush,

@@ -38,5 +38,7 @@ struct RespScan {
 std::optional<RespScan> RespReadScan(const RespCall& call);
 // Whether the arguments are those of FLUSHDB and FLUSHALL.
 bool RespIsFlush(const RespCall& call);
+// Puts such a command into the history of the node behind `front`.
+void RespNoteFlush(const RespCall& call, Front* front);
 
 }  // namespace eddy::server

@@ -310,6 +310,7 @@ class ProgramRun final : LuaHost {
       return WriteListed(Listed(call.arguments[1]), call.pipeline.Answer());
     }
     if (!RespIsFlush(call)) return call.SyntaxError();
+    if (host_.front != nullptr) RespNoteFlush(call, host_.front);
     if (keys_.Flush()) return call.Ok();
     for (const std::string& key : Listed("*")) {
       keys_.Run(key, PackWords(std::array<std::string_view, 1>{"DEL"}));

@@ -13,9 +13,10 @@
 #include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "ring/token.h"
+#include "server/insight/hidden_names.h"
 #include "storage/key.h"
 #include "tools/ctl/interrupt.h"
-#include "tools/tables/hidden_names.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -144,7 +145,7 @@ std::string RestorePass::NameOf(const std::string& key) const {
   if (!IsOrderedBucket(named->bucket)) {
     return fmt::format("{} in bucket {}", Quoted(named->key), Quoted(named->bucket));
   }
-  const HiddenNames names(plan_.tables().tables());
+  const insight::HiddenNames names(plan_.tables().tables());
   return fmt::format("{} in {}", names.Key(named->bucket, named->key).value_or("an item"),
                      names.Bucket(named->bucket));
 }

@@ -14,6 +14,7 @@
 #include "base/table.h"
 #include "ring/layout_history.h"
 #include "ring/token.h"
+#include "server/insight/hidden_names.h"
 #include "storage/damage.h"
 #include "storage/identity.h"
 #include "storage/inspection.h"
@@ -25,7 +26,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
-#include "tools/tables/hidden_names.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -148,7 +149,7 @@ void ShowInspection(const Output& output, const DirectoryIdentity& identity, con
   }
   output.Line("");
   std::vector<std::vector<std::string>> rows = {{"bucket", "records", "tombstones", "bytes"}};
-  const HiddenNames hidden(
+  const insight::HiddenNames hidden(
       TablesIn(DecodeSettingsRow(identity.settings).value_or(StoredSettings()).values));
   for (const auto& [name, bucket] : found.buckets) {
     rows.push_back({hidden.Bucket(name), FormatCount(bucket.records),

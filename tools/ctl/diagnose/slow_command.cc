@@ -14,11 +14,12 @@
 #include "base/base64.h"
 #include "base/figures.h"
 #include "base/table.h"
+#include "server/insight/hidden_names.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "tools/tables/hidden_names.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -71,7 +72,7 @@ std::string WhereOf(const SlowOne& one) {
   return fmt::format("{}", fmt::join(said, ", "));
 }
 
-std::vector<std::string> RowOf(const SlowOne& one, const HiddenNames& names) {
+std::vector<std::string> RowOf(const SlowOne& one, const insight::HiddenNames& names) {
   const std::string bucket = Decoded(one.json, "bucket_base64");
   const std::string ending = one.json.at("ending").get<std::string>();
   const WallTime at(std::chrono::milliseconds(one.json.at("at_ms").get<int64_t>()));
@@ -143,7 +144,7 @@ ExitCode ShowSlow(const GlobalOptions& global, const SlowOptions& options) {
     } else {
       std::vector<std::vector<std::string>> rows = {
           {"took", "at", "node", "protocol", "command", "bucket", "key", "size", "where"}};
-      const HiddenNames names(AskTables(global, *status).value_or(TablesByName()));
+      const insight::HiddenNames names(AskTables(global, *status).value_or(TablesByName()));
       for (const SlowOne& one : all) rows.push_back(RowOf(one, names));
       for (const std::string& line : FormatTable(rows)) output.Paragraph(line);
     }

@@ -14,11 +14,12 @@
 #include "base/table.h"
 #include "base/words.h"
 #include "model/types/reply.h"
+#include "server/insight/hidden_names.h"
 #include "server/insight/key_loads.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "tools/tables/hidden_names.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -120,7 +121,7 @@ ExitCode ShowTopKeys(const GlobalOptions& global, const TopKeysOptions& options)
                  {"silent", std::move(silent)}});
     return ExitCode::kOk;
   }
-  const HiddenNames names(AskTables(global, *status).value_or(TablesByName()));
+  const insight::HiddenNames names(AskTables(global, *status).value_or(TablesByName()));
   output.ClearScreen();
   output.Line(
       fmt::format("{} requests a second over the last minute (sampled)", Rate(loads.requests)));

@@ -1,4 +1,4 @@
-#include "tools/tables/hidden_names.h"
+#include "server/insight/hidden_names.h"
 
 #include <fmt/format.h>
 
@@ -6,16 +6,15 @@
 #include "base/text.h"
 #include "model/tables/number.h"
 
-namespace eddy::tools {
+namespace eddy::insight {
 
-HiddenNames::HiddenNames(const TablesByName& defined) {
+HiddenNames::HiddenNames(const std::map<std::string, Table>& defined) {
   for (const auto& [name, table] : defined) {
-    buckets_[table.Bucket()] = {"table " + name, table.keys};
-    for (const insight::TableIndex& index : table.indexes) {
+    buckets_[table.id] = {"table " + name, table.keys};
+    for (const TableIndex& index : table.indexes) {
       for (const uint64_t id : {index.id, index.building_id, index.retired_id}) {
         if (id == 0) continue;
-        buckets_[table.BucketOfIndex(id)] = {fmt::format("index {} of {}", index.name, name),
-                                             index.keys};
+        buckets_[id] = {fmt::format("index {} of {}", index.name, name), index.keys};
       }
     }
   }
@@ -24,13 +23,15 @@ HiddenNames::HiddenNames(const TablesByName& defined) {
 std::string HiddenNames::Bucket(std::string_view bucket) const {
   const auto hidden = OrderedBucket::Parse(bucket);
   if (!hidden) return Quoted(bucket);
-  if (const auto found = buckets_.find(bucket); found != buckets_.end()) return found->second.name;
+  if (const auto found = buckets_.find(hidden->id); found != buckets_.end())
+    return found->second.name;
   if (hidden->id == OrderedBucket::kSystemId) return "bookkeeping of tables";
   return fmt::format("{} #{}", IsIndexBucket(bucket) ? "index" : "table", hidden->id);
 }
 
 std::optional<std::string> HiddenNames::Key(std::string_view bucket, std::string_view key) const {
-  const auto found = buckets_.find(bucket);
+  const auto hidden = OrderedBucket::Parse(bucket);
+  const auto found = hidden ? buckets_.find(hidden->id) : buckets_.end();
   if (found == buckets_.end()) return std::nullopt;
   if (IsIndexBucket(bucket))
     key = tables::EntryKey::Decode(key).value_or(tables::EntryKey()).index_key;
@@ -45,4 +46,4 @@ std::optional<std::string> HiddenNames::Key(std::string_view bucket, std::string
   return shown(keys.partition) + (keys.sort ? ", " + shown(*keys.sort) : "");
 }
 
-}  // namespace eddy::tools
+}  // namespace eddy::insight

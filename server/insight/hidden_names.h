@@ -1,19 +1,19 @@
 // The hidden buckets of tables (base/ordered_bucket.h) and their keys, as people read them.
 #pragma once
 
-#include <functional>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "tools/tables/table_settings.h"
+#include "server/insight/table_definition.h"
 
-namespace eddy::tools {
+namespace eddy::insight {
 
 class HiddenNames {
  public:
-  explicit HiddenNames(const TablesByName& defined);
+  explicit HiddenNames(const std::map<std::string, Table>& defined);
 
   // "table orders" or "index by-state of orders"; any other bucket in quotes.
   std::string Bucket(std::string_view bucket) const;
@@ -25,7 +25,8 @@ class HiddenNames {
     std::string name;
     tables::KeySchema keys;
   };
-  std::map<std::string, Named, std::less<>> buckets_;
+  // By id, because the slow log keeps only the beginning of a bucket's name.
+  std::map<uint64_t, Named> buckets_;
 };
 
-}  // namespace eddy::tools
+}  // namespace eddy::insight
