@@ -55,8 +55,8 @@ struct ProgressNote {
 
 class LayoutHistory {
  public:
-  // Changes are made one at a time, but for those that cancel one, or replace or remove what was lost for ever
-  // while one is under way: two of those on top of it.
+  // Changes are made one at a time, but for those that cancel one, or replace or remove what was
+  // lost for ever while one is under way: two of those on top of it.
   static constexpr size_t kLiveMax = 4;
 
   // Of a cluster at its beginning: everybody goes by the only layout.

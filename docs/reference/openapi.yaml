@@ -264,6 +264,8 @@ components:
         changes: {type: array, items: {type: string}}
         moves: {type: array, items: {type: object}}
         bytes_per_second: {type: integer, format: int64}
+        databases: {type: array, items: {type: object}}
+        lacks_majority: {type: boolean}
         warnings: {type: array, items: {type: string}}
         digest: {type: string}
         members:
@@ -541,6 +543,8 @@ components:
               bucket_base64: {type: string, format: byte}
               key_base64: {type: string, format: byte}
               key_bytes: {type: integer, format: int64}
+              table: {type: string}
+              item: {type: string}
               reads: {type: integer, format: int64}
               writes: {type: integer, format: int64}
               bytes: {type: integer, format: int64}

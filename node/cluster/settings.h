@@ -96,7 +96,7 @@ class Settings {
   // The layout from which on the present numbers of replicas count, and before which those did that
   // kReplicasBeforeName has. 0: they never changed.
   uint64_t replicas_since() const { return replicas_since_; }
-  // In the layouts before this one the present numbers count too. 0: the last change cancelled none.
+  // In the layouts before this one the present numbers count too. 0: no change was cancelled.
   uint64_t replicas_from() const;
   // What makes an order the cancellation of the last change.
   SettingsChange CancelOfMove() const;

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/limits.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/elements.h"
 #include "ring/token.h"
@@ -93,7 +94,7 @@ Json Describe(const lattice::Record& record, std::string_view encoded, WallTime 
   if (has_parts) {
     described["type"] = types::NameOf(key.type());
     described["elements"] = key.size();
-    if (storage::HasChunks(encoded)) described["has_chunks"] = true;
+    if (types::ChunkLevels(record.context()) > 0) described["has_chunks"] = true;
   }
   return described;
 }

@@ -159,6 +159,14 @@ TEST(Text, QuotingShowsUnprintableBytesAndEndsSomewhere) {
   }
 }
 
+TEST(Text, NamesSortByTheValueOfTheirNumbers) {
+  EXPECT_TRUE(NaturalLess("n2", "n10"));
+  EXPECT_TRUE(NaturalLess("n1", "n1.core2"));
+  EXPECT_TRUE(NaturalLess("n1.core10", "n2"));
+  EXPECT_FALSE(NaturalLess("n11", "n10"));
+  EXPECT_FALSE(NaturalLess("n1", "n1"));
+}
+
 TEST(Text, OnlyLettersOfAsciiHaveALowerCase) {
   EXPECT_EQ(LowerCase("GET Ärger [Z]"), "get Ärger [z]");
 }

@@ -79,10 +79,11 @@ function showLayout() {
   const reading = cluster.reading;
   const newest = cluster.versions.at(-1);
   say($('layout-now'), newest === undefined ? '' : newest > reading ? `moving data from version ${reading} to version ${newest}` : `version ${newest}`);
-  const of = [plan, cluster.askers, cluster.orders, cluster.members.map((member) => member.name)];
+  const of = [plan, cluster.versions, cluster.askers, cluster.orders, cluster.members.map((member) => member.name)];
   render($('staging'), of, () => [
     cluster.orders.length > 0 && h('p', {}, `Committed, waiting for a majority vote: ${cluster.orders.join('; ')}.`),
     cluster.askers.length > 0 && h('p', {}, `Waiting to join: ${cluster.askers.join(', ')}.`),
+    cluster.versions.length === 2 && h('p', {}, 'To take back the change in progress: ', command('eddyctl cluster cancel')),
     plan && showPlan(plan),
     ...(cluster.members.length === 0 ? [h('p', {}, 'This node has not joined a cluster yet.')] :
       [h('p', {class: 'quiet'}, 'A staged change has no effect until you commit it. Staged changes are visible on all nodes.'), stageForm(cluster)])]);

@@ -373,6 +373,7 @@ class MembershipTest(unittest.TestCase):
                 node.kill()
             harness.wait_until(lambda: b"n2 cannot be reached" in n1.ctl("cluster", "leave", "n2", "--plan").stdout,
                                "a warning that leaving would wait for it")
+            harness.wait_until(lambda: b"lacks_majority" in n1.ctl("cluster", "plan", "--json").stdout, "both to be missed")
             # Two of three do not vote, so the order is refused; and of itself a node gives up nobody.
             self.assertEqual(n1.ctl("cluster", "leave", "n2", "--force", "--yes").returncode, NOT_DONE)
             refused = n1.ctl("cluster", "force-layout", "--lost", "n1", "--yes")

@@ -98,6 +98,7 @@ class ReplicasTest(unittest.TestCase):
             harness.wait_until(lambda: b"no change" not in self.n1.ctl("cluster", "cancel", "--plan").stderr, "the vote")
             self.ask(self.n1, *cancel, "--yes")
             absent.start()
+            absent.wait_ready()
             self.ask(self.n1, "cluster", "wait")
             self.assertIn("n4", self.ask(self.n1, "members"))
             self.assertEqual(self.ask(self.n2, "get", "--bucket", "carts", "k7"), "v7")

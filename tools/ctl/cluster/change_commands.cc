@@ -56,7 +56,8 @@ ExitCode WaitForLayout(const GlobalOptions& global) {
 }
 
 // The bytes that a replica of a partition has on average, over the members that answer; nothing
-// where none does that holds any. `plan` says how many replicas each has. Colocated databases are not part of the average: their `bytes` are added to the plan.
+// where none does that holds any. `plan` says how many replicas each has.
+// Colocated databases are not part of the average: their `bytes` are added to the plan.
 std::optional<uint64_t> BytesOfReplica(const GlobalOptions& global, const wire::NodeStatus& status,
                                        Json* plan) {
   constexpr uint64_t kWorthSamplingBytes = 1 << 20;

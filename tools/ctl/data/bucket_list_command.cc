@@ -25,6 +25,7 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -114,7 +115,7 @@ ExitCode ListStaleness(const GlobalOptions& global) {
 
 // Of the `listed` buckets, of tables, and of the default database if it has a log.
 void PrintPlacements(const Output& output, const std::vector<insight::BucketVerdict>& verdicts,
-                     const std::map<std::string, Json>& listed) {
+                     const std::map<std::string, Json>& listed, const UsageByBucket* usage) {
   std::set<std::string> names;
   for (const auto& [name, properties] : listed) names.insert(name);
   for (const insight::BucketVerdict& verdict : verdicts) {
@@ -125,6 +126,7 @@ void PrintPlacements(const Output& output, const std::vector<insight::BucketVerd
   }
   std::vector<std::vector<std::string>> rows = {
       {"bucket", "consistency", "replicas", "leader", "survives", "if a region is lost"}};
+  if (usage != nullptr) rows[0].emplace_back("size");
   for (const std::string& name : names) {
     const insight::BucketVerdict* const verdict = insight::FindVerdict(verdicts, name);
     if (verdict == nullptr) continue;
@@ -133,10 +135,26 @@ void PrintPlacements(const Output& output, const std::vector<insight::BucketVerd
     rows.push_back({IsUtf8(name) ? name : Quoted(name), text.value("consistency", ""),
                     text.value("replicas", ""), described.value("leader", "-"),
                     text.value("survives", ""), text.value("region_loss", "")});
+    if (usage == nullptr) continue;
+    rows.back().push_back(FormatBytes(usage->contains(name) ? usage->at(name).bytes : 0));
   }
   if (rows.size() == 1) return;
   output.Line("");
   for (const std::string& line : FormatTable(rows)) output.Line(line);
+}
+
+// Listings leave out items, so the members count the buckets that have tables.
+void AddUsageOfTables(const GlobalOptions& global, const Json& settings, UsageByBucket* usage) {
+  const auto status = AskStatus(global);
+  if (!status) return;
+  const TablesByName defined = AskTables(global, *status).value_or(TablesByName());
+  if (defined.empty()) return;
+  auto counted = EstimateUsage(global, *status, BucketSettings(BucketsAfter(settings)));
+  if (!counted) return;
+  for (const auto& [name, table] : defined) {
+    const std::string parent(ListedParent(table.parent));
+    (*usage)[parent] = (*counted)[parent];
+  }
 }
 
 ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
@@ -200,7 +218,8 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
     return ExitCode::kOk;
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
-  if (!options.usage) PrintPlacements(output, AskBucketVerdicts(global), buckets);
+  if (options.usage) AddUsageOfTables(global, *settings, &usage);
+  PrintPlacements(output, AskBucketVerdicts(global), buckets, options.usage ? &usage : nullptr);
   if (!with_data.complete) {
     output.Note(
         "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "
