@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -450,6 +451,8 @@ struct Publication {
     kLogged,
     kLoggedAck
   };
+  // A replicated log publishes its database's name on this sharded channel with each flush.
+  static constexpr std::string_view kFlushChannel = "__eddy__:flush";
 
   uint64_t op = 0;
   std::string channel;

@@ -187,6 +187,11 @@ void DatabaseLog::Clear(OpContext& context, LogEntry& entry, storage::Clearing c
   if (clearing.is_flush()) {
     ++term_;
     listings_.NoteFlush();
+    // No record changes yet, so client-side caches would not hear of it.
+    messages_.Add({.channel = std::string(wire::Publication::kFlushChannel),
+                   .message = database_,
+                   .sharded = true},
+                  entry.number, context.now.wall);
   }
   clearings_.Add(std::move(clearing));
 }

@@ -28,6 +28,9 @@ void RespClients::Deliver(const wire::Publication& publication) {
     scripts_.Add(publication.message);
     return;
   }
+  if (publication.sharded && publication.channel == wire::Publication::kFlushChannel) {
+    return tracking().ForgetAll();
+  }
   // A client of an older node may have published it.
   if (RespChannels::IsReserved(publication.channel, publication.sharded)) return;
   channels_.Deliver(publication.channel, publication.message, publication.sharded);

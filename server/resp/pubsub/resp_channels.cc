@@ -10,6 +10,7 @@
 #include "base/glob.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_pipeline.h"
+#include "wire/peer_message.h"
 
 namespace eddy::server {
 
@@ -149,7 +150,7 @@ int64_t RespChannels::RemoteReceivers(const RespClient& by, std::string_view cha
 bool RespChannels::IsReserved(std::string_view channel, bool sharded) {
   if (!sharded) return RespSentinel::IsEventChannel(channel);
   return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel ||
-         channel == SentinelNames::kChannel;
+         channel == SentinelNames::kChannel || channel == wire::Publication::kFlushChannel;
 }
 
 std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {

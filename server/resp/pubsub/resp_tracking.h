@@ -59,6 +59,8 @@ class RespTracking {
 
   // `database`: where the change feed has reported it.
   void Changed(const std::string& key, std::optional<uint32_t> database = {});
+  // Tells every client to empty its cache.
+  void ForgetAll();
   void Expire(Now now);
   // From now on every change is heard of.
   void Fed();
@@ -94,7 +96,6 @@ class RespTracking {
   void Expires(const std::string& key, WallTime at);
   // Returns who has read it.
   std::set<uint64_t> Forget(const std::string& key);
-  void ForgetAll();
   void ReadDigest(const OwnWrites::Key& key, std::function<void(const std::string&)> done);
   void TellOfOthersWrite(const OwnWrites::Key& key);
   // nullopt: of all keys.

@@ -36,6 +36,21 @@ class ClearingsTest(unittest.TestCase):
         client.execute_command("FLUSHDB", "SYNC")
         self.assertEqual(client.dbsize(), 0)
 
+    def test_a_flush_empties_the_caches_of_clients_on_every_node(self):
+        subscribers = []
+        for node in self.cluster.nodes:
+            subscriber = self.enterContext(connect(node, 5)).connection_pool.make_connection()
+            self.addCleanup(subscriber.disconnect)
+            subscriber.send_command("CLIENT", "ID")
+            tracking = ("CLIENT", "TRACKING", "ON", "REDIRECT", subscriber.read_response())
+            for command in tracking, ("SUBSCRIBE", "__redis__:invalidate"):
+                subscriber.send_command(*command)
+                subscriber.read_response()
+            subscribers.append(subscriber)
+        self.client(5).flushdb()
+        for subscriber in subscribers:
+            self.assertEqual(subscriber.read_response(), ["message", "__redis__:invalidate", None])
+
     def test_a_transaction_replaces_a_large_set(self):
         client = self.client(2)
         client.sadd("set", *range(2000))
