@@ -353,6 +353,8 @@ void Caches::Receive(OpContext& context, wire::CacheNotice notice) {
   last_event_ = context.now;
   for (const uint64_t token : notice.used) uses_.Note(token, context.now.wall);
   if (!notice.order || !is_running_ || !buckets_.contains(notice.order->bucket)) return;
+  // The count includes flushed keys, which the sweep frees. Its sender counts again.
+  if (logs_ != nullptr && logs_->IsBeingSwept(notice.order->bucket)) return;
   evictor_.Order(*std::move(notice.order));
   evictor_.Advance(context);
 }

@@ -39,6 +39,13 @@ void DatabaseLogs::ApplyClearings(std::string_view key, std::string* record) con
   if (log != logs_.end()) log->second.clearings().Apply(key, record);
 }
 
+bool DatabaseLogs::IsBeingSwept(std::string_view bucket) {
+  if (!node_.buckets.Find(bucket).log || !read_replica_) return false;
+  const std::string encoded = read_replica_(LogKeyOf(bucket), storage::Tier::kCache).value_or("");
+  const auto row = storage::DecodeLogRow(encoded);
+  return row && !row->clearings.empty();
+}
+
 bool DatabaseLogs::IsCurrent(std::string_view key, uint64_t term) {
   return term != 0 && term == Of(storage::BucketIn(key)).term();
 }

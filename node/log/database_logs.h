@@ -50,6 +50,8 @@ class DatabaseLogs {
   std::map<std::string, DatabaseLog, std::less<>>& all() { return logs_; }
   // storage::Clearings::Apply, for an encoded key of any bucket.
   void ApplyClearings(std::string_view key, std::string* record) const;
+  // Whether this node's replica shows an open clearing. False if its row is not in memory.
+  bool IsBeingSwept(std::string_view bucket);
   // As in DatabaseLog, for an encoded key of any bucket.
   const std::string* Unapplied(std::string_view key) const;
   // Whether what was read of the encoded key in that term is still valid.

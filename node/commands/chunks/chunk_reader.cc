@@ -220,7 +220,9 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
   const bool spares_live_chunks =
       std::all_of(live.lower_bound(*cleared.begin()), live.upper_bound(*cleared.rbegin()),
                   [&](const auto& chunk) { return edited.contains(chunk.first); });
-  if (cleared.size() > types::kChunksDeletedDirectlyMax && spares_live_chunks &&
+  // A size limit counts chunks until they are swept, and would evict or refuse keys for them.
+  const bool has_size_limit = node_.buckets.Find(run.coordination().bucket).bytes_max > 0;
+  if (cleared.size() > types::kChunksDeletedDirectlyMax && spares_live_chunks && !has_size_limit &&
       node_.HasClearings() && !open.is_full()) {
     large.clearing = storage::Clearing{.first = storage::KeyOfChunk(key.key, *cleared.begin()),
                                        .last = storage::KeyOfChunk(key.key, *cleared.rbegin())};
