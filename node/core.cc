@@ -266,7 +266,10 @@ void Node::Core::List(OpContext& context, const Origin& origin, wire::ClientRequ
   auto& list = std::get<wire::ListAction>(request.action);
   const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
   const MonotonicTime deadline = context.now.monotonic + std::min(wait, options_.deadline_max);
-  if (list.count) return background.CountKeys(context, origin, std::move(request.bucket), deadline);
+  if (list.count) {
+    return background.CountKeys(context, origin, std::move(request.bucket), deadline,
+                                list.complete_replica);
+  }
   const BucketProperties& bucket = buckets.Find(request.bucket);
   const unsigned partition_bits = topology.layout().partition_bits();
   RangePage::Range range = list.end.empty()

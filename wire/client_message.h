@@ -90,7 +90,7 @@ struct ListAction {
   // of integers. First comes the number of partitions with keys, and for each its first cursor, its
   // keys, how many of those expire, and their bytes. Pairs of cursors [begin, end) follow, between
   // which to look for a random key, in the order in which to try them. The reply's `answered` is 0
-  // unless a quorum has agreed on every count.
+  // unless every count is settled.
   bool count = false;
   // Within a node only: a key that is known to exist is followed by its Redis type, as a status.
   // Keys that are known to be deleted are left out.
@@ -107,8 +107,9 @@ struct ListAction {
   // list nothing, and their result is a node::ListingReply, or empty if there is no such log.
   enum class Step : uint8_t { kPage, kBegin, kEnd, kAwaitSweep };
   Step step = Step::kPage;
-  uint64_t listing = 0;     // that is to end
-  uint64_t generation = 0;  // records with a lower one are flushed; the node sets it
+  uint64_t listing = 0;          // that is to end
+  uint64_t generation = 0;       // records with a lower one are flushed; the node sets it
+  NodeId complete_replica = {};  // its count needs no quorum; the node sets it
 
   friend bool operator==(const ListAction&, const ListAction&) = default;
 };

@@ -174,7 +174,7 @@ const std::string& DatabaseLog::Change(WallTime now, LogEntry& entry, std::strin
   // No replica may have `before` then, so the record is logged whole.
   if (!clearings_.empty() && clearings_.Stamp(key, &after)) before.clear();
   if (watched_) watched_->insert(key);
-  if (!listings_.empty()) listings_.NoteChange(key, after, TimeAt(now));
+  if (!listings_.empty()) listings_.NoteChange(key, before, after, TimeAt(now));
   return entry.Add(std::move(key), std::move(before), std::move(after));
 }
 
@@ -237,6 +237,7 @@ void DatabaseLog::EndSweepWaits(OpContext& context) {
 
 void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply result) {
   result.flush_generation = clearings_.flush_generation();
+  if (has_all_records()) result.complete_replica = context.peers.IdOf(kSelf);
   reply.reply.result = result.Encode();
   LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
   entry.awaits_apply = true;

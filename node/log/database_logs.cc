@@ -102,7 +102,9 @@ void DatabaseLogs::List(OpContext& context, const Origin& origin, wire::ClientRe
     if (reply.error || list.step != wire::ListAction::Step::kPage) {
       return Answer(later, origin, std::move(reply));
     }
-    list.generation = ListingReply::Decode(reply.result).flush_generation;
+    const ListingReply applied = ListingReply::Decode(reply.result);
+    list.generation = applied.flush_generation;
+    list.complete_replica = applied.complete_replica;
     if (list.count && list.generation != 0) {
       return Answer(later, origin,
                     {.error = Error{Code::kUnavailable, "the counts still include flushed keys"}});

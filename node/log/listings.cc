@@ -20,6 +20,12 @@ constexpr size_t kOpenListingsMax = 4096;
 constexpr size_t kNotedBytesMax = size_t{16} << 20;
 constexpr size_t kBytesAroundNotedKey = 80;
 
+bool HoldsListedKey(std::string_view record, WallTime now) {
+  const auto root = storage::DecodeRecord(record);
+  return root && (types::Elements(*root, now).type() != types::Type::kNone ||
+                  types::ChunkedKey::ShowsChunks(*root, now));
+}
+
 }  // namespace
 
 void KeyChanges::Correct(const std::function<bool(std::string_view key)>& is_wanted,
@@ -34,6 +40,8 @@ std::string ListingReply::Encode() const {
   std::string encoded;
   AppendVarint(&encoded, flush_generation);
   AppendVarint(&encoded, listing);
+  AppendVarint(&encoded, complete_replica.high);
+  AppendVarint(&encoded, complete_replica.low);
   if (!changes) return encoded;
   AppendU8(&encoded, changes->is_flushed ? 1 : 0);
   for (const auto& [key, exists] : changes->keys) {
@@ -48,6 +56,8 @@ ListingReply ListingReply::Decode(std::string_view encoded) {
   ListingReply reply;
   reply.flush_generation = reader.Varint();
   reply.listing = reader.Varint();
+  reply.complete_replica.high = reader.Varint();
+  reply.complete_replica.low = reader.Varint();
   if (reader.AtEnd()) return reply;
   reply.changes = KeyChanges{.is_flushed = reader.U8() != 0};
   while (reader.ok() && !reader.AtEnd()) {
@@ -92,17 +102,18 @@ void Listings::ForgetOldChanges() {
   });
 }
 
-void Listings::NoteChange(std::string_view key, std::string_view record, WallTime now) {
+void Listings::NoteChange(std::string_view key, std::string_view before, std::string_view after,
+                          WallTime now) {
   const auto name = storage::DecodeKey(key);
   if (!name || name->IsChunk()) return;
+  const bool exists = HoldsListedKey(after, now);
+  // A walk finds a key that exists throughout, so overwrites need no memory.
+  if (exists && HoldsListedKey(before, now)) return;
   if (bytes_ > kNotedBytesMax) {
     changes_.clear();
     bytes_ = 0;
     std::erase_if(open_, [](const auto& each) { return each.second.is_flushed; });
   }
-  const auto root = storage::DecodeRecord(record);
-  const bool exists = root && (types::Elements(*root, now).type() != types::Type::kNone ||
-                               types::ChunkedKey::ShowsChunks(*root, now));
   const Change change{.number = ++changes_made_, .exists = exists};
   if (changes_.insert_or_assign(std::string(name->key), change).second) {
     bytes_ += name->key.size() + kBytesAroundNotedKey;

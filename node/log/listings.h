@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/time.h"
 
 namespace eddy::node {
@@ -30,6 +31,7 @@ struct KeyChanges {
 struct ListingReply {
   uint64_t flush_generation = 0;           // of a flush that is not swept yet
   uint64_t listing = 0;                    // that has begun; 0: ask again
+  NodeId complete_replica = {};            // the leader, if it stores all records
   std::optional<KeyChanges> changes = {};  // of one that has ended; nullopt: begin again
 
   std::string Encode() const;
@@ -49,8 +51,9 @@ class Listings {
   // Ends those whose clients seem to have gone.
   void Expire(MonotonicTime now);
 
-  // Both are encoded.
-  void NoteChange(std::string_view key, std::string_view record, WallTime now);
+  // All three are encoded. `before` may be empty if it is not known.
+  void NoteChange(std::string_view key, std::string_view before, std::string_view after,
+                  WallTime now);
   void NoteFlush();
 
  private:

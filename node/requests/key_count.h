@@ -49,6 +49,8 @@ class KeyCount final : public Errand {
         deadline_(deadline),
         done_(std::move(done)) {}
 
+  // This replica has applied all acknowledged writes, so its count is settled by itself.
+  void Trust(NodeId replica) { trusted_ = replica; }
   Progress Begin(OpContext& context);
   Progress OnStore(OpContext& context, storage::StoreResult result) override;
   Progress OnCountReply(OpContext& context, PeerIndex from, const wire::CountReply& reply) override;
@@ -81,7 +83,8 @@ class KeyCount final : public Errand {
   Progress AskAll(OpContext& context);
   Progress Take(OpContext& context, PeerIndex from, std::optional<std::string_view> counts);
   Progress Decide(OpContext& context);
-  void AddPartition(const Partition& partition, std::optional<uint8_t> r, Verdict* verdict);
+  void AddPartition(const OpContext& context, const Partition& partition, std::optional<uint8_t> r,
+                    Verdict* verdict);
   // Requires some answers.
   static ReplicaAnswer ChooseForSize(ReplicaAnswers answers);
 
@@ -90,6 +93,7 @@ class KeyCount final : public Errand {
   const Aim aim_;
   const MonotonicTime deadline_;
   Done done_;
+  NodeId trusted_;
 
   std::vector<Partition> partitions_;
   size_t rounds_ = 0;

@@ -126,7 +126,7 @@ void Background::Receive(OpContext& context, PeerIndex from, const wire::CountRe
 }
 
 void Background::CountKeys(OpContext& context, const Origin& origin, std::string bucket,
-                           MonotonicTime deadline) {
+                           MonotonicTime deadline, NodeId complete_replica) {
   if (errands_.full()) {
     return AnswerError(context, origin, {Code::kBusy, "too many operations"}, 0, 0);
   }
@@ -140,6 +140,7 @@ void Background::CountKeys(OpContext& context, const Origin& origin, std::string
   };
   auto& count =
       errands_.Begin<KeyCount>(setting_, std::move(bucket), KeyCount::Aim::kKeys, deadline, answer);
+  count.Trust(complete_replica);
   errands_.Settle(context, count, count.Begin(context));
 }
 

@@ -76,7 +76,7 @@ class Background {
   }
   // For a client (node/requests/key_count.h).
   void CountKeys(OpContext& context, const Origin& origin, std::string bucket,
-                 MonotonicTime deadline);
+                 MonotonicTime deadline, NodeId complete_replica);
   void PeerUp(OpContext& context, PeerIndex peer) {
     anti_entropy_.PeerUp(context.now.monotonic, peer);
   }

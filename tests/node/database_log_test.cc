@@ -12,11 +12,25 @@
 #include "model/types/reply.h"
 #include "node/commands/paced_reads.h"
 #include "storage/log/log_row.h"
+#include "storage/record_codec.h"
 #include "storage/voted/voted.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
 namespace {
+
+std::string StringOfGeneration(uint64_t generation) {
+  lattice::Record record;
+  record.Put(
+      {},
+      {.dot = {{77, 77}, 1}, .timestamp = {}, .expires_at = lattice::Sibling::kNever, .value = "v"},
+      {});
+  std::string encoded = storage::EncodeRecord(record);
+  storage::Clearings clearings;
+  clearings.Add({.generation = generation});
+  clearings.Stamp("", &encoded);
+  return encoded;
+}
 
 class DatabaseLogTest : public ::testing::Test {
  protected:
@@ -556,6 +570,20 @@ TEST_F(CompleteEntryTest, AReplicaAppliesALargeValueFromTheRowThatItHolds) {
   EXPECT_EQ(store(applying), "") << "without the row";
   EXPECT_EQ(store(deciding), "");
   EXPECT_TRUE(store(applying).ends_with(value));
+}
+
+TEST(Listings, NoteOnlyKeysThatAppearOrDisappear) {
+  const std::string record = StringOfGeneration(1);
+  Listings listings;
+  listings.Begin(1, {});
+  listings.NoteChange(storage::EncodeKey({1, "redis:1", "created"}), "", record, {});
+  listings.NoteChange(storage::EncodeKey({2, "redis:1", "deleted"}), record, "", {});
+  listings.NoteChange(storage::EncodeKey({3, "redis:1", "overwritten"}), record, record, {});
+  const ListingReply sent{.complete_replica = Bench::Self(), .changes = listings.ChangesOf(1)};
+  const ListingReply received = ListingReply::Decode(sent.Encode());
+  const KeyChanges expected{.keys = {{"created", true}, {"deleted", false}}};
+  EXPECT_EQ(received.changes.value_or(KeyChanges()).keys, expected.keys);
+  EXPECT_EQ(received.complete_replica, Bench::Self());
 }
 
 TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {

@@ -348,7 +348,7 @@ RespSteps CountKeys(Way way, std::vector<CursorRange> shard) {
   }
 }
 
-// A count on which a quorum agrees is that after some entry, unless a flush is being swept.
+// A settled count is that after some entry, unless a flush is being swept.
 RespSteps CountLoggedKeys(Way way, uint64_t listing) {
   if (listing == 0) {
     CountKeys(std::move(way), {CursorRange()});
@@ -362,10 +362,8 @@ RespSteps CountLoggedKeys(Way way, uint64_t listing) {
         counted.error->reason != Reason::kSuperseded) {
       return EstimateSize(std::move(ended), {CursorRange()});
     }
-    if (!counted.error && changes && !changes->is_flushed) {
-      const int64_t keys = KeptCountIn(counted).count.keys;
-      // Each replica applies whole entries, so in a large database the first one's count will do.
-      if (counted.answered > 0 || std::cmp_greater(keys, kCountedMax)) return ended.Integer(keys);
+    if (!counted.error && counted.answered > 0 && changes && !changes->is_flushed) {
+      return ended.Integer(KeptCountIn(counted).count.keys);
     }
     ListAllKeys(std::move(ended), Wanted(), AnswerSize, 0);
   };
