@@ -189,7 +189,13 @@ void ScoreOrder::Replace(const std::string& chunk, const std::vector<Ranked>& be
   if (row.empty()) tree_->rows.erase(chunk);
 }
 
+void ScoreOrder::RemoveAll() {
+  if (removed_ == nullptr) removed_.swap(tree_);
+  tree_.reset();
+}
+
 void ScoreOrder::TakeBack() {
+  if (removed_ != nullptr) tree_ = std::move(removed_);
   if (tree_ == nullptr) return;
   using enum Tree::Change::Kind;
   for (const Tree::Change& change : std::views::reverse(tree_->changes)) {
@@ -203,9 +209,13 @@ void ScoreOrder::TakeBack() {
   Keep();
 }
 
-void ScoreOrder::Clear() { tree_.reset(); }
+void ScoreOrder::Clear() {
+  tree_.reset();
+  removed_.reset();
+}
 
 void ScoreOrder::Keep() {
+  removed_.reset();
   if (tree_ == nullptr) return;
   tree_->changes = std::vector<Tree::Change>();
   tree_->were_deferred.clear();

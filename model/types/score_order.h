@@ -66,6 +66,8 @@ class ScoreOrder {
   // not deferred.
   void Replace(const std::string& chunk, const std::vector<Ranked>& before,
                const std::vector<Ranked>& after);
+  // No record holds a member. In constant time, and Keep frees them.
+  void RemoveAll();
   // What was set since the last Keep is as it was; or it stays.
   void TakeBack();
   void Keep();
@@ -74,7 +76,8 @@ class ScoreOrder {
 
  private:
   struct Tree;
-  std::unique_ptr<Tree> tree_;  // null until there is a member
+  std::unique_ptr<Tree> tree_;     // null until there is a member
+  std::unique_ptr<Tree> removed_;  // by the first RemoveAll since the last Keep
 };
 
 // What a command has of such a set in place of its elements.

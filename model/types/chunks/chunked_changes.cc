@@ -100,6 +100,7 @@ void ChunkedKey::ClearChunks() {
     if (row.first.empty() || row.second.excerpt.ReadAll().siblings().empty()) continue;
     Change(&row, {.dropped = DotsOf(row.second.record())});
   }
+  if (book_->ordered()) book_->order().RemoveAll();
   std::vector<std::string> others;
   for (const auto& [chunk, contents] : book_->chunks()) others.push_back(chunk);
   for (const std::string& chunk : others) {
