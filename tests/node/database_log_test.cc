@@ -523,6 +523,19 @@ TEST_F(CompleteEntryTest, TheNextTermRepeatsALongReplyAndPublishesTheMessage) {
   EXPECT_EQ(bench_.published(), std::vector<std::string>{"done"});
 }
 
+TEST_F(CompleteEntryTest, ARestoredRecordLosesTheGenerationThatWouldOutliveAFlush) {
+  wire::ClientRequest restore = IncrementRequest();
+  restore.action = wire::RestoreAction{.record = StringOfGeneration(uint64_t{1} << 62)};
+  bench_.Submit(std::move(restore));
+  Settle();
+  bench_.Advance(std::chrono::milliseconds(5));
+  Settle();
+  const std::string stored =
+      bench_.store().PeekExactly(KeyOf("n"), storage::Tier::kDisk).value_or("");
+  EXPECT_EQ(storage::SiblingsIn(stored), 1U);
+  EXPECT_EQ(storage::GenerationOf(stored), 0U);
+}
+
 TEST_F(CompleteEntryTest, AReadDeletesTheExpiredKeyThatItFinds) {
   bench_.Submit(RequestOf({"SET", "v", "PX", "1"}));
   Elect();

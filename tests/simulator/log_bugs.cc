@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "model/types/chunks/chunk_summary.h"
 #include "node/bucket.h"
 #include "node/log/listings.h"
 #include "node/log/log_messages.h"
@@ -54,6 +55,21 @@ void PlantInVote(PlantedBug bug, const std::string& log_key, wire::WriteRequest*
     request->durability = static_cast<uint8_t>(storage::Durability::kMemory);
   }
   SetRecords(records, request);
+}
+
+// Only the leader's own pages of one key's chunks, from which it builds the index.
+void SpareClearedChunks(const storage::ScanVerb& scan, storage::StoreResult* page) {
+  const std::string flushed = node::BucketTable::RedisBucket(RedisPlan::kFlushedDatabase);
+  storage::Clearings latest;
+  latest.Add({.generation = INT64_MAX});
+  for (storage::ScannedRow& row : page->rows) {
+    if (scan.digests_only || !row.record || types::IsSummary(*row.record)) continue;
+    const auto key = storage::DecodeKey(row.key);
+    if (key && key->bucket == flushed && key->IsChunk() &&
+        scan.end == storage::KeyBehindChunks(storage::KeyWithoutChunk(row.key))) {
+      latest.Stamp(row.key, &*row.record);
+    }
+  }
 }
 
 void DropListedChanges(std::string* result) {
@@ -147,6 +163,9 @@ void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult
 }
 
 void PlantInLogPage(PlantedBug bug, const storage::StoreVerb& scan, storage::StoreResult* page) {
+  if (bug == PlantedBug::kSummaryIgnoresClearing) {
+    return SpareClearedChunks(std::get<storage::ScanVerb>(scan.action), page);
+  }
   if (bug != PlantedBug::kSweepMissesRecords && bug != PlantedBug::kGenerationLost) return;
   const std::string flushed = node::BucketTable::RedisBucket(RedisPlan::kFlushedDatabase);
   if (std::get<storage::ScanVerb>(scan.action).bucket != flushed) return;

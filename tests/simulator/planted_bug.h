@@ -193,25 +193,26 @@ enum class PlantedBug : uint8_t {
   kFailedDiskLeads,      // the other nodes go on choosing a replica whose store has failed
   kSlowNodeLeads,        // a slow network brings no penalty
   // Of replicated logs (tests/simulator/log_bugs.h).
-  kLogAppliedUndecided,    // a replica applies an entry as soon as it votes for it
-  kLogAppliedAtLeader,     // the other replicas acknowledge an entry's records without storing them
-  kLogUnsynced,            // the other replicas vote before their sync
-  kLogGapIgnored,          // a new leader takes its own records for complete
-  kLogPromiseIgnored,      // a replica votes although it has promised a later round
-  kLogReadUnconfirmed,     // reads wait for no other replica
-  kLogEntryUnrecovered,    // a new leader drops the entry that it finds
-  kLogOutcomesLost,        // a new leader forgets which commands have taken effect
-  kLogOrderLost,           // a leader does not know which commands share a connection
-  kLogScriptEarly,         // a script runs although the one before it has to be sent again
-  kLogReadTorn,            // MGET reads its keys one by one
-  kSweepMissesRecords,     // a flush ends although its records are not deleted
-  kGenerationLost,         // a page of records does not show which were written after a clearing
-  kListingMissesChange,    // KEYS is not corrected by the writes during its walk
-  kBatchFollowsPartial,    // a batch runs although its predecessor has stopped early
-  kReplyInLaterEntry,      // a new leader finds an entry without its long replies
-  kMessageBeforeDecision,  // a replica publishes an entry's messages when it votes
-  kReadKeepsExpired,       // a read does not delete the expired key that it finds
-  kPatchBaseLost,          // a crash keeps a stored patch, but not the row that it changes
+  kLogAppliedUndecided,  // a replica applies an entry as soon as it votes for it
+  kLogAppliedAtLeader,   // the other replicas acknowledge an entry's records without storing them
+  kLogUnsynced,          // the other replicas vote before their sync
+  kLogGapIgnored,        // a new leader takes its own records for complete
+  kLogPromiseIgnored,    // a replica votes although it has promised a later round
+  kLogReadUnconfirmed,   // reads wait for no other replica
+  kLogEntryUnrecovered,  // a new leader drops the entry that it finds
+  kLogOutcomesLost,      // a new leader forgets which commands have taken effect
+  kLogOrderLost,         // a leader does not know which commands share a connection
+  kLogScriptEarly,       // a script runs although the one before it has to be sent again
+  kLogReadTorn,          // MGET reads its keys one by one
+  kSweepMissesRecords,   // a flush ends although its records are not deleted
+  kGenerationLost,       // a page of records does not show which were written after a clearing
+  kSummaryIgnoresClearing,  // a chunk index counts the chunks that a clearing has deleted
+  kListingMissesChange,     // KEYS is not corrected by the writes during its walk
+  kBatchFollowsPartial,     // a batch runs although its predecessor has stopped early
+  kReplyInLaterEntry,       // a new leader finds an entry without its long replies
+  kMessageBeforeDecision,   // a replica publishes an entry's messages when it votes
+  kReadKeepsExpired,        // a read does not delete the expired key that it finds
+  kPatchBaseLost,           // a crash keeps a stored patch, but not the row that it changes
   // Of admission (tests/simulator/sim_admission.h).
   kFollowerOvertakes,  // a request begins while an earlier one of its connection waits
   kWaitsExpireLate,    // requests that have waited too long are refused only every five seconds
@@ -408,6 +409,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-read-torn",
                         "sweep-misses-records",
                         "generation-lost",
+                        "summary-ignores-clearing",
                         "listing-misses-change",
                         "batch-follows-partial",
                         "reply-in-later-entry",

@@ -11,7 +11,10 @@
 #include "model/types/verdict.h"
 #include "ring/token.h"
 #include "storage/hint_key.h"
+#include "storage/identity.h"
 #include "storage/key.h"
+#include "storage/log/clearings.h"
+#include "storage/log/log_row.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
@@ -118,6 +121,41 @@ TEST_F(VotedBackupTest, TheGreatestBallotCountsAndNothingIsMerged) {
   Vote(0, "b", "k", 1, {.record = Text(1, "never chosen")});
   Vote(1, "b", "k", 2, {.record = Text(2, "chosen")});
   EXPECT_EQ(Restored(), (std::map<std::string, std::string>{{"k", "chosen"}}));
+}
+
+TEST_F(VotedBackupTest, AnOpenFlushKeepsOnlyLaterWrites) {
+  const auto place_of = [](std::string_view key) {
+    return storage::EncodeKey({ring::TokenOf("redis:1", key).value, "redis:1", key});
+  };
+  storage::Clearings clearings;
+  clearings.Add({.generation = 7});
+  const std::string open = clearings.Encode(0);
+  const std::string older = Text(1, "old");
+  std::string newer = Text(2, "new");
+  const std::string before = place_of("logged before");
+  const std::string after = place_of("logged after");
+  ASSERT_TRUE(clearings.Stamp(after, &newer));
+  const std::string log = storage::EncodeLogRow({.ballot = {{4096, {{9, 9}, 1}}, 1},
+                                                 .changes = {{before, older}, {after, newer}},
+                                                 .clearings = open});
+  EXPECT_GE(storage::FormatOfLogRow(log), storage::kFormatOfClearings)
+      << "older tools must refuse it";
+  const auto [log_bucket, log_key] = storage::NameOfLog("redis:1");
+  Vote(1, log_bucket, log_key, 1, *storage::DecodeVoted(log));
+  // This replica has missed the log's row.
+  const auto store = [&](const std::string& place, std::string row) {
+    storage::SealRecord(place, 0, &row);
+    ASSERT_TRUE(
+        directories_[0].engine->Write({{Space::kData, place, row}}, storage::Logging::kLogged));
+  };
+  store(place_of("stored before"), older);
+  store(place_of("stored after"), newer);
+  store(KeyOf("other bucket"), older);
+  EXPECT_EQ(Restored(), (std::map<std::string, std::string>{{"logged after", "new"},
+                                                            {"logged before", ""},
+                                                            {"other bucket", "old"},
+                                                            {"stored after", "new"},
+                                                            {"stored before", ""}}));
 }
 
 TEST_F(VotedBackupTest, ALockedKeyHasItsNewValueOnlyIfItsTransactionIsCommitted) {

@@ -1,11 +1,12 @@
 // A whole database with a replicated log follows a serial model, through flushes, deletes of large
-// sets and changes of leader. Write n is a script that takes effect only on version n - 1, so the
+// sets, trims and changes of leader. Write n is a script that takes effect only on version n - 1, so the
 // model knows every state, whichever replies are lost. KEYS, DBSIZE and a script that reads all
 // keys must each show one state that existed while they ran.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <set>
@@ -42,14 +43,19 @@ class DatabaseJudge final : public RedisJudge {
       "if (redis.call('SMEMBERS', 'version')[1] or '0') ~= ARGV[1] then return 0 end "
       "if ARGV[3] == 'all' then redis.call('FLUSHDB') end "
       "if ARGV[3] == 'key' then redis.call('UNLINK', ARGV[4]) end "
-      "if ARGV[5] then redis.call('SADD', unpack(ARGV, 4)) end "
+      "if ARGV[3] == 'head' then redis.call('LTRIM', 'list', -2, -1) end "
+      "if ARGV[3] == 'tail' then redis.call('LTRIM', 'list', 0, 1) end "
+      "if ARGV[5] then redis.call(ARGV[4] == 'list' and 'RPUSH' or 'SADD', unpack(ARGV, 4)) end "
       "redis.call('DEL', 'version', 'version:' .. ARGV[1]) "
       "redis.call('SADD', 'version:' .. ARGV[2], 'x') "
       "return redis.call('SADD', 'version', ARGV[2])";
   static constexpr const char* kReadAll =
       "local all = {} for _, key in ipairs(redis.call('KEYS', '*')) do "
-      "local members = redis.call('SMEMBERS', key) "
+      "local members = key == 'list' and redis.call('LRANGE', key, 0, -1) "
+      "or redis.call('SMEMBERS', key) "
+      "local count = redis.call(key == 'list' and 'LLEN' or 'SCARD', key) "
       "if type(members) == 'table' then "
+      "if count ~= #members then all[#all + 1] = key .. ' has a wrong count' end "
       "for _, member in ipairs(members) do all[#all + 1] = key .. '=' .. member end end end "
       "return all";
 
@@ -68,24 +74,38 @@ class DatabaseJudge final : public RedisJudge {
     return all;
   }
 
+  // A trim keeps two elements. Returns the end that it removes.
+  std::string DrawTrim(std::set<std::string>* list) {
+    const bool trims_head = random_.Chance(1, 2);
+    while (list->size() > 2) list->erase(trims_head ? list->begin() : std::prev(list->end()));
+    return trims_head ? "head" : "tail";
+  }
+
   void DrawWrite() {
     // So many members lie in more chunks than are deleted directly.
     constexpr uint64_t kManyMembers = 28;
+    constexpr uint64_t kManyElements = 88;
     State state = states_.back();
     const std::string before = std::to_string(states_.size() - 1);
     const std::string after = std::to_string(states_.size());
-    const std::string key = fmt::format("set{}", random_.Below(3));
+    const bool is_list = random_.Chance(1, 3);
+    const std::string key = is_list ? "list" : fmt::format("set{}", random_.Below(2));
     std::string deleted = "nothing";
     if (random_.Chance(1, 4)) {
       deleted = "all";
       state.clear();
+    } else if (is_list && state.contains(key)) {
+      deleted = DrawTrim(&state[key]);
     } else if (random_.Chance(1, 2)) {
       deleted = "key";
       state.erase(key);
     }
     write_ = {"EVAL", kWrite, "1", "version", before, after, deleted, key};
-    const uint64_t first = random_.Below(kManyMembers);
-    const uint64_t count = random_.Chance(1, 3) ? kManyMembers : random_.Below(8);
+    // The list's elements ascend and have equal lengths, so the model's set has their order.
+    const uint64_t first =
+        is_list ? 1'000'000 + states_.size() * kManyElements : random_.Below(kManyMembers);
+    const uint64_t many = is_list ? kManyElements : kManyMembers;
+    const uint64_t count = random_.Chance(1, 3) ? many : random_.Below(8);
     for (uint64_t member = first; member < first + count; ++member) {
       state[key].insert(write_.emplace_back(std::to_string(member)));
     }
