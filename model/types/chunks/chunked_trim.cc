@@ -25,7 +25,7 @@ size_t ChunkedKey::SkipChunks(const Chunks& chunks, Type type, size_t count, IsW
     unread.insert(chunk);
     skipped += contents.counts[type];
   }
-  if (unread.size() <= kChunksDeletedDirectlyMax) return 0;
+  if (unread.size() <= limits_.deleted_directly_max) return 0;
   trimmed_.merge(unread);
   return skipped;
 }

@@ -47,6 +47,8 @@ struct ChunkLimits {
   bool linearizable = false;
   // A trim removes whole chunks by their counts, which requires an exact index.
   bool trims_unread = false;
+  // A database with a replicated log deletes more chunks than this without reading them.
+  size_t deleted_directly_max = 16;
   // Such a key takes no new elements once it has so many chunks: a delete names each in one vote.
   size_t linearizable_chunks_max = size_t{1} << 16;
 
@@ -58,8 +60,6 @@ struct ChunkLimits {
 
 inline constexpr ActorId kChunksActor{.high = 0x6368756e6b730000, .low = 0};
 inline constexpr unsigned kChunkLevelsMax = 2;
-// A database with a replicated log deletes more chunks than this without reading them.
-inline constexpr size_t kChunksDeletedDirectlyMax = 16;
 
 // Of a key's own record; 0: it has never had chunks.
 inline unsigned ChunkLevels(const lattice::CausalContext& context) {

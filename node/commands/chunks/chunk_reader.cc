@@ -222,8 +222,8 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
                   [&](const auto& chunk) { return edited.contains(chunk.first); });
   // A size limit counts chunks until they are swept, and would evict or refuse keys for them.
   const bool has_size_limit = node_.buckets.Find(run.coordination().bucket).bytes_max > 0;
-  if (cleared.size() > types::kChunksDeletedDirectlyMax && spares_live_chunks && !has_size_limit &&
-      node_.HasClearings() && !open.is_full()) {
+  if (cleared.size() > node_.options.chunks.deleted_directly_max && spares_live_chunks &&
+      !has_size_limit && node_.HasClearings() && !open.is_full()) {
     large.clearing = storage::Clearing{.first = storage::KeyOfChunk(key.key, *cleared.begin()),
                                        .last = storage::KeyOfChunk(key.key, *cleared.rbegin())};
   } else {

@@ -1115,5 +1115,23 @@ TEST(ChunkedKey, AnExpiryLeavesALongStringInPlace) {
   EXPECT_EQ(IntegerIn(replica.Run({"TTL"})), 9);
 }
 
+TEST(ScoreOrder, RemovingAllMembersCanBeTakenBack) {
+  ScoreOrder order;
+  order.Set("a", {Ranked{1, "kept"}});
+  order.Keep();
+  for (const char* const chunk : {"b", "c"}) {
+    order.Set(chunk, {Ranked{0, "added"}});
+    order.RemoveAll();
+    EXPECT_EQ(order.size(), 0U);
+  }
+  order.TakeBack();
+  ASSERT_EQ(order.size(), 1U);
+  EXPECT_EQ(order.FromLow(0).name, "kept");
+  order.RemoveAll();
+  order.Keep();
+  order.TakeBack();
+  EXPECT_EQ(order.size(), 0U);
+}
+
 }  // namespace
 }  // namespace eddy::types

@@ -1,7 +1,7 @@
 // A whole database with a replicated log follows a serial model, through flushes, deletes of large
-// sets, trims and changes of leader. Write n is a script that takes effect only on version n - 1, so the
-// model knows every state, whichever replies are lost. KEYS, DBSIZE and a script that reads all
-// keys must each show one state that existed while they ran.
+// sets, trims and changes of leader. Write n is a script that takes effect only on version n - 1,
+// so the model knows every state, whichever replies are lost. KEYS, DBSIZE and a script that reads
+// all keys must each show one state that existed while they ran.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -84,7 +84,7 @@ class DatabaseJudge final : public RedisJudge {
   void DrawWrite() {
     // So many members lie in more chunks than are deleted directly.
     constexpr uint64_t kManyMembers = 28;
-    constexpr uint64_t kManyElements = 88;
+    constexpr uint64_t kManyElements = 140;  // fill a chunk that neither end shares
     State state = states_.back();
     const std::string before = std::to_string(states_.size() - 1);
     const std::string after = std::to_string(states_.size());
