@@ -148,7 +148,9 @@ void Commands::Tick(OpContext& context) {
   executor_.Tick(context);
   blocking_.Tick(context);
   Advance(context);
-  sweeps_.Tick(context);
+  // Otherwise a backup could take the end of a clearing from a lagging replica, and miss the
+  // tombstones in the earlier checkpoints of the others.
+  if (!pause_.Lasts(context.now.monotonic)) sweeps_.Tick(context);
 }
 
 std::vector<uint64_t> Commands::Ids() const {
