@@ -16,6 +16,10 @@ inline constexpr auto kPropertiesWithoutLog =
     std::to_array<std::string_view>({"consistency", "r", "w", "pr", "pw", "sloppy", "durability",
                                      "staleness", "home", "w_regions"});
 
+// In the setting of a database that is losing its log, or has lost it, together with its keys
+// (docs/internals/decisions/replicated-log.md#giving-up-the-log).
+inline constexpr const char* kGivesUpLog = "gives_up_log";
+
 // redis:0 to redis:15.
 inline std::vector<std::string> ColocatedDatabases() {
   constexpr size_t kCount = 16;

@@ -191,14 +191,14 @@ void BucketTable::Complete(std::string_view name, BucketProperties* properties) 
   const std::string suffix = storage::TransactionSuffixOf(name);
   transactions_of_.erase(suffix);
   // Also without `regions`, because records may be left from the time when it had them.
-  if (!properties->one_order()) return;
+  if (!properties->one_order() && !properties->gives_up_log) return;
   BucketProperties& records = transactions_of_[suffix];
   records.consistency = Consistency::kLinearizable;
   records.n = properties->n;
   records.n_before = properties->n_before;
   records.regions = properties->regions;
   records.regions_before = properties->regions_before;
-  records.spread = properties->spread;
+  SetSpread(&records);
 }
 
 std::string BucketTable::TransactionSuffix(std::string_view bucket) const {
@@ -235,6 +235,7 @@ std::map<uint64_t, Spread> BucketTable::Spreads() const {
   add(default_);
   add(transactions_);
   for (const auto& [name, properties] : named_) add(properties);
+  for (const auto& [suffix, properties] : transactions_of_) add(properties);
   return spreads;
 }
 
@@ -409,6 +410,7 @@ Digest BucketTable::ReplicasDigest() const {
     if (replicas.changed()) AppendU8(&bytes, replicas.before());
     if (replicas.spread() != 0) AppendU64(&bytes, replicas.spread());
     if (bucket.holds_tables) bytes += kHoldsTables;
+    if (bucket.gives_up_log && !bucket.one_order()) bytes += kGivesUpLog;
     return bytes;
   };
   std::string counts = kept(default_);
@@ -441,6 +443,7 @@ std::vector<std::string> BucketTable::Limited() const {
 std::vector<ReplicaCount> BucketTable::ReplicaCounts() const {
   std::set<ReplicaCount> counts{default_.replicas(), transactions_.replicas()};
   for (const auto& [name, properties] : named_) counts.insert(properties.replicas());
+  for (const auto& [suffix, properties] : transactions_of_) counts.insert(properties.replicas());
   return {counts.begin(), counts.end()};
 }
 

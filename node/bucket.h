@@ -59,6 +59,8 @@ struct BucketProperties {
   bool log_databases = false;
   // Of kBuiltInParent: the tables that name no bucket have its n and regions.
   bool holds_tables = false;
+  // With `log`: the records hold all that it acknowledges. Without: its last entries are applied.
+  bool gives_up_log = false;
   uint8_t n = 3;
   // In the layouts before the one that n counts from (BucketTable::replicas_since); n where not
   // given.
@@ -107,6 +109,7 @@ struct BucketProperties {
   bool one_order() const { return consistency == Consistency::kLinearizable; }
   // Whether each key is a Paxos register (storage/voted/voted.h).
   bool votes_on_keys() const { return one_order() && !log; }
+  bool keeps_log() const { return log && !gives_up_log; }
   ReplicaCount replicas() const { return {n_before.value_or(n), n, spread}; }
   // Whether `home` names this region of a layout.
   bool IsHome(std::string_view region) const;

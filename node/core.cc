@@ -197,7 +197,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       }
       return forward(*to);
     }
-    if (bucket.log && logs_.IsConverting(request.bucket)) {
+    if (logs_.IsConverting(request.bucket)) {
       Awaited conversion{Awaited::Kind::kConversion, request.bucket};
       return parked_.Park(context, std::move(conversion), {origin, std::move(request), deadline});
     }

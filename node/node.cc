@@ -137,6 +137,10 @@ LoggedEvents Node::LoggedEventsOf(std::string_view bucket) const {
   return core_->logs().LoggedEventsOf(bucket);
 }
 
+bool Node::MayLoseLog(std::string_view database) const {
+  return core_->logs().MayLoseLog(database);
+}
+
 void Node::SetLocalReader(LocalReader reader) {
   core_->commands().executor().programs().SetLocalReader(std::move(reader));
 }

@@ -369,6 +369,8 @@ class Node {
   BucketMembers MembersOf(std::string_view bucket) const;
   // The member to which this node sends the commands of a database with a log, if it reaches one.
   std::optional<NodeId> LeaderOfDatabase(const std::string& database) const;
+  // As in node/log/database_logs.h.
+  bool MayLoseLog(std::string_view database) const;
   // Whether this node is the first reachable replica of the bucket's keys in that partition.
   bool IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const;
   // Whether several regions run the bucket's commands, each for its own clients.

@@ -48,6 +48,10 @@ struct Services {
   // Whether the entries of replicated logs hold their time, messages and long replies.
   bool HasCompleteEntries() const { return view.common_format >= storage::kFormatOfLogSections; }
   bool HasClearings() const { return view.common_format >= storage::kFormatOfClearings; }
+  // Whether the command may delete by a clearing, which only a log can honour.
+  bool MayClear(const Coordination& command) const {
+    return command.logged && HasClearings() && buckets.Find(command.bucket).keeps_log();
+  }
   // For types::EditTerms.
   bool WritesNotes(const BucketProperties& bucket) const {
     return !bucket.one_order() && view.common_format >= storage::kFormatOfNotes;

@@ -31,6 +31,7 @@ Placement::MachineQuorum MachineQuorumOf(const Quorum& quorum, size_t machines) 
 BucketProperties QuorumPropertiesOf(const BucketProperties& bucket) {
   return {.consistency = bucket.consistency,
           .log = bucket.log,
+          .gives_up_log = bucket.gives_up_log,
           .n = bucket.n,
           .r = bucket.r,
           .w = bucket.w,
@@ -353,7 +354,8 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
   placement.linearizable = bucket.one_order();
-  if (bucket.log) placement.log_slot = ring::SlotOf(token);
+  // A moved leader hands back while the log still makes that safe.
+  if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);
   const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
                             uint8_t w, uint8_t r) {
     const size_t n = bucket.n_before && CountsBefore(live) ? *bucket.n_before : bucket.n;

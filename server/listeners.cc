@@ -373,7 +373,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
     const node::BucketProperties& bucket =
         backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) resp_clients_.eventual_databases.insert(database);
-    resp_clients_.logged_databases[database] = bucket.log;
+    resp_clients_.logged_databases[database] = bucket.keeps_log();
     resp_clients_.unsynced_databases[database] =
         bucket.durability.value_or(context_.config.durability) != storage::Durability::kSync;
   }

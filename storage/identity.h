@@ -88,6 +88,8 @@ inline constexpr uint32_t kFormatOfGenerations = 16;
 inline constexpr uint32_t kFormatOfBatches = 16;
 // Leader notices carry reports, and the settings may name leaders (node/leadership.h).
 inline constexpr uint32_t kFormatOfCandidacy = 16;
+// With a setting by which a database gives up its log (base/database_properties.h).
+inline constexpr uint32_t kFormatOfLogRemoval = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 // With receipts among the outcomes of an item (model/tables/receipts.h).

@@ -1,10 +1,28 @@
 #include "node/cluster/cluster.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "base/database_properties.h"
+#include "base/ordered_bucket.h"
+
 namespace eddy::cluster {
+
+// The oldest disk format whose programs understand these settings.
+static uint32_t DiskFormatOf(const Settings& settings) {
+  const auto some_bucket_has = [&](const char* property) {
+    const std::string member = fmt::format("\"{}\":true", property);
+    return std::ranges::any_of(settings.values(), [&](const auto& each) {
+      return each.first.starts_with("bucket/") && each.second.text.contains(member);
+    });
+  };
+  if (some_bucket_has(kGivesUpLog)) return storage::kFormatOfLogRemoval;
+  if (some_bucket_has(kHoldsTables)) return storage::kFormatOfTablePlacement;
+  return settings.format() == Settings::kFormatFirst ? storage::kFormatOfSettings
+                                                     : storage::kFormatOfLaterSettings;
+}
 
 Cluster::Cluster(Options options, ring::Member self, const storage::Identity& identity,
                  Random random)
@@ -186,9 +204,7 @@ void Cluster::WriteRows() {
   if (auto settings = membership_.NextRow(Membership::Row::kSettings)) {
     // An older version of Eddy would take one decision for another.
     write(kSettingsVerb, storage::SettingsRowKey(), storage::SettingsRowValue(*std::move(settings)),
-          membership_.settings().now().format() == Settings::kFormatFirst
-              ? storage::kFormatOfSettings
-              : storage::kFormatOfLaterSettings);
+          DiskFormatOf(membership_.settings().now()));
   }
   if (auto layouts = membership_.NextRow(Membership::Row::kLayouts)) {
     write(kLayoutsVerb, storage::LayoutsRowKey(), storage::LayoutsRowValue(*std::move(layouts)),

@@ -72,7 +72,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
   overlay.KeepNoEdits();
   if (run.coordination().logged) overlay.ReportTransientKeys();
-  if (run.coordination().logged && node_.HasClearings()) overlay.AllowFlush();
+  if (node_.MayClear(run.coordination())) overlay.AllowFlush();
   run.listings.clear();
   for (const Run::Key& key : run.keys()) {
     if (key.large) overlay.Add(key.client_key, &*key.large->chunked);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <ranges>
+#include <tuple>
 #include <utility>
 
 #include "node/log/vote_patches.h"
@@ -128,7 +129,7 @@ uint64_t DatabaseLog::NextLockNumber(OpContext& context) {
 size_t DatabaseLog::replies_waiting() const {
   size_t replies = voting_ ? voting_->entry.replies.size() : 0;
   for (const LogEntry& entry : open_) replies += entry.replies.size();
-  return replies + barriers_.replies.size();
+  return replies + decided_.replies.size() + barriers_.replies.size();
 }
 
 void DatabaseLog::AddOutcome(const storage::LogOutcomes::Request& request, std::string_view reply,
@@ -238,6 +239,7 @@ void DatabaseLog::EndSweepWaits(OpContext& context) {
 void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply result) {
   result.flush_generation = clearings_.flush_generation();
   if (has_all_records()) result.complete_replica = context.peers.IdOf(kSelf);
+  result.may_lose_log = WritesThrough() && MayRead() && clearings_.empty();
   reply.reply.result = result.Encode();
   LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
   entry.awaits_apply = true;
@@ -248,10 +250,14 @@ void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply re
 // --- Elections
 
 Result<Topology::Placed> DatabaseLog::Place() const {
-  if (!node_.buckets.Find(database_).log) {
+  const bool has_log = node_.buckets.Find(database_).log;
+  if (!has_log && !WritesThrough()) {
     return Fail(Code::kBusy, "the database's consistency has changed; try again");
   }
-  auto placed = node_.router.PlaceNow({.bucket = database_});
+  wire::ClientRequest request{.bucket = database_};
+  // The database's own quorums are no longer strict majorities.
+  if (!has_log) std::tie(request.bucket, request.key) = storage::NameOfLog(database_);
+  auto placed = node_.router.PlaceNow(request);
   if (!placed || placed->placement.IsReplica(kSelf)) return placed;
   return Fail(Code::kUnavailable, "this node is no longer a replica of the database");
 }
@@ -339,6 +345,7 @@ void DatabaseLog::Open(OpContext& context) {
 
 void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
   state_ = State::kClosed;
+  decided_.Answer(context, {.error = why.error, .may_be_stored = true});
   if (voting_) std::exchange(voting_, {})->entry.Answer(context, why);
   for (LogEntry& entry : std::exchange(open_, {})) entry.Answer(context, {.error = why.error});
   decided_ = {};
@@ -487,12 +494,13 @@ bool DatabaseLog::Take(OpContext& context, const AppendResult& result) {
   backlog_.Decided(result);
   messages_.Publish(context, voted.last_entry, node_.topology.others());
   clearings_.Decided(voted.entry.number);
-  voted.entry.Answer(context, result);
+  if (voted.applies) decided_.Answer(context, result);
+  if (voted.entry.changes.empty() || !WritesThrough()) voted.entry.Answer(context, result);
   if (voted.applies) decided_ = {};
   if (voted.applies || !voted.entry.changes.empty()) voted_at_ = context.now.monotonic;
   if (!voted.entry.changes.empty()) decided_ = std::move(voted.entry);
   // Now, so that the next command need not wait for it.
-  wants_vote_ |= AppliesAlone(decided_);
+  wants_vote_ |= AppliesAlone(decided_) || !decided_.replies.empty();
   if (state_ == State::kOpen) failures_ = 0;
   if (state_ == State::kRecovering && decided_.changes.empty()) Open(context);
   if (MayRead() && has_waiters()) EndWaiting(context, std::nullopt);
@@ -514,6 +522,7 @@ void DatabaseLog::Tick(OpContext& context) {
   listings_.Expire(now);
   if (state_ == State::kClosed && has_waiters()) Elect(context);
   if (state_ != State::kOpen) return;
+  decided_.AnswerLate(context);
   if (voting_) voting_->entry.AnswerLate(context);
   for (LogEntry& entry : open_) entry.AnswerLate(context);
   outcomes_.Expire(context.now.wall);

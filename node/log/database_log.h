@@ -68,6 +68,11 @@ class DatabaseLog {
   // Since when the node has to copy what the other replicas hold for that; nullopt: it need not.
   std::optional<MonotonicTime> copies_since() const;
   void NoteCopied() { copies_since_.reset(); }
+  // The records have been written without the log, so nothing that this term has read is valid.
+  void ForgetRecords(MonotonicTime now) {
+    ++term_;
+    copies_since_ = now;
+  }
 
   // The entry that takes the next changes, which is valid until the next call that changes the log.
   // All four require an open log.
@@ -152,6 +157,8 @@ class DatabaseLog {
     return confirmations_needed_ + node_.lease.rounds().begin;
   }
   bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
+  // Whether replies wait until their entry is applied.
+  bool WritesThrough() const { return node_.buckets.Find(database_).gives_up_log; }
   Result<Topology::Placed> Place() const;
   void Elect(OpContext& context);
   Status Recover(OpContext& context, const OpenedKey& elected);

@@ -136,6 +136,8 @@ void DatabaseLogs::AnswerAfterApply(OpContext& context, const Coordination& read
 }
 
 void DatabaseLogs::BeginConversion(std::string database, const Leadership& leadership) {
+  dispensable_.erase(database);
+  reviews_at_ = {};
   const uint64_t ticket = leadership.next_ticket();
   if (!leadership.HaveEndedBefore(ticket, database)) conversions_[std::move(database)] = ticket;
 }
@@ -206,12 +208,23 @@ void DatabaseLogs::Tick(OpContext& context) {
   ReviewRows(context);
 }
 
+void DatabaseLogs::AskWhetherDispensable(OpContext& context, const std::string& database) {
+  AwaitApply(context, database, {}, [this, database](OpContext&, const wire::ClientReply& reply) {
+    if (!reply.error && ListingReply::Decode(reply.result).may_lose_log) {
+      dispensable_.insert(database);
+    }
+  });
+}
+
 // Backups, change feeds and the removal of expired keys read the records. So an entry whose leader
 // has died must not wait for the database's next client.
 void DatabaseLogs::ReviewRows(OpContext& context) {
   const std::map<std::string, lattice::Ballot> before = std::exchange(unfinished_, {});
   for (const auto& [database, bucket] : node_.buckets.named()) {
-    if (!bucket.log) continue;
+    if (!bucket.log && !bucket.gives_up_log) continue;
+    if (bucket.log && bucket.gives_up_log && !MayLoseLog(database)) {
+      AskWhetherDispensable(context, database);
+    }
     const auto placed = node_.router.PlaceNow({.bucket = database});
     if (!placed || !placed->placement.IsReplica(kSelf)) continue;
     std::string key = LogKeyOf(database);
@@ -230,7 +243,14 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
     unfinished_.emplace(database, row->ballot);
     if (const auto seen = before.find(database);
         seen != before.end() && seen->second == row->ballot) {
-      AskToApply(context, {.to = ToNobody{}, .since = context.now.monotonic}, database, {});
+      const Origin nobody{.to = ToNobody{}, .since = context.now.monotonic};
+      if (bucket.log) {
+        AskToApply(context, nobody, database, {});
+      } else {
+        // Requests no longer reach the log, so this replica stands for election itself.
+        Of(database).AwaitApply(context,
+                                {nobody, {}, nobody.since + node_.options.deadline_default});
+      }
     }
   }
 }

@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -71,13 +72,15 @@ class DatabaseLogs {
   void AnswerAfterApply(OpContext& context, const Coordination& read,
                         std::span<const std::string_view> words);
 
-  // An eventually consistent database has got a log. The commands that this node has begun before
+  // A database gets its log or gives it up. The commands that this node has begun before
   // end by the old rules, and its later requests wait for that, so that none overtakes them.
   void BeginConversion(std::string database, const Leadership& leadership);
   bool IsConverting(std::string_view database) const {
     return !conversions_.empty() && conversions_.contains(database);
   }
   void EndConversions(const Leadership& leadership);
+  // Whether the leader of a database that gives up its log has said ListingReply::may_lose_log.
+  bool MayLoseLog(std::string_view database) const { return dispensable_.contains(database); }
 
   // Another node asks this one for a promise on the encoded key.
   void NotePromise(std::string_view key);
@@ -100,6 +103,7 @@ class DatabaseLogs {
  private:
   void AskToApply(OpContext& context, const Origin& origin, std::string_view database,
                   Duration deadline, const wire::ListAction& list = {});
+  void AskWhetherDispensable(OpContext& context, const std::string& database);
   void ReviewRows(OpContext& context);
 
   const Services node_;
@@ -109,6 +113,7 @@ class DatabaseLogs {
   std::map<std::string, DatabaseLog, std::less<>> logs_;  // by database
   // By database, the ticket of the first later command (node/leadership.h).
   std::map<std::string, uint64_t, std::less<>> conversions_;
+  std::set<std::string, std::less<>> dispensable_;  // see MayLoseLog
   std::map<uint64_t, AfterApply> waits_;
   uint64_t waits_begun_ = 0;
   // By database, of the rows that held changes when they were last reviewed.

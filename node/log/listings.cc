@@ -42,6 +42,7 @@ std::string ListingReply::Encode() const {
   AppendVarint(&encoded, listing);
   AppendVarint(&encoded, complete_replica.high);
   AppendVarint(&encoded, complete_replica.low);
+  AppendU8(&encoded, may_lose_log ? 1 : 0);
   if (!changes) return encoded;
   AppendU8(&encoded, changes->is_flushed ? 1 : 0);
   for (const auto& [key, exists] : changes->keys) {
@@ -58,6 +59,7 @@ ListingReply ListingReply::Decode(std::string_view encoded) {
   reply.listing = reader.Varint();
   reply.complete_replica.high = reader.Varint();
   reply.complete_replica.low = reader.Varint();
+  reply.may_lose_log = reader.U8() != 0;
   if (reader.AtEnd()) return reply;
   reply.changes = KeyChanges{.is_flushed = reader.U8() != 0};
   while (reader.ok() && !reader.AtEnd()) {

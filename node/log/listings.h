@@ -33,6 +33,8 @@ struct ListingReply {
   uint64_t listing = 0;                    // that has begun; 0: ask again
   NodeId complete_replica = {};            // the leader, if it stores all records
   std::optional<KeyChanges> changes = {};  // of one that has ended; nullopt: begin again
+  // The records hold all that the log has acknowledged or will acknowledge.
+  bool may_lose_log = false;
 
   std::string Encode() const;
   // The empty reply of an older version gives the defaults.

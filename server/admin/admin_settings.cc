@@ -188,6 +188,47 @@ Status CheckConversion(const ProcessSubject& process, std::string_view database)
                             apart));
 }
 
+// The records must hold all that the log has acknowledged, where the new quorums look for it.
+Status CheckLogRemoval(const ProcessSubject& process, std::string_view database,
+                       const node::BucketProperties& is, const node::BucketProperties& wanted) {
+  const ring::LayoutHistory* const layouts = process.cluster.layouts();
+  const bool has_one_region = layouts != nullptr && layouts->newest().regions().size() == 1;
+  const bool stays_in_place = is.n == wanted.n && is.regions == wanted.regions &&
+                              (is.regions.size() == 1 || has_one_region);
+  if (!is.gives_up_log || !wanted.gives_up_log || !stays_in_place) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("database '{0}' has keys, and this change would leave it without its "
+                            "replicated log: set log=true to keep the log, or first give it up "
+                            "with this release's 'eddyctl bucket set {0} log=false'",
+                            database));
+  }
+  std::string_view obstacle = process.node.WhyUnhealthy();
+  if (obstacle.empty() && !process.cluster.MayMoveData()) obstacle = "data moves";
+  if (obstacle.empty() && !process.node.MayLoseLog(database)) {
+    obstacle = "the log has entries or deletes to apply";
+  }
+  if (obstacle.empty()) return {};
+  return Fail(Code::kUnavailable,
+              fmt::format("{} cannot give up its log while {}", database, obstacle));
+}
+
+// The first step slows the database down, so it is refused if the second one would be.
+Status CheckStartOfLogRemoval(const ProcessSubject& process, const node::BucketTable& after) {
+  for (const auto& [name, wanted] : after.named()) {
+    if (!wanted.gives_up_log || process.buckets.Find(name).gives_up_log) continue;
+    std::string_view obstacle = wanted.log ? process.node.WhyUnhealthy() : std::string_view();
+    if (process.cluster.View().common_format < storage::kFormatOfLogRemoval) {
+      obstacle = "a member runs an older release";
+    }
+    if (obstacle.empty()) continue;
+    return Fail(Code::kUnavailable,
+                fmt::format("nothing was changed: {} cannot give up its log while {}. Check "
+                            "'eddyctl status', and run the command again",
+                            name, obstacle));
+  }
+  return {};
+}
+
 // The consistency of a bucket says how keys are kept, and nothing rewrites them: it may only change
 // where there are none. The empty name in `unused` stands for all buckets.
 Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& after,
@@ -206,6 +247,7 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
                             "restored or the loss is accepted: 'eddyctl doctor' says how",
                             name));
   }
+  if (Status ok = CheckStartOfLogRemoval(process, after); !ok) return ok;
   if (unused.contains("")) return {};
   if (before.defaults().one_order() != after.defaults().one_order()) {
     return Fail(Code::kInvalidArgument,
@@ -224,6 +266,10 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
     if (stays || unused.contains(std::string(name))) continue;
     if (wanted.log && !is.one_order()) {
       if (Status ok = CheckConversion(process, name); !ok) return ok;
+      continue;
+    }
+    if (is.log && !wanted.one_order()) {
+      if (Status ok = CheckLogRemoval(process, name, is, wanted); !ok) return ok;
       continue;
     }
     if (is.log || wanted.log) {
@@ -320,6 +366,23 @@ SettingsChange NoteReplicasBefore(const Settings& settings, std::string value) {
   return {.name = std::string(Settings::kReplicasBeforeName),
           .value = std::move(value),
           .seen = now == nullptr ? 0 : now->version};
+}
+
+// For each of DistinctBuckets, the regions that begin (true) or cease (false) to store it.
+Json PlanRegions(const ring::Layout& layout, const node::BucketTable& before,
+                 const node::BucketTable& after) {
+  std::set<std::string> names = DistinctBuckets(before);
+  names.merge(DistinctBuckets(after));
+  Json plan = Json::object();
+  for (const std::string& name : names) {
+    Json& changed = plan[name] = Json::object();
+    for (const ring::Layout::Region& region : layout.regions()) {
+      const bool was = ReplicasIn(layout, region, PropertiesNamed(before, name)) > 0;
+      const bool is = ReplicasIn(layout, region, PropertiesNamed(after, name)) > 0;
+      if (was != is) changed[ring::ShownRegionName(region.name())] = is;
+    }
+  }
+  return plan;
 }
 
 // What moves where these buckets get other numbers of replicas, or other regions.
@@ -468,7 +531,12 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     order.changes.push_back(
         NoteReplicasBefore(settings, ReplicasBeforeSetting(changed, process.buckets, *buckets)));
   }
-  if (arguments.value("plan", Json()) == true) return answer;
+  if (arguments.value("plan", Json()) == true) {
+    if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
+      answer["regions"] = PlanRegions(layouts->newest(), process.buckets, *buckets);
+    }
+    return answer;
+  }
   if (Status ordered = process.cluster.Order(process.now, std::move(order)); !ordered) {
     return std::unexpected(ordered.error());
   }

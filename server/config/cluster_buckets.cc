@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/database_properties.h"
 #include "base/nearest.h"
 #include "server/config/config_fields.h"
 #include "server/config/database_guards.h"
@@ -46,6 +47,10 @@ Status Apply(std::string_view name, const cluster::Settings::Value& value,
   }
   if (name == SettingOfBucket(kBuiltInParent) && set.value(kHoldsTables, Json()) == true) {
     if (Status ok = StartFromBuiltInParent(&set, properties); !ok) return ok;
+  }
+  if (name.starts_with(SettingOfBucket("redis:")) && set.value(kGivesUpLog, Json()) == true) {
+    set.erase(kGivesUpLog);
+    properties->gives_up_log = true;
   }
   const std::vector<Field> fields = BucketFields(properties);
   std::vector<std::string> known;

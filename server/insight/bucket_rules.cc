@@ -1,5 +1,6 @@
 #include "server/insight/bucket_rules.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <nlohmann/json.hpp>
@@ -89,6 +90,15 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
 }
 
 }  // namespace
+
+const BucketClass* FindClass(const BucketRules& rules, const std::string& bucket) {
+  for (const std::string& name : {bucket, std::string()}) {
+    for (const BucketClass& buckets : rules.classes) {
+      if (std::ranges::count(buckets.names, name) > 0) return &buckets;
+    }
+  }
+  return nullptr;
+}
 
 std::vector<ReplicaGroup::Share> SharesOf(const BucketRules& rules, const BucketClass& buckets) {
   std::vector<ReplicaGroup::Share> shares;

@@ -65,6 +65,8 @@ struct BucketRules {
   std::vector<BucketClass> classes = {};
 };
 
+// The class that names the bucket, or else that of the defaults. Null if names are hidden.
+const BucketClass* FindClass(const BucketRules& rules, const std::string& bucket);
 // The regions that store the buckets in the layout that reads use, the preferred one first.
 std::vector<ReplicaGroup::Share> SharesOf(const BucketRules& rules, const BucketClass& buckets);
 // The partition with all keys of a colocated database; nullopt for a spread bucket.

@@ -81,6 +81,18 @@ std::vector<Command> CommandsToSpanRegions(const BucketRules& rules,
   return commands;
 }
 
+// An alternative to CommandsToSpanRegions, so it is not among the commands of the finding.
+std::string SayHowToGiveUpLog(const BucketRules& rules,
+                              const std::vector<const BucketClass*>& exposed) {
+  const auto logged = std::ranges::find_if(exposed, &BucketClass::has_log);
+  if (logged == exposed.end()) return {};
+  const std::string name = (*logged)->names.empty() ? "NAME" : (*logged)->names.front();
+  return fmt::format(
+      ". Or make a database eventually consistent, so that it is copied in the background: "
+      "eddyctl bucket set {} log=false failover=vote regions={}",
+      name, EqualSharesOf(rules, **logged));
+}
+
 std::string SayStoredOnlyIn(const BucketNames& buckets, const std::string& region) {
   return fmt::format("{} {} stored only in region {}", buckets.Say(),
                      buckets.is_one() ? "is" : "are", ring::ShownRegionName(region));
@@ -170,8 +182,8 @@ std::optional<RegionRisk> FindRegionRisk(const BucketRules& rules) {
       .text = SayStoredOnlyIn(names, SharesOf(rules, *exposed.front()).front().region) +
               ", and would not survive its loss",
       .advice = {"to store this data in every region, run: {} (each request then waits for another "
-                 "region{})",
-                 CommandsToSpanRegions(rules, exposed), outage}};
+                 "region{}){}",
+                 CommandsToSpanRegions(rules, exposed), outage, SayHowToGiveUpLog(rules, exposed)}};
 }
 
 std::vector<std::string> WarnOfRegionOutage(const BucketRules& rules, const std::string& region) {

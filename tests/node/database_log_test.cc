@@ -145,6 +145,19 @@ TEST_F(DatabaseLogTest, AReplyWaitsForAMajorityAndTheRecordsForTheNextVote) {
   EXPECT_TRUE(storage::DecodeLogRow(RowIn(AnswerVote()))->changes.empty());
 }
 
+TEST_F(DatabaseLogTest, ALogThatIsGivenUpAppliesItsLastEntryBeforeItReplies) {
+  const uint64_t ticket = Increment();
+  Elect();
+  BucketTable buckets = WithLogs();
+  ASSERT_TRUE(buckets.Set(database_, {.gives_up_log = true, .conflict = Conflict::kLastWriter}));
+  bench_.node().Follow(bench_.now(), std::move(buckets));
+  AnswerVote();
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(AnswerVote().more.size(), 1U);
+  EXPECT_EQ(NumberIn(ticket), 1);
+  EXPECT_FALSE(bench_.Stored(KeyOf("n")).empty());
+}
+
 TEST_F(DatabaseLogTest, CommandsThatArriveDuringAVoteShareTheNextOne) {
   Increment();
   Elect();

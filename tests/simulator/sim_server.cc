@@ -80,7 +80,7 @@ SimServer::SimServer(Setting setting, Random random)
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
     const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);
-    clients_.logged_databases[database] = bucket.log;
+    clients_.logged_databases[database] = bucket.keeps_log();
   }
   if (!setting_.plan->admission) return;
   admission_ =

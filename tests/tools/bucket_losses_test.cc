@@ -52,12 +52,17 @@ TEST(BucketLosses, OnlyALimitBelowTheStoredSizeEvicts) {
 TEST(BucketLosses, ADatabaseThatInheritsItsRegionsIsNotExportedUnseen) {
   const UsageByBucket usage = {{"redis:0", {.keys = 2, .bytes = 10}}};
   const BucketSettings::Own resident = {{"redis", {{"regions", R"("eu:2")"}}}};
+  const auto in_us = [](bool begins) {
+    RegionChanges changes;
+    changes["redis:0"]["us"] = begins;
+    return changes;
+  };
   EXPECT_THAT(
-      LossesOf({resident, {}, {"eu", "us"}}, usage),
+      LossesOf({resident, {}, in_us(true)}, usage),
       ElementsAre(HasSubstr("'redis:0' holds 2 keys (10 B): they are copied to region us")));
-  EXPECT_THAT(LossesOf({{}, resident, {"eu", "us"}}, usage),
+  EXPECT_THAT(LossesOf({{}, resident, in_us(false)}, usage),
               ElementsAre(HasSubstr("deleted from region us")));
-  EXPECT_FALSE(MayLoseData({{}, {{"", {{"r", "1"}}}}, {"eu", "us"}}));
+  EXPECT_FALSE(MayLoseData({{}, {{"", {{"r", "1"}}}}}));
 }
 
 }  // namespace

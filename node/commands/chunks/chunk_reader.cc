@@ -132,7 +132,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .writes_notes = node_.WritesNotes(properties)};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
-  limits.trims_unread = run.coordination().logged && node_.HasClearings();
+  limits.trims_unread = node_.MayClear(run.coordination());
   if (linearizable) AdaptToVotes(run, *key, &terms);
   if (run.coordination().logged && run.coordination().new_round) {
     terms.new_round = node_.logs.Of(run.coordination().bucket).NextLockNumber(context);
@@ -223,7 +223,7 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
   // A size limit counts chunks until they are swept, and would evict or refuse keys for them.
   const bool has_size_limit = node_.buckets.Find(run.coordination().bucket).bytes_max > 0;
   if (cleared.size() > node_.options.chunks.deleted_directly_max && spares_live_chunks &&
-      !has_size_limit && node_.HasClearings() && !open.is_full()) {
+      !has_size_limit && node_.MayClear(run.coordination()) && !open.is_full()) {
     large.clearing = storage::Clearing{.first = storage::KeyOfChunk(key.key, *cleared.begin()),
                                        .last = storage::KeyOfChunk(key.key, *cleared.rbegin())};
   } else {

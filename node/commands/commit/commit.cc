@@ -39,7 +39,7 @@ std::optional<std::vector<RecordChange>> Commit::NextBatch(OpContext& context, R
   const bool is_refused = node_.no_room && run.outcome.grows &&
                           !node_.buckets.Find(run.coordination().bucket).is_cache();
   // A log has clearings for that, and stores every run in one entry.
-  const bool may_split = !is_refused && !(run.coordination().logged && node_.HasClearings());
+  const bool may_split = !is_refused && !node_.MayClear(run.coordination());
   if (may_split && run.reads.cleared_bytes > kClearedBytesMax) {
     parts_.chunks.AppendTombstones(run, &changes);
     return changes;

@@ -32,7 +32,7 @@ class AnyKeysTest(unittest.TestCase):
         for bucket in ("bank", "stock", "redis:%d" % DATABASE):
             self.assertEqual(self.n1.ctl("bucket", "create", bucket, "consistency=linearizable").returncode, OK)
         for node in self.cluster.nodes:
-            harness.wait_until(lambda node=node: node.ctl("bucket", "list").stdout.count(b"=linearizable") == 3, "the buckets to be known")
+            harness.wait_until(lambda node=node: node.ctl("bucket", "list").stdout.count(b"linearizable") == 3, "the buckets to be known")
 
     def client(self, node, **options):
         client = redis.Redis(node.address, harness.RESP, db=DATABASE, socket_timeout=30, **options)

@@ -19,7 +19,7 @@ class OneOrderTest(unittest.TestCase):
         for bucket in ("exact", "redis:%d" % DATABASE):
             self.ask(self.n1, "bucket", "create", bucket, "consistency=linearizable")
         for node in self.cluster.nodes:
-            harness.wait_until(lambda node=node: self.ask(node, "bucket", "list").count("=linearizable") == 2, "the buckets to be known")
+            harness.wait_until(lambda node=node: self.ask(node, "bucket", "list").count("linearizable") == 2, "the buckets to be known")
 
     def ask(self, node, *words, code=OK, **more):
         ended = node.ctl(*words, **more)

@@ -343,6 +343,17 @@ class OlderClusterTest(unittest.TestCase):
         self.assertEqual(client.lrange("queue", 0, -1), [str(number) for number in range(2, 500)])
         self.assertNotIn("job", node.ctl("doctor").stdout.decode())
 
+        # The way back asks first, and continues a command that was interrupted after its first step.
+        self.assertIn(b"--yes", node.ctl("bucket", "set", "redis:0", "log=false").stderr)
+        seen = node.admin("settings.show")["values"]["bucket/redis:0"]["version"]
+        node.admin("settings.change", changes=[{"name": "bucket/redis:0", "value": {"log": True, "gives_up_log": True}, "seen": seen}])
+        wait_until(lambda: b"gives_up_log" in node.ctl("bucket", "list").stdout, "the first step", SECONDS)
+        self.assertTrue(client.ltrim("queue", 400, -1))
+        ended = node.ctl("bucket", "set", "redis:0", "log=false", "--yes")
+        self.assertEqual(ended.returncode, OK, ended)
+        self.assertIn(b"log=false", ended.stdout)
+        self.assertEqual(client.lrange("queue", 0, -1), [str(number) for number in range(402, 500)])
+
     def test_a_member_that_once_answered_late_does_not_prevent_a_conversion(self):
         node, *others = self.enterContext(harness.Cluster(flags=FLAGS)).nodes
         self.assertEqual(node.ctl("bucket", "set", "redis:1", "log=true").returncode, OK)
@@ -374,9 +385,10 @@ class OlderClusterTest(unittest.TestCase):
                 clients = [pool.submit(work, node, database, counts, stopping) for node in cluster.nodes * 2]
                 try:
                     wait_for_more(counts, clients)
-                    ended = cluster.nodes[0].ctl("bucket", "set", f"redis:{database}", "log=true")
-                    self.assertEqual(ended.returncode, OK, ended)
-                    wait_for_more(counts, clients)
+                    for log in ("true", "false", "true") if database < 2 else ("true",):
+                        ended = cluster.nodes[0].ctl("bucket", "set", f"redis:{database}", f"log={log}", "--yes")
+                        self.assertEqual(ended.returncode, OK, ended)
+                        wait_for_more(counts, clients)
                 finally:
                     stopping.set()
             self.assertEqual([client.exception() for client in clients], [None] * len(clients))

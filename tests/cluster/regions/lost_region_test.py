@@ -111,14 +111,18 @@ class ProtectedDataTest(regions_test.RegionsCase):
     def test_the_commands_that_doctor_proposes_save_a_queue_and_a_table(self):
         self.start(("eu", "us"), {"EDDY_BOOTSTRAP_DATABASES": "linearizable"}, verdict="DEGRADED")
         self.client(self.eu, 1).ask("RPUSH", "jobs", *range(100))
+        self.client(self.eu, 2).ask("RPUSH", "jobs", *range(50))
         self.eu.dynamodb("CreateTable", {"TableName": "orders", "BillingMode": "PAY_PER_REQUEST",
                                          "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
                                          "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
         item = {"id": {"S": "first"}}
         self.eu.dynamodb("PutItem", {"TableName": "orders", "Item": item})
         self.assertIn("'~tables', 'redis:0'", self.ctl(self.eu, "region", "list"))
-        self.assertRegex(self.ctl(self.eu, "bucket", "list"), r"redis:0 +linearizable \(log\) +1 in eu \(n1\) +n1 .* loses all keys")
+        self.assertRegex(self.ctl(self.eu, "bucket", "list", "--placement"),
+                         r"redis:0 +linearizable \(log\) +1 in eu \(n1\) +n1 .* loses all keys")
         finding, = [each for each in self.eu.admin("cluster.doctor")["findings"] if "stored only in region eu" in each["text"]]
+        self.assertIn("log=false failover=vote regions=eu", json.dumps(finding))
+        self.set_bucket("set", "redis:2", "log=false", "failover=vote", "regions=eu,us")
         for command in finding["commands"]:
             self.set_bucket(*shlex.split(command.partition(" bucket ")[2]))
         self.assertNotIn("Not copied", self.ctl(self.eu, "region", "list"))
@@ -127,6 +131,7 @@ class ProtectedDataTest(regions_test.RegionsCase):
         self.kill("eu")
         self.ctl(self.us, "region", "remove", "eu", "--lost", "--without-vote", "--yes", "--wait")
         self.assertEqual(self.client(self.us, 1).ask("RPUSH", "jobs", "next"), 101)
+        self.assertEqual(self.client(self.us, 2).ask("RPUSH", "jobs", "next"), 51)
         self.assertEqual(self.us.dynamodb("GetItem", {"TableName": "orders", "Key": item}), {"Item": item})
 
 

@@ -26,6 +26,7 @@
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
@@ -225,20 +226,25 @@ Json ChangesOf(const ChangeOptions& options) {
   return changes;
 }
 
-// The share of the partitions whose first `n` replicas are all on these members.
-double ShareOnlyOn(const wire::NodeStatus& status, const std::set<std::string>& lost, uint64_t n) {
-  const size_t width = status.owners.size() / std::max(status.partitions, 1u);
-  if (width == 0 || n > lost.size()) return 0;
+// The share of the buckets' partitions whose replicas are all on these members. Requires a cluster
+// with one region.
+double ShareOnlyOn(const insight::BucketRules& rules, const insight::BucketClass& buckets,
+                   const std::set<std::string>& lost) {
+  const ring::Layout& layout = rules.layouts[rules.reading];
+  const auto shares = insight::SharesOf(rules, buckets);
+  if (shares.empty()) return 0;
+  const auto is_lost = [&](ring::PartitionId partition) {
+    return std::ranges::all_of(layout.PreferenceList(partition, shares.front().replicas),
+                               [&](ring::MemberIndex member) {
+                                 return lost.contains(layout.members()[member.value].name);
+                               });
+  };
+  if (buckets.partition) return is_lost(*buckets.partition) ? 1 : 0;
   uint32_t count = 0;
-  for (size_t first = 0; first + width <= status.owners.size(); first += width) {
-    bool all = true;
-    for (size_t i = 0; i < std::min<uint64_t>(n, width); ++i) {
-      const uint32_t owner = status.owners[first + i];
-      all = all && owner < status.members.size() && lost.contains(status.members[owner].name);
-    }
-    count += all ? 1 : 0;
+  for (uint32_t partition = 0; partition < layout.partition_count(); ++partition) {
+    if (is_lost({partition})) ++count;
   }
-  return static_cast<double>(count) / status.partitions;
+  return static_cast<double>(count) / layout.partition_count();
 }
 
 // Adds a warning for each bucket that has keys only on the members that the plan removes. The
@@ -252,15 +258,16 @@ void WarnOfLostKeys(const GlobalOptions& global, const wire::NodeStatus& status,
   const auto terms = AskTerms(global);
   if (!terms) return;
   const BucketSettings& buckets = terms->buckets;
-  const auto share_of = [&](const std::string& bucket) {
-    return ShareOnlyOn(status, lost, buckets.NumberOf(bucket, "n"));
+  const auto rules = AskBucketRules(global, status, AskMemberViews(global, status));
+  if (!rules) return;
+  const auto may_lose = [&](const insight::BucketClass& each) {
+    return ShareOnlyOn(*rules, each, lost) > 0;
   };
-  bool may_lose = share_of("") > 0 || share_of("redis") > 0;
-  for (const auto& [bucket, own] : buckets.OwnProperties()) may_lose |= share_of(bucket) > 0;
-  if (!may_lose) return;
+  if (std::ranges::none_of(rules->classes, may_lose)) return;
   for (const auto& [bucket, usage] :
        EstimateUsage(global, status, buckets).value_or(UsageByBucket())) {
-    const double share = share_of(bucket);
+    const insight::BucketClass* const own = insight::FindClass(*rules, bucket);
+    const double share = own == nullptr ? 0 : ShareOnlyOn(*rules, *own, lost);
     if (share == 0) continue;
     const auto part = [&](uint64_t all) {
       return static_cast<uint64_t>(std::ceil(share * static_cast<double>(all)));

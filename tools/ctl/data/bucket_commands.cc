@@ -18,7 +18,6 @@
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
 #include "base/text.h"
-#include "ring/region.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/compact_command.h"
@@ -33,6 +32,7 @@
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/database_changes.h"
+#include "tools/ctl/data/log_removal.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
@@ -64,21 +64,19 @@ struct BucketOptions {
   bool all = false;
 };
 
-BucketChange ChangeOf(const wire::NodeStatus& status, const Json& settings, const Json& changes) {
-  BucketChange change{.before = BucketsAfter(settings), .after = BucketsAfter(settings, changes)};
-  const auto members = DataMembersByRegion(status);
-  for (const std::string& region : status.regions) {
-    const std::string name = ring::ShownRegionName(region);
-    if (members.contains(name)) change.regions.push_back(name);
-  }
-  return change;
-}
-
 Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
-                                             const Json& changes) {
+                                             const Json& changes,
+                                             const std::vector<std::string>& unused) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
-  const BucketChange change = ChangeOf(*status, settings, changes);
+  BucketChange change{.before = BucketsAfter(settings), .after = BucketsAfter(settings, changes)};
+  if (status->regions.size() > 1) {
+    const auto plan = AskJson(
+        global, AddressOfSelf(*status), "settings.change",
+        {{"changes", ListOfChanges(settings, changes)}, {"unused", unused}, {"plan", true}});
+    if (!plan) return std::unexpected(plan.error());
+    change.regions = plan->value("regions", RegionChanges());
+  }
   if (!MayLoseData(change)) return std::vector<std::string>();
   const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
   if (!usage) return std::vector{SayUncounted(usage.error())};
@@ -186,7 +184,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   const Json& properties = values.at(setting);
   std::vector<std::string> losses;
   if (options.plan || !options.yes) {
-    auto counted = CountLosses(global, settings, values);
+    auto counted = CountLosses(global, settings, values, unused);
     if (!counted) return output.Fail(counted.error());
     losses = *std::move(counted);
   }
@@ -352,6 +350,50 @@ ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
   return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties, unused);
 }
 
+// Whether the typed properties ask a database with a log to become eventually consistent.
+bool AsksToGiveUpLog(const Json& settings, const BucketOptions& options) {
+  const Json typed = *WithProperties(Json::object(), options.properties);
+  return typed.value("log", Json()) == false &&
+         typed.value("consistency", Json()) != "linearizable" &&
+         BucketSettings(BucketsAfter(settings)).HasLog(options.bucket);
+}
+
+// For a database with keys. Its other properties change when the log is gone.
+ExitCode GiveUpLog(const GlobalOptions& global, BucketOptions options, const Json& settings,
+                   Json wanted) {
+  const Output& output = global.output;
+  const std::string setting = SettingOf(options.bucket);
+  wanted.erase("consistency");
+  Json values = Json::object({{setting, wanted}});
+  // As if it were empty, so that a wrong property is refused before the first step.
+  const auto preview = PreviewAmendments(global, settings, {options.bucket}, &values);
+  if (!preview) return output.Fail(preview.error());
+  std::vector<std::string> losses = {
+      fmt::format("Database {} keeps its keys and becomes eventually consistent: after a failure, "
+                  "a job can run twice and a lock can have two holders.",
+                  options.bucket)};
+  if (options.plan || !options.yes) {
+    const auto counted = CountLosses(global, settings, values, {options.bucket});
+    if (!counted) return output.Fail(counted.error());
+    losses.insert(losses.end(), counted->begin(), counted->end());
+  }
+  if (options.plan) {
+    if (output.json()) {
+      output.Json({{"buckets", Json::array()}, {"losses", losses}});
+    } else {
+      for (const std::string& loss : losses) output.Line(loss);
+    }
+    return ExitCode::kOk;
+  }
+  if (const auto ended = ConfirmBucketChange(output, options, true, losses)) return *ended;
+  if (const ExitCode code = RemoveLog(global, options.bucket); code != ExitCode::kOk) return code;
+  const auto later = AskSettings(global);
+  if (!later) return output.Fail(later.error());
+  options.yes = true;
+  wanted[kGivesUpLog] = true;
+  return ChangeBuckets(global, options, *later, setting, wanted);
+}
+
 ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   if (options.bucket == kBuiltInParent) return PlaceTables(global, options);
   const Output& output = global.output;
@@ -371,8 +413,9 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
                        Quoted(options.bucket), ArgumentsOf(options))});
     }
   }
-  const auto properties = WithProperties(seen.value, options.properties);
+  auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
+  if (properties->value("log", Json()) != false) properties->erase(kGivesUpLog);
   // Such a database is not called unused, or the node would take this for `bucket create`.
   const bool is_linearizable_already =
       !seen.there && !properties->contains("log") &&
@@ -383,6 +426,9 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
     auto vacant = VacantBuckets(global, *settings, options.bucket);
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);
+  }
+  if (unused.empty() && AsksToGiveUpLog(*settings, options)) {
+    return GiveUpLog(global, options, *settings, *properties);
   }
   return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties, unused);
 }

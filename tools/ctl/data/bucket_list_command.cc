@@ -83,6 +83,7 @@ Json JsonOf(const BucketsWithData& with_data) {
 struct ListOptions {
   bool usage = false;
   bool staleness = false;
+  bool placement = false;
 };
 
 // Of each bucket that clients use.
@@ -138,8 +139,6 @@ void PrintPlacements(const Output& output, const std::vector<insight::BucketVerd
     if (usage == nullptr) continue;
     rows.back().push_back(FormatBytes(usage->contains(name) ? usage->at(name).bytes : 0));
   }
-  if (rows.size() == 1) return;
-  output.Line("");
   for (const std::string& line : FormatTable(rows)) output.Line(line);
 }
 
@@ -217,9 +216,12 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
     output.Json(answer);
     return ExitCode::kOk;
   }
+  if (options.placement) {
+    if (options.usage) AddUsageOfTables(global, *settings, &usage);
+    PrintPlacements(output, AskBucketVerdicts(global), buckets, options.usage ? &usage : nullptr);
+    return ExitCode::kOk;
+  }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
-  if (options.usage) AddUsageOfTables(global, *settings, &usage);
-  PrintPlacements(output, AskBucketVerdicts(global), buckets, options.usage ? &usage : nullptr);
   if (!with_data.complete) {
     output.Note(
         "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "
@@ -227,6 +229,7 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   }
   output.Note(
       "Properties that are not listed have their defaults: see 'eddyctl config describe bucket'.");
+  output.Note("'eddyctl bucket list --placement' shows the replicas, and what they survive.");
   return ExitCode::kOk;
 }
 
@@ -242,6 +245,8 @@ void AddBucketListCommand(Verb bucket) {
   list.Flag("--staleness", &listed->staleness,
             "Estimate how many reads are stale when r is less than a quorum")
       .Excludes(usage);
+  list.Flag("--placement", &listed->placement,
+            "Show each bucket's replicas and leader, and the failures that it survives");
   list.Does([listed](const GlobalOptions& global) { return ListBuckets(global, *listed); });
 }
 

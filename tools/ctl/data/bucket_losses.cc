@@ -1,6 +1,5 @@
 #include "tools/ctl/data/bucket_losses.h"
 
-#include <algorithm>
 #include <cmath>
 
 #include <fmt/format.h>
@@ -43,14 +42,13 @@ class BucketLosses {
                                     Quoted(bucket), SayKeys(usage.keys, usage.bytes),
                                     after_.NumberOf(bucket, "n"), before_.NumberOf(bucket, "n")));
     }
-    for (const std::string& region : regions_) {
-      const uint64_t was = ReplicasIn(before_, bucket, region);
-      const uint64_t is = ReplicasIn(after_, bucket, region);
-      if ((was == 0) == (is == 0)) continue;
+    const auto changed = regions_.find(regions_.contains(bucket) ? bucket : std::string());
+    if (changed == regions_.end()) return;
+    for (const auto& [region, begins] : changed->second) {
       losses_.push_back(fmt::format("Bucket {} holds {}: they are {} region {}{}.", Quoted(bucket),
                                     SayKeys(usage.keys, usage.bytes),
-                                    is == 0 ? "deleted from" : "copied to", region,
-                                    is == 0 ? "" : ", which may not store them now"));
+                                    begins ? "copied to" : "deleted from", region,
+                                    begins ? ", which may not store them now" : ""));
     }
   }
 
@@ -70,21 +68,9 @@ class BucketLosses {
                                   FormatBytes(limit), SayKeys(keys, excess)));
   }
 
-  uint64_t ReplicasIn(const BucketSettings& settings, const std::string& bucket,
-                      const std::string& region) const {
-    const auto shares = settings.RegionsOf(bucket);
-    if (shares.empty()) {
-      const bool is_eventual = !settings.Linearizable(bucket) && !settings.HasLog(bucket);
-      const bool is_stored = is_eventual || region == regions_.front();
-      return is_stored ? settings.NumberOf(bucket, "n") : 0;
-    }
-    const auto share = std::ranges::find(shares, region, &BucketSettings::RegionShare::region);
-    return share == shares.end() ? 0 : share->n;
-  }
-
   const BucketSettings before_;
   const BucketSettings after_;
-  const std::vector<std::string>& regions_;
+  const RegionChanges& regions_;
   std::vector<std::string>& losses_;
 };
 
@@ -109,6 +95,7 @@ bool MayLoseData(const BucketChange& change) {
   for (const auto* buckets : {&change.before, &change.after}) {
     for (const auto& [bucket, properties] : *buckets) usage.emplace(bucket, kWorst);
   }
+  for (const auto& [bucket, regions] : change.regions) usage.emplace(bucket, kWorst);
   return !LossesOf(change, usage).empty();
 }
 

@@ -25,10 +25,14 @@ using UsageByBucket = std::map<std::string, BucketUsage>;
 // "1,200 keys (4.2 MiB)"
 std::string SayKeys(uint64_t keys, uint64_t bytes);
 
+// By bucket, the regions that begin (true) or cease (false) to store it, as a node has planned
+// that. The empty name stands for all buckets that are not listed.
+using RegionChanges = std::map<std::string, std::map<std::string, bool>>;
+
 struct BucketChange {
   BucketSettings::Own before;
   BucketSettings::Own after;
-  std::vector<std::string> regions = {};  // that hold data, the first region first
+  RegionChanges regions = {};
 };
 
 // One sentence for each loss.
