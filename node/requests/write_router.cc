@@ -9,10 +9,14 @@
 #include "base/hash.h"
 #include "node/requests/forward_op.h"
 #include "ring/token.h"
+#include "storage/log/log_outcomes.h"
 
 namespace eddy::node {
 
 namespace {
+
+// After a failed write's deadline, those behind it may still be resent.
+constexpr Duration kFailureKeptFor = std::chrono::seconds(30);
 
 // Whether this node's store takes longer to begin a write than another replica takes to end it.
 bool OwnStoreIsSlow(OpContext& context, const Placement& placement) {
@@ -122,8 +126,15 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     if (!to) return std::nullopt;
     if (target.logged && routing->round != 0) lanes_.Number(routing->round, &origin->position);
   } else {
+    if (target.logged && FollowsFailure(*origin)) {
+      GiveUpRouting(context, *origin, routing, LeaderIsChanging());
+      return std::nullopt;
+    }
     to = Choose(context, target, *request, needs_leader, routing);
     if (!to) {
+      if (target.logged && request->IsWrite()) {
+        lanes_.NoteFailure(origin->position, deadline + kFailureKeptFor);
+      }
       GiveUpRouting(context, *origin, routing, NoReplicaReachable());
       return std::nullopt;
     }
@@ -140,12 +151,15 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
         (!needs_leader || *to != kSelf || is_retry ||
          leadership_.MayLead(target.placement, routing->passed_over.value_or(0))) &&
         (target.runs_here || WasTakenHere(target));
-    const bool hands_over = target.awaits_home || (*to == kSelf && !may_run);
+    const bool awaits_outcomes =
+        target.logged && request->IsWrite() && !origin->command &&
+        command_ids_.Unconfirmed(OrderOf(target, request->key)) >= storage::LogOutcomes::kOfNodeMax;
+    const bool rests = awaits_outcomes || target.awaits_home || (*to == kSelf && !may_run);
     const auto round =
-        hands_over ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
+        rests ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
     if (!round) {
       Park(context, {*origin, std::move(*request), deadline, std::move(*routing)},
-           hands_over ? RestOf(context, *origin) : Duration{});
+           rests ? RestOf(context, *origin) : Duration{});
       return std::nullopt;
     }
     routing->round = *round;
@@ -249,6 +263,7 @@ void WriteRouter::Park(OpContext& context, ParkedWrite&& write, Duration rest) {
     return lanes_.Park(std::move(write), context.now.monotonic + rest);
   }
   context.counters.Add(Count::kRefusedBusy);
+  NoteFailure(write);
   AnswerError(context, write.origin,
               {Code::kBusy, "nothing done: too many writes wait on this node; slow down"}, 0, 0);
 }
@@ -268,6 +283,7 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   const Error& error = *reply.reply.error;
   if (routing.passed_over && !may_be_stopping &&
       (error.code == Code::kBusy || error.reason == Reason::kDiskFull)) {
+    if (error.code == Code::kBusy) NoteFailure(write);
     return Answer(context, write.origin, std::move(reply.reply));
   }
   routing.refused_by.push_back(by);
@@ -325,10 +341,20 @@ bool WriteRouter::IsAbandoned(const Origin& forwarded) const {
   return reset != serials_at_reset_.end() && forwarded.position.serial < reset->second;
 }
 
+void WriteRouter::NoteFailure(const ParkedWrite& write) {
+  if (!write.routing.has_log || !write.request.IsWrite()) return;
+  lanes_.NoteFailure(write.origin.position, write.deadline + kFailureKeptFor);
+}
+
+// A resent command may have run already, and refusing it would lose its reply.
+bool WriteRouter::FollowsFailure(const Origin& origin) const {
+  return !origin.command.repeated && lanes_.IsBehindFailed(origin.position);
+}
+
 bool WriteRouter::WouldOvertake(const Origin& origin) const {
   if (origin.position.lane == 0) return false;
   const ToForwarder* const from = origin.forwarder();
-  if (from == nullptr) return lanes_.IsBehindParked(origin.position);
+  if (from == nullptr) return lanes_.IsBehindParked(origin.position) || FollowsFailure(origin);
   if (IsAbandoned(origin)) return true;
   const auto round = redirected_.find(from->peer);
   return round != redirected_.end() && origin.position.lane <= round->second;
@@ -342,6 +368,12 @@ void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply)
       (SendsBack(*reply.error) || Redirects(origin, reply)) && !IsAbandoned(origin)) {
     uint64_t& round = redirected_[from->peer];
     round = std::max(round, origin.position.lane);
+  }
+  if (reply.error && reply.error->code == Code::kUnavailable && SendsBack(*reply.error) &&
+      origin.command) {
+    if (const auto own = kept_.find(origin.position.serial); own != kept_.end()) {
+      lanes_.NoteFailure(origin.position, own->second.deadline + kFailureKeptFor);
+    }
   }
   if (!kept_.empty()) kept_.erase(origin.position.serial);
   if (origin.command && !origin.forwarder()) command_ids_.Close(origin.command);
@@ -365,6 +397,7 @@ void WriteRouter::Reset(PeerIndex peer) {
 void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
   if (leadership_.Advance(context.now.monotonic, members, &context.effects.sends)) lanes_.Wake();
   for (ParkedWrite& write : lanes_.Tick(context.now.monotonic)) {
+    NoteFailure(write);
     GiveUpRouting(context, write.origin, &write.routing, ParkedTooLong());
   }
 }
@@ -378,6 +411,7 @@ std::vector<ParkedWrite> WriteRouter::TakeDue(OpContext& context,
   std::vector<ParkedWrite> due;
   for (ParkedWrite& write : lanes_.TakeDue(now)) {
     if (write.overtaken || now >= write.deadline) {
+      NoteFailure(write);
       GiveUpRouting(context, write.origin, &write.routing,
                     write.overtaken ? LeaderIsChanging() : ParkedTooLong());
       continue;

@@ -108,6 +108,9 @@ class WriteRouter {
                                   Routing* routing) const;
   void Park(OpContext& context, ParkedWrite&& write, Duration rest);
   bool IsAbandoned(const Origin& forwarded) const;
+  // Call it before a write that routing gives up is answered.
+  void NoteFailure(const ParkedWrite& write);
+  bool FollowsFailure(const Origin& origin) const;
 
   Leadership leadership_;
   WriteLanes lanes_;

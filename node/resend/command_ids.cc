@@ -13,6 +13,16 @@ wire::CommandId CommandIds::Open(uint64_t key_hash) {
   return {.id = {life_ + series, sequence_}, .done_below = window->second.is_closed.begin()->first};
 }
 
+size_t CommandIds::Unconfirmed(uint64_t key_hash) const {
+  for (uint64_t series = 0;; ++series) {
+    const auto window = windows_.find({key_hash, series});
+    if (window == windows_.end()) return 0;
+    if (window->second.closed < kHeldBackMax || series + 1 == kSeriesMax) {
+      return window->second.is_closed.size();
+    }
+  }
+}
+
 void CommandIds::Close(const wire::CommandId& command) {
   const auto found = open_.extract(command.id.sequence);
   if (found.empty()) return;

@@ -25,6 +25,8 @@ class CommandIds {
   wire::CommandId Next() { return {.id = {life_ - 1, ++sequence_}}; }
   // For a linearizable key with this hash. Close has to follow, at the latest at its deadline.
   wire::CommandId Open(uint64_t key_hash);
+  // How many outcomes the key has to keep for the series in which Open would continue.
+  size_t Unconfirmed(uint64_t key_hash) const;
   // The command is never sent again. Ignores one that is not open.
   void Close(const wire::CommandId& command);
 

@@ -94,15 +94,21 @@ void LogOutcomes::Add(const Request& request, std::string_view reply, uint64_t e
   if (reply.size() > Outcomes::kCommandReplyBytesMax) reply = {};
   Keep(&sender, {request.id.sequence, std::string(reply), entry});
   while (count_ > kMax || bytes_ > kRepliesBytesMax) {
-    const auto size = [](const auto& each) { return each.second.kept.size(); };
-    DropOldest(&std::ranges::max_element(senders_, {}, size)->second);
+    const auto droppable = [this](const Senders::value_type& each) -> size_t {
+      const size_t size = each.second.kept.size();
+      return each.second.is_node && size <= kOfNodeMax && bytes_ <= kRepliesBytesMax ? 0 : size;
+    };
+    const auto largest = std::ranges::max_element(senders_, {}, droppable);
+    if (droppable(*largest) == 0) return;
+    DropOldest(&largest->second);
   }
 }
 
 bool LogOutcomes::HasRoomFor(std::string_view reply) const {
-  // Half of the bytes are left for short replies, which is enough for kMax of them.
+  // Half of the bytes are left for short replies, and half of those for kInRecord.
   constexpr size_t kHalf = kRepliesBytesMax / 2;
-  if (reply.size() <= kHalf / kMax) return reply != kInRecord;
+  if (reply.size() <= kInRecord.size()) return reply != kInRecord;
+  if (reply.size() <= kHalf / kMax) return bytes_ <= kHalf + kHalf / 2;
   return reply.size() <= Outcomes::kCommandReplyBytesMax && bytes_ + reply.size() <= kHalf;
 }
 

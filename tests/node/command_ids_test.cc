@@ -70,5 +70,14 @@ TEST_F(CommandIdsTest, NoOutcomeIsDroppedWhileItsCommandIsOpen) {
   }
 }
 
+TEST(UnconfirmedCommands, IncludeThoseThatASlowOneHoldsBack) {
+  CommandIds ids(7);
+  const wire::CommandId slow = ids.Open(1);
+  ids.Close(ids.Open(1));
+  EXPECT_EQ(ids.Unconfirmed(1), 2U);
+  ids.Close(slow);
+  EXPECT_EQ(ids.Unconfirmed(1), 0U);
+}
+
 }  // namespace
 }  // namespace eddy::node

@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/commands/paced_reads.h"
+#include "node/requests/write_lanes.h"
 #include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
@@ -610,6 +611,17 @@ TEST(Listings, NoteOnlyKeysThatAppearOrDisappear) {
   const KeyChanges expected{.keys = {{"created", true}, {"deleted", false}}};
   EXPECT_EQ(received.changes.value_or(KeyChanges()).keys, expected.keys);
   EXPECT_EQ(received.complete_replica, Bench::Self());
+}
+
+TEST(LaneOfLog, AFailedWriteStopsThoseBehindItButNotItsRetry) {
+  WriteLanes lanes;
+  std::vector<LanePosition> writes(3);
+  for (LanePosition& each : writes) lanes.Number(1, &each);
+  lanes.NoteFailure(writes[1], MonotonicTime::max());
+  lanes.Number(1, &writes[1]);
+  EXPECT_FALSE(lanes.IsBehindFailed(writes[0]));
+  EXPECT_FALSE(lanes.IsBehindFailed(writes[1]));
+  EXPECT_TRUE(lanes.IsBehindFailed(writes[2]));
 }
 
 TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {

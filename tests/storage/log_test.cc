@@ -161,5 +161,15 @@ TEST(LogOutcomes, ALongReplyIsUnknownAndTheTableIsBounded) {
   EXPECT_LT(outcomes.Encode(1).size(), LogOutcomes::kRepliesBytesMax + 10'000);
 }
 
+TEST(LogOutcomes, NodesWithinTheirLimitLoseNothing) {
+  LogOutcomes outcomes;
+  for (uint64_t sender = 1; sender <= 3; ++sender) {
+    for (uint64_t sequence = 1; sequence <= LogOutcomes::kOfNodeMax; ++sequence) {
+      outcomes.Add(CommandOf(sender, sequence), "job", 1, kLogTestNow);
+    }
+  }
+  EXPECT_EQ(FindReply(outcomes, CommandOf(1, 1)), "job");
+}
+
 }  // namespace
 }  // namespace eddy::storage
