@@ -420,6 +420,10 @@ void Listeners::RunWoken() {
 }
 
 void Listeners::Broadcast(wire::Publication publication) {
+  if (publication.kind == wire::Publication::Kind::kMissed) {
+    const std::chrono::milliseconds age(static_cast<int64_t>(publication.op));
+    return resp_clients_.CloseSubscribers(context_.monotonic() - age);
+  }
   Deliver(publication);
   if (!publication.is_of_log()) own_front_->Publish(std::move(publication));
 }

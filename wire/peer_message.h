@@ -449,7 +449,9 @@ struct Publication {
     kCountsWanted,
     kCounts,
     kLogged,
-    kLoggedAck
+    kLoggedAck,
+    kTimers,
+    kMissed  // never sent: this node has missed messages of a log, the last one `op` ms ago
   };
   // A replicated log publishes its database's name on this sharded channel with each flush.
   static constexpr std::string_view kFlushChannel = "__eddy__:flush";

@@ -9,6 +9,8 @@ namespace eddy::node {
 
 namespace {
 
+constexpr uint64_t kNumbersPerMillisecond = 1024;
+
 void AppendLogMessage(std::string* encoded, const wire::Publication& message) {
   AppendVarint(encoded, message.op);
   AppendU8(encoded, message.sharded ? 1 : 0);
@@ -23,6 +25,7 @@ Result<LogMessages::Decoded> LogMessages::Decode(std::string_view encoded) {
   if (encoded.empty()) return decoded;
   ByteReader reader(encoded);
   decoded.last_number = reader.Varint();
+  decoded.previous = reader.Varint();
   while (reader.ok() && !reader.AtEnd()) {
     wire::Publication& message = decoded.messages.emplace_back();
     message.op = reader.Varint();
@@ -36,6 +39,7 @@ Result<LogMessages::Decoded> LogMessages::Decode(std::string_view encoded) {
 
 void LogMessages::BeginTerm(Decoded found) {
   last_number_ = std::max(found.last_number, delivered_);
+  dropped_ = found.previous;
   undecided_.clear();
   published_.clear();
   published_bytes_ = 0;
@@ -47,7 +51,6 @@ void LogMessages::BeginTerm(Decoded found) {
 
 void LogMessages::Add(wire::Publication message, uint64_t entry, WallTime now) {
   // Numbers follow the clock, so that they also grow when a lost database starts without its row.
-  constexpr uint64_t kNumbersPerMillisecond = 1024;
   const auto milliseconds = static_cast<uint64_t>(now.time_since_epoch().count());
   message.op = last_number_ = std::max(last_number_ + 1, milliseconds * kNumbersPerMillisecond);
   undecided_.push_back({.message = std::move(message), .entry = entry});
@@ -57,6 +60,7 @@ std::string LogMessages::Encode(uint64_t last_entry) const {
   std::string encoded;
   if (last_number_ == 0) return encoded;
   AppendVarint(&encoded, last_number_);
+  AppendVarint(&encoded, dropped_);
   for (const Kept& kept : published_) AppendLogMessage(&encoded, kept.message);
   for (const Kept& kept : undecided_) {
     if (kept.entry > last_entry) break;
@@ -67,6 +71,7 @@ std::string LogMessages::Encode(uint64_t last_entry) const {
 
 void LogMessages::Publish(OpContext& context, uint64_t last_entry,
                           std::span<const PeerIndex> members) {
+  SkipTo(context, dropped_);
   for (; !undecided_.empty() && undecided_.front().entry <= last_entry; undecided_.pop_front()) {
     Kept& kept = published_.emplace_back(std::move(undecided_.front()));
     kept.published_at = context.now.monotonic;
@@ -77,7 +82,7 @@ void LogMessages::Publish(OpContext& context, uint64_t last_entry,
 }
 
 void LogMessages::Advance(OpContext& context, std::span<const PeerIndex> members) {
-  if (published_.empty()) return;
+  if (last_number_ == 0) return;
   uint64_t confirmed = UINT64_MAX;
   for (const PeerIndex peer : members) {
     if (context.peers.Connected(peer)) SendUnsent(context, peer);
@@ -89,6 +94,7 @@ void LogMessages::Advance(OpContext& context, std::span<const PeerIndex> members
                           published_bytes_ - oldest.bytes() <= kUnconfirmedBytesMax;
     if (oldest.message.op > confirmed && may_stay) break;
     published_bytes_ -= oldest.bytes();
+    dropped_ = oldest.message.op;
   }
 }
 
@@ -100,10 +106,12 @@ void LogMessages::SendUnsent(OpContext& context, PeerIndex peer) {
   }
   const auto number = [](const Kept& kept) { return kept.message.op; };
   auto unsent = std::ranges::upper_bound(published_, member.sent, {}, number);
-  if (unsent == published_.end()) return;
-  member.sent = number(published_.back());
+  if (unsent == published_.end() && member.sent >= dropped_) return;
+  const uint64_t previous = std::max(member.sent, dropped_);
+  member.sent = published_.empty() ? dropped_ : number(published_.back());
   std::string encoded;
   AppendVarint(&encoded, member.sent);
+  AppendVarint(&encoded, previous);
   for (; unsent != published_.end(); ++unsent) AppendLogMessage(&encoded, unsent->message);
   context.Send(peer, wire::Publication{.channel = database_,
                                        .message = std::move(encoded),
@@ -118,11 +126,24 @@ void LogMessages::Receive(OpContext& context, PeerIndex from, const wire::Public
   }
   auto decoded = Decode(notice.message);
   if (!decoded) return context.counters.Add(Count::kRefusedMalformed);
+  SkipTo(context, decoded->previous);
   for (wire::Publication& message : decoded->messages) Deliver(context, std::move(message));
   context.Send(from, wire::Publication{.op = decoded->last_number,
                                        .channel = database_,
                                        .message = {},
                                        .kind = wire::Publication::Kind::kLoggedAck});
+}
+
+void LogMessages::SkipTo(OpContext& context, uint64_t number) {
+  if (number <= delivered_) return;
+  // A node that has just started has missed nothing that is older than its subscribers.
+  const bool is_first = std::exchange(delivered_, number) == 0;
+  const auto now_ms = static_cast<uint64_t>(context.now.wall.time_since_epoch().count());
+  const uint64_t age_ms = now_ms - std::min(now_ms, number / kNumbersPerMillisecond);
+  context.effects.published.push_back({.op = is_first ? age_ms : 0,
+                                       .channel = database_,
+                                       .message = {},
+                                       .kind = wire::Publication::Kind::kMissed});
 }
 
 void LogMessages::Deliver(OpContext& context, wire::Publication message) {

@@ -1,9 +1,9 @@
 // The messages that the entries of a replicated log publish: those of scripts and transactions, and
 // keyspace events. They stay in the log's row (storage/log/log_row.h) until the reachable members
 // have confirmed them, so the next leader repeats the rest. Members skip the numbers that they
-// know. Part of the node, on its thread.
+// know, and disconnect their subscribers if they have missed one. Part of the node, on its thread.
 //
-//   messages = last-number(varint) message*                       empty if there never was one
+//   messages = last-number(varint) previous(varint) message*      empty if there never was one
 //   message  = number(varint) sharded(1 byte) channel(bytes) payload(bytes)           ascending
 #pragma once
 
@@ -28,6 +28,7 @@ class LogMessages {
  public:
   struct Decoded {
     uint64_t last_number = 0;
+    uint64_t previous = 0;                    // the number of the last message before these
     std::vector<wire::Publication> messages;  // `op` is the number
   };
   [[nodiscard]] static Result<Decoded> Decode(std::string_view encoded);
@@ -70,6 +71,8 @@ class LogMessages {
   };
 
   void Deliver(OpContext& context, wire::Publication message);
+  // The messages up to this number will not come any more.
+  void SkipTo(OpContext& context, uint64_t number);
   void SendUnsent(OpContext& context, PeerIndex peer);
 
   const std::string database_;
@@ -77,6 +80,7 @@ class LogMessages {
 
   // Of the term.
   uint64_t last_number_ = 0;
+  uint64_t dropped_ = 0;  // the last number that has left the row
   std::deque<Kept> undecided_;
   std::deque<Kept> published_;
   size_t published_bytes_ = 0;

@@ -36,6 +36,14 @@ void RespClients::Deliver(const wire::Publication& publication) {
   channels_.Deliver(publication.channel, publication.message, publication.sharded);
 }
 
+void RespClients::CloseSubscribers(MonotonicTime connected_by) {
+  for (const auto& [id, client] : clients_) {
+    if (client->connected_at <= connected_by && channels_.CountOf(client) > 0) {
+      client->pipeline->Close();
+    }
+  }
+}
+
 std::string RespClientLine(const RespClient& client, const RespChannels& channels,
                            MonotonicTime now) {
   using Kind = RespChannels::Kind;

@@ -95,6 +95,8 @@ class RespClients {
   void Tick(Front* front);
   // What another node, or a script, has published.
   void Deliver(const wire::Publication& publication);
+  // A message of that time is lost. Only a closed connection tells a subscriber so.
+  void CloseSubscribers(MonotonicTime connected_by);
 
   // In the order in which they came.
   const std::map<uint64_t, RespClient*>& clients() const { return clients_; }

@@ -131,7 +131,10 @@ class Bench {
       if (node_->has_groups()) node_->BeginGroups(now());
       node_->TakeEffects(&effects);
       Keep(&effects.sends);
-      for (const wire::Publication& each : effects.published) published_.push_back(each.message);
+      for (const wire::Publication& each : effects.published) {
+        published_.push_back(each.kind == wire::Publication::Kind::kMissed ? "(missed)"
+                                                                           : each.message);
+      }
       for (ClientAnswer& answer : effects.answers) {
         EXPECT_FALSE(answers_.contains(answer.ticket)) << "answered twice";
         answers_.emplace(answer.ticket, std::move(answer.reply));

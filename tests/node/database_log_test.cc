@@ -550,6 +550,15 @@ TEST_F(CompleteEntryTest, ARestoredRecordLosesTheGenerationThatWouldOutliveAFlus
   EXPECT_EQ(storage::GenerationOf(stored), 0U);
 }
 
+TEST_F(CompleteEntryTest, AMemberNoticesOnceThatMessagesHaveLeftTheRowWithoutIt) {
+  for (const NodeId leader : {Bench::Peer(2), Bench::Peer(3)}) {
+    bench_.Receive(leader, wire::Publication{.channel = IncrementRequest().bucket,
+                                             .message = "\x05\x05",
+                                             .kind = wire::Publication::Kind::kLogged});
+  }
+  EXPECT_EQ(bench_.published(), std::vector<std::string>{"(missed)"});
+}
+
 TEST_F(CompleteEntryTest, AReadDeletesTheExpiredKeyThatItFinds) {
   bench_.Submit(RequestOf({"SET", "v", "PX", "1"}));
   Elect();
