@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/status.h"
 #include "base/time.h"
 #include "model/types/overlay.h"
 #include "node/log/listings.h"
@@ -23,8 +24,7 @@ namespace eddy::node {
 
 // The name of the edit that brings one: then its bytes, and its keys.
 inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
-// A program's bytes are packed lists of words. The node appends a list of this word if the bucket
-// is over its size limit: a program that would add data must then change nothing.
+// A program's bytes are packed lists of words. A list of this word is appended if the bucket is over its size limit, or to spare a read the wait for room. A program that would add data must then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
 
 // The limits of a program that uses very many keys (node/commands/long_scripts.h).
@@ -61,6 +61,9 @@ struct ProgramOutput {
   Duration reserves_for = {};
   Duration took = {};  // how long it has kept the node busy
   uint64_t id = 0;     // not 0: it has run to its end, and later programs may ask for that
+  std::optional<Error> error = {};  // replaces the reply of a program that has changed nothing
+  // For statistics, because a program may run several times. Called for the run that has counted.
+  std::function<void()> on_done = nullptr;
 };
 
 // Where a key was lacking it is run anew, with that key, and what it has said does not count.

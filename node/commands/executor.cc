@@ -341,6 +341,7 @@ void Executor::Conclude(OpContext& context, Run& run) {
   }
   for (Run::Request& request : run.requests) {
     request.reply = {.result = std::move(request.output.reply)};
+    request.reply->error = request.output.error;
   }
   if (const Run::Request& only = run.requests.front();
       !run.is_group() && only.output.reserves_for > Duration{}) {
@@ -431,6 +432,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
       std::ranges::move(request.output.published, std::back_inserter(context.effects.published));
     }
     if (request.may_wait()) room_.Leave(request.id(), false);
+    if (!error && request.reply && request.output.on_done) request.output.on_done();
     EditQueue::Edit& edit = request.edit;
     order_.Leave(context, &edit);
     wire::ClientReply reply = std::move(request.reply).value_or(wire::ClientReply());

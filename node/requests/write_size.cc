@@ -54,8 +54,11 @@ bool MayGrow(const wire::ClientRequest& request) {
     return request.IsWrite() && !std::holds_alternative<wire::DeleteAction>(request.action);
   }
   const auto words = UnpackWords(edit->words);
-  return words &&
-         (words->front() == kProgramCommand || types::MannerOf(*words) == types::Manner::kGrows);
+  if (!words) return false;
+  if (words->front() != kProgramCommand) return types::MannerOf(*words) == types::Manner::kGrows;
+  if (words->size() < 2 || !(*words)[1].ends_with(kNoGrowthMark)) return true;
+  const auto lists = UnpackWords((*words)[1]);
+  return !lists || lists->back() != PackWords({&kNoGrowthMark, 1});
 }
 
 bool RunsProgram(const wire::ClientRequest& request) {

@@ -339,6 +339,7 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
 
 void Transactions::Answer(OpContext& context, TransactionOp& transaction,
                           const wire::ClientReply& reply, bool committed) {
+  if (committed && transaction.output().on_done) transaction.output().on_done();
   for (wire::Publication& publication : transaction.output().published) {
     if (committed) context.effects.published.push_back(std::move(publication));
   }

@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "base/words.h"
+#include "node/requests/write_size.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_access.h"
 
@@ -24,12 +25,23 @@ std::vector<std::string> KeysOfCall(const RespCall& call) {
   return keys;
 }
 
+bool CallOnlyReads(const RespCall& call) {
+  return (call.command.flags & RespCommand::kReadOnly) != 0;
+}
+
+bool CallIsForCache(const RespCall& call) {
+  return call.clients.size_limits().Of(call.client.database).evicts();
+}
+
 // Whether nothing was written, and the steps may succeed where the program has failed.
 bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool only_by_log) {
   if (!reply.error) return RespSaysReplyIsTooLarge(reply.result);
   const Error& error = *reply.error;
   // So many keys may never fit into the leader's queue, or into one deadline.
-  if (error.code == Code::kBusy || error.code == Code::kTimeout) return keys > kAtomicKeysMax;
+  if (error.code == Code::kBusy || error.code == Code::kTimeout ||
+      error.code == Code::kUnavailable) {
+    return keys > kAtomicKeysMax;
+  }
   // The patterns of SORT can name keys of other slots. A closed bucket refuses every program, but
   // allows reads and deletes.
   return error.code == Code::kTooLarge || error.reason == Reason::kCrossSlot ||
@@ -54,8 +66,11 @@ void RunAsProgram(const RespCall& call, bool only_by_log, RespPipeline::Steps st
   RespRunInOrder(call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),
                  KeysOfCall(call),
                  [&](const RespProgram& program, const std::vector<std::string>& keys) {
-                   return StepsOf(call, SendAsProgram, RespRequestOf(program, keys), keys.size(),
-                                  only_by_log, std::move(stepwise));
+                   wire::ClientRequest request = RespRequestOf(program, keys);
+                   // A read takes no credit from a cache, and so waits for no eviction.
+                   if (CallOnlyReads(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
+                   return StepsOf(call, SendAsProgram, std::move(request), keys.size(), only_by_log,
+                                  std::move(stepwise));
                  });
 }
 
@@ -67,7 +82,7 @@ bool RespCanRunAtomically(const RespCall& call) {
   for (const std::string_view word : call.arguments) bytes += word.size();
   const std::vector<std::string> keys = KeysOfCall(call);
   if (keys.size() < 2) return false;
-  if (call.pipeline.has_log() && !call.clients.size_limits().Of(call.client.database).evicts()) {
+  if (call.pipeline.has_log() && (CallOnlyReads(call) || !CallIsForCache(call))) {
     for (const std::string& key : keys) bytes += key.size();
     return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;
   }
@@ -83,8 +98,7 @@ void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
 
 bool RespIsAtomicByLog(const RespCall& call) {
   return call.pipeline.has_log() && call.arguments.size() > 2 &&
-         !call.clients.size_limits().Of(call.client.database).evicts() &&
-         RespCanRunAtomically(call);
+         (CallOnlyReads(call) || !CallIsForCache(call)) && RespCanRunAtomically(call);
 }
 
 void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise) {

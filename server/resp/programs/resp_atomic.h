@@ -20,7 +20,7 @@ bool RespCanRunAtomically(const RespCall& call);
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise);
 
 // The same two for a command that is atomic only with a replicated log, such as MGET. In a cache
-// it is not, because eviction has to see a request for each key.
+// only reads are, because a delete must not wait for room as a program does.
 bool RespIsAtomicByLog(const RespCall& call);
 void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise);
 

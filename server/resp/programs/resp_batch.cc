@@ -4,6 +4,7 @@
 #include <array>
 #include <iterator>
 #include <optional>
+#include <utility>
 #include <variant>
 
 #include "base/bytes.h"
@@ -106,6 +107,12 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
     }
     AppendBytes(&output.reply, result->reply);
     std::ranges::move(result->published, std::back_inserter(output.published));
+    if (result->on_done) {
+      output.on_done = [earlier = std::move(output.on_done), own = std::move(result->on_done)] {
+        if (earlier) earlier();
+        own();
+      };
+    }
     output.took = lua.now() - began;
   }
   if (!input.keys->taken_back()) output.id = batch.id;

@@ -33,7 +33,7 @@ constexpr std::string_view kListingCommand = "EDDY.LISTING";  // of the list bef
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
 constexpr std::string_view kOrderCommand = "EDDY.ORDER";
 constexpr std::string_view kPartsCommand = "EDDY.PARTS";
-// Nodes of format 15 add it to commands such as MGET. It has no effect.
+// Nodes of format 15 add it to commands such as MGET.
 constexpr std::string_view kSmallKeysCommand = "EDDY.SMALL";
 
 // A script cannot forge it (RespQuoteScriptReply).
@@ -140,6 +140,7 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
       keys.emplace_back(kRespAnyKey);
     }
     if (keys.empty()) {
+      if (output.on_done) output.on_done();
       for (wire::Publication& publication : output.published) {
         host.clients->channels().Deliver(publication.channel, publication.message,
                                          publication.sharded);
@@ -261,7 +262,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
       program.parts.assign(command->begin() + 1, command->end());
       continue;
     }
-    if (command && command->front() == kSmallKeysCommand) continue;
+    if (command && command->front() == kSmallKeysCommand) {
+      program.has_steps = true;
+      continue;
+    }
     const RespCommand* const row = command ? FindRespCommand(*command) : nullptr;
     if (row == nullptr || row->handler == nullptr || !row->TakesArguments(command->size()) ||
         !RespIsForPrograms(*row)) {

@@ -59,7 +59,8 @@ struct RespProgram {
   std::vector<RespListed> listed = {};
   RespDigested digested = {};
   bool peeks = false;                   // answers as it would, and changes nothing
-  bool may_grow = true;                 // false by node::kNoGrowthMark, which only the node adds
+  bool may_grow = true;                 // false by node::kNoGrowthMark, which Pack omits
+  bool has_steps = false;               // its sender, of format 15, goes key by key after kTooLarge
   std::vector<std::string> parts = {};  // of a batch, which has no commands (resp_batch.h)
   // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
   uint64_t id = 0;

@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -218,6 +219,15 @@ class ProgramRun final : LuaHost {
   void AllowLongScripts() { is_long_ = true; }
   bool was_refused() const { return door_.was_refused(); }
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
+  // Returns what adds the calls of its scripts to the statistics. Their time is the script's.
+  std::function<void()> TakeCalls() {
+    if (calls_.empty()) return nullptr;
+    return [times = &host_.clients->times(), calls = std::move(calls_)] {
+      for (const auto& [command, count] : calls) {
+        for (size_t i = 0; i < count; ++i) times->Count(*command, {});
+      }
+    };
+  }
 
  private:
   // Most calls only pass their words to a key, and nothing else has to see them.
@@ -409,7 +419,10 @@ class ProgramRun final : LuaHost {
   std::string Call(Words words, RespVersion version) override {
     const RespCommand* const command = FindRespCommand(words);
     const std::string why_not = WhyNot(command, words);
-    if (why_not.empty()) return RunCommand(*command, words, version);
+    if (why_not.empty()) {
+      ++calls_[command];
+      return RunCommand(*command, words, version);
+    }
     door_.pipeline().Answer().Error(why_not);
     return door_.TakeReply();
   }
@@ -429,6 +442,7 @@ class ProgramRun final : LuaHost {
   RespOptions options_;
   std::optional<std::string> lacks_listed_;
   std::map<std::string, std::multimap<uint64_t, std::string>> scans_;  // by pattern and cursor
+  std::map<const RespCommand*, size_t> calls_;                         // by scripts
   Duration scripts_took_{};
   uint64_t scripts_ = 0;     // that have begun
   bool reads_only_ = false;  // the last of them
@@ -480,8 +494,14 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   if (program->after != 0 && !(input.has_run && input.has_run(program->after))) {
     return {.reply = std::string(kRespTooEarly)};
   }
-  return program->parts.empty() ? RunRespCommands(host, input, *program)
-                                : RunRespBatch(host, input, *program);
+  if (!program->parts.empty()) return RunRespBatch(host, input, *program);
+  node::ProgramOutput output = RunRespCommands(host, input, *program);
+  if (program->has_steps && RespSaysReplyIsTooLarge(output.reply)) {
+    input.keys->TakeBack();
+    return {.reply = {},
+            .error = Error{Code::kTooLarge, "the reply is too large; read fewer keys"}};
+  }
+  return output;
 }
 
 node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::ProgramInput& input,
@@ -529,6 +549,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   output.took = lua.now() - began;
   output.id = program.id;
   output.published = run.TakePublished();
+  output.on_done = run.TakeCalls();
   if (input.may_wait &&
       RespIsToWait(program.commands[0], output.reply, input.has_waited, input.keys)) {
     RespProgram waits = program;

@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "node/requests/write_size.h"
 #include "server/resp/programs/resp_program.h"
 #include "tests/server/resp/resp_fakes.h"
 
@@ -168,6 +169,29 @@ TEST_F(RespBatchTest, ABlockingGroupReadTakesNothingIfOneStreamLacksTheGroup) {
   Exchange("SELECT 0\r\nXADD a 1-1 f v\r\nXGROUP CREATE a g 0\r\n");
   EXPECT_THAT(Exchange("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >\r\n"),
               testing::StartsWith("-NOGROUP"));
+}
+
+TEST_F(RespBatchTest, TheCallsOfAScriptCountOnlyForItsLastRun) {
+  Send("EVAL \"return redis.call('get','a')\" 1 a\r\n");
+  const std::string program = ProgramIn(0).Pack();
+  const WallTime now = front_.now().wall;
+  node::ProgramOutput output;
+  for (int run = 0; run < 2; ++run) {
+    types::Overlay keys({}, {.now = now}, 1);
+    output = RunRespProgram({&front_, &clients_, nullptr},
+                            {.program = program, .keys = &keys, .now = now});
+  }
+  output.on_done();
+  const std::vector<std::string_view> get = {"GET", "a"};
+  EXPECT_EQ(clients_.times().FiguresOf(*FindRespCommand(get))->calls, 1U);
+}
+
+TEST_F(RespBatchTest, OnlyAMarkedProgramNeedsNoRoom) {
+  Send("MGET a EDDY.NOGROWTH\r\n");
+  wire::ClientRequest request = front_.requests().at(0);
+  EXPECT_TRUE(node::MayGrow(request));
+  node::ForbidGrowth(&request);
+  EXPECT_FALSE(node::MayGrow(request));
 }
 
 }  // namespace
