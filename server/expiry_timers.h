@@ -50,9 +50,16 @@ class ExpiryTimers {
   std::optional<Expiry> TakeDue(WallTime now) {
     if (due_.empty() || due_.begin()->first > now) return std::nullopt;
     const auto key = keys_.find(*due_.begin()->second);
-    due_.erase(due_.begin());
+    Expiry expiry{key->first, std::ranges::min(key->second.times)};
+    Remove(expiry);
+    return expiry;
+  }
+
+  void Remove(const Expiry& expiry) {
+    const auto key = keys_.find(expiry.place);
+    if (key == keys_.end()) return;
+    due_.erase(key->second.due);
     std::vector<WallTime>& times = key->second.times;
-    Expiry expiry{key->first, std::ranges::min(times)};
     std::erase(times, expiry.at);
     if (times.empty()) {
       bytes_ -= BytesOf(expiry.place);
@@ -60,7 +67,6 @@ class ExpiryTimers {
     } else {
       key->second.due = due_.emplace(std::ranges::min(times), &key->first);
     }
-    return expiry;
   }
 
   // Calls `visit(place, time)` for each expiry, beginning with the key that is due first.

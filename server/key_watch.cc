@@ -100,12 +100,39 @@ void KeyWatch::LookForExpiry(const Place& place) {
 
 void KeyWatch::Await(const Place& place, WallTime expires_at) {
   expiries_.Add({place, expires_at});
+  copies_.NoteSet({place, expires_at});
+}
+
+// The next member of this region keeps the copies, because another region may miss a renewal.
+void KeyWatch::SendTimers() {
+  std::string notice = copies_.TakeNotice();
+  if (notice.empty()) return;
+  const ring::Layout& layout = front_.layout();
+  const ring::Member* const own = layout.Find(self_);
+  if (own == nullptr) return;
+  std::vector<NodeId> nearby;
+  for (const ring::Member& member : layout.members()) {
+    if (member.region == own->region) nearby.push_back(member.id);
+  }
+  const auto next = std::ranges::find(nearby, self_) + 1;
+  front_.Publish({.channel = (next == nearby.end() ? nearby.front() : *next).ToHex(),
+                  .message = std::move(notice),
+                  .kind = wire::Publication::Kind::kTimers});
+}
+
+void KeyWatch::Stop() {
+  if (std::exchange(stopped_, true)) return;
+  // The timers are saved, so their copies would publish each event a second time.
+  expiries_.ForEach([this](const Place& place, WallTime at) { copies_.NoteEnded({place, at}); });
+  SendTimers();
 }
 
 void KeyWatch::Tick(WallTime now) {
+  SendTimers();
   if (!stopped_) fields_.Tick(now);
   while (!stopped_ && looks_ < kExpiryLooksMax) {
-    const std::optional<Expiry> due = expiries_.TakeDue(now - kClocksDiffer);
+    std::optional<Expiry> due = expiries_.TakeDue(now - kClocksDiffer);
+    if (!due) due = copies_.TakeDue(now);
     if (!due) return;
     LookWhetherExpired(*due);
   }
@@ -148,6 +175,7 @@ void KeyWatch::LookWhetherExpired(const Expiry& expiry) {
     }
     // In a log, that read has deleted the key and published the event.
     if (logged_(expiry.place.first) != node::LoggedEvents::kNone) return;
+    if (ms) copies_.NoteEnded(expiry);
     if (ms != expiry.at.time_since_epoch().count()) return;
     for (wire::Publication& published :
          events_.OfExpired(expiry.place.first, expiry.place.second)) {

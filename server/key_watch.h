@@ -19,6 +19,7 @@
 #include "server/front.h"
 #include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/pubsub/resp_events.h"
+#include "server/timer_copies.h"
 
 namespace eddy::server {
 
@@ -38,7 +39,7 @@ class KeyWatch final : public node::KeyEvents {
     return events_.OfExpired(key.bucket, key.name);
   }
   void NoteExpiry(Key key, WallTime expires_at) override {
-    if (events_.tells_expiry()) Await(Place(key.bucket, key.name), expires_at);
+    if (events_.tells_expiry()) expiries_.Add({Place(key.bucket, key.name), expires_at});
   }
 
   void Follow(const cluster::Settings& settings);
@@ -48,10 +49,15 @@ class KeyWatch final : public node::KeyEvents {
                                               : std::move(done);
   }
   void Tick(WallTime now);
+  void set_self(NodeId self) { self_ = self; }
+  // Takes Kind::kTimers.
+  void Receive(const wire::Publication& notice) {
+    copies_.Receive(notice.message, notice.channel == self_.ToHex(), &expiries_);
+  }
   void TellEvicted(std::string_view bucket, std::string_view key);
 
   // The node is stopping, and could not publish an event to the others any more.
-  void Stop() { stopped_ = true; }
+  void Stop();
   // The expiries that are waited for, earliest first: (time(varint) bucket(bytes) key(bytes))*
   std::string Save() const;
   void Restore(std::string_view saved);
@@ -65,6 +71,7 @@ class KeyWatch final : public node::KeyEvents {
   // What a write that is done may have given an expiry.
   void NoteExpiry(const wire::ClientRequest& request);
   void TellExpiredFields(Key key);
+  void SendTimers();
   void LookForExpiry(const Place& place);
   void Await(const Place& place, WallTime expires_at);
   // Whether it has expired as it was to, or somebody has changed or deleted it meanwhile.
@@ -75,7 +82,9 @@ class KeyWatch final : public node::KeyEvents {
   RespEvents& events_;
   const std::function<void(wire::Publication)> tell_;
   const LoggedEventsOf logged_;
+  NodeId self_;
   ExpiryTimers expiries_;
+  TimerCopies copies_;
   FieldExpiries fields_{&front_, [this](Key key) { TellExpiredFields(key); }};
   size_t looks_ = 0;  // for expired keys, in flight
   bool stopped_ = false;

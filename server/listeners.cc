@@ -332,6 +332,7 @@ void Listeners::Serve(const Backend& backend) {
   backend_ = backend;
   tcp_.memory = &backend.shard->memory();
   native_.SetSelf(backend.shard->node().id());
+  key_watch_.set_self(backend.shard->node().id());
   // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
   const HttpHosts hosts = HostsOfHttp(context_.config);
   http_.emplace(http_front_.get(),
@@ -395,6 +396,7 @@ void Listeners::Deliver(const wire::Publication& publication) {
 }
 
 void Listeners::Receive(NodeId from, const wire::Publication& publication) {
+  if (publication.kind == wire::Publication::Kind::kTimers) return key_watch_.Receive(publication);
   if (publication.kind != wire::Publication::Kind::kMessage) {
     subscriber_counts().Receive(from, publication, context_.monotonic());
     return shard_interest().Receive(from, publication, context_.monotonic());

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "server/timer_copies.h"
+
 namespace eddy::server {
 namespace {
 
@@ -23,6 +25,20 @@ TEST(ExpiryTimers, RenewalsTakeNoRoomFromOtherKeys) {
   while (const auto due = timers.TakeDue(at(kLast))) checked.push_back(due->at);
   ASSERT_EQ(checked.size(), ExpiryTimers::kExpiriesPerKeyMax);
   EXPECT_EQ(checked.back(), at(kLast));
+}
+
+TEST(TimerCopies, OnlyATimerThatItsNodeHasNotEndedIsUsed) {
+  const WallTime at{std::chrono::hours(1)};
+  TimerCopies crashed;
+  crashed.NoteSet({{"redis", "published"}, at});
+  crashed.NoteSet({{"redis", "lost"}, at});
+  crashed.NoteEnded({{"redis", "published"}, at});
+  TimerCopies next;
+  ExpiryTimers own;
+  next.Receive(crashed.TakeNotice(), /*keeps_copies=*/true, &own);
+  EXPECT_FALSE(next.TakeDue(at).has_value());
+  EXPECT_EQ(next.TakeDue(at + TimerCopies::kUsedAfter).value().place.second, "lost");
+  EXPECT_FALSE(next.TakeDue(at + TimerCopies::kUsedAfter).has_value());
 }
 
 }  // namespace
