@@ -1,5 +1,6 @@
 #include "server/resp/programs/resp_atomic.h"
 
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +19,8 @@ constexpr size_t kAtomicKeysMax = 10'000;
 // With a replicated log, a command has the limits of a transaction.
 constexpr size_t kLoggedKeysMax = 50'000;
 constexpr size_t kLoggedBytesMax = 2 * kValueBytesMax;
+// Beyond kAtomicKeysMax, the default deadline could pass during the vote, with an unknown outcome.
+constexpr Duration kDeadlineOfManyKeys = std::chrono::seconds(30);
 
 std::vector<std::string> KeysOfCall(const RespCall& call) {
   std::vector<std::string> keys;
@@ -67,6 +70,7 @@ void RunAsProgram(const RespCall& call, bool only_by_log, RespPipeline::Steps st
                  KeysOfCall(call),
                  [&](const RespProgram& program, const std::vector<std::string>& keys) {
                    wire::ClientRequest request = RespRequestOf(program, keys);
+                   if (keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
                    // A read takes no credit from a cache, and so waits for no eviction.
                    if (CallOnlyReads(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
                    return StepsOf(call, SendAsProgram, std::move(request), keys.size(), only_by_log,
