@@ -28,8 +28,8 @@ class ExpiryTimers {
   // this many of the last ones.
   static constexpr size_t kExpiriesPerKeyMax = 8;
 
-  // The key is checked at its expiry, but not before `not_before`.
-  void Add(const Expiry& expiry, WallTime not_before = {}) {
+  // The key is checked at its expiry, but not before `not_before`. False: there is no room.
+  bool Add(const Expiry& expiry, WallTime not_before = {}) {
     auto key = keys_.find(expiry.place);
     if (key != keys_.end()) {
       due_.erase(key->second.due);
@@ -37,13 +37,14 @@ class ExpiryTimers {
       bytes_ += BytesOf(expiry.place);
       key = keys_.try_emplace(expiry.place).first;
     } else {
-      return;
+      return false;
     }
     std::vector<WallTime>& times = key->second.times;
     std::erase(times, expiry.at);
     if (times.size() == kExpiriesPerKeyMax) times.erase(times.begin());
     times.push_back(expiry.at);
     key->second.due = due_.emplace(std::max(std::ranges::min(times), not_before), &key->first);
+    return true;
   }
 
   // Removes the earliest expiry that is due at `now`.

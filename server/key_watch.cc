@@ -99,7 +99,7 @@ void KeyWatch::LookForExpiry(const Place& place) {
 }
 
 void KeyWatch::Await(const Place& place, WallTime expires_at) {
-  expiries_.Add({place, expires_at});
+  if (!expiries_.Add({place, expires_at})) spilled_.Add({place, expires_at});
   copies_.NoteSet({place, expires_at});
 }
 
@@ -130,8 +130,11 @@ void KeyWatch::Stop() {
 void KeyWatch::Tick(WallTime now) {
   SendTimers();
   if (!stopped_) fields_.Tick(now);
-  while (!stopped_ && looks_ < kExpiryLooksMax) {
-    std::optional<Expiry> due = expiries_.TakeDue(now - kClocksDiffer);
+  // Counted here, because a read that fails at once may be due again at once.
+  for (size_t begun = looks_; !stopped_ && begun < kExpiryLooksMax; ++begun) {
+    std::optional<Expiry> due = spilled_.TakeDue(now - kClocksDiffer);
+    if (due) expiries_.Remove(*due);  // it may have been noted twice
+    if (!due) due = expiries_.TakeDue(now - kClocksDiffer);
     if (!due) due = copies_.TakeDue(now);
     if (!due) return;
     LookWhetherExpired(*due);
@@ -171,7 +174,7 @@ void KeyWatch::LookWhetherExpired(const Expiry& expiry) {
     --looks_;
     // This node may be starting, or too few replicas may be up.
     if (const WallTime now = front_.now().wall; !ms && now < expiry.at + kExpiryRetriedFor) {
-      expiries_.Add(expiry, now + kExpiryRetryPeriod);
+      if (!expiries_.Add(expiry, now + kExpiryRetryPeriod)) spilled_.Add(expiry);
     }
     // In a log, that read has deleted the key and published the event.
     if (logged_(expiry.place.first) != node::LoggedEvents::kNone) return;

@@ -19,6 +19,7 @@
 #include "server/front.h"
 #include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/pubsub/resp_events.h"
+#include "server/spilled_timers.h"
 #include "server/timer_copies.h"
 
 namespace eddy::server {
@@ -49,7 +50,10 @@ class KeyWatch final : public node::KeyEvents {
                                               : std::move(done);
   }
   void Tick(WallTime now);
-  void set_self(NodeId self) { self_ = self; }
+  void Start(NodeId self, std::string data_dir) {
+    self_ = self;
+    spilled_.set_directory(std::move(data_dir));
+  }
   // Takes Kind::kTimers.
   void Receive(const wire::Publication& notice) {
     copies_.Receive(notice.message, notice.channel == self_.ToHex(), &expiries_);
@@ -84,6 +88,7 @@ class KeyWatch final : public node::KeyEvents {
   const LoggedEventsOf logged_;
   NodeId self_;
   ExpiryTimers expiries_;
+  SpilledTimers spilled_;
   TimerCopies copies_;
   FieldExpiries fields_{&front_, [this](Key key) { TellExpiredFields(key); }};
   size_t looks_ = 0;  // for expired keys, in flight

@@ -332,7 +332,7 @@ void Listeners::Serve(const Backend& backend) {
   backend_ = backend;
   tcp_.memory = &backend.shard->memory();
   native_.SetSelf(backend.shard->node().id());
-  key_watch_.set_self(backend.shard->node().id());
+  key_watch_.Start(backend.shard->node().id(), context_.config.data_dir);
   // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
   const HttpHosts hosts = HostsOfHttp(context_.config);
   http_.emplace(http_front_.get(),

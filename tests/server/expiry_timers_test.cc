@@ -1,10 +1,12 @@
 #include "server/expiry_timers.h"
 
 #include <chrono>
+#include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "server/spilled_timers.h"
 #include "server/timer_copies.h"
 
 namespace eddy::server {
@@ -39,6 +41,20 @@ TEST(TimerCopies, OnlyATimerThatItsNodeHasNotEndedIsUsed) {
   EXPECT_FALSE(next.TakeDue(at).has_value());
   EXPECT_EQ(next.TakeDue(at + TimerCopies::kUsedAfter).value().place.second, "lost");
   EXPECT_FALSE(next.TakeDue(at + TimerCopies::kUsedAfter).has_value());
+}
+
+TEST(SpilledTimers, EachReturnsFromTheFileWhenItIsDue) {
+  constexpr int kTimers = 10'000;
+  const auto at = [](int number) { return WallTime(std::chrono::milliseconds(number)); };
+  const auto name = [](int number) { return std::string(1000, 'k') + std::to_string(number); };
+  SpilledTimers timers;
+  timers.set_directory(testing::TempDir());
+  for (int i = 0; i < kTimers; ++i)
+    timers.Add({{"redis", name(i * 7 % kTimers)}, at(i * 7 % kTimers)});
+  for (int i = 0; i < kTimers; ++i) {
+    ASSERT_EQ(timers.TakeDue(at(i)).value().place.second, name(i));
+    ASSERT_FALSE(timers.TakeDue(at(i)).has_value());
+  }
 }
 
 }  // namespace
