@@ -24,7 +24,9 @@ namespace eddy::node {
 
 // The name of the edit that brings one: then its bytes, and its keys.
 inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
-// A program's bytes are packed lists of words. A list of this word is appended if the bucket is over its size limit, or to spare a read the wait for room. A program that would add data must then change nothing.
+// A program's bytes are packed lists of words. A list of this word is appended if the bucket is
+// over its size limit, or to spare a read the wait for room. A program that would add data must
+// then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
 
 // The limits of a program that uses very many keys (node/commands/long_scripts.h).
