@@ -127,6 +127,9 @@ class Elements {
     if (!beyond_.pending.empty()) asked_for_pending_.push_back(std::move(range));
   }
   std::span<const PendingRange> asked_for_pending() const { return asked_for_pending_; }
+  // The same for the consumers that the command does not name.
+  void AskForConsumers() { asked_for_consumers_ = true; }
+  bool asked_for_consumers() const { return asked_for_consumers_; }
   // The entries that the command removes, and how many of them its caller removes unseen.
   struct Trim {
     std::optional<StreamRange> range;
@@ -252,6 +255,7 @@ class Elements {
   std::pmr::vector<size_t> expiries_{&arena_};  // places
   std::pmr::vector<StreamRange> asked_for_{&arena_};
   std::vector<PendingRange> asked_for_pending_;
+  bool asked_for_consumers_ = false;
   Trim trim_;
 
   std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet

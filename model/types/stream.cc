@@ -44,6 +44,12 @@ StreamId ReadId(ByteReader* reader) {
 // A restored stream can hold any bytes. Times that are not negative subtract without overflow.
 int64_t StoredTime(uint64_t ms) { return static_cast<int64_t>(std::min<uint64_t>(ms, INT64_MAX)); }
 
+Stream::Consumer DecodeConsumer(const Elements::Element* element) {
+  ByteReader value(element->value);
+  const int64_t seen_ms = StoredTime(value.BigEndian64());
+  return {.seen_ms = seen_ms, .active_ms = StoredTime(value.BigEndian64()) - 1, .element = element};
+}
+
 std::string NameWith(char tag, std::string_view group) {
   std::string name(1, tag);
   AppendBytes(&name, group);
@@ -78,6 +84,10 @@ std::string NameOfPending(std::string_view group, StreamId id) {
   return name;
 }
 
+std::string NameOfConsumer(std::string_view group, std::string_view consumer) {
+  return NameWith(kConsumerTag, group).append(consumer);
+}
+
 std::string JoinStreamValues(std::string_view name, std::span<const std::string_view> values) {
   const char tag = name.empty() ? '\0' : name[0];
   std::string joined(values.back());
@@ -105,7 +115,10 @@ Stream::Stream(Elements* key, Part part) : key_(*key) {
     Read(info);
     return;
   }
-  for (const Element* element : key_.All()) Read(element);
+  if (part == Part::kAll) key_.AskForConsumers();
+  for (const Element* element : key_.All()) {
+    if (part == Part::kAll || !element->name.starts_with(kConsumerTag)) Read(element);
+  }
   for (const auto& [group, counts] : key_.unseen_pending().groups()) groups_.try_emplace(group);
   const auto order = [](const Entry& entry) { return std::pair(entry.id, entry.element->name); };
   if (!std::ranges::is_sorted(entries_, {}, order)) std::ranges::sort(entries_, {}, order);
@@ -136,10 +149,7 @@ void Stream::Read(const Element* element) {
     }
     case kConsumerTag: {
       Group& group = groups_[std::string(name.Bytes())];
-      Consumer& consumer = group.consumers[std::string(name.rest())];
-      consumer.element = element;
-      consumer.seen_ms = StoredTime(value.BigEndian64());
-      consumer.active_ms = StoredTime(value.BigEndian64()) - 1;
+      group.consumers[std::string(name.rest())] = DecodeConsumer(element);
       break;
     }
     case kPendingTag: {
@@ -161,6 +171,11 @@ Stream::Group* Stream::FindGroup(std::string_view name) {
   // What is left of one that was destroyed on one side of a partition, and used on the other.
   const bool is_there = found != groups_.end() && found->second.element != nullptr;
   return is_there ? &found->second : nullptr;
+}
+
+Stream::Consumer Stream::ReadConsumer(std::string_view group, std::string_view name) const {
+  const Element* const element = key_.Find(NameOfConsumer(group, name));
+  return element == nullptr ? Consumer() : DecodeConsumer(element);
 }
 
 PendingCounts::ByConsumer Stream::CountPending(std::string_view group) const {
@@ -230,13 +245,25 @@ size_t Stream::Trim(const StreamRange& range) {
   key_.trim().range = range;
   const size_t unseen = key_.trim().unseen;
   const auto seen = Range(range);
-  const auto gone = seen.first(std::min(seen.size(), range.count - unseen));
-  if (gone.empty()) return unseen;
+  return unseen + RemoveEntries(seen.first(std::min(seen.size(), range.count - unseen)));
+}
+
+// It needs every id, so unlike Trim it lets no chunk go unread.
+size_t Stream::TrimWithReferences(const StreamRange& range) {
+  const auto gone = Range(range);
+  std::vector<StreamId> ids;
+  for (const Entry& entry : gone) ids.push_back(entry.id);
+  RemoveReferences(ids);
+  return RemoveEntries(gone);
+}
+
+size_t Stream::RemoveEntries(std::span<const Entry> gone) {
+  if (gone.empty()) return 0;
   for (const Entry& entry : gone) key_.Remove(entry.element);
   const auto begin = entries_.begin() + (gone.data() - entries_.data());
   entries_.erase(begin, begin + std::ssize(gone));
   SaveInfo();
-  return gone.size() + unseen;
+  return gone.size();
 }
 
 void Stream::AskForReferences(StreamId first, StreamId last) const {
@@ -307,7 +334,7 @@ void Stream::Save(std::string_view group, std::string_view name, const Consumer&
   std::string value;
   AppendBigEndian64(&value, static_cast<uint64_t>(consumer.seen_ms));
   AppendBigEndian64(&value, static_cast<uint64_t>(consumer.active_ms) + 1);
-  key_.Set(Type::kStream, NameWith(kConsumerTag, group).append(name), std::move(value));
+  key_.Set(Type::kStream, NameOfConsumer(group, name), std::move(value));
 }
 
 void Stream::Save(std::string_view group, StreamId id, const Pending& pending) {

@@ -36,6 +36,7 @@ std::optional<StreamId> Before(StreamId id);
 
 // Of the element.
 std::string NameOfPending(std::string_view group, StreamId id);
+std::string NameOfConsumer(std::string_view group, std::string_view consumer);
 
 // What concurrent siblings of one element of a stream come to; `values`: at least one, the latest
 // last.
@@ -71,7 +72,11 @@ class Stream {
     std::map<StreamId, Pending> pending = {};  // has only what AskFor was told for sure
   };
 
-  enum class Part : uint8_t { kAll, kEnd };  // at its end one can only Add
+  enum class Part : uint8_t {
+    kAll,
+    kNoConsumers,  // Group::consumers stays empty, because idle ones pile up by the thousand
+    kEnd,          // only for Add
+  };
 
   // Requires that the key is a stream, or absent.
   explicit Stream(Elements* key, Part part = Part::kAll);
@@ -90,6 +95,9 @@ class Stream {
   const std::map<std::string, Group, std::less<>>& groups() const { return groups_; }
   // Null: there is none.
   Group* FindGroup(std::string_view name);
+  // A new one if there is none. Requires Part::kAll, or that the command's words after the key are
+  // these two.
+  Consumer ReadConsumer(std::string_view group, std::string_view name) const;
   // The command depends on these pending entries, and must say so before it reads a group's.
   void AskFor(PendingRange range) const { key_.AskForPending(std::move(range)); }
   // Of all pending entries of a group that is in groups(), asked for or not.
@@ -103,6 +111,8 @@ class Stream {
   size_t Trim(const StreamRange& range);
   // The same, but it skips the entries that are referenced.
   size_t TrimUnreferenced(StreamRange range);
+  // Like Trim, and removes their pending entries too.
+  size_t TrimWithReferences(const StreamRange& range);
   // Whether some group has not read this id yet, or has not acknowledged it.
   bool IsReferenced(StreamId id) const;
   // Removes the pending entries of all groups for these ids, which are ascending.
@@ -117,6 +127,7 @@ class Stream {
   void Remove(const Element* element) { key_.Remove(element); }
   // False: there is no such group, or the entry is not pending in it.
   bool Acknowledge(std::string_view name, StreamId id);
+  // Requires Part::kAll.
   void RemoveGroup(std::string_view name);
 
   // How many had been added when the one with this id was; nullopt: nobody knows any more.
@@ -129,6 +140,8 @@ class Stream {
   void AskForReferences(StreamId first, StreamId last) const;
   // Requires that they were asked for.
   bool HasReferences(StreamId id) const;
+  // Requires a part of what Range has returned. Returns its size.
+  size_t RemoveEntries(std::span<const Entry> gone);
   void SaveInfo();
 
   Elements& key_;

@@ -207,8 +207,9 @@ class ChunkedKey {
   bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen,
                   Wanted wanted);
   const RootIndex& root_index();
-  // Makes `view_` of them, and of what is no element.
-  void View(std::vector<Seen> seen);
+  // Makes `view_` of them, and of what is no element. If `consumer` is given, which is a
+  // NameOfConsumer, a stream's other consumers are left out.
+  void View(std::vector<Seen> seen, const std::optional<std::string>& consumer = std::nullopt);
 
   // --- Commands.
 

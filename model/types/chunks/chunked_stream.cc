@@ -9,6 +9,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "model/types/stream.h"
 
 namespace eddy::types {
 
@@ -31,6 +32,8 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
   std::set<PendingRange> pending;
   size_t unseen = 0;                // entries in `trimmed_`
   std::optional<StreamRange> trim;  // that they were chosen for
+  std::optional<std::string> consumer =
+      words.size() > 3 ? NameOfConsumer(words[2], words[3]) : std::string();
   // Every command asks for that one.
   for (std::set<StreamRange> ranges = {kLastEntry};;) {
     std::set<std::string> chunks;
@@ -46,11 +49,17 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
     for (const StreamRange& range : ranges) GatherEntries(range, &seen);
     std::ranges::sort(seen, {}, &Seen::sibling);
     seen.erase(std::ranges::unique(seen, {}, &Seen::sibling).begin(), seen.end());
-    View(std::move(seen));
+    View(std::move(seen), consumer);
 
     Elements key(view_, terms_, beyond_);
     key.trim().unseen = unseen;
+    // A write to a key that has expired must drop all that is left of it.
+    const bool is_stream = key.type() == Type::kStream;
     std::string reply = RunOn(words, &key, random);
+    if (consumer && (key.asked_for_consumers() || !is_stream)) {
+      consumer.reset();
+      continue;
+    }
     // The limit of '~' is an estimate, which may depend on the entries in the view.
     if (unseen > 0 && key.trim().range != trim) {
       trimmed_.clear();

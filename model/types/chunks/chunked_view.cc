@@ -257,11 +257,13 @@ bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* se
   return true;
 }
 
-void ChunkedKey::View(std::vector<Seen> seen) {
+void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& consumer) {
   Rows::value_type* const own = own_row();
   std::set<Rows::value_type*> rows = {own};
   for (const Seen& one : seen) rows.insert(one.row);
-  seen.insert(seen.end(), root_index().others.begin(), root_index().others.end());
+  std::ranges::copy_if(root_index().others, std::back_inserter(seen), [&](const Seen& one) {
+    return !consumer || !IsStreamConsumer(*one.sibling) || NameIn(*one.sibling) == *consumer;
+  });
   std::ranges::sort(seen, {}, [](const Seen& one) { return one.sibling->dot; });
   origins_.clear();
   std::vector<Sibling> siblings;

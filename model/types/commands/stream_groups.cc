@@ -42,8 +42,8 @@ bool IsIdleFor(const Call& call, const Pending& pending, int64_t idle_min_ms) {
 }
 
 // As it is when it has asked just now, new or not.
-Stream::Consumer& SeeConsumer(const Call& call, Group* group, std::string_view name) {
-  Stream::Consumer& consumer = group->consumers[std::string(name)];
+Stream::Consumer SeeConsumer(const Call& call, const Stream& stream) {
+  Stream::Consumer consumer = stream.ReadConsumer(call.words[2], call.words[3]);
   consumer.seen_ms = StreamNowMs(call);
   return consumer;
 }
@@ -146,7 +146,7 @@ void RunXGroupCreateConsumer(const Call& call) {
   Group* const group = FindOwnGroup(call, &stream);
   if (group == nullptr) return;
   const bool is_new = !group->consumers.contains(call.words[3]);
-  if (is_new) stream.Save(call.words[2], call.words[3], SeeConsumer(call, group, call.words[3]));
+  if (is_new) stream.Save(call.words[2], call.words[3], SeeConsumer(call, stream));
   call.reply.Integer(is_new ? 1 : 0);
 }
 
@@ -264,14 +264,14 @@ bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool a
 void RunXReadGroup(const Call& call) {
   const auto count = call.Integer(call.words[5]);
   if (!count || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   const std::string_view name = call.words[2];
   Group* const group = FindStreamGroup(call, &stream, name, " in XREADGROUP with GROUP option");
   if (group == nullptr) return;
   const bool is_new = call.words[4].starts_with('>');
   const auto after = is_new ? StreamId() : ReadStreamId(call, call.words[4]);
   if (!after) return;
-  Stream::Consumer& consumer = SeeConsumer(call, group, call.words[3]);
+  Stream::Consumer consumer = SeeConsumer(call, stream);
   if (!is_new) {
     ShowHistory(call, &stream, group, *after, MostOf(*count));
   } else if (Deliver(call, &stream, group, MostOf(*count), WordIs(call.words[6], "NOACK"))) {
@@ -290,7 +290,7 @@ void RunXAck(const Call& call) {
     ids.push_back(*id);
   }
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   int64_t acknowledged = 0;
   for (const StreamId id : ids) acknowledged += stream.Acknowledge(call.words[2], id) ? 1 : 0;
   call.reply.Integer(acknowledged);
@@ -337,7 +337,7 @@ void RunXPending(const Call& call) {
   if (!first) return;
   const auto last = words.empty() ? StreamId() : ReadStreamEnd(call, words[1]);
   if (!last || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   const Group* const group = FindStreamGroup(call, &stream, call.words[2]);
   if (group == nullptr) return;
   if (words.empty()) return ShowPendingSummary(call, stream, *group);
@@ -466,7 +466,7 @@ void RunXClaim(const Call& call) {
   }
   Claiming claiming{.idle_min = *idle_min, .delivered_ms = StreamNowMs(call)};
   if (!ReadClaiming(call, at, &claiming) || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   Group* const group = FindStreamGroup(call, &stream, call.words[2]);
   if (group == nullptr) return;
   std::vector<StreamId> claimed;
@@ -488,7 +488,7 @@ void RunXClaim(const Call& call) {
     group->last = claiming.last;
     stream.Save(call.words[2], *group);
   }
-  Stream::Consumer& consumer = SeeConsumer(call, group, call.words[3]);
+  Stream::Consumer consumer = SeeConsumer(call, stream);
   if (!claimed.empty()) consumer.active_ms = consumer.seen_ms;
   stream.Save(call.words[2], call.words[3], consumer);
   ShowClaimed(call, stream, claimed, claiming.ids_only);
@@ -516,7 +516,7 @@ void RunXAutoClaim(const Call& call) {
     }
   }
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   Group* const group = FindStreamGroup(call, &stream, call.words[2]);
   if (group == nullptr) return;
   std::vector<StreamId> claimed;
@@ -545,7 +545,7 @@ void RunXAutoClaim(const Call& call) {
     }
     ++pending;
   }
-  Stream::Consumer& consumer = SeeConsumer(call, group, call.words[3]);
+  Stream::Consumer consumer = SeeConsumer(call, stream);
   if (!claimed.empty()) consumer.active_ms = consumer.seen_ms;
   stream.Save(call.words[2], call.words[3], consumer);
   call.reply.Array(3);

@@ -92,11 +92,7 @@ struct StreamTrim {
 size_t ApplyStreamTrim(const StreamTrim& trim, Stream* stream) {
   const StreamRange range = trim.EntriesOf(*stream);
   if (trim.references == GroupReferences::kRespect) return stream->TrimUnreferenced(range);
-  if (trim.references == GroupReferences::kDelete) {
-    std::vector<StreamId> ids;
-    for (const Stream::Entry& entry : stream->Range(range)) ids.push_back(entry.id);
-    stream->RemoveReferences(ids);
-  }
+  if (trim.references == GroupReferences::kDelete) return stream->TrimWithReferences(range);
   return stream->Trim(range);
 }
 
@@ -207,7 +203,7 @@ void RunXAdd(const Call& call) {
     return call.reply.Error("ERR The ID specified in XADD must be greater than 0-0");
   }
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key, trim.given() ? Stream::Part::kAll : Stream::Part::kEnd);
+  Stream stream(&call.key, trim.given() ? Stream::Part::kNoConsumers : Stream::Part::kEnd);
   if (!makes && !stream.exists()) return call.reply.Null();
   const auto id = NewStreamId(call, stream, *wanted);
   if (!id) return;
@@ -227,13 +223,13 @@ void RunXTrim(const Call& call) {
     return call.reply.Error("ERR syntax error, XTRIM must be called with a trimming strategy");
   }
   if (!CheckStreamLimit(call, trim) || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   call.reply.Integer(static_cast<int64_t>(ApplyStreamTrim(trim, &stream)));
 }
 
 void RunXLen(const Call& call) {
   if (!call.Is(Type::kStream)) return;
-  call.reply.Integer(static_cast<int64_t>(Stream(&call.key).size()));
+  call.reply.Integer(static_cast<int64_t>(Stream(&call.key, Stream::Part::kNoConsumers).size()));
 }
 
 void ShowStreamRange(const Call& call, bool backwards) {
@@ -249,7 +245,7 @@ void ShowStreamRange(const Call& call, bool backwards) {
     count = std::max<int64_t>(*most, 0);
   }
   if (!call.Is(Type::kStream)) return;
-  const Stream stream(&call.key);
+  const Stream stream(&call.key, Stream::Part::kNoConsumers);
   if (!stream.exists()) return call.reply.Array(0);
   if (count == 0) return call.reply.NoArray();
   const auto range = stream.Range({*first, *last, static_cast<size_t>(count), backwards});
@@ -268,7 +264,7 @@ void RunXRead(const Call& call) {
   if (!after) return;
   const auto count = call.Integer(call.words[3]);
   if (!count || !call.Is(Type::kStream)) return;
-  const Stream stream(&call.key);
+  const Stream stream(&call.key, Stream::Part::kNoConsumers);
   const auto first = NextOf(*after);
   if (!first) return call.reply.NoArray();
   const size_t most = *count > 0 ? static_cast<size_t>(*count) : SIZE_MAX;
@@ -281,7 +277,8 @@ void RunXRead(const Call& call) {
 
 // key: what "$" means now.
 void RunXLast(const Call& call) {
-  if (call.Is(Type::kStream)) call.reply.Bulk(TextOf(Stream(&call.key).last()));
+  if (call.Is(Type::kStream))
+    call.reply.Bulk(TextOf(Stream(&call.key, Stream::Part::kNoConsumers).last()));
 }
 
 void RunXDel(const Call& call) {
@@ -292,7 +289,7 @@ void RunXDel(const Call& call) {
     ids.push_back(*id);
   }
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   size_t deleted = 0;
   for (const StreamId id : ids) deleted += stream.Delete(id);
   call.reply.Integer(static_cast<int64_t>(deleted));
@@ -335,7 +332,7 @@ std::optional<EntryDeletion> ReadEntryDeletion(const Call& call, size_t at) {
 void DeleteStreamEntries(const Call& call, bool acknowledges) {
   const auto deletion = ReadEntryDeletion(call, acknowledges ? 3 : 2);
   if (!deletion || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   const size_t before = stream.size();
   call.reply.Array(deletion->ids.size());
   for (const StreamId id : deletion->ids) {
@@ -379,7 +376,7 @@ void RunXSetId(const Call& call) {
     }
   }
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   if (!stream.exists()) return call.reply.Error("ERR no such key");
   if (*id < stream.deleted_max()) {
     return call.reply.Error(

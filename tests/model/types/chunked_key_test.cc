@@ -1099,6 +1099,30 @@ TEST(ChunkedKey, SearchesALongListFromEitherEndAsOneRecordWould) {
   }
 }
 
+TEST(ChunkedKey, ALongTrimRemovesThePendingEntriesOfJustTheEntriesThatGo) {
+  ChunkLimits limits = kFew;
+  limits.trims_unread = true;
+  ChunkedReplica chunked = CollectionOfNumbers("stream", 900, limits);
+  ChunkedReplica whole = CollectionOfNumbers("stream", 900, {.elements = 0});
+  for (const Words& words :
+       {Words{"XREADGROUP", "s", "g", "c", ">", "900", "ACK"},
+        Words{"XTRIM", "s", "MAXLEN", "9", "DELREF"}, Words{"XPENDING", "s", "g"}}) {
+    EXPECT_EQ(chunked.Run(words), whole.Run(words)) << words[0];
+  }
+}
+
+TEST(ChunkedKey, AJobKeepsTheConsumersThatItDoesNotRead) {
+  ChunkedReplica chunked = CollectionOfNumbers("stream", 40, kFew);
+  ChunkedReplica whole = CollectionOfNumbers("stream", 40, {.elements = 0});
+  for (const Words& words :
+       {Words{"XREADGROUP", "s", "g", "other", ">", "1", "ACK"},
+        Words{"XREADGROUP", "s", "g", "c", "0", "1", "ACK"}, Words{"XTRIM", "s", "MAXLEN", "0"},
+        Words{"XINFO|CONSUMERS", "s", "g"}, Words{"XGROUP|DESTROY", "s", "g"},
+        Words{"XGROUP|CREATE", "s", "g", "0"}, Words{"XINFO|CONSUMERS", "s", "g"}}) {
+    EXPECT_EQ(chunked.Run(words), whole.Run(words)) << words[0];
+  }
+}
+
 TEST(ChunkedKey, AnApproximateTrimRemovesABoundedNumberOfBytes) {
   ChunkedReplica replica(1);
   replica.RunTurn(std::vector<Words>(120, {"XADD", "s", "*", "f", std::string(100'000, 'v')}));
