@@ -83,7 +83,8 @@ Cluster::Cluster(const RunOptions& options)
   workload_ = std::make_unique<Workload>(&world_, plan_, keys_, &checker_, this, random_.Fork());
   faults_ = std::make_unique<Faults>(&world_, plan_, this, random_.Fork());
   const auto fail = [this](std::string what) {
-    if (KeptAllDisks()) checker_.Fail(std::move(what));
+    // A plan with tables loses no more disks than they must survive.
+    if (plan_.tables || KeptAllDisks()) checker_.Fail(std::move(what));
   };
   if (plan_.tables) {
     tables_ =

@@ -14,6 +14,7 @@ namespace eddy::sim {
 
 // Earlier seeds stay as they were when they were recorded in catching_seeds.txt.
 constexpr uint64_t kFirstStallingSeed = 30;
+constexpr uint64_t kFirstWipingSeed = 100;
 
 void AddTables(const PlanOptions& options, Plan* plan) {
   using std::chrono::milliseconds;
@@ -52,8 +53,13 @@ void AddTables(const PlanOptions& options, Plan* plan) {
   }
   // A network that repeats messages could apply a write that was refused.
   plan->network.ordered = true;
-  for (const Fault fault : {Fault::kStorm, Fault::kWipe, Fault::kRot}) {
+  for (const Fault fault : {Fault::kStorm, Fault::kRot}) {
     plan->faults.every[static_cast<size_t>(fault)].reset();
+  }
+  // A majority survives the loss of one disk, but a global table may show what only that one has.
+  plan->faults.wipes_max = 1;
+  if (tables.global_parent || options.seed < kFirstWipingSeed || options.seed % 2 == 1) {
+    plan->faults.every[static_cast<size_t>(Fault::kWipe)].reset();
   }
   plan->limp = Limp::kNone;
   plan->edits = plan->claims = plan->sessions = plan->transactions = plan->backups = false;
