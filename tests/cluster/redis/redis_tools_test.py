@@ -88,6 +88,30 @@ class RedisTools(unittest.TestCase):
             target.ask("SELECT", 3)
             self.assertEqual((target.ask("DBSIZE"), target.ask("GET", 7)), (11, b"\x07" * 2**20))
 
+    def test_rdb_format_chooses_the_encoding_of_expiring_fields(self):
+        self.addCleanup(self.client.ask, "CONFIG", "SET", "rdb-format", "redis")
+        self.assertRaisesRegex(RespError, "redis, valkey", self.client.ask, "CONFIG", "SET", "rdb-format", "other")
+        self.client.ask("HSETEX", "h", "PXAT", redis_data.FOREVER_MS, "FIELDS", 1, "f", "v")
+        expiry = redis_data.FOREVER_MS.to_bytes(8, "little")
+        for name, entry in ((b"valkey", b"\x16\x01h\x01\x01f\x01v" + expiry), (b"redis", b"\x18\x01h" + expiry + b"\x01\x01\x01f\x01v")):
+            self.client.ask("CONFIG", "SET", "rdb-format", name)
+            self.assertEqual(self.client.ask("CONFIG", "GET", "rdb-format"), [b"rdb-format", name])
+            dump = subprocess.run(["redis-cli", "-h", self.node.address, "--rdb", "-"], check=True, capture_output=True, timeout=120).stdout
+            self.assertTrue(dump.startswith(name.upper()))
+            self.assertIn(entry, dump)
+
+    def test_scripts_have_the_names_of_current_servers(self):
+        script = "return {server.call('ECHO', redis.REDIS_VERSION), type(os.clock()), type(os.execute)}"
+        self.assertEqual(self.client.ask("EVAL", script, 0), [b"7.4.0", b"number", b"nil"])
+        for script in ("server.call = nil", "os.clock = nil"):
+            self.assertRaisesRegex(RespError, "readonly table", self.client.ask, "EVAL", script, 0)
+
+    def test_a_command_takes_more_arguments_than_keys(self):
+        many = ["k"] * 65_537
+        self.assertEqual(self.client.ask("SADD", "k", *many), 1)
+        self.assertRaisesRegex(RespError, "up to 65536 keys", self.client.ask, "DEL", *many)
+        self.assertEqual(self.client.ask("SCARD", "k"), 1)
+
     def fill_large(self, client, key):
         """Gives the key, which is named after its type, many small elements and 66 MiB in large ones."""
         for number in range(300):

@@ -4,10 +4,13 @@
 #include <chrono>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "model/types/command.h"
+#include "model/types/reply.h"
 #include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/resp_clients.h"
 #include "tests/server/resp/resp_fakes.h"
@@ -131,6 +134,52 @@ TEST_F(RespRecentCommandsTest, IntersectionsAndDifferencesReadOnlyTheSmallSet) {
     EXPECT_TRUE(get == nullptr || !get->words.contains("EDDY.DUMP") || request.key == "few");
   }
   EXPECT_TRUE(Ask("SINTER few ranked").starts_with("-WRONGTYPE"));
+}
+
+TEST_F(RespRecentCommandsTest, AnUpgradeTellsNewOptionsFromData) {
+  const auto is_new = [](const std::vector<std::string_view>& words) {
+    return types::IsOfRedis8(words);
+  };
+  EXPECT_TRUE(is_new({"hgetdel", "FIELDS", "1", "f"}));
+  EXPECT_TRUE(is_new({"XADD", "s", "NOMKSTREAM", "MAXLEN", "~", "5", "acked", "*", "f", "v"}));
+  EXPECT_TRUE(is_new({"XTRIM", "s", "MINID", "5", "DELREF"}));
+  EXPECT_TRUE(is_new({"XREADGROUP", "s", "g", "c", ">100", "1", "ACK"}));
+  EXPECT_FALSE(is_new({"XREADGROUP", "s", "g", "c", ">", "1", "ACK"}));
+  EXPECT_FALSE(is_new({"XADD", "acked", "MAXLEN", "5", "*", "acked", "yes"}));
+  EXPECT_FALSE(is_new({"XADD", "limit", "*", "acked", "yes"}));
+}
+
+TEST_F(RespRecentCommandsTest, ClientKillMaxAgeSparesYoungerConnections) {
+  FakeConnection older(&front_, {.clients = &clients_});
+  front_.Advance(std::chrono::seconds(10));
+  FakeConnection younger(&front_, {.clients = &clients_});
+  EXPECT_TRUE(Ask("CLIENT KILL MAXAGE 0").starts_with("-ERR"));
+  EXPECT_EQ(Ask("CLIENT KILL MAXAGE 11"), ":0");
+  EXPECT_EQ(Ask("CLIENT KILL MAXAGE 10"), ":1");
+  older.Turn();
+  younger.Turn();
+  EXPECT_TRUE(older.closed());
+  EXPECT_FALSE(younger.closed());
+}
+
+TEST_F(RespRecentCommandsTest, InfoKeepsTheLastCountWhileReplicasAreBusy) {
+  front_.holds = true;
+  const auto info_after = [&](const wire::ClientReply& count) {
+    front_.Advance(std::chrono::minutes(1));
+    Ask("INFO keyspace");
+    EXPECT_FALSE(front_.held.empty());
+    for (Front::Done& done : std::exchange(front_.held, {})) done(wire::ClientReply(count));
+    connection_.Turn();
+    return connection_.TakeSent();
+  };
+  wire::ClientReply counted;
+  types::ReplyWriter writer(&counted.result);
+  writer.Array(5);
+  // One partition, with its cursor, keys, expiries and bytes.
+  for (const int figure : {1, 0, 900, 0, 9000}) writer.Integer(figure);
+  const std::string before = info_after(counted);
+  EXPECT_TRUE(before.contains("db1:keys=")) << before;
+  EXPECT_EQ(info_after({.error = Error{Code::kBusy, "counting"}}), before);
 }
 
 }  // namespace
