@@ -26,6 +26,7 @@ import bench_large
 import bench_limits
 import bench_moves
 import bench_order
+import bench_redis_benchmark
 import bench_regions
 import bench_scaling
 import bench_tables
@@ -38,7 +39,7 @@ OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "-
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
           "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main,
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
-          "--cache": bench_cache.main, "--tables": bench_tables.main}
+          "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main}
 
 
 def kinds_of(options, durability):
@@ -106,7 +107,8 @@ def parse_options(arguments):
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
 filled, --backup how fast import, backup and restore are, --large what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
---tables what DynamoDB tables cost, and --cores what more cores give; each has its own --help.""")
+--tables what DynamoDB tables cost, --redis-benchmark how Eddy compares with Redis and Kvrocks, and --cores what more cores give;
+each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")
     parser.add_argument("--durability", type=list_of(str, ("os", "sync")), help="os and sync [both]")
     parser.add_argument("--op", type=list_of(str, ("set", "get")), default=["set", "get"], help="set and get [both]")

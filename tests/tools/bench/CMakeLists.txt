@@ -1,4 +1,5 @@
 eddy_python_test(apps_bench_test SCRIPT apps_bench_test.py TIMEOUT 750 COST 60 PROCESSORS 2 LONG)
+eddy_python_test(redis_benchmark_test SCRIPT redis_benchmark_test.py TIMEOUT 250 COST 15 PROCESSORS 2 LONG)
 eddy_python_test(backup_bench_test SCRIPT backup_bench_test.py COST 10 PROCESSORS 2 LONG)
 eddy_python_test(bench_test SCRIPT bench_test.py COST 15 PROCESSORS 2 LONG)
 eddy_python_test(commands_bench_test SCRIPT commands_bench_test.py COST 20 PROCESSORS 2 LONG)
