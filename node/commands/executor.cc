@@ -123,6 +123,7 @@ void Executor::BeginUngrouped(OpContext& context) {
 }
 
 void Executor::BeginGroups(OpContext& context) {
+  hot_.ReleaseDue(context);
   for (const uint64_t run : program_queues_.TakeDue()) OpenKeys(context, *runs_.Find(run));
 }
 
@@ -139,6 +140,7 @@ void Executor::OpenKeys(OpContext& context, Run& run) {
     EditQueue::Edit turn{.coordination = run.For(key), .words = {}, .program = run.id()};
     const Coordination* const read = queue_.Add(std::move(turn)).read;
     if (read != nullptr) paced_reads_.Read(context, run, *read);
+    hot_.Release(context, key.key);
   }
   paced_reads_.ReadBatch(context, run);
 }
@@ -321,6 +323,7 @@ void Executor::AddKeys(OpContext& context, Run& run,
   for (const auto& [key, digest] : keys) {
     if (Status ok = run.AddKey(key); !ok) return fail(ok.error());
     run.keys().back().guessed = digest;
+    hot_.Release(context, run.keys().back().key);
     are_free &= queue_.IsFree(run.keys().back().key);
   }
   if (!run.BeginRound()) {
@@ -381,7 +384,9 @@ void Executor::Write(OpContext& context, Run& run) {
       collections_.PutBack(context, run);
       for (Run::Request& request : run.requests) order_.Leave(context, &request.edit);
       if (run.kind == Run::Kind::kProgram) program_queues_.Leave(run);
-      return Release(context, run, false);
+      Release(context, run, false);
+      if (run.kind == Run::Kind::kCommands) hot_.Hold(context.now.monotonic, run.keys()[0].key);
+      return;
     case Commit::Next::kEnd:
       return End(context, run, {});
     case Commit::Next::kEndUnchanged:
@@ -458,6 +463,7 @@ void Executor::Erase(const Run& run) {
 }
 
 void Executor::Tick(OpContext& context) {
+  hot_.ReleaseDue(context);
   for (const LongScripts::Paused& paused : long_scripts_.TakeDue(context.now.monotonic)) {
     Run& run = *runs_.Find(paused.run);
     paused.keys.empty() ? RunPrograms(context, run) : AddKeys(context, run, paused.keys);

@@ -37,6 +37,7 @@
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
 #include "node/log/connection_order.h"
+#include "node/log/hot_collections.h"
 #include "node/operation_table.h"
 #include "node/program.h"
 #include "node/requests/inbox.h"
@@ -82,7 +83,7 @@ class Executor {
   void BeginUngrouped(OpContext& context);
   // Begins a run for each line whose turn has come.
   void BeginGroups(OpContext& context);
-  bool has_groups() const { return program_queues_.HasDue(); }
+  bool has_groups() const { return program_queues_.HasDue() || hot_.HasDue(); }
 
   // For node/commands/transactions/transactions.h.
   bool HasHandovers() const { return !spread_.empty() || locks_.has_held(); }
@@ -152,6 +153,7 @@ class Executor {
   KeyReader reader_;
   PacedReads paced_reads_{&queue_, &reader_};
   LockWaits locks_{&queue_, &reader_};
+  HotCollections hot_{node_, &queue_, &reader_};
   KeyWriter writer_;
   ChunkReader chunks_;
   GrowthGate growth_{node_.options.script_growth_bytes_max};

@@ -126,6 +126,7 @@ class DatabaseLog {
   // Another node may lead the database now, so a vote has to precede the next read.
   void NeedConfirmation() { ++confirmations_needed_; }
 
+  bool is_voting() const { return voting_.has_value(); }
   // Whether Vote would begin one.
   bool has_due_vote() const;
   void Vote(OpContext& context);

@@ -581,6 +581,29 @@ TEST_F(CompleteEntryTest, ALeaderWithASlowerClockKeepsTheTimeOfTheLog) {
   EXPECT_EQ(bench_.Reply(ticket)->siblings.at(0).expires_at, time + std::chrono::seconds(1));
 }
 
+TEST_F(CompleteEntryTest, CommandsOnALargeKeyThatArriveDuringAVoteShareOneRun) {
+  Words words(1001, "element");
+  words.front() = "RPUSH";
+  bench_.Submit(RequestOf(words));
+  Settle();
+  const auto push = [&] { return bench_.Submit(RequestOf({"RPUSH", "x"})); };
+  const auto records_written = [&] {
+    const auto counters = bench_.node().Counters();
+    return std::ranges::find(counters, "edits", &wire::Counter::name)->value;
+  };
+  const uint64_t at_first = records_written();
+  push();
+  AnswerReads();
+  const uint64_t per_run = records_written() - at_first;
+  ASSERT_GT(per_run, 0U);
+
+  uint64_t last = 0;
+  for (int i = 0; i < 20; ++i) last = push();
+  Settle();
+  EXPECT_EQ(NumberIn(last), 1021);
+  EXPECT_LT(records_written() - at_first, 10 * per_run);
+}
+
 TEST_F(CompleteEntryTest, AReplicaAppliesALargeValueFromTheRowThatItHolds) {
   const std::string value(100'000, 'v');
   bench_.Submit(RequestOf({"SET", value}));
