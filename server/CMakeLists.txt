@@ -25,7 +25,7 @@ add_subdirectory(dynamodb)
 add_subdirectory(insight)
 add_subdirectory(script)
 add_subdirectory(tables)
-eddy_library(eddy_process_figures SOURCES monitor/process_figures.cc)
+eddy_library(eddy_process_figures SOURCES memory/allocator.cc monitor/process_figures.cc)
 
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
 eddy_library(eddy_resp

@@ -11,6 +11,7 @@
 #include "server/config/cores.h"
 #include "server/core_processes.h"
 #include "server/fatal_signals.h"
+#include "server/memory/allocator.h"
 #include "server/monitor/log_sink.h"
 #include "server/process.h"
 #include "server/service_manager.h"
@@ -41,7 +42,10 @@ ExitCode RunMember(Config config, const Process::Reread& reread,
       log.Log(LogLevel::kError, problem->text);
       return problem->exit;
     }
-    if (!reopened) started();
+    if (!reopened) {
+      UseHugePagesForLargeBuffers();
+      started();
+    }
     const ExitCode exit = process.Run();
     const auto next = process.ReopenWith();
     if (!next) return exit;

@@ -13,6 +13,7 @@
 #include "node/requests/lost_data.h"
 #include "node/requests/write_size.h"
 #include "server/evictions.h"
+#include "server/memory/allocator.h"
 #include "server/monitor/process_figures.h"
 #include "storage/trees/kept_trees.h"
 

@@ -7,6 +7,7 @@
 
 #include "server/admin/admin_calls.h"
 #include "server/admin/bucket_rules.h"
+#include "server/memory/allocator.h"
 #include "server/monitor/node_metrics.h"
 #include "server/monitor/process_figures.h"
 #include "server/version.h"

@@ -7,16 +7,7 @@
 
 #include <fstream>
 
-// Of jemalloc, where the program is linked with it (tools/cmake/eddy.cmake, eddy_allocator).
-extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_size, void* fresh,
-                                     size_t fresh_size);
-
 namespace eddy::server {
-
-void ReturnFreedMemory() {
-  if (mallctl == nullptr) return;
-  mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096: of all arenas
-}
 
 std::optional<DiskFigures> DiskOf(const std::string& directory) {
   struct statvfs disk{};

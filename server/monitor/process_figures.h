@@ -28,9 +28,4 @@ struct ProcessUsage {
 };
 ProcessUsage UsageOfProcess();
 
-// Gives the machine back what the process has freed and the allocator keeps for the next request;
-// nothing happens where that is not jemalloc. Takes milliseconds, and what is needed again costs a
-// page fault each.
-void ReturnFreedMemory();
-
 }  // namespace eddy::server

@@ -1,0 +1,15 @@
+// Controls jemalloc. Both functions do nothing in a program that has another allocator. Any thread.
+#pragma once
+
+namespace eddy::server {
+
+// jemalloc returns a buffer of 8 MiB or more to the system as soon as it is freed, so each copy of
+// a large value starts with page faults. This asks for transparent huge pages for those buffers.
+// Call it after the large tables are allocated, because they should stay sparse.
+void UseHugePagesForLargeBuffers();
+
+// Returns the freed memory that the allocator keeps for later requests to the system. It takes
+// milliseconds, and each page that is needed again costs a fault.
+void ReturnFreedMemory();
+
+}  // namespace eddy::server
