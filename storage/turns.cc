@@ -145,6 +145,7 @@ void Turns::ExecuteNext(std::span<StoreVerb> batch, std::vector<StoreResult>* re
       behind};
   for (size_t part = 0; part < batch.size(); ++part) {
     const StoreVerb& verb = waiting.verbs[part];
+    waiting.bytes += BytesOf(verb);
     Wait(&waiting_[verb.key], {.verb = {}, .batch = last_batch_, .part = part}, BytesOf(verb));
   }
   if (behind == 0) ReadMissing(&waiting);
@@ -332,11 +333,9 @@ void Turns::Advance(const std::string& key, Fetch fetch, std::vector<std::string
   Batch* const batch = &entry->second;
   batch->fetches[line.front().part] = std::move(fetch);
   if (--batch->awaited > 0) return;
-  size_t bytes = 0;
-  for (const StoreVerb& verb : batch->verbs) bytes += BytesOf(verb);
   if (!ExecuteBatch(batch->verbs, batch->fetches, results)) return ReadMissing(batch);
   waiting_count_ -= batch->verbs.size();
-  waiting_bytes_ -= bytes;
+  waiting_bytes_ -= batch->bytes;
   for (const StoreVerb& verb : batch->verbs) {
     waiting_.at(verb.key).pop_front();
     freed->push_back(verb.key);
