@@ -18,9 +18,8 @@ std::optional<uint64_t> WriteLanes::Enter(LanePosition* position, PeerIndex coor
                                           bool overwrites) {
   if (position->lane == 0 || position->entered) return 0;
   if (parked_.contains(position->lane)) return std::nullopt;
-  const auto [found, is_new] = lanes_.try_emplace(position->lane);
-  Lane& lane = found->second;
-  if (is_new) lane = {.coordinator = coordinator, .round = ++serial_};
+  Lane& lane = lanes_[position->lane];
+  if (lane.in_flight == 0) lane = {.coordinator = coordinator, .round = ++serial_};
   if (lane.coordinator != coordinator || (lane.has_overwrite && !overwrites)) return std::nullopt;
   lane.has_overwrite = overwrites;
   ++lane.in_flight;
@@ -30,16 +29,16 @@ std::optional<uint64_t> WriteLanes::Enter(LanePosition* position, PeerIndex coor
 
 void WriteLanes::Leave(const LanePosition& position, bool took_effect) {
   if (!position.entered) return;
-  const auto found = lanes_.find(position.lane);
-  if (found == lanes_.end()) return;
-  Lane& lane = found->second;
+  Lane* const found = lanes_.Find(position.lane);
+  if (found == nullptr) return;
+  Lane& lane = *found;
   if (took_effect) lane.last_effective = std::max(lane.last_effective, position.serial);
   if (--lane.in_flight > 0) return;
   if (const auto parked = parked_.find(position.lane); parked != parked_.end()) {
     parked->second.last_effective = lane.last_effective;
     due_.insert(position.lane);
   }
-  lanes_.erase(found);
+  lanes_.Erase(position.lane);
 }
 
 void WriteLanes::Park(ParkedWrite&& write, MonotonicTime not_before) {

@@ -9,9 +9,9 @@
 #include <map>
 #include <optional>
 #include <set>
-#include <unordered_map>
 #include <vector>
 
+#include "base/flat_map.h"
 #include "node/operation.h"
 
 namespace eddy::node {
@@ -94,9 +94,9 @@ class WriteLanes {
 
   std::map<uint64_t, Failure> failures_;  // by lane
   // Those with writes in flight.
-  std::unordered_map<uint64_t, Lane> lanes_;  // lookup only
-  std::map<uint64_t, Parked> parked_;         // by lane
-  std::set<uint64_t> due_;                    // lanes of parked_ that TakeDue looks at
+  FlatMap<uint64_t, Lane> lanes_;
+  std::map<uint64_t, Parked> parked_;  // by lane
+  std::set<uint64_t> due_;             // lanes of parked_ that TakeDue looks at
   size_t parked_count_ = 0;
   uint64_t serial_ = 0;
 };
