@@ -598,6 +598,15 @@ Result<std::string> JoinRecords(JoinVerb* join, std::string_view stored, const D
   return EncodeRecord(*joined);
 }
 
+// Whether a replica that holds `stored` accepts the vote, and their join is the vote itself.
+bool ReplacesVote(std::string_view vote, std::string_view stored) {
+  const Result<Voted> theirs = DecodeVoted(vote);
+  const Result<Voted> ours = DecodeVoted(stored);
+  return theirs && ours && IsVoted(stored) && IsSettled(*theirs) &&
+         theirs->promised >= ours->promised &&
+         (theirs->accepted > ours->accepted || vote == stored);
+}
+
 std::string RaiseOwnPut(const Dot& put, Timestamp timestamp, std::string encoded) {
   Result<Record> record = DecodeRecord(encoded);
   if (!record.has_value()) return encoded;
@@ -652,6 +661,7 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
                        *std::move(joined));
   }
   if (!IsVoted(join.record) || verb->background) return JoinRecords(&join, stored, newest, applied);
+  if (ReplacesVote(join.record, stored)) return std::move(join.record);
   // Somebody counts the votes.
   Result<std::string> joined = JoinVoted(join.record, stored);
   if (joined.has_value() && !HasVotedFor(*DecodeVoted(join.record), *DecodeVoted(*joined))) {

@@ -553,6 +553,13 @@ Status UnsealRow(std::string_view key, std::string* row) {
 
 static_assert(kRecordSealBytes == kRememberedSinceBytes + kChecksumBytes);
 
+std::string CopyForStore(std::string_view encoded) {
+  std::string copy;
+  copy.reserve(encoded.size() + kRecordSealBytes);
+  copy = encoded;
+  return copy;
+}
+
 void SealRecord(std::string_view key, uint64_t remembered_since, std::string* encoded,
                 std::optional<WallTime> died_at) {
   if (died_at) AppendU64(encoded, static_cast<uint64_t>(died_at->time_since_epoch().count()));

@@ -91,6 +91,8 @@ void SealRow(std::string_view key, std::string* row);
 
 // What sealing a record adds to it.
 inline constexpr size_t kRecordSealBytes = 2 * sizeof(uint64_t);
+// A copy with room for its seal, so that sealing does not copy it again.
+std::string CopyForStore(std::string_view encoded);
 
 // Makes an encoded record a stored one; and the reverse, which returns `remembered_since`.
 // A tombstone may have a time of death, which needs kFormatOfDeathTimes.

@@ -81,6 +81,22 @@ Stage FirstStageOf(const StoreVerb& verb) {
   return is_quiet ? Stage::kDurable : Stage::kApplied;
 }
 
+bool PatchesLogRow(const StoreVerb& verb) {
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  return join != nullptr && IsPatch(join->record) && IsLogKey(verb.key);
+}
+
+// If this replica holds another row, the patches stay, and the batch is refused for them.
+void TakeRecordsFromLogRow(std::string_view row, std::span<StoreVerb> vote) {
+  const Digest digest = RecordDigest(row);
+  for (StoreVerb& verb : vote) {
+    auto* const join = std::get_if<JoinVerb>(&verb.action);
+    if (join == nullptr) continue;
+    if (const auto part = PartNamedBy(join->record, row, digest))
+      join->record = CopyForStore(*part);
+  }
+}
+
 }  // namespace
 
 bool Store::Call::Answer(StoreResult&& result) const {
@@ -212,7 +228,7 @@ std::string Store::Peek(std::string_view key, Tier tier) {
   Fetch lacking;
   std::string row;
   const auto loaded = Load({Space::kData, key}, tier == Tier::kDisk ? nullptr : &lacking, &row);
-  return loaded.has_value() && *loaded ? std::string((*loaded)->record) : std::string();
+  return loaded.has_value() && *loaded ? Take((*loaded)->record, &row, &lacking) : std::string();
 }
 
 std::optional<std::string> Store::PeekExactly(std::string_view key, Tier tier) {
@@ -221,7 +237,7 @@ std::optional<std::string> Store::PeekExactly(std::string_view key, Tier tier) {
   std::string row;
   const auto loaded = Load({Space::kData, key}, tier == Tier::kDisk ? nullptr : &lacking, &row);
   if (!loaded.has_value() || !*loaded) return std::nullopt;
-  return std::string((*loaded)->record);
+  return Take((*loaded)->record, &row, &lacking);
 }
 
 std::optional<std::string_view> Store::AtHand(std::string_view key, std::string* row) {
@@ -270,35 +286,35 @@ bool Store::ExecuteWrite(const Call& call) {
   return step != Step::kLacksRow;
 }
 
-// If this replica holds another row, the patches stay, and the batch is refused for them.
-void Store::TakeRecordsFromLogRow(std::span<StoreVerb> vote) {
-  const auto log = std::ranges::find_if(vote, [](const StoreVerb& verb) {
-    const auto* const join = std::get_if<JoinVerb>(&verb.action);
-    return join != nullptr && IsPatch(join->record) && IsLogKey(verb.key);
-  });
-  if (log == vote.end()) return;
-  const std::string row = Peek(log->key, Tier::kCache);
-  const Digest digest = RecordDigest(row);
-  for (StoreVerb& verb : vote) {
-    auto* const join = std::get_if<JoinVerb>(&verb.action);
-    if (join == nullptr) continue;
-    if (const auto part = PartNamedBy(join->record, row, digest)) join->record = *part;
-  }
+Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
+  const Step step = FindPlace(call, found);
+  std::string_view& record = found->stored.record;
+  const bool is_own = record.data() == found->row.data() ||
+                      std::ranges::any_of(call.fetch->rows, [&](const FetchedRow& fetched) {
+                        return fetched.record.data() == record.data();
+                      });
+  // Loading the next row may evict this one from the cache.
+  if (step == Step::kReady && !is_own) record = found->row = std::string(record);
+  return step;
 }
 
 bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
                          std::vector<StoreResult>* results) {
   const auto call = [&](size_t i) { return Call{&verbs[i], &fetches[i], results}; };
-  TakeRecordsFromLogRow(verbs);
   std::vector<Found> found(verbs.size());
+  // The log's row comes first, because a whole record can replace a stored one without reading it.
+  const auto log = static_cast<size_t>(std::ranges::find_if(verbs, PatchesLogRow) - verbs.begin());
+  if (log < verbs.size()) {
+    const Step step = FindPlaceInBatch(call(log), &found[log]);
+    if (step != Step::kReady) return step == Step::kRefused;
+    TakeRecordsFromLogRow(found[log].stored.record, verbs);
+  }
   bool lacks_rows = false;
   for (size_t i = 0; i < verbs.size(); ++i) {
-    const Step step = FindPlace(call(i), &found[i]);
+    if (i == log) continue;
+    const Step step = FindPlaceInBatch(call(i), &found[i]);
     if (step == Step::kRefused) return true;
     lacks_rows |= step == Step::kLacksRow;
-    // Loading the next row may evict this one from the cache.
-    std::string_view& record = found[i].stored.record;
-    if (!lacks_rows) record = found[i].row = std::string(record);
   }
   if (lacks_rows) return false;
   for (size_t i = 0; i < verbs.size(); ++i) {
@@ -399,7 +415,8 @@ void Store::StageWrite(const Call& call, Found* found) {
   if (stage == Stage::kApplied) {
     StoreResult& result = call.results->emplace_back();
     result.id = verb.id;
-    result.record = record;
+    const bool is_vote = std::holds_alternative<JoinVerb>(verb.action) && IsLogKey(verb.key);
+    result.record = is_vote ? std::string() : record;
     result.siblings = applied.siblings;
     result.reply = std::move(applied.reply);
     if (!applied.patch.empty()) result.patch = applied.patch;
@@ -471,9 +488,8 @@ Result<bool> Store::JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* 
 
 Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetch, std::string* row,
                                                  const StoreVerb* verb) {
-  const auto& records = turn_records_[static_cast<size_t>(place.space)];
-  if (const auto found = records.find(place.key); found != records.end()) {
-    const StagedWrite& staged = turn_[found->second];
+  if (const size_t* const found = turn_records_[static_cast<size_t>(place.space)].Find(place.key)) {
+    const StagedWrite& staged = turn_[*found];
     const auto& value = staged.write.value;
     return Stored{value ? *value : std::string_view(), staged.remembered_since};
   }
@@ -564,16 +580,16 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   std::optional<std::string> value;
   if (!record.empty()) value = std::move(record);
   auto& records = turn_records_[static_cast<size_t>(place.space)];
-  const auto found = records.find(place.key);
-  if (found == records.end()) {
+  const size_t* const found = records.Find(place.key);
+  if (found == nullptr) {
     const size_t hint_bytes = place.space == Space::kHints ? bytes_before : size_t{0};
     turn_.push_back(StagedWrite{Write{place.space, std::string(place.key), std::move(value)},
                                 logging, remembered_since, hint_bytes, background, died_at});
     if (!patch.empty()) turn_.back().patch = patch;
-    records.emplace(turn_.back().write.key, turn_.size() - 1);
+    records[turn_.back().write.key] = turn_.size() - 1;
     return;
   }
-  StagedWrite& staged = turn_[found->second];
+  StagedWrite& staged = turn_[*found];
   staged.write.value = std::move(value);
   if (!staged.patch.empty())
     staged.patch = patch.empty() ? "" : ComposePatches(staged.patch, patch);
@@ -595,9 +611,9 @@ void Store::ExpectWrites(size_t first) const {
 
 Status Store::WriteTurn() {
   StageSummaries();
-  for (auto& records : turn_records_) records.clear();
   for (size_t i = 0; i < turn_.size(); ++i) {
     StagedWrite& staged = turn_[i];
+    turn_records_[static_cast<size_t>(staged.write.space)].Erase(staged.write.key);
     if (i % kExpectedMax == 0) ExpectWrites(i);
     if (staged.write.space == Space::kHints) {
       const std::string_view record = staged.write.value ? *staged.write.value : std::string_view();
@@ -757,8 +773,7 @@ void Store::Finish(Waiting* waiting, const Status& status, std::vector<StoreResu
 }
 
 void Store::Release(uint64_t token) {
-  const auto unsynced = unsynced_tokens_.find(token);
-  if (--unsynced->second == 0) unsynced_tokens_.erase(unsynced);
+  if (--unsynced_tokens_[token] == 0) unsynced_tokens_.Erase(token);
 }
 
 }  // namespace eddy::storage

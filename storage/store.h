@@ -24,11 +24,11 @@
 #include <set>
 #include <span>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/flat_map.h"
 #include "base/hash.h"
 #include "base/status.h"
 #include "model/record/record.h"
@@ -233,11 +233,11 @@ class Store {
   bool Execute(const Call& call, const RemoveVerb* /*remove*/) { return ExecuteWrite(call); }
   bool ExecuteWrite(const Call& call);
   // The three steps of a write. The first two change no record, and answer a verb that they refuse.
-  // Resolves the patches of a vote that name a part of its log's stored row.
-  void TakeRecordsFromLogRow(std::span<StoreVerb> vote);
   Step FindPlace(const Call& call, Found* found);
   Step PrepareWrite(const Call& call, Found* found);
   void StageWrite(const Call& call, Found* found);
+  // The record that it finds stays valid while other rows are loaded.
+  Step FindPlaceInBatch(const Call& call, Found* found);
   static Step RefuseWrite(const Call& call, const Found& found, const Error& error,
                           ActorId twin_of = {});
   // False: it has to be fetched first.
@@ -321,14 +321,14 @@ class Store {
   // that follow on the same key; and the verbs that wait for it.
   std::deque<StagedWrite> turn_;
   // By the key in the write, which a deque leaves where it is.
-  using TurnRecords = std::unordered_map<std::string_view, size_t, KeyHash>;  // lookup only
+  using TurnRecords = FlatMap<std::string_view, size_t, KeyHash>;
   std::array<TurnRecords, kSpaces> turn_records_;
   std::vector<Waiting> staged_;
 
   // Committed, waiting for a sync; in commit order.
   std::deque<Waiting> unsynced_;
   // By HashOfKey of a record that a staged or unsynced verb wrote: how many did.
-  std::unordered_map<uint64_t, uint32_t> unsynced_tokens_;  // lookup only
+  FlatMap<uint64_t, uint32_t> unsynced_tokens_;
   // Those of them whose sync failed, each counted once above: the next sync that does not fail
   // covers them, and until then a crash could take back what they would show.
   std::set<uint64_t> sync_failed_tokens_;

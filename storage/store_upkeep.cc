@@ -231,9 +231,8 @@ std::optional<FoundDamage> Store::NoteBad(std::string_view key) {
 bool Store::LookAgain(const std::string& key, Fetch* fetch, std::optional<Digest>* sound,
                       std::optional<FoundDamage>* damage) {
   // What this turn has written takes the row's place, and is newer than what the cache has.
-  const auto& staged = turn_records_[static_cast<size_t>(Space::kData)];
-  if (const auto found = staged.find(key); found != staged.end()) {
-    const auto& value = turn_[found->second].write.value;
+  if (const size_t* const found = turn_records_[static_cast<size_t>(Space::kData)].Find(key)) {
+    const auto& value = turn_[*found].write.value;
     if (value.has_value()) *sound = RecordDigest(*value);
     return true;
   }

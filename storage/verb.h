@@ -140,7 +140,7 @@ struct JoinVerb {
   bool overwrites = false;
   // Nothing is joined: `record`, which may be empty, takes the place of what is stored.
   bool replaces = false;
-  // Results as for PutVerb, the first one with the joined record.
+  // Results as for PutVerb, the first one with the joined record, unless that is a log's row.
   bool shows_record = false;
   // After the join, this put has at least that timestamp. So has a later put of the same actor that
   // has replaced it (node/requests/overwrite.h).

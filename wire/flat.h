@@ -58,7 +58,7 @@ Result<const Table*> Root(std::string_view payload, std::string_view what,
 
 // A builder that grows for large bytes copies them: it has room for all of a large message first.
 inline void MakeRoom(std::unique_ptr<MessageBuilder>* builder, size_t bytes) {
-  constexpr size_t kLargeBytes = 1024 * 1024;
+  constexpr size_t kLargeBytes = 256 * 1024;
   constexpr size_t kRestBytes = 256 * 1024;
   if (bytes >= kLargeBytes) *builder = std::make_unique<MessageBuilder>(bytes + kRestBytes);
 }

@@ -75,6 +75,22 @@ size_t RecordBytes(const Other&) {
   return 0;
 }
 
+// Of all records and values in a message.
+size_t BulkBytes(const WriteRequest& request) {
+  size_t bytes = request.record.size();
+  for (const auto& other : request.more) bytes += other.key.size() + other.record.size();
+  return bytes;
+}
+size_t BulkBytes(const ForwardRequest& forward) {
+  if (const auto* put = std::get_if<PutAction>(&forward.request.action)) return put->value.size();
+  const auto* edit = std::get_if<EditAction>(&forward.request.action);
+  return edit == nullptr ? 0 : edit->words.size();
+}
+template <class Other>
+size_t BulkBytes(const Other& body) {
+  return RecordBytes(body);
+}
+
 Status CheckHistory(std::string_view bytes) {
   if (bytes.size() <= kHistoryBytesMax) return {};
   return Fail(Code::kTooLarge, "a layout is larger than a message between nodes can be");
@@ -796,7 +812,7 @@ Status Encoder::AppendPeerMessage(const PeerMessage& message, std::string* out,
         if (RecordBytes(body) > record_bytes_max) {
           return Fail(Code::kTooLarge, "a record is larger than that node takes");
         }
-        MakeRoom(&builder_, RecordBytes(body));
+        MakeRoom(&builder_, BulkBytes(body));
         const auto flat = ToBody(builder_.get(), body);
         const auto root = flat::CreatePeerMessage(*builder_, body.op, BodyType(flat), flat.Union());
         Finish(FrameKind::kPeerMessage, root.o, out);

@@ -476,8 +476,10 @@ void Elements::SetString(std::string value, std::optional<WallTime> expires_at) 
   Sibling& sibling = Put(&element, Type::kString);
   sibling.expires_at = element.expires_at = expires_at_;
   sibling.timestamp = TimestampAfterStrings(record_, terms_->timestamp);
-  element.value = Keep(value);
   sibling.value = std::move(value);
+  // Only the bytes of a short string move with its sibling.
+  const bool is_short = sibling.value.size() <= sizeof(std::string);
+  element.value = is_short ? Keep(sibling.value) : std::string_view(sibling.value);
   if (is_derived) AddNote(kOriginNoteField, EncodeOriginNote(origin()), expires_at_);
 }
 

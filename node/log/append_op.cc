@@ -8,6 +8,7 @@
 #include "node/requests/batch_write.h"
 #include "node/requests/inbox.h"
 #include "storage/log/log_row.h"
+#include "storage/record_codec.h"
 
 namespace eddy::node {
 
@@ -49,11 +50,12 @@ void AppendOp::StoreHere(OpContext& context, bool with_patches) {
   for (const Row& row : rows_) {
     const bool is_patched = with_patches && !row.patch.empty();
     if (is_patched) patched_ |= Self();
+    std::string record = storage::CopyForStore(is_patched ? row.patch : row.record);
     context.effects.verbs.push_back(
         {.id = terms_.op,
          .key = row.key,
          .durability = terms_.durability,
-         .action = storage::JoinVerb{.record = is_patched ? row.patch : row.record,
+         .action = storage::JoinVerb{.record = std::move(record),
                                      .shows_record = storage::IsLogKey(row.key),
                                      .minted = terms_.minted},
          .continues_batch = &row != &rows_.back(),

@@ -428,7 +428,8 @@ void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
   if (decided_.largest_change > 4 * node_.options.patch_bytes_min && node_.HasCompleteEntries()) {
     PatchVote(row_, decided_.changes.size(), *rows);
   }
-  row_ = rows->back().record;
+  // Assigning would keep the memory of the largest row.
+  if (!AppliesAlone(decided_)) std::string(rows->back().record).swap(row_);
 }
 
 LogEntry DatabaseLog::TakeNextEntry() {

@@ -22,6 +22,17 @@ constexpr lattice::Dot kLogValueDot{.actor = {.high = 0x6c6f670000000000, .low =
 constexpr std::string_view kLogKeyEnd("}log\0", 5);
 constexpr char kLogSectionsMark = '\0';
 
+// A row ends with the length and the bytes of its only value, so those can be written in place.
+std::string EncodeUpToLogValue(const lattice::Ballot& ballot) {
+  lattice::CausalContext context;
+  context.Add({kLogValueDot.actor, 0, kLogValueDot.counter});
+  std::vector<lattice::Sibling> one(1, {.dot = kLogValueDot});
+  std::string record =
+      EncodeRecord(*lattice::Record::FromParts(std::move(context), std::move(one)));
+  record.pop_back();
+  return EncodeVoted({.accepted = ballot, .promised = ballot.round, .record = record});
+}
+
 void AppendLogSections(std::string* value, const LogRow& row) {
   if (row.time == WallTime() && row.messages.empty() && row.clearings.empty()) return;
   std::string sections;
@@ -55,23 +66,24 @@ bool IsLogKey(std::string_view encoded) {
 }
 
 std::string EncodeLogRow(const LogRow& row) {
-  size_t bytes = row.outcomes.size() + row.messages.size() + row.clearings.size();
-  for (const auto& [key, record] : row.changes) bytes += key.size() + record.size() + 8;
-  std::vector<lattice::Sibling> one(1, {.dot = kLogValueDot});
-  std::string& value = one.front().value;
-  value.reserve(bytes + 48);
-  AppendVarint(&value, row.lock_number);
-  AppendBytes(&value, row.outcomes);
-  AppendLogSections(&value, row);
+  std::string head;
+  AppendVarint(&head, row.lock_number);
+  AppendBytes(&head, row.outcomes);
+  AppendLogSections(&head, row);
+  size_t value_bytes = head.size();
   for (const auto& [key, record] : row.changes) {
-    AppendBytes(&value, key);
-    AppendBytes(&value, record);
+    value_bytes +=
+        VarintBytes(key.size()) + key.size() + VarintBytes(record.size()) + record.size();
   }
-  lattice::CausalContext context;
-  context.Add({kLogValueDot.actor, 0, kLogValueDot.counter});
-  const std::string record =
-      EncodeRecord(*lattice::Record::FromParts(std::move(context), std::move(one)));
-  return EncodeVoted({.accepted = row.ballot, .promised = row.ballot.round, .record = record});
+  std::string encoded = EncodeUpToLogValue(row.ballot);
+  encoded.reserve(encoded.size() + kVarintBytesMax + value_bytes);
+  AppendVarint(&encoded, value_bytes);
+  encoded += head;
+  for (const auto& [key, record] : row.changes) {
+    AppendBytes(&encoded, key);
+    AppendBytes(&encoded, record);
+  }
+  return encoded;
 }
 
 Result<LogRow> DecodeLogRow(std::string_view encoded) {

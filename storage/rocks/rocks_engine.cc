@@ -34,6 +34,15 @@ namespace fs = std::filesystem;
 constexpr int kOpenFilesToReadMax = 64;
 constexpr size_t kKeptBatchBytesMax = 4 * 1024 * 1024;
 
+size_t BatchBytesMax(const WriteBatch& batch) {
+  constexpr size_t kHeaderBytesMax = 16;  // of the batch, and of each write
+  size_t bytes = kHeaderBytesMax;
+  for (const Write& write : batch) {
+    bytes += kHeaderBytesMax + write.key.size() + (write.value ? write.value->size() : 0);
+  }
+  return bytes;
+}
+
 rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 // RocksDB counts, for each thread by itself, every comparison of two keys. Nobody reads that, and
 // it is a sixth of the instructions of a write.
@@ -208,6 +217,10 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
   }
   CountNothing();
   batch_.Clear();
+  // Growing would copy its large rows.
+  if (const size_t bytes = BatchBytesMax(batch); bytes > kKeptBatchBytesMax) {
+    batch_ = rocksdb::WriteBatch(bytes);
+  }
   data_keys_.clear();
   for (const storage::Write& write : batch) {
     if (write.space == Space::kData) data_keys_.push_back(ToSlice(write.key));
