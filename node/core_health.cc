@@ -78,6 +78,7 @@ void Node::Core::TickHealth(MonotonicTime now) {
   if (!ready_at_ && started_) ready_at_ = now;
 
   const bool had_failed = health.store_failed();
+  health.NoteOutdatedDisk(background.mender().catches_up());
   health.Tick(now, late_by, leadership.TimesOf(topology.neighbours()));
   // The store may have missed the promises to other leaders.
   if (had_failed && !health.store_failed()) lease.EndRounds();

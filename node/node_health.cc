@@ -64,7 +64,7 @@ void NodeHealth::JudgeStore(MonotonicTime now, std::span<const Peer> peers) {
   const auto lagging = static_cast<size_t>(
       std::ranges::count_if(peers, [](const Peer& peer) { return peer.times.sync_lags; }));
   const bool is_excused = !store_failed_ && 2 * lagging >= peers.size();
-  store_failed_ = store_.has_error ||
+  store_failed_ = store_.has_error || has_outdated_disk_ ||
                   store_.syncing_for >= (is_excused ? kSyncSurelyHangsAfter : kSyncHangsAfter);
 }
 

@@ -34,6 +34,8 @@ class NodeHealth {
   };
 
   void NoteStore(const StoreState& store);
+  // An outdated disk (node/disk_generation.h) gives no votes, so it counts as a failed store.
+  void NoteOutdatedDisk(bool is_outdated) { has_outdated_disk_ = is_outdated; }
   // `late_by`: how long this tick has waited for the node's own work, or for a processor.
   void Tick(MonotonicTime now, Duration late_by, std::span<const Peer> peers);
   // Call it for as long as the cause lasts.
@@ -53,6 +55,7 @@ class NodeHealth {
   void JudgeSpeed(std::span<const Peer> peers);
 
   StoreState store_;
+  bool has_outdated_disk_ = false;
   bool store_failed_ = false;
   MonotonicTime sync_lags_until_ = MonotonicTime::min();
   wire::NodeTimes times_;

@@ -129,7 +129,8 @@ void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
                          "check the node's log for the cause");
-    } else if (node.view.status->store_failed) {
+    } else if (node.view.status->store_failed &&
+               CounterOf(node.view, "now_outdated_disk").value_or(0) == 0) {
       diagnosis->Problem(
           fmt::format("{} stores no writes: {}", member.name, node.view.status->reason),
           "other replicas lead its databases and tables; check its disk with iostat and dmesg");

@@ -227,7 +227,9 @@ wire::NodeStatus Monitor::Status() const {
   const wire::Candidacy candidacy = node.CandidacyOf(node.id());
   status.penalty = candidacy.penalty;
   status.store_failed = candidacy.store_failed;
-  status.reason = not_ready.value_or(status.store_failed ? "a sync of its disk hangs" : "");
+  const char* const disk_fault =
+      node.has_outdated_disk() ? "its disk is outdated" : "a sync of its disk hangs";
+  status.reason = not_ready.value_or(status.store_failed ? disk_fault : "");
   for (const auto& [name, bucket] : node.buckets().named()) {
     const auto leaders = bucket.log ? node.LeadersOf(name) : std::nullopt;
     if (leaders && leaders->elected == node.id()) status.leads.push_back(name);

@@ -56,6 +56,14 @@ TEST_F(HealthOfANode, ALastingFailureCountsOnceAndCannotBePardoned) {
   EXPECT_EQ(PenaltyAfter(seconds(1)), wire::Penalty::kNone);
 }
 
+TEST_F(HealthOfANode, AnOutdatedDiskCountsAsFailedUntilItHasCaughtUp) {
+  health_.NoteOutdatedDisk(true);
+  EXPECT_EQ(PenaltyAfter(seconds(100)), wire::Penalty::kStoreFailed);
+  EXPECT_TRUE(health_.store_failed());
+  health_.NoteOutdatedDisk(false);
+  EXPECT_EQ(PenaltyAfter(NodeHealth::kPenaltyMin), wire::Penalty::kNone);
+}
+
 TEST_F(HealthOfANode, ALongSyncIsAFailureUnlessThePeersSyncsLagToo) {
   store_.syncing_for = NodeHealth::kSyncHangsAfter;
   peers_[0].times.sync_lags = true;
