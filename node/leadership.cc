@@ -165,10 +165,12 @@ bool Leadership::HasMajority(const Placement& placement, PlaceMask passed_over) 
   if (is_intact_ && std::ranges::all_of(placement.replicas, is_present)) return true;
   const size_t self = placement.PlaceOf(kSelf);
   if (self >= placement.readers || (passed_over & PlaceBit(self)) != 0) return true;
+  PlaceMask present = 0;
   PlaceMask usable = 0;
   PlaceMask of_other_layout = 0;  // their choice is among other replicas
   for (size_t place = 0; place < placement.readers; ++place) {
     const PeerIndex replica = placement.replicas[place];
+    if (IsPresent(replica)) present |= PlaceBit(place);
     if (!IsPresent(replica) || HasFailedStore(replica)) continue;
     usable |= PlaceBit(place);
     const auto& heard = StateOf(replica).heard;
@@ -176,9 +178,14 @@ bool Leadership::HasMajority(const Placement& placement, PlaceMask passed_over) 
   }
   const KnownReports reports(*this, placement);
   const LeaderChoice choice(placement, reports.all(), passed_over);
-  // A command that cannot get a quorum disturbs no leader, and should fail at once.
-  return !choice.IsMajority(usable) ||
-         choice.IsMajority((choice.VotersFor(self) & usable) | of_other_layout);
+  // The command fails at once, and asks for no promise.
+  if (!choice.IsMajority(present)) return true;
+  // There is no leader to depose, and none to wait for.
+  if ((!choice.IsMajority(usable) || report_.fitness == wire::Fitness::kAbsent) &&
+      !choice.Elected()) {
+    return true;
+  }
+  return choice.IsMajority((choice.VotersFor(self) & usable) | of_other_layout);
 }
 
 std::optional<PeerIndex> Leadership::LeaderOf(const Placement& placement,

@@ -243,6 +243,16 @@ TEST_F(LeadershipOfALog, WaitsForTheCommandsOfAnAvoidedLeaderButNotForAFailedSto
   EXPECT_EQ(Acting(), Only(2));
 }
 
+TEST_F(LeadershipOfALog, AStoppingReplicaLeadsIfNoOtherCan) {
+  Disconnect(0, 2);
+  Disconnect(1, 2);
+  Become(1, Fitness::kAbsent);
+  Become(0, Fitness::kAbsent);
+  DeliverAll();
+  EXPECT_EQ(LeaderSeenBy(0), 0U);
+  EXPECT_TRUE(At(0).MayLead(replicas_[0]->placement));
+}
+
 TEST_F(LeadershipOfALog, APenaltyDoesNotMoveEventualKeys) {
   Declare(0, {.penalty = wire::Penalty::kRestarted});
   EXPECT_EQ(Acting(), Only(1));
