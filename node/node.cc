@@ -174,16 +174,18 @@ wire::Candidacy Node::CandidacyOf(NodeId member) const {
 
 std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
   const Leadership& leadership = core_->router.leadership();
-  if (!core_->buckets.Find(database).log || !leadership.uses_reports()) return std::nullopt;
+  if (!core_->buckets.Find(database).log) return std::nullopt;
   Leaders leaders;
   const auto placed = core_->PlaceNow({.bucket = std::string(database)});
   if (!placed) return leaders;
   for (size_t place = 0; place < placed->placement.readers; ++place) {
     leaders.replicas.push_back(core_->peers.IdOf(placed->placement.replicas[place]));
   }
-  const auto elected = leadership.ElectedOf(placed->placement);
+  const auto elected = leadership.uses_reports() ? leadership.ElectedOf(placed->placement)
+                                                 : leadership.LeaderOf(placed->placement);
   if (!elected) return leaders;
   leaders.elected = core_->peers.IdOf(*elected);
+  if (!leadership.uses_reports()) return leaders;
   const auto next =
       leadership.LeaderOf(placed->placement, PlaceBit(placed->placement.PlaceOf(*elected)));
   const wire::MemberReport* const report = next ? leadership.ReportOf(*next) : nullptr;
@@ -350,12 +352,6 @@ Node::BucketMembers Node::MembersOf(std::string_view bucket) const {
     if (ring::HasRegion(regions, read.RegionOf(member).id())) found.members.push_back(member.id);
   }
   return found;
-}
-
-std::optional<NodeId> Node::LeaderOfDatabase(const std::string& database) const {
-  const auto placed = core_->PlaceNow({.bucket = database});
-  const auto leader = placed ? core_->LeaderOf(placed->placement) : std::nullopt;
-  return leader ? std::optional(core_->peers.IdOf(*leader)) : std::nullopt;
 }
 
 bool Node::IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const {

@@ -262,7 +262,8 @@ class Node {
     NodeId successor;  // none: no other replica is fit to lead
     std::vector<NodeId> replicas;
   };
-  // nullopt: the database has no log, or an upgrade is not complete.
+  // nullopt: the database has no log. During an upgrade `elected` is this node's own choice, and
+  // there is no successor.
   std::optional<Leaders> LeadersOf(std::string_view database) const;
 
   // Moves the effects out; `*effects` is cleared first, and its capacity reused.
@@ -367,8 +368,6 @@ class Node {
     size_t replicas = 0;
   };
   BucketMembers MembersOf(std::string_view bucket) const;
-  // The member to which this node sends the commands of a database with a log, if it reaches one.
-  std::optional<NodeId> LeaderOfDatabase(const std::string& database) const;
   // As in node/log/database_logs.h.
   bool MayLoseLog(std::string_view database) const;
   // Whether this node is the first reachable replica of the bucket's keys in that partition.

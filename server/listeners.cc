@@ -149,13 +149,14 @@ class Listeners::PortFront final : public Front {
     const auto chosen = node.LeadersOf(database);
     if (!chosen) {
       return Fail(Code::kUnsupported,
-                  "ERR the database has no replicated log, or some members run an older version; "
+                  "ERR the database has no replicated log; "
                   "to move its clients, stop the master");
     }
     const ring::Member* const next = node.layout().Find(chosen->successor);
     if (next == nullptr) {
       return Fail(Code::kUnavailable,
-                  "NOGOODSLAVE No suitable replica to promote; see 'eddyctl leader list'");
+                  "NOGOODSLAVE No suitable replica to promote, or an upgrade is not complete; see "
+                  "'eddyctl status'");
     }
     ring::LeaderSettings settings = node.buckets().leaders();
     settings.moved[std::string(database)] = next->name;

@@ -99,10 +99,9 @@ insight::BucketRules WithBucketClasses(insight::BucketRules rules, const node::B
   std::map<std::string, size_t> class_index;  // by the text of its rules
   for (const std::string& name : DistinctBuckets(table)) {
     insight::BucketClass own = ClassOfBucket(rules.layouts, table, name);
-    const auto leader =
-        own.has_log && router != nullptr ? router->LeaderOfDatabase(name) : std::nullopt;
+    const auto leaders = own.has_log && router != nullptr ? router->LeadersOf(name) : std::nullopt;
     const ring::Member* const member =
-        leader ? rules.layouts[rules.reading].Find(*leader) : nullptr;
+        leaders ? rules.layouts[rules.reading].Find(leaders->elected) : nullptr;
     if (member != nullptr) own.leader = member->name;
     const auto [known, is_new] =
         class_index.emplace(insight::ToJson(own).dump(), rules.classes.size());

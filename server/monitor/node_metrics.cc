@@ -119,8 +119,9 @@ void AddDatabaseLeaders(MetricsPage* page, const node::Node& node) {
                "1 if this node is the chosen leader of a database with a log. Label: database.");
   for (uint32_t number = 0; number <= node::BucketTable::kStandaloneDatabase; ++number) {
     const std::string name = node::BucketTable::RedisBucket(number);
-    if (!node.buckets().Find(name).log) continue;
-    page->Sample({{"database", name}}, node.LeaderOfDatabase(name) == node.id() ? 1 : 0);
+    const auto leaders = node.LeadersOf(name);
+    if (!leaders) continue;
+    page->Sample({{"database", name}}, leaders->elected == node.id() ? 1 : 0);
   }
 }
 
