@@ -174,6 +174,11 @@ bool AppendOp::Refused(OpContext& context, PlaceMask place, const Error& error) 
     busy_ |= place;
     return false;
   }
+  if (error.reason == Reason::kSuperseded) {
+    for (const Row& row : rows_) {
+      if (storage::IsLogKey(row.key)) context.inbox.superseded_logs.push_back(row.key);
+    }
+  }
   asked_ &= ~place;
   refusal_ = error;
   return Progress(context);

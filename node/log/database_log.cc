@@ -26,6 +26,10 @@ constexpr Duration kAppliesAfter = std::chrono::milliseconds(5);
 constexpr Duration kEmptiesAfter = std::chrono::milliseconds(100);
 // Far below any deadline, and the client asks again.
 constexpr Duration kSweepWaitMax = std::chrono::milliseconds(50);
+// Until then the candidate with the later round may still win.
+constexpr Duration kRefusalLastsAfter = std::chrono::seconds(1);
+// A new round does not help against a promise from a clock that is far ahead.
+constexpr Duration kNewRoundPause = std::chrono::seconds(30);
 // A vote gets one more default deadline for each so many records, or bytes.
 constexpr size_t kVotedRecordsPerDeadline = 1024;
 
@@ -354,7 +358,8 @@ void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
   listings_ = {};
   watched_.reset();
   programs_ = {};
-  wants_vote_ = row_has_changes_ = false;
+  refused_since_.reset();
+  wants_vote_ = wants_new_round_ = row_has_changes_ = false;
   // Two leaders that both try again at once would keep deposing each other.
   constexpr uint32_t kDoublingsMax = 6;
   const uint64_t pause_max = (uint64_t{1'000} << std::min(failures_++, kDoublingsMax)) - 999;
@@ -364,6 +369,12 @@ void DatabaseLog::Close(OpContext& context, const AppendResult& why) {
     EndReads(context, LeaderOfLogIsChanging());
   }
   if (has_waiters()) Elect(context);
+}
+
+void DatabaseLog::NoteRefusal(MonotonicTime now) {
+  if (state_ != State::kOpen || now < heeds_refusals_at_) return;
+  if (!refused_since_) refused_since_ = now;
+  wants_new_round_ = now >= *refused_since_ + kRefusalLastsAfter;
 }
 
 bool DatabaseLog::HasOtherLeader() const {
@@ -505,6 +516,12 @@ bool DatabaseLog::Take(OpContext& context, const AppendResult& result) {
   if (state_ == State::kOpen) failures_ = 0;
   if (state_ == State::kRecovering && decided_.changes.empty()) Open(context);
   if (MayRead() && has_waiters()) EndWaiting(context, std::nullopt);
+  // Between two votes, so that no outcome becomes unknown.
+  if (std::exchange(wants_new_round_, false) && !HasOtherLeader()) {
+    heeds_refusals_at_ = context.now.monotonic + kNewRoundPause;
+    Close(context, {.error = LeaderOfLogIsChanging()});
+    if (state_ == State::kClosed) Elect(context);
+  }
   return true;
 }
 

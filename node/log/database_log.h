@@ -125,6 +125,9 @@ class DatabaseLog {
   void AwaitSweep(OpContext& context, LogReply reply);
   // Another node may lead the database now, so a vote has to precede the next read.
   void NeedConfirmation() { ++confirmations_needed_; }
+  // A replica has promised a later round, and so stores nothing of this term. If that lasts
+  // although the others vote, its candidate has lost, and this node elects itself again.
+  void NoteRefusal(MonotonicTime now);
 
   bool is_voting() const { return voting_.has_value(); }
   // Whether Vote would begin one.
@@ -187,6 +190,7 @@ class DatabaseLog {
   uint64_t op_ = 0;     // the election or the vote in flight; 0: none
   uint32_t failures_ = 0;
   MonotonicTime elects_at_;
+  MonotonicTime heeds_refusals_at_;
   uint64_t confirmations_needed_ = 0;
   uint64_t confirmed_ = 0;
   std::vector<WaitingRead> reads_;
@@ -215,6 +219,8 @@ class DatabaseLog {
   ReplicaBacklog backlog_;
   MonotonicTime voted_at_;
   bool wants_vote_ = false;  // although no entry is open
+  std::optional<MonotonicTime> refused_since_;
+  bool wants_new_round_ = false;
   std::optional<MonotonicTime> copies_since_;
   lattice::Author author_;  // when the copying began
 };

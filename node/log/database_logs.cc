@@ -197,7 +197,9 @@ void DatabaseLogs::Vote(OpContext& context) {
 }
 
 void DatabaseLogs::Tick(OpContext& context) {
+  const std::vector<std::string> superseded = std::exchange(context.inbox.superseded_logs, {});
   for (DatabaseLog& log : std::views::values(logs_)) {
+    if (std::ranges::count(superseded, log.key()) > 0) log.NoteRefusal(context.now.monotonic);
     log.Tick(context);
     const std::optional<MonotonicTime> since = log.copies_since();
     if (since && background_.Copy(context, storage::TokenOfKey(log.key()), *since))

@@ -75,6 +75,8 @@ struct Inbox {
   std::vector<LargeRequest> large;
   std::vector<ChunkPage> pages;
   std::vector<Unsettled> unsettled;  // wait for the next tick
+  // Likewise: the encoded keys of logs for which a replica has promised a later round.
+  std::vector<std::string> superseded_logs;
   // For node/resend/resender.h.
   std::vector<LostWrite> lost;
   std::vector<wire::PeerMessage> to_self;

@@ -19,6 +19,8 @@ void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
     }
   } else if (bug == PlantedBug::kSlowNodeLeads) {
     notice->echo = {};
+  } else if (bug == PlantedBug::kReturnsAtOnce) {
+    notice->times.ready_for = {};
   }
 }
 

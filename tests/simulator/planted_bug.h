@@ -120,11 +120,13 @@ enum class PlantedBug : uint8_t {
   kDerivedIsNew,       // a value that a command derives from the key ranks like a new SET
   kExpiryIsValue,      // a change of the expiry writes the value again
   kTokensRounded,      // several Paxos rounds give the same fencing token
-  kGenerationUnchecked,  // a member accepts a node that has started from an old snapshot
-  kRoundFloorLost,       // a node does not remember the rounds of removed keys
-  kOwnClockTrusted,      // a node goes by its own clock, whatever the others' say
-  kReconnectionTrusted,  // a replica leads for a node that has not yet reconnected to the leader
-  kLeaveAwaited,         // a blocked client moves or times out only when its leader confirms that
+  kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
+  kRoundFloorLost,        // a node does not remember the rounds of removed keys
+  kOwnClockTrusted,       // a node goes by its own clock, whatever the others' say
+  kReconnectionTrusted,   // a replica leads for a node that has not yet reconnected to the leader
+  kReturnsAtOnce,         // a start into a running cluster brings no penalty
+  kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
+  kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
   // From here on they need a world with regions.
   kCoordinatorNotesAlone,  // only the coordinator notes a write in its outbox
   kConfirmsEarlierLife,    // a restarted coordinator's word clears the notes of its earlier life
@@ -189,6 +191,7 @@ enum class PlantedBug : uint8_t {
   kDroppedRowsKept,          // the rows of a deleted table stay
   // Of lasting faults (tests/simulator/availability.h).
   kTunnelReportsClosed,  // the end of a tunnel counts as the end of the peer's process
+  kNoTunnels,            // nothing is relayed
   kLeadsByOwnView,       // a node takes a replica that it lacks for one that all nodes lack
   kFailedDiskLeads,      // the other nodes go on choosing a replica whose store has failed
   kSlowNodeLeads,        // a slow network brings no penalty
@@ -331,6 +334,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "round-floor-lost",
                         "own-clock-trusted",
                         "reconnection-trusted",
+                        "returns-at-once",
+                        "beacon-vouches-for-disk",
                         "leave-awaited",
                         "coordinator-notes-alone",
                         "confirms-earlier-life",
@@ -393,6 +398,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "table-id-reused",
                         "dropped-rows-kept",
                         "tunnel-reports-closed",
+                        "no-tunnels",
                         "leads-by-own-view",
                         "failed-disk-leads",
                         "slow-node-leads",
@@ -434,11 +440,14 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kScriptUnvoted,     PlantedBug::kHolderHidden,        PlantedBug::kReservedForEver,
-    PlantedBug::kResignationUntold, PlantedBug::kAddSkipsPresent,     PlantedBug::kReceiptsDropped,
-    PlantedBug::kRevocationUntold,  PlantedBug::kResendUnnamed,       PlantedBug::kFallbackAtOnce,
-    PlantedBug::kGroupUnrecorded,   PlantedBug::kGenerationUnchecked, PlantedBug::kRoundFloorLost,
-    PlantedBug::kLeaveAwaited,      PlantedBug::kReconnectionTrusted};
+    PlantedBug::kScriptUnvoted,       PlantedBug::kHolderHidden,
+    PlantedBug::kReservedForEver,     PlantedBug::kResignationUntold,
+    PlantedBug::kAddSkipsPresent,     PlantedBug::kReceiptsDropped,
+    PlantedBug::kRevocationUntold,    PlantedBug::kResendUnnamed,
+    PlantedBug::kFallbackAtOnce,      PlantedBug::kGroupUnrecorded,
+    PlantedBug::kGenerationUnchecked, PlantedBug::kRoundFloorLost,
+    PlantedBug::kLeaveAwaited,        PlantedBug::kReconnectionTrusted,
+    PlantedBug::kReturnsAtOnce,       PlantedBug::kBeaconVouchesForDisk};
 
 // Few seeds expose these, or none. backfill_races_test.cc and page_races_test.cc do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -164,6 +164,9 @@ void ScenarioParser::ParseBucket(Words& words) {
       has.sloppy = false;
     } else if (word == "linearizable") {
       has.consistency = node::Consistency::kLinearizable;
+    } else if (word == "log") {
+      has.consistency = node::Consistency::kLinearizable;
+      has.log = true;
     } else if (word == "ttl") {
       has.ttl = std::chrono::duration_cast<milliseconds>(words.TakeTime());
     } else if (word == "siblings-max") {
@@ -171,7 +174,7 @@ void ScenarioParser::ParseBucket(Words& words) {
     } else {
       words.Wrong(
           fmt::format("{} is no property of a bucket: those are n, r, w, pr, pw, lww, "
-                      "strict, linearizable, ttl and siblings-max",
+                      "strict, linearizable, log, ttl and siblings-max",
                       Quoted(word)));
     }
   }

@@ -417,6 +417,11 @@ void SimNode::PlantInDigests(wire::DigestReply* reply) {
 void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
   if (auto* const told = std::get_if<wire::DigestReply>(message)) PlantInDigests(told);
   server_->table_bugs().PlantInMessage(message);
+  // A paused process stands for a blocked loop, whose beacon reaches every node that watches it.
+  if (const auto* const failure = std::get_if<wire::FailureNotice>(message);
+      failure != nullptr && setting_.bug == PlantedBug::kBeaconVouchesForDisk) {
+    node_->PeerBusy(ProcessNow(), failure->node);
+  }
   PlantInLeaderNotice(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {

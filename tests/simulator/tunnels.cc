@@ -31,7 +31,7 @@ void Tunnels::Tick(End* end) {
   end->policy.NoteSent();
   const server::RoutePolicy::Steps steps = end->policy.Tick(now());
   if (steps.ping && round_trip) end->policy.NotePingAnswered(*round_trip);
-  if (steps.search) Search(end);
+  if (steps.search && bug_ != PlantedBug::kNoTunnels) Search(end);
   const std::optional<Duration> direct = network_.RoundTrip(end->node, end->peer, std::nullopt);
   if (!direct || *direct > server::RoutePolicy::kRoundTripMax) return;
   if (steps.probe) end->policy.NoteProbeAnswered(now());

@@ -31,16 +31,23 @@ Plan PlanOfDirectedTable(Duration reap_after) {
 
 DirectedTable::DirectedTable(PlantedBug bug, Duration reap_after)
     : Machines(PlanOfDirectedTable(reap_after), bug, {}) {
-  for (NodeIndex index; index.value < plan_.nodes; ++index.value) {
-    CHECK(At(index).Start());
-    network_->ProcessUp(index);
-  }
+  for (NodeIndex index; index.value < plan_.nodes; ++index.value) Start(index);
   RunFor(std::chrono::seconds(10));
   Change(NodeIndex{0}, [](std::optional<insight::Table>* table) {
     *table = DefinitionOfTable(kScratchTable, "");
     return Status();
   });
   RunFor(std::chrono::seconds(5));
+}
+
+void DirectedTable::Start(NodeIndex index) {
+  CHECK(At(index).Start());
+  network_->ProcessUp(index);
+}
+
+void DirectedTable::Kill(NodeIndex index) {
+  At(index).Kill();
+  network_->ProcessDown(index, false);
 }
 
 server::TableRef DirectedTable::Definition(NodeIndex at) {

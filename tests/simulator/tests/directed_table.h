@@ -35,6 +35,8 @@ class DirectedTable final : public Machines {
   void Drop(Filter filter) { filter_ = std::move(filter); }
   void Isolate(NodeIndex index) { ChangeLinks(index, &Network::Cut); }
   void Reconnect(NodeIndex index) { ChangeLinks(index, &Network::Mend); }
+  void Start(NodeIndex index);
+  void Kill(NodeIndex index);
   // Calls `write`, and learns from the messages which node led it. Clears the filter.
   NodeIndex LeaderOf(const std::function<void()>& write);
 
