@@ -89,6 +89,10 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
 }
 
 bool Node::Core::Ready(std::string_view* reason) const {
+  if (!exclusion.empty()) {
+    *reason = exclusion;
+    return false;
+  }
   if (!view_.member) {
     *reason = view_.awaits;
     return false;
@@ -106,10 +110,11 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   NoticeStall(now.monotonic);
   const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
   if (std::string_view reason; !Ready(&reason)) {
-    return refuse({Code::kUnavailable,
-                   fmt::format("nothing done: this node is {} ({}); try again in a moment, or "
-                               "another node",
-                               view_.member ? "starting" : "not a member", reason)});
+    return refuse(
+        {Code::kUnavailable,
+         fmt::format("nothing done: this node is {} ({}); try again in a moment, or "
+                     "another node",
+                     view_.member && exclusion.empty() ? "starting" : "not a member", reason)});
   }
   if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
   // Only where a client's request arrives, because a restore causes requests between nodes.

@@ -98,6 +98,7 @@ class Node::Core final : public Router {
   Outbox outbox;
   BucketTable buckets;
   Background background;
+  std::string exclusion;        // as in Node::Exclude; empty: none
   bool no_room = false;         // the store refuses puts
   uint32_t read_bytes_max = 0;  // Node::LimitReads
 

@@ -222,6 +222,7 @@ std::string_view Node::WhyUnhealthy() const {
 const Effects& Node::effects() const { return core_->effects; }
 
 bool Node::Ready(std::string_view* reason) const { return core_->Ready(reason); }
+void Node::Exclude(std::string_view reason) { core_->exclusion = reason; }
 lattice::History Node::history() const { return core_->lease.history(); }
 size_t Node::operations_in_flight() const { return core_->operations(); }
 

@@ -273,6 +273,8 @@ class Node {
 
   // Whether requests are served: not before the lease is confirmed. `reason` says what is awaited.
   bool Ready(std::string_view* reason) const;
+  // Another process is this member, so no request is served from now on.
+  void Exclude(std::string_view reason);
   // For a clean stop, once nothing is in flight: what CloseIdentity records.
   lattice::History history() const;
   // Of requests and of what others ask of this node; what nobody waits for is apart.

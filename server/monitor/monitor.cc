@@ -179,6 +179,7 @@ void Monitor::CheckOutdatedDisk() {
 }
 
 void Monitor::Tick(MonotonicTime now) {
+  if (parts_.peers.transport().is_second_copy()) parts_.shard.node().Exclude(kSecondCopyRefusal);
   CheckOutdatedDisk();
   if (!has_outdated_disk_) CheckCorruptRecords({});
   // Not left to Sample, because writes use up the released ballast in less than a second.
@@ -205,7 +206,6 @@ void Monitor::UpdateWriteRefusal() {
 
 std::optional<std::string> Monitor::WhyNotReady() const {
   if (!parts_.shutdown.serving()) return "stopping";
-  if (parts_.peers.transport().is_second_copy()) return std::string(kSecondCopyRefusal);
   if (const auto& failure = parts_.shard.store().turns().failure()) return failure->text;
   if (const auto health = parts_.engine.Health(); health.refuses_writes) {
     return health.refuses_writes->text;

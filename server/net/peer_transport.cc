@@ -522,6 +522,9 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   Link& link = links_[theirs.node];
   link.id = theirs.node;
   if (!link.target.is_member) link.target.name = theirs.node_name;
+  const bool has_moved =
+      theirs.doors.host != link.doors.host || theirs.doors.peer != link.doors.peer;
+  if (has_moved && link.processes.Defer(handler_->clock(), theirs.started_ms)) return nullptr;
   const auto of_smaller = [&](bool ours) { return ours == Smaller(theirs.node); };
   const bool ours = dialled != nullptr;
   const bool both_direct =
@@ -616,6 +619,7 @@ std::map<std::string, std::string> PeerTransport::SecondCopies(MonotonicTime now
 }
 
 void PeerTransport::OnMessage(Link* link, wire::PeerMessage&& message) {
+  if (link->processes.has_deferred()) link->processes.NoteHeard(handler_->clock());
   if (options_.faults != nullptr) {
     // Of a connection that was closed by a fault some messages may still be in the input.
     if (link->connection == nullptr || link->connection->closed()) return;

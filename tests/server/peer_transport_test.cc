@@ -163,6 +163,19 @@ TEST_F(PeerTransportTest, OfTwoCopiesOfANodeTheLaterOneIsRefused) {
   EXPECT_EQ(a->transport->counters().connections_made, before.connections_made);
 }
 
+TEST(SecondCopyDetector, AProcessAtAnotherAddressReplacesOnlyASilentOne) {
+  const MonotonicTime start(std::chrono::hours(1));
+  SecondCopyDetector silent;
+  silent.NoteConnected(1);
+  EXPECT_TRUE(silent.Defer(start, 2));
+  silent.NoteHeard(start);
+  SecondCopyDetector alive = silent;
+  EXPECT_FALSE(silent.IsCopy(2));
+  EXPECT_FALSE(silent.Defer(start + SecondCopyDetector::kWaitMax, 2));
+  alive.NoteHeard(start + SecondCopyDetector::kAliveAfter);
+  EXPECT_TRUE(alive.IsCopy(2));
+}
+
 TEST(SecondCopyDetector, ARestartIsNoCopyEvenIfAnOldHelloArrivesLate) {
   SecondCopyDetector processes;
   processes.NoteConnected(1);
