@@ -14,6 +14,7 @@
 #include "server/resp/commands/resp_cluster.h"
 #include "server/resp/commands/resp_settings.h"
 #include "server/resp/programs/resp_wait.h"
+#include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_handlers.h"
 #include "server/resp/resp_health.h"
@@ -361,6 +362,14 @@ void RespRunSentinelSentinels(const RespCall& call) {
 
 // As in Redis the new master stays, so this is a move and not a penalty, which would end.
 void RespRunSentinelFailover(const RespCall& call) {
+  // Applications have +sentinel to find the master, so this also takes the right to move a leader.
+  if (Authority* const authority = call.options.authority) {
+    const access::Command command{
+        .name = "admin|settings.change",
+        .categories = access::kAdmin | access::kDangerous | access::kSlow};
+    const Status ok = authority->Check(RespAskerOf(call.client).caller, {.command = command});
+    if (!ok) return call.Error(RespDenialText(ok.error()));
+  }
   if (!SentinelView(call).CheckMaster()) return;
   const auto moved = call.front.PlanFailover(BucketOfSentinel());
   if (!moved) return call.Error(moved.error().text);

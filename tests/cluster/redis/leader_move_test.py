@@ -78,6 +78,13 @@ class LeaderMoveTest(unittest.TestCase):
                 self.assertNotEqual(moved_to.address.encode(), before)
                 wait_until(lambda: master() == moved_to.address.encode(), "the new master", SECONDS)
 
+    def test_finding_the_master_gives_no_right_to_move_it(self):
+        with self.nodes[0].resp(STANDALONE) as client:
+            client.ask("ACL", "SETUSER", "app", "on", ">secret", "+sentinel")
+            client.ask("AUTH", "app", "secret")
+            with self.assertRaisesRegex(harness.RespError, "NOPERM.*settings.change"):
+                client.ask("SENTINEL", "FAILOVER", "mymaster")
+
     def test_the_quorum_check_fails_on_a_lone_node(self):
         lone = self.nodes[0]
         self.assertEqual(regions_test.get(lone, "/quorumz")[0], 200)
