@@ -228,6 +228,7 @@ struct FieldOptions {
   std::optional<WallTime> expires_at;
   bool keeps_expiry = false;
   std::optional<bool> must_exist;
+  std::optional<bool> key_must_exist;  // only Valkey has this
 };
 
 std::expected<FieldOptions, std::string> ParseFieldOptions(const Call& call, bool sets) {
@@ -263,6 +264,9 @@ std::expected<FieldOptions, std::string> ParseFieldOptions(const Call& call, boo
       if (options.must_exist.has_value())
         return Refusal("ERR Only one of FXX or FNX arguments can be specified");
       options.must_exist = WordIs(word, "FXX");
+    } else if (sets && (WordIs(word, "NX") || WordIs(word, "XX"))) {
+      if (options.key_must_exist.has_value()) return Refusal(std::string(kSyntaxError));
+      options.key_must_exist = WordIs(word, "XX");
     } else {
       return Refusal(fmt::format("ERR unknown argument: {}", word.substr(0, 128)));
     }
@@ -300,6 +304,8 @@ void RunHSetEx(const Call& call) {
   const auto options = ParseFieldOptions(call, true);
   if (!options) return call.reply.Error(options.error());
   if (!call.Is(Type::kHash)) return;
+  const bool exists = call.key.type() != Type::kNone;
+  if (options->key_must_exist.value_or(exists) != exists) return call.reply.Integer(0);
   const auto pairs = options->fields;
   for (size_t at = 0; options->must_exist.has_value() && at < pairs.size(); at += 2) {
     if ((call.key.Find(pairs[at]) != nullptr) != *options->must_exist) return call.reply.Integer(0);

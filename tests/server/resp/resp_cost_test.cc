@@ -22,11 +22,11 @@ namespace {
 
 // The keys that begin with "big" grow.
 constexpr auto kSamplesOfFixedCost = std::to_array<std::string_view>({
-    "BLMOVE biglist to LEFT LEFT 1",
+    "BLMOVE biglist {biglist}to LEFT LEFT 1",
     "BLMPOP 1 1 biglist LEFT",
     "BLPOP biglist 1",
     "BRPOP biglist 1",
-    "BRPOPLPUSH biglist to 1",
+    "BRPOPLPUSH biglist {biglist}to 1",
     "BZMPOP 1 1 bigzset MIN",
     "BZPOPMAX bigzset 1",
     "BZPOPMIN bigzset 1",

@@ -71,6 +71,13 @@ TEST_F(RespRecentCommandsTest, OnlyFieldsThatReachTheirExpiryAreReported) {
   EXPECT_EQ(expired, "kept");
 }
 
+TEST_F(RespRecentCommandsTest, HSetExTakesValkeysConditionsOnTheKey) {
+  EXPECT_EQ(Ask("HSETEX h XX FIELDS 1 a 1"), ":0");
+  EXPECT_EQ(Ask("HSETEX h NX FIELDS 1 a 1"), ":1");
+  EXPECT_EQ(Ask("HSETEX h NX FIELDS 1 b 1"), ":0");
+  EXPECT_EQ(Ask("HSETEX h XX FNX FIELDS 1 b 1"), ":1");
+}
+
 TEST_F(RespRecentCommandsTest, MSetExSetsAllOrNone) {
   EXPECT_EQ(Ask("MSETEX 2 x 1 y 2 EXAT 4000000000"), ":1");
   EXPECT_EQ(Ask("MSETEX 2 x 3 z 3 NX"), ":0");
