@@ -228,6 +228,7 @@ std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing
     passed_over |= PlaceBit(placement.PlaceOf(kSelf));
   }
   routing->passed_over = passed_over;
+  routing->is_by_majority = leadership_.IsByMajority(placement);
   return leadership_.LeaderOf(placement, passed_over);
 }
 
@@ -286,7 +287,9 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
     if (error.code == Code::kBusy) NoteFailure(write);
     return Answer(context, write.origin, std::move(reply.reply));
   }
-  routing.refused_by.push_back(by);
+  // A vote that misses one command's deadline fails all commands that wait for it. Passing over the
+  // leader would then depose it, so only a second refusal counts, as from a damaged replica.
+  if (!routing.is_by_majority || routing.refusal) routing.refused_by.push_back(by);
   routing.refusal = std::move(reply.reply);
   Park(context, std::move(write), {});
 }

@@ -166,6 +166,14 @@ TEST(ChosenSeeds, StayAvailableUnderLastingFaults) {
   }
 }
 
+// An election misses the deadline of a command that has waited for a lock.
+TEST(ChosenSeeds, KeepTheLeaderAfterOneLateVote) {
+  RunOptions options;
+  options.plan.seed = 182;
+  options.plan.availability = options.plan.tables = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(LogSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (const uint64_t run : Sweep(1, 80)) {
