@@ -298,6 +298,16 @@ Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
   return step;
 }
 
+void Store::NoteIfAbsent(const Found& found, Fetch* fetch) const {
+  const Place& place = found.place;
+  if (place.space != Space::kData || !fetch->rows.empty() || !found.stored.record.empty() ||
+      found.damage || turn_records_[static_cast<size_t>(Space::kData)].contains(place.key)) {
+    return;
+  }
+  fetch->rows.push_back({.name = {place.space, std::string(place.key)},
+                         .remembered_since = Result<uint64_t>(uint64_t{0})});
+}
+
 bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
                          std::vector<StoreResult>* results) {
   const auto call = [&](size_t i) { return Call{&verbs[i], &fetches[i], results}; };
@@ -316,7 +326,10 @@ bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
     if (step == Step::kRefused) return true;
     lacks_rows |= step == Step::kLacksRow;
   }
-  if (lacks_rows) return false;
+  if (lacks_rows) {
+    for (size_t i = 0; i < verbs.size(); ++i) NoteIfAbsent(found[i], &fetches[i]);
+    return false;
+  }
   for (size_t i = 0; i < verbs.size(); ++i) {
     if (PrepareWrite(call(i), &found[i]) == Step::kRefused) return true;
   }

@@ -238,6 +238,8 @@ class Store {
   void StageWrite(const Call& call, Found* found);
   // The record that it finds stays valid while other rows are loaded.
   Step FindPlaceInBatch(const Call& call, Found* found);
+  // So that the next try of its batch does not search the engine for the record again.
+  void NoteIfAbsent(const Found& found, Fetch* fetch) const;
   static Step RefuseWrite(const Call& call, const Found& found, const Error& error,
                           ActorId twin_of = {});
   // False: it has to be fetched first.
