@@ -83,10 +83,10 @@ def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --redis-benchmark", __doc__)
     parser.add_argument("--test", type=list_of(str, TESTS), default=list(TESTS), help=f"{','.join(TESTS)} [all]")
     parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="pipelined requests on each connection [1,16]")
-    parser.add_argument("--requests", type=positive, help="in each test, and a tenth of that in mset [20000; with --quick 2000]")
+    parser.add_argument("--requests", type=positive, help="in each test, and a tenth of that in mset [8000; with --quick 2000]")
     parser.add_argument("--rounds", type=positive, help="how often each row is measured [3; with --quick 1]")
     options = parser.parse_args(arguments)
-    options.requests = options.requests or (2_000 if options.quick else 20_000)
+    options.requests = options.requests or (2_000 if options.quick else 8_000)
     options.rounds = options.rounds or (1 if options.quick else 3)
     check_programs(options, "eddyd", "eddyctl")
     if not all(shutil.which(program) for program in ("redis-server", "redis-cli", "redis-benchmark")):
