@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "model/tables/attempt.h"
+#include "model/tables/expression.h"
 #include "model/tables/item_command.h"
 #include "model/tables/item_delta.h"
 
@@ -20,6 +21,12 @@ constexpr uint8_t kHasDelta = 0x80;
 constexpr size_t kSummaryAttributesBytesMax = 32;
 // All deltas together may take this much, and twice the size of the item.
 constexpr size_t kDeltasBytesMin = size_t{16} * 1024;
+// The old item is kept for the capacity of indexes if it differs from the new one by no more.
+constexpr size_t kCapacityDeltaBytesMax = 128;
+
+// The first byte of a summary.
+constexpr uint8_t kNeedsImage = 1;  // for the returned attributes
+constexpr uint8_t kImageIsOld = 2;  // otherwise it is the new item without given attributes
 
 uint64_t ReceiptIdOf(RequestId invocation) {
   std::string bytes;
@@ -46,9 +53,12 @@ std::vector<std::pair<std::string_view, Value>> GivenAttributes(const ItemWrite&
   return given;
 }
 
-std::string WithoutGivenAttributes(const ItemWrite& write, Value item) {
+// Those that the write has not changed stay, because the neighbouring images have them too.
+std::string WithoutGivenAttributes(const ItemWrite& write, Value before, Value item) {
   std::set<std::string_view> given;
-  for (const auto& [name, value] : GivenAttributes(write)) given.insert(name);
+  for (const auto& [name, value] : GivenAttributes(write)) {
+    if (before.Find(name).encoded() != value.encoded()) given.insert(name);
+  }
   std::vector<std::pair<std::string_view, Value>> others;
   for (const auto& [name, value] : item.attributes()) {
     if (!given.contains(name)) others.emplace_back(name, value);
@@ -56,12 +66,20 @@ std::string WithoutGivenAttributes(const ItemWrite& write, Value item) {
   return MakeMap(std::move(others));
 }
 
-std::string ReturnedOfImage(const ItemWrite& write, const ItemResult& result, std::string image) {
-  if (result.outcome != ItemResult::Outcome::kDone) return image;
-  if (!ReturnsNewImage(write, result)) return ReturnedBy(write, Value(image), Value());
+std::string WithGivenAttributes(const ItemWrite& write, Value image) {
   auto attributes = GivenAttributes(write);
-  for (const auto& [name, value] : Value(image).attributes()) attributes.emplace_back(name, value);
-  return ReturnedBy(write, Value(), Value(MakeMap(std::move(attributes))));
+  std::erase_if(attributes,
+                [&](const auto& each) { return static_cast<bool>(image.Find(each.first)); });
+  for (const auto& [name, value] : image.attributes()) attributes.emplace_back(name, value);
+  return MakeMap(std::move(attributes));
+}
+
+// The item that a write has made of `before`.
+std::string RepeatWrite(const ItemWrite& write, const ItemResult& result, std::string_view before) {
+  if (result.new_bytes == 0) return {};
+  if (write.kind != ItemWrite::Kind::kUpdate) return write.item;
+  const std::string base = before.empty() ? write.item : std::string(before);
+  return write.update ? ApplyUpdate(*write.update, Value(base)).value_or(base) : base;
 }
 
 }  // namespace
@@ -110,17 +128,32 @@ std::optional<ItemEffect> Receipts::Replay(RequestId invocation, std::string_vie
   const auto found = std::ranges::find(kept_, ReceiptIdOf(invocation), &Receipt::id);
   if (found == kept_.end()) return std::nullopt;
   ByteReader summary(found->summary);
-  const bool needs_image = summary.U8() != 0;
+  const uint8_t form = summary.U8();
+  const bool needs_image = (form & kNeedsImage) != 0;
   std::optional<ItemReply> reply = ItemReply::Decode(summary.rest());
   const std::optional<ItemCommand> command = ItemCommand::DecodeBody(body);
   if (!reply || !command) return std::nullopt;
-  if (needs_image) {
-    if (!found->delta || Hash64(item) != item_hash_) return std::nullopt;
-    std::string image(item);
-    for (auto each = kept_.rbegin(); each.base() != found; ++each) {
-      if (const auto& delta = each->delta) image = ApplyDelta(image, *delta);
+  const bool has_image = found->delta && Hash64(item) == item_hash_;
+  if (needs_image && !has_image) return std::nullopt;
+  std::string image(item);
+  for (auto each = kept_.rbegin(); has_image && each.base() != found; ++each) {
+    if (const auto& delta = each->delta) image = ApplyDelta(image, *delta);
+  }
+  const ItemWrite& write = command->write;
+  ItemResult& result = reply->result;
+  if (result.outcome == ItemResult::Outcome::kDone) {
+    const bool is_old = (form & kImageIsOld) != 0;
+    // Without the old item, the capacity of indexes is that of an insertion.
+    std::string before = has_image && is_old ? image : std::string();
+    std::string after = has_image && !is_old ? WithGivenAttributes(write, Value(image))
+                                             : RepeatWrite(write, result, image);
+    if (needs_image) result.attributes = ReturnedBy(write, Value(before), Value(after));
+    if (write.returns_images) {
+      result.old_image = std::move(before);
+      result.new_image = std::move(after);
     }
-    reply->result.attributes = ReturnedOfImage(command->write, reply->result, std::move(image));
+  } else if (needs_image) {
+    result.attributes = std::move(image);
   }
   // The item may name them, so the sender must leave them to the search for stale entries.
   reply->named = command->entries;
@@ -151,18 +184,26 @@ void Receipts::Add(const Write& write, WallTime now) {
                   .at = kept_.empty() ? now : std::max(now, kept_.back().at)};
   if (std::optional<ItemReply> reply = ItemReply::Decode(write.reply)) {
     ItemResult& result = reply->result;
-    if (result.attributes.size() > kSummaryAttributesBytesMax) {
+    const bool needs_image = result.attributes.size() > kSummaryAttributesBytesMax;
+    const bool serves_capacity =
+        (!result.old_image.empty() || !result.new_image.empty()) &&
+        MakeDelta(write.after, write.before).size() <=
+            (write.after.empty() ? kDeltasBytesMin : kCapacityDeltaBytesMax);
+    bool is_old = false;
+    if (needs_image || serves_capacity) {
       const ItemWrite asked = ItemCommand::DecodeBody(write.body).value_or(ItemCommand()).write;
-      const std::string image = ReturnsNewImage(asked, result)
-                                    ? WithoutGivenAttributes(asked, Value(write.after))
-                                    : std::string(write.before);
+      is_old = serves_capacity || !ReturnsNewImage(asked, result);
+      const std::string image =
+          is_old ? std::string(write.before)
+                 : WithoutGivenAttributes(asked, Value(write.before), Value(write.after));
       Rebase(write.after, image);
       receipt.delta = MakeDelta(write.after, image);
-      result.attributes.clear();
     }
+    if (needs_image) result.attributes.clear();
     result.old_image.clear();
     result.new_image.clear();
-    AppendU8(&receipt.summary, receipt.delta ? 1 : 0);
+    AppendU8(&receipt.summary,
+             static_cast<uint8_t>((needs_image ? kNeedsImage : 0) | (is_old ? kImageIsOld : 0)));
     receipt.summary += ItemReply{.result = std::move(result)}.Encode();
   }
   kept_.push_back(std::move(receipt));

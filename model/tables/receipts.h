@@ -69,7 +69,7 @@ class Receipts {
     uint64_t id = 0;  // 0: forgotten, but older images may build on its image
     uint8_t attempt = 1;
     WallTime at = {};
-    std::string summary = {};  // needs-image(1 byte), and the ItemReply without images and entries
+    std::string summary = {};  // form(1 byte), and the ItemReply without images and entries
     std::optional<std::string> delta = {};
   };
 

@@ -24,18 +24,23 @@ class BucketRequests {
   // The empty name stands for all buckets beyond the first kBucketsMax.
   using ByBucket = std::map<std::string, Counts, std::less<>>;
 
+  BucketRequests() = default;
+  BucketRequests(const BucketRequests&) = delete;
+  BucketRequests& operator=(const BucketRequests&) = delete;
+
   void Count(std::string_view bucket, bool failed) {
     if (!bucket.starts_with(ring::kTogetherPrefix) && !IsOrderedBucket(bucket)) return;
-    auto found = counts_.find(bucket);
-    if (found == counts_.end()) {
-      found = counts_.emplace(counts_.size() < kBucketsMax ? bucket : "", Counts()).first;
+    if (last_ == counts_.end() || last_->first != bucket) last_ = counts_.find(bucket);
+    if (last_ == counts_.end()) {
+      last_ = counts_.try_emplace(std::string(counts_.size() < kBucketsMax ? bucket : "")).first;
     }
-    ++(failed ? found->second.failed : found->second.ok);
+    ++(failed ? last_->second.failed : last_->second.ok);
   }
   const ByBucket& counts() const { return counts_; }
 
  private:
   ByBucket counts_;
+  ByBucket::iterator last_ = counts_.end();  // spares most requests the search
 };
 
 }  // namespace eddy::server

@@ -183,18 +183,30 @@ void ItemWriter::Tidy(Part* part, const tables::ItemReply& reply) {
 }
 
 void ItemWriter::ScheduleTrim(const Part& part, const tables::ItemResult& result) {
-  constexpr size_t kTrimsMax = 10'000;
-  // The margin is for the clock of the item's leader.
-  constexpr Duration kDelay = tables::Receipts::kKeptFor + std::chrono::seconds(30);
   const std::optional<tables::Expression>& update = part.command.write.update;
   const bool removes = result.new_bytes < result.old_bytes ||
                        (update && std::ranges::count(update->operands, tables::Operator::kRemove,
                                                      &tables::Expression::op) > 0);
   // The receipts of a deleted item go with its tombstone.
-  if (!removes || result.new_bytes == 0 || part.command.is_global || trims_ == kTrimsMax) return;
-  ++trims_;
-  context_.After(kDelay, [this, bucket = part.table->Bucket(), key = part.key] {
-    --trims_;
+  if (removes && result.new_bytes > 0 && !part.command.is_global)
+    TrimLater(part.table->Bucket(), part.key);
+}
+
+void ItemWriter::TrimLater(const std::string& bucket, const std::string& key) {
+  constexpr size_t kTrimsMax = 10'000;
+  // The margin is for the clock of the item's leader.
+  constexpr Duration kDelay = tables::Receipts::kKeptFor + std::chrono::seconds(30);
+  if (const auto found = trims_.find({bucket, key}); found != trims_.end()) {
+    found->second = true;
+    return;
+  }
+  if (trims_.size() == kTrimsMax) return;
+  trims_[{bucket, key}] = false;
+  context_.After(kDelay, [this, bucket, key] {
+    const std::pair<std::string, std::string> item(bucket, key);
+    const bool repeats = trims_[item];
+    trims_.erase(item);
+    if (repeats) TrimLater(bucket, key);
     const tables::ItemCommand vote{.kind = tables::ItemCommand::Kind::kVote};
     context_.host().front().Submit(EditRequest(bucket, key, WordsOf(vote)),
                                    [](const wire::ClientReply& /*reply*/) {});

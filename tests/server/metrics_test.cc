@@ -12,6 +12,7 @@
 #include "gossip/counters.h"
 #include "node/cluster/counters.h"
 #include "node/counters.h"
+#include "server/monitor/bucket_requests.h"
 #include "server/monitor/latencies.h"
 #include "server/net/loop_meter.h"
 
@@ -28,6 +29,20 @@ wire::NodeStatus StatusForMetrics() {
   status.counters.push_back({.name = "gets", .value = 7});
   status.counters.push_back({.name = "now_out_of_room", .value = 1});
   return status;
+}
+
+TEST(BucketRequestsTest, CountsDatabasesInABoundedNumberOfSeries) {
+  BucketRequests requests;
+  requests.Count("spread", false);
+  for (size_t number = 0; number < BucketRequests::kBucketsMax + 3; ++number) {
+    for (const bool failed : {false, false, true})
+      requests.Count(fmt::format("redis:{}", number), failed);
+  }
+  requests.Count("redis:1", false);
+  EXPECT_EQ(requests.counts().size(), BucketRequests::kBucketsMax + 1);
+  EXPECT_EQ(requests.counts().at("redis:1").ok, 3U);
+  EXPECT_EQ(requests.counts().at("redis:1").failed, 1U);
+  EXPECT_EQ(requests.counts().at("").failed, 3U);
 }
 
 TEST(Metrics, AreEachDescribedOnceBeforeTheyAreGiven) {

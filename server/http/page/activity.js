@@ -66,3 +66,20 @@ function slowLogTable(received) {
 
 const loadHotKeys = () => showMerged($('hot-keys'), 'keys.top', hotKeysTable);
 const loadSlowLog = () => showMerged($('slow-log'), 'slow.show', slowLogTable);
+
+// ---- Elections and DynamoDB requests, from the metrics of the node that serves the page
+
+async function loadNodeCounts() {
+  let metrics;
+  try {
+    metrics = (await ask('/metrics')).plain ?? '';
+  } catch (error) {
+    return instead($('node-counts'), whyNot(error));
+  }
+  const elections = Number(metrics.match(/^eddy_log_elections_total (\d+)/m)?.[1] ?? 0);
+  const rows = [...metrics.matchAll(/^eddy_dynamodb_requests_total\{operation="(\w+)",outcome="(\w+)"\} ([1-9]\d*)/gm)]
+    .map(([, operation, outcome, requests]) => [operation, outcome.replace('_', ' '), count(Number(requests))]);
+  render($('node-counts'), [elections, rows], () => [
+    h('p', {}, `${plural(elections, 'election')} started for databases with a log.`),
+    rows.length > 0 ? table([['Operation', 'name'], ['Outcome'], ['Requests', 'n']], rows) : h('p', {}, 'No DynamoDB requests.')]);
+}

@@ -31,7 +31,7 @@ async function ask(path, body, wait = 5000, more = {}) {
   try {
     json = JSON.parse(said);
   } catch {
-    json = {error: {text: said.trim().slice(0, 300)}};
+    json = {plain: said, error: {text: said.trim().slice(0, 300)}};
   }
   if (reply.ok || (json.siblings && reply.status !== 413)) return json;
   // DynamoDB's API has errors of its own, and refuses with status 400.

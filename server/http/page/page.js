@@ -73,6 +73,7 @@ every(() => 20, kept('repair', 'cluster.repair', () => {
 every(() => 600, loadHistory);
 every(() => 10, loadHotKeys);
 every(() => 10, loadSlowLog);
+every(() => 30, loadNodeCounts);
 every(() => 600, countBucketsIfCheap);
 every(() => (isBackfilling() ? 2 : 30), loadTables);
 every(() => 30, async () => {

@@ -97,6 +97,23 @@ class AccessTest(unittest.TestCase):
         self.assertEqual(self.outcome("DeleteItem", body, self.signed(key, body, target=None)), "IncompleteSignatureException")
         self.assertEqual(error_of(support.client(self.node, key, "wrong").list_tables)["Error"]["Code"], "InvalidSignatureException")
 
+    def test_signatures_over_a_normalized_request_or_a_date_header_are_accepted(self):
+        signer = SigV4Auth(Credentials(self.user("allkeys", "allcommands"), SECRET), "dynamodb", "eu-north-1")
+        for path, more in (("/?b=1&a=2", {}), ("/a//b%20c/", {}), ("/", {"X-Note": "a\tb"}), ("/", {"Date": "set by the signer"})):
+            with self.subTest(path=path, headers=more):
+                headers = {"X-Amz-Target": "DynamoDB_20120810.GetItem", "Content-Type": "application/x-amz-json-1.0", **more}
+                request = AWSRequest("POST", support.endpoint(self.node) + path, headers, json.dumps(GET).encode())
+                signer.add_auth(request)
+                self.assertEqual(self.http("POST", path, GET, dict(request.headers))[0], 200)
+                self.assertEqual(self.http("POST", "/other", GET, dict(request.headers))[0], 400)
+
+    def test_the_history_names_who_flushed_and_keeps_only_the_latest_flushes(self):
+        for _ in range(21):
+            self.redis.ask("FLUSHDB")
+        flushes = [event for event in json.loads(self.http("GET", "/admin/v1/events.show")[1])["events"] if event["kind"] == "flush"]
+        self.assertEqual(len(flushes), 20)
+        self.assertRegex(flushes[-1]["text"], "FLUSHDB .* from user .?admin")
+
     def test_passwords_and_tokens_work_too(self):
         token = "5a" * 32
         self.user("#" + hashlib.sha256(token.encode()).hexdigest(), "allkeys", "+@read")

@@ -58,7 +58,7 @@ class TablesCase(unittest.TestCase):
         total = 0
         for node in self.cluster.nodes:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(support.endpoint(node) + "/metrics") as page:
-                total += sum(int(line.split()[1]) for line in page if line.startswith(name.encode()))
+                total += sum(int(line.split()[-1]) for line in page if line.startswith(name.encode()))
         return total
 
     def assert_fails(self, code, call, **request):
@@ -334,6 +334,16 @@ class TablesTest(TablesCase):
             self.db.transact_write_items(TransactItems=[{"Update": add}])
         self.assertEqual(self.get(name, id="a")["n"], 3)
 
+    def test_a_retry_succeeds_after_many_writes_that_repeat_a_large_attribute(self):
+        item = {"TableName": self.table("id"), "Key": typed({"id": "a"}), "ReturnValues": "ALL_NEW"}
+        add = {**item, "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}
+        save = {**item, "UpdateExpression": "SET body = :b ADD n :n", "ExpressionAttributeValues": typed({":b": "x" * 30_000, ":n": 1})}
+        self.assertEqual(self.attempts("UpdateItem", save, 1), [200])
+        for request in (add, save) * 6:
+            self.db.update_item(**request)
+        self.assertEqual(self.attempts("UpdateItem", save, 2), [200])
+        self.assertEqual(self.get(item["TableName"], id="a")["n"], 13)
+
     def test_retries_of_the_sdks_for_php_and_java_take_effect_once(self):
         name = self.table("id")
         add = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}
@@ -415,7 +425,8 @@ class TablesTest(TablesCase):
 class ConflictTest(TablesCase):
     @classmethod
     def setUpClass(cls):
-        cls.node, = cls.enterClassContext(harness.Cluster(1)).nodes
+        cls.cluster = cls.enterClassContext(harness.Cluster(1))
+        cls.node, = cls.cluster.nodes
         cls.db = cls.other = support.client(cls.node)
 
     def addition(self, table, id):
@@ -425,10 +436,29 @@ class ConflictTest(TablesCase):
     def transact(self, actions):
         return support.post(self.node.address, "TransactWriteItems", {"TransactItems": actions})
 
+    def test_contended_transactions_take_turns_and_prepare_one_index_entry_each(self):
+        name = self.table("id", index_keys=("n:N",), GlobalSecondaryIndexes=[index("by-n", "n")])
+        before = self.metric("eddy_table_index_entries_written_total")
+        with ThreadPoolExecutor(16) as threads:
+            self.assertEqual(list(threads.map(self.transact, [[{"Update": self.addition(name, "a")}]] * 32)), [(200, {})] * 32)
+        self.assertEqual(self.get(name, id="a")["n"], 32)
+        # The search for stale entries may fence the item, which costs another entry.
+        self.assertLess(self.metric("eddy_table_index_entries_written_total") - before, 40)
+
+    def test_hot_keys_and_metrics_name_the_table(self):
+        name = self.table("id")
+
+        def is_listed():
+            self.db.update_item(**self.addition(name, "popular"))
+            return any(key.get("table") == "table " + name and "popular" in key["item"] for key in self.node.admin("keys.top")["keys"])
+
+        harness.wait_until(is_listed, "a sample of the item")
+        self.assertGreater(self.metric('eddy_bucket_requests_total{bucket="table %s",outcome="ok"}' % name), 0)
+
     def test_transactions_that_have_read_the_same_versions_all_commit(self):
         name = self.table("id")
         transactions = [[{"Update": self.addition(name, id)} for id in ids] for ids in ("ab", "ba") * 4]
-        # When the pause ends they begin at the same moment, so all but one have to try again.
+        # When the pause ends they begin at the same moment, and name their items in both orders.
         self.node.admin("backup.pause", ms=1000)
         with ThreadPoolExecutor(8) as threads:
             self.assertEqual(list(threads.map(self.transact, transactions)), [(200, {})] * 8)

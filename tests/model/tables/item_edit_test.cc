@@ -226,7 +226,7 @@ TEST_F(ItemEditTest, RetriesGetTheirFirstRepliesFromReceiptsThatHoldNoCopies) {
   for (uint64_t invocation = 1; invocation <= 20; ++invocation) {
     ItemCommand command = Increment(invocation);
     command.write.returns = static_cast<ItemWrite::Returns>(invocation % 5);
-    command.write.returns_images = true;
+    command.write.returns_images = invocation > 10;
     if (invocation % 2 == 0) {
       command.write.update = notation::Parsed(ExpressionKind::kUpdate, "SET z = :one").value();
     }
@@ -241,6 +241,21 @@ TEST_F(ItemEditTest, RetriesGetTheirFirstRepliesFromReceiptsThatHoldNoCopies) {
     }
   }
   EXPECT_EQ(Shown(), "");
+}
+
+TEST_F(ItemEditTest, ARetryGetsTheImagesForTheCapacityOfIndexes) {
+  std::vector<std::pair<ItemCommand, ItemResult>> writes;
+  for (ItemCommand command : {Put("{id:1}"), Increment(1), Put("{id:1,a:2}"), Delete()}) {
+    command.header = Increment(writes.size() + 1).header;
+    command.write.returns_images = true;
+    writes.emplace_back(command, Run(command).result);
+  }
+  for (auto& [command, first] : writes) {
+    ++command.header.attempt;
+    const ItemResult again = Run(command).result;
+    EXPECT_EQ(again.old_image, first.old_image);
+    EXPECT_EQ(again.new_image, first.new_image);
+  }
 }
 
 TEST_F(ItemEditTest, ARemovedAttributeLeavesWithTheReceiptThatReturnedIt) {
