@@ -354,6 +354,12 @@ class OlderClusterTest(unittest.TestCase):
         self.assertIn(b"log=false", ended.stdout)
         self.assertEqual(client.lrange("queue", 0, -1), [str(number) for number in range(402, 500)])
 
+        # An empty database takes the same steps, because a client may write meanwhile, but needs no --yes.
+        for log in ("true", "false"):
+            ended = node.ctl("bucket", "set", "redis:1", f"log={log}")
+            self.assertEqual(ended.returncode, OK, ended)
+        self.assertEqual(node.admin("settings.show")["values"]["bucket/redis:1"]["value"], {"log": False, "gives_up_log": True})
+
     def test_a_member_that_once_answered_late_does_not_prevent_a_conversion(self):
         node, *others = self.enterContext(harness.Cluster(flags=FLAGS)).nodes
         self.assertEqual(node.ctl("bucket", "set", "redis:1", "log=true").returncode, OK)

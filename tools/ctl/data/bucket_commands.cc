@@ -358,9 +358,9 @@ bool AsksToGiveUpLog(const Json& settings, const BucketOptions& options) {
          BucketSettings(BucketsAfter(settings)).HasLog(options.bucket);
 }
 
-// For a database with keys. Its other properties change when the log is gone.
+// The database's other properties change when the log is gone. An empty one needs no confirmation.
 ExitCode GiveUpLog(const GlobalOptions& global, BucketOptions options, const Json& settings,
-                   Json wanted) {
+                   Json wanted, bool has_keys) {
   const Output& output = global.output;
   const std::string setting = SettingOf(options.bucket);
   wanted.erase("consistency");
@@ -368,10 +368,13 @@ ExitCode GiveUpLog(const GlobalOptions& global, BucketOptions options, const Jso
   // As if it were empty, so that a wrong property is refused before the first step.
   const auto preview = PreviewAmendments(global, settings, {options.bucket}, &values);
   if (!preview) return output.Fail(preview.error());
-  std::vector<std::string> losses = {
-      fmt::format("Database {} keeps its keys and becomes eventually consistent: after a failure, "
-                  "a job can run twice and a lock can have two holders.",
-                  options.bucket)};
+  std::vector<std::string> losses;
+  if (has_keys) {
+    losses.push_back(fmt::format(
+        "Database {} keeps its keys and becomes eventually consistent: after a failure, "
+        "a job can run twice and a lock can have two holders.",
+        options.bucket));
+  }
   if (options.plan || !options.yes) {
     const auto counted = CountLosses(global, settings, values, {options.bucket});
     if (!counted) return output.Fail(counted.error());
@@ -385,8 +388,11 @@ ExitCode GiveUpLog(const GlobalOptions& global, BucketOptions options, const Jso
     }
     return ExitCode::kOk;
   }
-  if (const auto ended = ConfirmBucketChange(output, options, true, losses)) return *ended;
+  if (const auto ended = ConfirmBucketChange(output, options, has_keys, losses)) return *ended;
   if (const ExitCode code = RemoveLog(global, options.bucket); code != ExitCode::kOk) return code;
+  if (!has_keys) {
+    for (const std::string& lost : SayLostLogs(settings, values)) output.Aside(lost);
+  }
   const auto later = AskSettings(global);
   if (!later) return output.Fail(later.error());
   options.yes = true;
@@ -427,8 +433,14 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
     if (!vacant) return output.Fail(vacant.error());
     unused = *std::move(vacant);
   }
-  if (unused.empty() && AsksToGiveUpLog(*settings, options)) {
-    return GiveUpLog(global, options, *settings, *properties);
+  if (AsksToGiveUpLog(*settings, options)) {
+    if (unused.empty()) return GiveUpLog(global, options, *settings, *properties, true);
+    // A client may have written the first key since, which a change in one step could lose.
+    if (!options.plan && properties->value("consistency", Json()) != "linearizable") {
+      const auto can_remove = CanRemoveLog(global, options.bucket);
+      if (!can_remove) return output.Fail(can_remove.error());
+      if (*can_remove) return GiveUpLog(global, options, *settings, *properties, false);
+    }
   }
   return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties, unused);
 }

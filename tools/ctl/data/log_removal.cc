@@ -1,5 +1,6 @@
 #include "tools/ctl/data/log_removal.h"
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 
@@ -8,6 +9,7 @@
 
 #include "base/database_properties.h"
 #include "ring/region.h"
+#include "storage/identity.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_properties.h"
@@ -69,6 +71,18 @@ Status TakeStepOfRemoval(const GlobalOptions& global, const std::string& databas
 }
 
 }  // namespace
+
+Result<bool> CanRemoveLog(const GlobalOptions& global, const std::string& database) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  const auto format =
+      std::ranges::find(status->counters, "now_common_format", &wire::Counter::name);
+  if (format == status->counters.end() || format->value < storage::kFormatOfLogRemoval)
+    return false;
+  const auto first = AskFirstStepOfRemoval(global, database);
+  if (!first && first.error().code != Code::kInvalidArgument) return std::unexpected(first.error());
+  return first.has_value();
+}
 
 ExitCode RemoveLog(const GlobalOptions& global, const std::string& database) {
   const Output& output = global.output;

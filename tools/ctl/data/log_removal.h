@@ -1,4 +1,4 @@
-// Takes the replicated log from a database that has keys, while its clients run
+// Takes the replicated log from a database while its clients run
 // (docs/internals/decisions/replicated-log.md#giving-up-the-log).
 #pragma once
 
@@ -7,6 +7,9 @@
 #include "tools/ctl/command.h"
 
 namespace eddy::tools {
+
+// False if a member may run an older release, or if the log spans regions.
+Result<bool> CanRemoveLog(const GlobalOptions& global, const std::string& database);
 
 // Leaves the database eventually consistent, on the replicas that it has. The database serves its
 // clients after every step, and a second call continues an interrupted one. Prints no answer.
