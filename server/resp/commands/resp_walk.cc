@@ -409,7 +409,8 @@ void EstimateKeys(Front* front, uint32_t database, RespCounted counted) {
                           : std::nullopt;
     counted(keys ? std::optional(RespKeyCount{.keys = *keys}) : std::nullopt);
   };
-  EstimateSize(Way(front, database, std::move(finish)), {CursorRange()});
+  EstimateSize(Way(front, database, RespPipeline::Handle(nullptr), std::move(finish)),
+               {CursorRange()});
 }
 
 }  // namespace
