@@ -18,7 +18,7 @@
 #include "server/admin/bucket_rules.h"
 #include "server/http/http_json.h"
 #include "server/insight/cluster_view.h"
-#include "server/insight/doctor.h"
+#include "server/insight/doctor/doctor.h"
 #include "server/insight/events.h"
 #include "server/insight/explain.h"
 #include "server/insight/health.h"

@@ -12,7 +12,7 @@
 #include "server/insight/bucket_health.h"
 #include "server/insight/bucket_names.h"
 #include "server/insight/bucket_rules.h"
-#include "server/insight/diagnosis.h"
+#include "server/insight/doctor/diagnosis.h"
 #include "server/insight/health.h"
 #include "server/insight/safety.h"
 

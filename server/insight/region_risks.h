@@ -10,7 +10,7 @@
 
 #include "server/insight/bucket_names.h"
 #include "server/insight/bucket_rules.h"
-#include "server/insight/diagnosis.h"
+#include "server/insight/doctor/diagnosis.h"
 
 namespace eddy::insight {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/insight/doctor.h"
+#include "server/insight/doctor/doctor.h"
 #include "server/insight/table_definition.h"
 #include "server/insight/tasks.h"
 #include "tools/backup/restore_settings.h"

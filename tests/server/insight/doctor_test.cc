@@ -1,4 +1,4 @@
-#include "server/insight/doctor.h"
+#include "server/insight/doctor/doctor.h"
 
 #include <algorithm>
 #include <array>

@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/version.h"
-#include "server/insight/doctor.h"
+#include "server/insight/doctor/doctor.h"
 #include "tools/backup/backup_place.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"

@@ -1,4 +1,4 @@
-#include "server/insight/doctor_keys.h"
+#include "server/insight/doctor/doctor_keys.h"
 
 #include <vector>
 

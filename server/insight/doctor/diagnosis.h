@@ -1,6 +1,8 @@
 // The findings of a doctor's visit, subject by subject.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,9 +11,23 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
-#include "server/insight/doctor.h"
+#include "server/insight/doctor/doctor.h"
 
 namespace eddy::insight {
+
+// A figure that a node gave, or nothing.
+inline std::optional<uint64_t> ReportedFigure(const std::optional<nlohmann::ordered_json>& object,
+                                              const char* name) {
+  if (!object) return std::nullopt;
+  const auto found = object->find(name);
+  if (found == object->end() || !found->is_number_unsigned()) return std::nullopt;
+  return found->get<uint64_t>();
+}
+
+// Whether the node that answers at the member's address is not that member.
+inline bool IsOtherNode(const NodeView& view) {
+  return view.status && !view.status->node.IsNone() && view.status->node != view.member.id;
+}
 
 // A shell command that a finding proposes. Each argument becomes one shell-quoted word.
 class Command {

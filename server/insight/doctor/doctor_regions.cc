@@ -1,4 +1,4 @@
-#include "server/insight/doctor_regions.h"
+#include "server/insight/doctor/doctor_regions.h"
 
 #include <algorithm>
 #include <map>

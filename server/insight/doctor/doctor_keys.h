@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "server/insight/diagnosis.h"
+#include "server/insight/doctor/diagnosis.h"
 
 namespace eddy::insight {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/insight/diagnosis.h"
+#include "server/insight/doctor/diagnosis.h"
 
 namespace eddy::insight {
 

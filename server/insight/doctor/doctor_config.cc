@@ -1,4 +1,4 @@
-#include "server/insight/doctor_config.h"
+#include "server/insight/doctor/doctor_config.h"
 
 #include <algorithm>
 #include <map>

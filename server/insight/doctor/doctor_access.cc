@@ -1,4 +1,4 @@
-#include "server/insight/doctor_access.h"
+#include "server/insight/doctor/doctor_access.h"
 
 #include <algorithm>
 #include <optional>

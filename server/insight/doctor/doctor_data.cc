@@ -1,0 +1,144 @@
+#include "server/insight/doctor/doctor_data.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "server/insight/cluster_verdict.h"
+#include "server/insight/doctor/doctor_regions.h"
+#include "server/insight/region_risks.h"
+
+namespace eddy::insight {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// Since all replicas were last found equal.
+constexpr uint64_t kUnprovenSecondsWarning = 6 * 3600;
+
+// The names that any node lists in this field of process.show.
+std::set<std::string> NamesListedIn(const Diagnosis& diagnosis, const char* field) {
+  std::set<std::string> names;
+  for (const NodeFacts& node : diagnosis.nodes()) {
+    if (!node.process || !node.process->contains(field)) continue;
+    for (const auto& name : node.process->at(field)) names.insert(name.get<std::string>());
+  }
+  return names;
+}
+
+void ExamineTombstoneTables(Diagnosis* diagnosis) {
+  for (const std::string& table : NamesListedIn(*diagnosis, "tombstone_tables")) {
+    diagnosis->Warning(
+        fmt::format("most queries of table {} skip a thousand or more deleted items, which makes "
+                    "them slow",
+                    table),
+        "if the table is a queue, begin each query after the last item that was processed, with "
+        "ExclusiveStartKey or a condition on the sort key");
+  }
+}
+
+void ExamineQueues(Diagnosis* diagnosis) {
+  for (const std::string& database : NamesListedIn(*diagnosis, "eventual_queues")) {
+    diagnosis->Warning(
+        fmt::format("clients wait for jobs in {}, which is eventually consistent: in a network "
+                    "partition both sides run the same jobs and issue the same job ids, so "
+                    "acknowledged jobs can be lost",
+                    database),
+        {"make it linearizable, with its data: '{}'; or set consistency=eventual to accept that",
+         Command("eddyctl bucket set {} log=true", database)});
+  }
+}
+
+}  // namespace
+
+// Standard buckets fail only together with nodes, which have their own findings.
+void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string& good) {
+  std::vector<NodeView> views;
+  for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
+  ExamineQueues(diagnosis);
+  ExamineTombstoneTables(diagnosis);
+  const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
+  good = TroublesOf(verdicts, true).empty() ? "all are readable and writable"
+                                            : "not checked further until the nodes are back";
+  for (const BucketTrouble& trouble : TroublesOf(verdicts, false)) {
+    if (trouble.is_closed) {
+      good = trouble.text;
+    } else {
+      diagnosis->Problem(trouble.text, trouble.advice);
+    }
+  }
+  if (const auto risk = FindRegionRisk(rules)) diagnosis->Warning(risk->text, risk->advice);
+  // A region that is down has its own finding.
+  const auto is_region_down = [&](const NodeView& view) {
+    return IsRegionSilent(diagnosis->nodes(), view.member.region);
+  };
+  const auto has_loss = [](const BucketClass& buckets) { return !buckets.loss.empty(); };
+  if (std::ranges::none_of(views, is_region_down) &&
+      std::ranges::none_of(rules.classes, has_loss) && HasKeysWithoutReplica(rules, views)) {
+    diagnosis->Problem(
+        "all replicas of some keys are on the nodes that are down, so replacing or removing those "
+        "nodes loses these keys",
+        "restart as many of them with their data as you can; if their disks are lost, replace them "
+        "and then restore a backup");
+  }
+}
+
+void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
+  std::vector<std::string> unproven;
+  std::optional<uint64_t> oldest;
+  std::map<std::string, std::vector<std::string>> hint_holders;  // by the replica that is ready
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.status || IsOtherNode(node.view)) continue;
+    if (const auto ago = node.view.status->equal_seconds_ago) {
+      oldest = std::max(oldest.value_or(0), *ago);
+    } else {
+      unproven.push_back(node.view.member.name);
+    }
+    if (!node.process || !node.process->contains("hints_for")) continue;
+    for (const Json& owner : node.process->at("hints_for")) {
+      const auto is_owner = [&](const NodeFacts& other) {
+        return owner == other.view.member.name && other.view.ready();
+      };
+      if (std::ranges::none_of(diagnosis->nodes(), is_owner)) continue;
+      hint_holders[owner.get<std::string>()].push_back(node.view.member.name);
+    }
+  }
+  for (const auto& [owner, holders] : hint_holders) {
+    const auto first =
+        std::ranges::find(diagnosis->nodes(), holders.front(),
+                          [](const NodeFacts& node) { return node.view.member.name; });
+    diagnosis->Warning(fmt::format("{} still hold{} hints for {}, which is ready", Listed(holders),
+                                   holders.size() == 1 ? "s" : "", owner),
+                       {"this is normal shortly after a node returns; otherwise check that the "
+                        "nodes can reach each other: {}",
+                        Command("eddyctl members --node {}", first->view.member.doors.host)});
+  }
+  if (!unproven.empty() && diagnosis->nodes().size() > 1) {
+    diagnosis->Warning(
+        fmt::format(
+            "{} {} not completed an anti-entropy round since the last start or membership change",
+            Listed(unproven), unproven.size() == 1 ? "has" : "have"),
+        {"this is normal shortly after either; '{}' shows the progress, and '{}' runs a repair "
+         "now",
+         Command("eddyctl repair status"), Command("eddyctl repair --all --wait")});
+  } else if (oldest && *oldest > kUnprovenSecondsWarning) {
+    diagnosis->Warning(
+        fmt::format("some replicas have not been verified in sync for {}", FormatSeconds(*oldest)),
+        {"usually a replica is down; to list the partitions, run: {}",
+         Command("eddyctl repair status --partitions")});
+  }
+  good = oldest ? fmt::format("all verified in sync{} {} ago",
+                              HasRegions(diagnosis->nodes()) ? " within each region" : "",
+                              FormatSeconds(*oldest))
+                : "no replicas have been compared";
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,303 @@
+#include "server/insight/doctor/doctor_members.h"
+
+#include <algorithm>
+#include <bit>
+#include <map>
+#include <ranges>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "ring/machine.h"
+#include "ring/partition.h"
+#include "server/insight/doctor/doctor_regions.h"
+#include "wire/hello.h"
+
+namespace eddy::insight {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// With fewer, one partition more or less is over a quarter of what a member leads.
+constexpr uint64_t kPartitionsPerMemberMin = 4;
+constexpr uint64_t kPartitionsPerMemberAdvised = 32;
+
+// What to do about nodes that do not answer. Who takes a lost one's place is voted on, so without a
+// majority the lost ones must be given up first.
+Advice AdviseSilent(const std::string& name, const std::vector<NodeFacts>& nodes) {
+  std::vector<ring::Member> members;
+  std::set<NodeId> answering;
+  std::set<std::string_view> machines_answering;
+  for (const NodeFacts& node : nodes) {
+    members.push_back({.id = node.view.member.id, .name = node.view.member.name});
+    if (!node.view.status) continue;
+    answering.insert(node.view.member.id);
+    machines_answering.insert(ring::MachineOf(node.view.member.name));
+  }
+  std::set<std::string> silent;
+  for (const ring::Member& member : members) {
+    if (answering.contains(member.id)) continue;
+    const std::string machine(ring::MachineOf(member.name));
+    const std::string core = member.name == machine ? machine + ".core1" : member.name;
+    silent.insert(machines_answering.contains(machine) ? core : machine);
+  }
+  if (HasRegions(nodes) || ring::IsMajorityOfMachines(members, answering)) {
+    return {
+        "restart the node and it catches up by itself; if its disk is lost, start a replacement "
+        "with an empty data directory and --replace {}",
+        ShellQuoted(ring::MachineOf(name))};
+  }
+  return {
+      "restart the node and it catches up by itself; if a majority of the nodes is permanently "
+      "lost, remove them: {}; then start their replacements with empty data directories and "
+      "without --replace",
+      Command("eddyctl cluster force-layout --lost {} --yes", fmt::join(silent, ","))};
+}
+
+Advice AdviseTakeOver(const std::string& name) {
+  return {
+      "if the data directory of {} still exists, restart the node with it; only if it is "
+      "permanently lost, let the new node take over: {}",
+      name, Command("eddyctl cluster replace {0} {0} --force --yes", name)};
+}
+
+void ExaminePendingChanges(Diagnosis* diagnosis) {
+  const std::vector<NodeFacts>& nodes = diagnosis->nodes();
+  std::set<std::string> askers;
+  for (const NodeFacts& node : nodes) {
+    if (!node.cluster) continue;
+    for (const Json& order : node.cluster->value("orders", Json::array())) {
+      diagnosis->Warning(fmt::format("{} has a pending membership change: {}",
+                                     node.view.member.name, order.get<std::string>()),
+                         "a majority of the members must be up to commit it");
+    }
+    for (const Json& asker : node.cluster->value("askers", Json::array())) {
+      if (!AsksForNewRegion(nodes, node, asker.get<std::string>()))
+        askers.insert(asker.get<std::string>());
+    }
+  }
+  for (const std::string& name : askers) {
+    const auto member =
+        std::ranges::find(nodes, name, [](const NodeFacts& node) { return node.view.member.name; });
+    if (member == nodes.end()) {
+      diagnosis->Warning(fmt::format("{} asks to join", name),
+                         {"to admit it, run: {}", Command("eddyctl cluster join {}", name)});
+    } else if (!IsOtherNode(member->view)) {  // which ExamineNodes reports
+      diagnosis->Warning(
+          fmt::format("a new node asks to join as {}, which is the name of a member", name),
+          member->view.status ? Advice("give the new node a name of its own")
+                              : AdviseTakeOver(name));
+    }
+  }
+}
+
+// A new one until there are three, and then the one with the least weight.
+std::string ZoneToPropose(std::map<std::string, uint64_t> weight_of_zone) {
+  weight_of_zone.erase("");
+  if (weight_of_zone.size() >= 3) {
+    return std::ranges::min_element(weight_of_zone, {},
+                                    [](const auto& zone) { return zone.second; })
+        ->first;
+  }
+  const std::string& model = weight_of_zone.begin()->first;
+  const std::string stem = model.substr(0, model.find_last_not_of("0123456789") + 1);
+  for (int number = 1;; ++number) {
+    std::string name = fmt::format("{}{}", stem, number);
+    if (!weight_of_zone.contains(name)) return name;
+  }
+}
+
+}  // namespace
+
+void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
+  good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const wire::MemberStatus& member = node.view.member;
+    // ExamineRegions has one finding for all nodes of such a region.
+    if (IsRegionSilent(diagnosis->nodes(), member.region)) {
+      good = "all nodes are up and ready, except in the regions below";
+    } else if (!node.view.status) {
+      diagnosis->Problem(fmt::format("{}: {}", member.name, node.view.status.error().text),
+                         AdviseSilent(member.name, diagnosis->nodes()));
+    } else if (IsOtherNode(node.view)) {
+      diagnosis->Problem(
+          fmt::format(
+              "the node at the address of {} does not have that member's data, and is not a member",
+              member.name),
+          node.view.status->name == member.name ? AdviseTakeOver(member.name)
+                                                : AdviseSilent(member.name, diagnosis->nodes()));
+    } else if (!node.view.status->ready) {
+      diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
+                         "check the node's log for the cause");
+    } else if (node.view.status->store_failed &&
+               CounterOf(node.view, "now_outdated_disk").value_or(0) == 0) {
+      diagnosis->Problem(
+          fmt::format("{} stores no writes: {}", member.name, node.view.status->reason),
+          "other replicas lead its databases and tables; check its disk with iostat and dmesg");
+    } else if (!node.process || !node.config || !node.cluster) {
+      diagnosis->Warning(
+          fmt::format("{} did not answer every request, so some checks leave it out", member.name),
+          {"the node may be overloaded; try again with a longer timeout: {}",
+           Command("eddyctl doctor --timeout 10s")});
+    }
+  }
+}
+
+void ExamineCopiedDirectories(Diagnosis* diagnosis) {
+  std::map<std::string, std::string> copies;  // their hosts, by name
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const std::string& name = node.view.member.name;
+    if (CounterOf(node.view, "now_outdated_disk") > 0U) {
+      diagnosis->Problem(fmt::format("{} runs on an old snapshot or copy of its data directory, "
+                                     "and does not vote until it has caught up",
+                                     name),
+                         "it catches up by itself once all other replicas are up: start them, or "
+                         "replace those that are lost");
+    } else if (CounterOf(node.view, "outdated_disks_found") > 0U) {
+      diagnosis->Warning(
+          fmt::format("{} ran on an old snapshot or copy of its data directory, and has caught up",
+                      name),
+          "writes that only this node had are lost; its next restart clears this warning");
+    }
+    if (!node.process) continue;
+    for (const Json& copy : node.process->value("second_copies", Json::array())) {
+      copies[copy.value("name", "")] = copy.value("host", "");
+    }
+  }
+  for (const auto& [name, host] : copies) {
+    diagnosis->Problem(
+        fmt::format("a second copy of {} runs at {}, and the members refuse it", name, host),
+        "stop the process that started later; to add it as a node, give it an empty data directory "
+        "and a name of its own");
+  }
+}
+
+// Finds nodes that contact the members, but belong to a separately bootstrapped cluster.
+void ExamineClusters(Diagnosis* diagnosis, std::string&) {
+  std::map<std::string, std::string> apart;  // where each answers, by name
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.process) continue;
+    for (const Json& other : node.process->value("founded_apart", Json::array())) {
+      apart[other.at("name").get<std::string>()] =
+          fmt::format("{}:{}", other.at("host").get<std::string>(), other.at("native").get<int>());
+    }
+  }
+  if (apart.empty()) return;
+  std::vector<std::string> names;
+  for (const auto& [name, address] : apart) names.push_back(name);
+  diagnosis->Problem(
+      fmt::format("{} {} to another cluster with the same name that was bootstrapped separately: "
+                  "the two do not share data",
+                  Listed(names), names.size() == 1 ? "belongs" : "belong"),
+      {"inspect the other cluster with '{}' and decide which one to keep; save any data that only "
+       "the other one has with '{}'; then stop its nodes, empty their data directories and start "
+       "them with the seeds of the cluster you keep (add --replace NAME if it has a member of the "
+       "same name)",
+       Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
+}
+
+void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string& good) {
+  std::map<std::string, std::vector<std::string>> nodes;  // by software
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (node.view.status) nodes[ReleaseOf(node.view)].push_back(node.view.member.name);
+  }
+  std::vector<std::string> too_old;
+  for (const auto& [software, names] : nodes) {
+    if (wire::IsTooOldToJoin(software)) too_old.insert(too_old.end(), names.begin(), names.end());
+  }
+  const auto refuses_them = [&](const std::string& software) {
+    if (software.starts_with("eddyd 0.3.")) return nodes.begin()->first.starts_with("eddyd 0.1.");
+    return !wire::IsTooOldToJoin(software);
+  };
+  if (!too_old.empty() && std::ranges::any_of(nodes | std::views::keys, refuses_them)) {
+    diagnosis->Problem(fmt::format("{} {} a version before 0.3, which the newer nodes refuse",
+                                   Listed(too_old), too_old.size() == 1 ? "runs" : "run"),
+                       {"{}", wire::kUpgradeAdvice});
+  } else if (nodes.size() > 1) {
+    std::vector<std::string> parts;
+    for (const auto& [software, names] : nodes) {
+      parts.push_back(fmt::format("{} runs {}", Listed(names), software));
+    }
+    diagnosis->Warning(
+        fmt::format("{}", fmt::join(parts, "; ")),
+        "mixed versions are supported only during a rolling upgrade: finish the upgrade");
+  } else if (!nodes.empty()) {
+    good = fmt::format("all nodes run {}", nodes.begin()->first);
+    if (!nodes.begin()->first.ends_with(fmt::format(" {}", version))) {
+      diagnosis->Warning(
+          fmt::format("the nodes run {}, and this is eddyctl {}", nodes.begin()->first, version),
+          "use the same version of eddyctl as the nodes");
+    }
+  }
+}
+
+void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
+  std::set<uint64_t> reading;
+  std::set<uint64_t> newest;
+  std::map<std::string, uint64_t> weight_of_zone;
+  std::vector<std::string> without_zone;
+  uint64_t members = 0;
+  uint64_t partitions = 0;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    ++members;
+    const wire::MemberStatus& member = node.view.member;
+    const bool is_arbiter = member.weight == 0 && !member.region.empty();
+    if (member.zone.empty() && !is_arbiter) without_zone.push_back(member.name);
+    if (!is_arbiter) weight_of_zone[member.zone] += member.weight;
+    if (!node.view.status || IsOtherNode(node.view)) continue;
+    partitions = std::max<uint64_t>(partitions, node.view.status->partitions);
+    reading.insert(node.view.status->layout_version);
+    newest.insert(node.view.status->layout_newest);
+  }
+  ExaminePendingChanges(diagnosis);
+  if (!newest.empty() &&
+      (reading.size() > 1 || newest.size() > 1 || *reading.begin() != *newest.rbegin())) {
+    diagnosis->Warning(
+        fmt::format(
+            "rebalancing is in progress: data is streaming to layout {}, and reads use layout {}",
+            *newest.rbegin(), fmt::join(reading, " and ")),
+        {"'{}' shows which nodes are not done yet; '{}' waits until all are",
+         Command("eddyctl members"), Command("eddyctl cluster wait")});
+  }
+  if (partitions > 0 && partitions < kPartitionsPerMemberMin * members) {
+    diagnosis->Warning(
+        fmt::format("{} partitions are too few to spread the load evenly over {} members",
+                    partitions, members),
+        {"the number is fixed: bootstrap a new cluster with partitions = {} and restore a backup "
+         "into it, or use fewer cores per node",
+         std::min(std::bit_ceil(kPartitionsPerMemberAdvised * members),
+                  uint64_t{1} << ring::kPartitionBitsMax)});
+  }
+  if (members < 3) {
+    diagnosis->Warning(
+        fmt::format("{} member{} cannot hold three replicas", members, members == 1 ? "" : "s"),
+        "add nodes: three replicas of each key need at least three nodes");
+  } else if (weight_of_zone.size() - weight_of_zone.contains("") == 0) {
+    diagnosis->Warning(
+        "no member has a zone",
+        {"give each member its failure domain, such as a rack or an availability zone: {}",
+         Command("eddyctl cluster set-zone {} rack1", without_zone.front())});
+  } else if (!without_zone.empty()) {
+    diagnosis->Warning(
+        fmt::format("no zone is set for {}, although other members have one", Listed(without_zone)),
+        {"set the zone, for example: {}",
+         Command("eddyctl cluster set-zone {} {}", without_zone.front(),
+                 ZoneToPropose(weight_of_zone))});
+  } else if (weight_of_zone.size() < 3) {
+    diagnosis->Warning(
+        fmt::format("the three replicas of each key are in only {} zone{}", weight_of_zone.size(),
+                    weight_of_zone.size() == 1 ? "" : "s"),
+        "use at least three zones, so that all keys stay available when a whole zone fails");
+  }
+  good = fmt::format("version {} on every node, {} members in {} zones",
+                     newest.empty() ? 0 : *newest.begin(), members, weight_of_zone.size());
+}
+
+}  // namespace eddy::insight
