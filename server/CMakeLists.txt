@@ -34,6 +34,7 @@ eddy_library(eddy_resp
           resp/programs/resp_atomic.cc resp/commands/resp_list_move.cc
           resp/pubsub/shard_interest.cc resp/pubsub/subscriber_counts.cc resp/pubsub/field_expiries.cc resp/pubsub/held_events.cc resp/commands/replica_waits.cc
           resp/commands/resp_eddy.cc resp/resp_error.cc resp/commands/resp_info.cc resp/commands/resp_introspection.cc resp/commands/resp_keyspace.cc resp/commands/resp_many.cc
+          resp/commands/resp_bitop.cc resp/commands/resp_set_algebra.cc
           resp/resp_parser.cc resp/resp_pipeline.cc resp/pubsub/resp_pubsub.cc resp/programs/resp_program.cc resp/resp_reply.cc resp/programs/resp_scripts.cc resp/resp_session.cc resp/programs/resp_steps.cc resp/programs/resp_transaction.cc resp/commands/resp_users.cc resp/commands/resp_walk.cc
           resp/resp_secrets.cc
           resp/commands/rdb_pager.cc resp/commands/resp_dump.cc resp/commands/resp_snapshot.cc resp/resp_pause.cc resp/commands/resp_sentinel.cc resp/resp_size_limits.cc resp/resp_statistics.cc

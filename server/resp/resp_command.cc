@@ -29,15 +29,16 @@ RespHandler HandlerOnKey(const types::Command& command) {
 std::vector<RespCommand> CollectRespCommands() {
   std::vector<RespCommand> all;
   for (const auto table :
-       {RespAclCommands(),           RespBlockingCommands(),    RespCachingCommands(),
-        RespClusterCommands(),       RespConnectionCommands(),  RespDataCommands(),
-        RespEddyCommands(),          RespEvalCommands(),        RespFunctionCommands(),
-        RespGeoCommands(),           RespHyperLogLogCommands(), RespInfoCommands(),
-        RespIntrospectionCommands(), RespLcsCommands(),         RespListMoveCommands(),
-        RespMultiKeyCommands(),      RespMonitorCommands(),     RespMoveCommands(),
-        RespPubSubCommands(),        RespSentinelCommands(),    RespSlowLogCommands(),
-        RespSnapshotCommands(),      RespSortCommands(),        RespStreamCommands(),
-        RespTransactionCommands(),   RespUsersCommands(),       RespWalkCommands()}) {
+       {RespAclCommands(),        RespBitOpCommands(),         RespBlockingCommands(),
+        RespCachingCommands(),    RespClusterCommands(),       RespConnectionCommands(),
+        RespDataCommands(),       RespEddyCommands(),          RespEvalCommands(),
+        RespFunctionCommands(),   RespGeoCommands(),           RespHyperLogLogCommands(),
+        RespInfoCommands(),       RespIntrospectionCommands(), RespLcsCommands(),
+        RespListMoveCommands(),   RespMultiKeyCommands(),      RespMonitorCommands(),
+        RespMoveCommands(),       RespPubSubCommands(),        RespSentinelCommands(),
+        RespSetAlgebraCommands(), RespSlowLogCommands(),       RespSnapshotCommands(),
+        RespSortCommands(),       RespStreamCommands(),        RespTransactionCommands(),
+        RespUsersCommands(),      RespWalkCommands()}) {
     all.insert(all.end(), table.begin(), table.end());
   }
   for (const types::Command* command : types::Commands()) {

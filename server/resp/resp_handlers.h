@@ -1,6 +1,7 @@
 // The commands whose handlers are in this folder. Each file ends with the table of its commands.
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -9,6 +10,7 @@
 namespace eddy::server {
 
 std::span<const RespCommand> RespAclCommands();
+std::span<const RespCommand> RespBitOpCommands();
 std::span<const RespCommand> RespBlockingCommands();
 std::span<const RespCommand> RespCachingCommands();
 std::span<const RespCommand> RespClusterCommands();
@@ -28,6 +30,7 @@ std::span<const RespCommand> RespMonitorCommands();
 std::span<const RespCommand> RespMoveCommands();
 std::span<const RespCommand> RespPubSubCommands();
 std::span<const RespCommand> RespSentinelCommands();
+std::span<const RespCommand> RespSetAlgebraCommands();
 std::span<const RespCommand> RespSlowLogCommands();
 std::span<const RespCommand> RespSnapshotCommands();
 std::span<const RespCommand> RespSortCommands();
@@ -40,6 +43,8 @@ std::span<const RespCommand> RespWalkCommands();
 void RespRunOnKey(const RespCall& call);
 // The packed words that it passes on, for the key in the argument RespCommand::first_key.
 std::string RespWordsOnKey(const RespCall& call);
+// The keys of `numkeys key ...`, which begins at argument `at`. nullopt: an error was answered.
+std::optional<std::span<const std::string_view>> RespCountedKeys(const RespCall& call, size_t at);
 void RespRunConfigSet(const RespCall& call);
 // As Redis has it, so that CLIENT LIST stays one line a client.
 bool RespIsClientName(std::string_view name);
