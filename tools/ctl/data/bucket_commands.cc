@@ -1,17 +1,13 @@
 // bucket create, set, drop: the properties of buckets, for all nodes at once, and the end of
 // a bucket with all its keys.
 #include <algorithm>
-#include <chrono>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
-#include <thread>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "base/database_properties.h"
@@ -19,237 +15,23 @@
 #include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "tools/backup/export/key_source.h"
-#include "tools/ctl/admin_json.h"
-#include "tools/ctl/cluster/compact_command.h"
 #include "tools/ctl/cluster/member_calls.h"
-#include "tools/ctl/cluster/replica_plan.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
-#include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_change.h"
 #include "tools/ctl/data/bucket_drop.h"
 #include "tools/ctl/data/bucket_list_command.h"
-#include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/data/bucket_properties.h"
-#include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/data/log_removal.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
-#include "tools/ctl/wait.h"
 
 namespace eddy::tools {
 
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t version,
-                     const Json& properties) {
-  if (output.json()) {
-    output.Json({{"bucket", bucket}, {"version", version}, {"properties", properties}});
-  } else {
-    output.Line(fmt::format("{}: {}", bucket,
-                            properties.empty() ? "default properties" : InWords(properties)));
-  }
-  return ExitCode::kOk;
-}
-
-struct BucketOptions {
-  std::string bucket;
-  std::vector<std::string> properties;
-  bool plan = false;
-  bool yes = false;
-  bool wait = false;
-  bool creates = false;
-  bool all = false;
-};
-
-Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
-                                             const Json& changes,
-                                             const std::vector<std::string>& unused) {
-  const auto status = AskStatus(global);
-  if (!status) return std::unexpected(status.error());
-  BucketChange change{.before = BucketsAfter(settings), .after = BucketsAfter(settings, changes)};
-  if (status->regions.size() > 1) {
-    const auto plan = AskJson(
-        global, AddressOfSelf(*status), "settings.change",
-        {{"changes", ListOfChanges(settings, changes)}, {"unused", unused}, {"plan", true}});
-    if (!plan) return std::unexpected(plan.error());
-    change.regions = plan->value("regions", RegionChanges());
-  }
-  if (!MayLoseData(change)) return std::vector<std::string>();
-  const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
-  if (!usage) return std::vector{SayUncounted(usage.error())};
-  return LossesOf(change, *usage);
-}
-
-// Properties that delete no stored key, but do delete the keys that are written from now on.
-void NoteLaterLosses(const Output& output, const Json& before, const Json& after) {
-  constexpr uint64_t kSmallLimitBytes = uint64_t{1} << 20;
-  const auto new_number = [&](const char* key) {
-    const Json value = after.value(key, Json());
-    const bool is_new = value.is_number_unsigned() && value != before.value(key, Json());
-    return is_new ? value.get<uint64_t>() : 0;
-  };
-  if (const uint64_t limit = new_number("bytes_max"); limit > 0 && limit < kSmallLimitBytes) {
-    output.Note(
-        fmt::format("bytes_max has no unit, so keys are evicted above {}.", FormatBytes(limit)));
-  }
-  if (const uint64_t ttl_ms = new_number("ttl_ms"); ttl_ms > 0) {
-    output.Note(fmt::format("Values that are written from now on expire after {}.",
-                            ttl_ms < 10'000 ? fmt::format("{} ms", FormatCount(ttl_ms))
-                                            : FormatSeconds(ttl_ms / 1000)));
-  }
-}
-
-// The regions that stop storing some bucket of the plan.
-std::set<std::string> RegionsLeftBy(const Json& plan) {
-  std::set<std::string> regions;
-  for (const Json& bucket : plan.at("buckets")) {
-    regions.merge(bucket.value("regions_left", std::set<std::string>()));
-  }
-  return regions;
-}
-
-ExitCode FinishMove(const GlobalOptions& global, const std::set<std::string>& regions_left) {
-  const auto status = AskStatus(global);
-  if (!status) return global.output.Fail(status.error());
-  bool has_purged = regions_left.empty();
-  const ExitCode code = WaitUntilSettled(global, AddressesOfMembers(*status), [&] {
-    if (std::exchange(has_purged, true)) return ExitCode::kOk;
-    global.output.Note(
-        fmt::format("Removing the data from the files of {}.", fmt::join(regions_left, " and ")));
-    return PurgeRegions(global, regions_left);
-  });
-  if (!has_purged) {
-    global.output.Note(
-        "When the data has moved, remove it from the old files: 'eddyctl compact --purge'.");
-  }
-  return code;
-}
-
-// A script needs --yes only to move keys, or for a size that seems to lack its unit.
-std::optional<ExitCode> ConfirmBucketChange(const Output& output, const BucketOptions& options,
-                                            bool moves_keys, std::vector<std::string> losses) {
-  const Json limit = WithProperties(Json::object(), options.properties)->value("bytes_max", Json());
-  if (limit.is_number() && limit > 0 && limit < kEvictingLimitBytesMin) {
-    losses.push_back(fmt::format("Without a unit, bytes_max={0} means {0} bytes.", limit.dump()));
-    return ConfirmLosses(output, options.yes, losses,
-                         fmt::format("add a unit, as in bytes_max={}MiB", limit.dump()));
-  }
-  if (moves_keys) {
-    return losses.empty()
-               ? AskToContinue(output, options.yes, "Make this change?", "--plan to preview")
-               : ConfirmLosses(output, options.yes, losses, "--plan to preview");
-  }
-  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
-  return std::nullopt;
-}
-
-// Repeats `ask` if `values` give a database a log, because a node refuses that while it holds hints
-// or suspects a member, which soon passes.
-template <class Call>
-auto AskUntilConvertible(const GlobalOptions& global, const Json& settings, const Json& values,
-                         const Call& ask) {
-  const BucketSettings before(BucketsAfter(settings));
-  const BucketSettings after(BucketsAfter(settings, values));
-  const bool converts = std::ranges::any_of(ColocatedDatabases(), [&](const std::string& database) {
-    return after.HasLog(database) && !before.HasLog(database);
-  });
-  const auto end = std::chrono::steady_clock::now() + global.timeout;
-  for (;; std::this_thread::sleep_for(kLookEvery)) {
-    auto answer = ask();
-    const bool may_pass = converts && !answer && answer.error().code == Code::kUnavailable;
-    if (!may_pass || std::chrono::steady_clock::now() >= end) return answer;
-  }
-}
-
-// Shows what is lost and what moves, and asks before it has the setting changed. `values`: other
-// settings that change with it.
-ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options,
-                       const Json& settings, const std::string& setting, const Json& wanted,
-                       const std::vector<std::string>& unused = {}, Json values = Json::object()) {
-  const Output& output = global.output;
-  const SettingSeen seen = FindSetting(settings, setting);
-  if (Status known = CheckRemovedProperties(global, seen.value, options.properties); !known) {
-    return output.Fail(known.error());
-  }
-  values[setting] = wanted;
-  auto preview = AskUntilConvertible(global, settings, values, [&] {
-    return PreviewAmendments(global, settings, unused, &values);
-  });
-  if (!preview) return output.Fail(preview.error());
-  std::vector<std::string> notes = *std::move(preview);
-  for (std::string& lost : SayLostLogs(settings, values)) notes.push_back(std::move(lost));
-  const Json& properties = values.at(setting);
-  std::vector<std::string> losses;
-  if (options.plan || !options.yes) {
-    auto counted = CountLosses(global, settings, values, unused);
-    if (!counted) return output.Fail(counted.error());
-    losses = *std::move(counted);
-  }
-  bool moves = false;
-  bool has_keys = true;
-  std::set<std::string> regions_left;
-  const auto changes = [&](const char* key) {
-    for (const auto& [name, value] : values.items()) {
-      const Json was = FindSetting(settings, name).value;
-      if (value.value(key, Json()) != was.value(key, Json())) return true;
-      if (value.contains(key) && value.contains(kHoldsTables) != was.contains(kHoldsTables))
-        return true;
-    }
-    return false;
-  };
-  if (options.plan || !losses.empty() || ((changes("n") || changes("regions")) && unused.empty())) {
-    auto plan = PlanReplicaMoves(global, settings, values, unused);
-    if (!plan) return output.Fail(plan.error());
-    moves = !plan->at("buckets").empty();
-    has_keys = changes("n") || std::ranges::any_of(plan->at("buckets"), [](const Json& bucket) {
-                 return bucket.at("keys") != 0;
-               });
-    // Deleted keys leave their names, so only a new bucket without keys needs no purge.
-    if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
-    if (options.plan && output.json()) {
-      if (!losses.empty()) (*plan)["losses"] = losses;
-      output.Json(*plan);
-    } else if (moves && !output.json() && (options.plan || (has_keys && !output.quiet()))) {
-      PrintReplicaPlan(output, *plan);
-    } else if (options.plan && losses.empty()) {
-      output.Line("No data moves.");
-    }
-  }
-  if (options.plan) {
-    for (const std::string& loss : losses) {
-      if (!output.json()) output.Line(loss);
-    }
-    for (const std::string& note : notes) output.Aside(note);
-    NoteLaterLosses(output, seen.value, properties);
-    return ExitCode::kOk;
-  }
-  const bool moves_keys = moves && (has_keys || !losses.empty());
-  if (const auto ended = ConfirmBucketChange(output, options, moves_keys, losses)) return *ended;
-  const auto version = AskUntilConvertible(global, settings, values, [&] {
-    return ChangeSettings(global, ListOfChanges(settings, values), unused, Somebody());
-  });
-  if (!version) return output.Fail(version.error());
-  for (const std::string& note : notes) output.Aside(note);
-  NoteLaterLosses(output, seen.value, properties);
-  // Until all members go by the new regions, a write could reach a disk in one of the old ones.
-  if (changes("regions") && !moves) {
-    if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
-  }
-  if (moves && (options.wait || changes("regions"))) return FinishMove(global, regions_left);
-  const std::string unnamed =
-      options.all ? "all buckets, databases and tables" : "all other buckets";
-  const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;
-  const ExitCode shown = ShowChanged(output, bucket, *version, properties);
-  if (moves) {
-    output.Note(
-        "Data is moving: 'eddyctl transfers' shows the progress, and 'eddyctl cluster wait' waits "
-        "until it is done.");
-  }
-  return shown;
-}
 
 Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket) {
   const auto status = AskStatus(global);
@@ -356,48 +138,6 @@ bool AsksToGiveUpLog(const Json& settings, const BucketOptions& options) {
   return typed.value("log", Json()) == false &&
          typed.value("consistency", Json()) != "linearizable" &&
          BucketSettings(BucketsAfter(settings)).HasLog(options.bucket);
-}
-
-// The database's other properties change when the log is gone. An empty one needs no confirmation.
-ExitCode GiveUpLog(const GlobalOptions& global, BucketOptions options, const Json& settings,
-                   Json wanted, bool has_keys) {
-  const Output& output = global.output;
-  const std::string setting = SettingOf(options.bucket);
-  wanted.erase("consistency");
-  Json values = Json::object({{setting, wanted}});
-  // As if it were empty, so that a wrong property is refused before the first step.
-  const auto preview = PreviewAmendments(global, settings, {options.bucket}, &values);
-  if (!preview) return output.Fail(preview.error());
-  std::vector<std::string> losses;
-  if (has_keys) {
-    losses.push_back(fmt::format(
-        "Database {} keeps its keys and becomes eventually consistent: after a failure, "
-        "a job can run twice and a lock can have two holders.",
-        options.bucket));
-  }
-  if (options.plan || !options.yes) {
-    const auto counted = CountLosses(global, settings, values, {options.bucket});
-    if (!counted) return output.Fail(counted.error());
-    losses.insert(losses.end(), counted->begin(), counted->end());
-  }
-  if (options.plan) {
-    if (output.json()) {
-      output.Json({{"buckets", Json::array()}, {"losses", losses}});
-    } else {
-      for (const std::string& loss : losses) output.Line(loss);
-    }
-    return ExitCode::kOk;
-  }
-  if (const auto ended = ConfirmBucketChange(output, options, has_keys, losses)) return *ended;
-  if (const ExitCode code = RemoveLog(global, options.bucket); code != ExitCode::kOk) return code;
-  if (!has_keys) {
-    for (const std::string& lost : SayLostLogs(settings, values)) output.Aside(lost);
-  }
-  const auto later = AskSettings(global);
-  if (!later) return output.Fail(later.error());
-  options.yes = true;
-  wanted[kGivesUpLog] = true;
-  return ChangeBuckets(global, options, *later, setting, wanted);
 }
 
 ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
