@@ -15,6 +15,7 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
 
@@ -42,19 +43,7 @@ Result<ring::LeaderSettings> AskLeaderSettings(const GlobalOptions& global) {
 Result<std::vector<insight::NodeView>> AskLeaders(const GlobalOptions& global) {
   const auto first = AskStatus(global);
   if (!first) return std::unexpected(first.error());
-  std::vector<wire::MemberStatus> members = MembersByName(*first);
-  std::vector<client::Address> addresses;
-  addresses.reserve(members.size());
-  for (const wire::MemberStatus& member : members) {
-    addresses.push_back(AddressOf(member));
-  }
-  std::vector<Result<wire::NodeStatus>> answers = AskStatusOfAll(global, addresses);
-  std::vector<insight::NodeView> views;
-  views.reserve(members.size());
-  for (size_t i = 0; i < members.size(); ++i) {
-    views.push_back({.member = std::move(members[i]), .status = std::move(answers[i])});
-  }
-  return views;
+  return AskMemberViews(global, *first);
 }
 
 ExitCode ListLeaders(const GlobalOptions& global) {
