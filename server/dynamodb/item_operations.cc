@@ -93,7 +93,7 @@ class BatchReply {
     return bytes_ > kBatchReplyBytesMax || found_.size() > kBatchTextBytesMax;
   }
   bool has_processed() const { return has_processed_; }
-  // An estimate of its memory with so many more items. Text is copied when it grows and is sent.
+  // An estimate of its memory with this many more items. Text is copied when it grows and is sent.
   size_t MemoryWith(size_t items) const { return 2 * (found_.size() + items * item_bytes_max_); }
 
   // nullopt: the key was not read.

@@ -36,7 +36,7 @@ class LogOutcomes {
   // Stands for a reply that has a record of its own (node/log/reply_records.h).
   static constexpr std::string_view kInRecord = "\xffrecord";
   static constexpr size_t kMax = 16 * 1024;
-  // A node's commands wait while it has so many unconfirmed ones in a series
+  // A node's commands wait while it has this many unconfirmed ones in a series
   // (node/resend/command_ids.h). In return, it loses none of them to kMax.
   static constexpr size_t kOfNodeMax = 8 * 1024;
   static constexpr size_t kRepliesBytesMax = size_t{4} << 20;

@@ -25,7 +25,7 @@ constexpr uint64_t kQueueThinkMillisecondsMax = 100;
 // Locks are never released. Instead, the clients race for a new one in each such period.
 constexpr Duration kLockPeriod = std::chrono::milliseconds(250);
 constexpr int kRedisPatienceMilliseconds = 5'000;
-// A large job is its name and so many spaces, because a log records large replies differently.
+// A large job is its name and this many spaces, because a log records large replies differently.
 constexpr size_t kLargeJobPadding = 40'000;
 
 std::string NameOfJob(const std::string& job) { return job.substr(0, job.find(' ')); }

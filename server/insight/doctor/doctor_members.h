@@ -1,4 +1,4 @@
-// The doctor's checks of membership: which nodes are up, their versions, and the layout. Pure functions.
+// The doctor's checks of which members are up, their versions, and the layout. Pure functions.
 #pragma once
 
 #include <string>

@@ -22,7 +22,7 @@ struct RespProgram;
 struct RespProgramHost;
 
 struct RespBatchLimits {
-  // Each key of a program counts as so many bytes, which bounds the keys of a batch.
+  // Each key of a program counts as this many bytes, which bounds the keys of a batch.
   static constexpr size_t kBytesOfKey = 256;
 
   size_t parts_max = 256;

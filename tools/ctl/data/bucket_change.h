@@ -30,7 +30,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
                        const std::vector<std::string>& unused = {},
                        nlohmann::ordered_json values = nlohmann::ordered_json::object());
 
-// Removes the database's log, and then changes its other properties. A database without keys needs no confirmation.
+// Removes the log, and then changes the other properties. An empty database needs no confirmation.
 ExitCode GiveUpLog(const GlobalOptions& global, BucketOptions options,
                    const nlohmann::ordered_json& settings, nlohmann::ordered_json wanted,
                    bool has_keys);
