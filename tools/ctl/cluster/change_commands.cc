@@ -3,12 +3,9 @@
 #include "tools/ctl/cluster/change_commands.h"
 
 #include <algorithm>
-#include <cmath>
-#include <map>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,18 +13,14 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
+#include "ring/member.h"
+#include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/accept_loss.h"
-#include "tools/ctl/cluster/free_space.h"
+#include "tools/ctl/cluster/layout_plan.h"
 #include "tools/ctl/cluster/member_calls.h"
-#include "tools/ctl/cluster/replica_plan.h"
 #include "tools/ctl/cluster/settings_calls.h"
-#include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
-#include "tools/ctl/data/bucket_rule_calls.h"
-#include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
 
@@ -56,161 +49,6 @@ ExitCode WaitForLayout(const GlobalOptions& global) {
   return WaitUntilSettled(global, AddressesOfMembers(*status));
 }
 
-// The bytes that a replica of a partition has on average, over the members that answer; nothing
-// where none does that holds any. `plan` says how many replicas each has.
-// Colocated databases are not part of the average: their `bytes` are added to the plan.
-std::optional<uint64_t> BytesOfReplica(const GlobalOptions& global, const wire::NodeStatus& status,
-                                       Json* plan) {
-  constexpr uint64_t kWorthSamplingBytes = 1 << 20;
-  bool all_answer = true;
-  std::map<std::string, uint64_t> held;
-  for (const Json& member : plan->at("members")) {
-    held[member.at("name").get<std::string>()] = member.at("replicas_before").get<uint64_t>();
-  }
-  uint64_t bytes = 0;
-  uint64_t replicas = 0;
-  for (const auto& answer : AskStatusOfAll(global, AddressesOfMembers(status))) {
-    all_answer = all_answer && answer.has_value();
-    if (!answer) continue;
-    bytes += answer->data_bytes;
-    replicas += held[answer->name];
-  }
-  if (replicas == 0) return std::nullopt;
-  if (all_answer && bytes >= kWorthSamplingBytes && plan->contains("databases")) {
-    for (Json& database : plan->at("databases")) {
-      const uint64_t size = EstimateBytes(global, status, database.at("name").get<std::string>());
-      database["bytes"] = size;
-      bytes -= std::min(bytes, size * database.at("replicas").get<uint64_t>());
-    }
-  }
-  return bytes / replicas;
-}
-
-// Replaces the plan's list of databases with `database_bytes` in the moves that carry them.
-void FoldDatabasesIntoMoves(Json* plan) {
-  Json& moves = plan->at("moves");
-  for (const Json& database : plan->value("databases", Json::array())) {
-    const uint64_t bytes = database.value("bytes", uint64_t{0});
-    if (bytes == 0) continue;
-    for (const Json& own : database.at("moves")) {
-      auto same = std::find_if(moves.begin(), moves.end(), [&](const Json& move) {
-        return move.at("from") == own.at("from") && move.at("to") == own.at("to");
-      });
-      Json& carrier = same != moves.end() ? *same : moves.emplace_back(own);
-      carrier["database_bytes"] = carrier.value("database_bytes", uint64_t{0}) + bytes;
-    }
-  }
-  plan->erase("databases");
-}
-
-void WarnOfFullDisks(const GlobalOptions& global, const wire::NodeStatus& status, Json* plan) {
-  std::map<std::string, uint64_t> received;
-  for (const Json& move : plan->at("moves")) {
-    const Json& bytes = move.at("bytes");
-    received[move.at("to").get<std::string>()] += bytes.is_number() ? bytes.get<uint64_t>() : 0;
-  }
-  const SpaceShortage shortage = FindSpaceShortage(global, status, received);
-  for (const std::string& warning : shortage.warnings) plan->at("warnings").push_back(warning);
-  if (!shortage.full.empty()) (*plan)["full_nodes"] = shortage.full;
-}
-
-// Refuses a plan that would be stuck from the start. A command that `waits` may wait for the vote.
-Status CheckCanFinish(const Json& plan, bool waits) {
-  if (plan.contains("lacks_majority") && !waits) {
-    return Fail(
-        Code::kUnavailable,
-        "nothing was changed: a majority of the members must vote, and cannot be reached. Start "
-        "them, or, if they are permanently lost, see 'eddyctl help cluster force-layout'");
-  }
-  if (!plan.contains("full_nodes")) return {};
-  for (const Json& member : plan.at("members")) {
-    // These are the ways out of trouble.
-    if (member.at("change") == "joins" || member.at("change") == "removed") return {};
-  }
-  return Fail(Code::kConflict,
-              fmt::format("nothing was changed: there is no room for the data on {}; free disk "
-                          "space or add a node first",
-                          fmt::join(plan.at("full_nodes").get<std::vector<std::string>>(), ", ")));
-}
-
-// The plan as the node gives it, with what follows from it: shares in percent, and bytes where they
-// are known.
-Json WithEstimates(Json plan, std::optional<uint64_t> bytes_of_replica) {
-  for (const char* when : {"before", "after"}) {
-    const std::string replicas = fmt::format("replicas_{}", when);
-    uint64_t whole = 0;
-    for (const Json& member : plan.at("members")) whole += member.at(replicas).get<uint64_t>();
-    for (Json& member : plan.at("members")) {
-      const uint64_t permille =
-          whole == 0 ? 0 : (member.at(replicas).get<uint64_t>() * 1000 + whole / 2) / whole;
-      member[fmt::format("percent_{}", when)] = static_cast<double>(permille) / 10;
-    }
-  }
-  uint64_t most = 0;  // that one node receives
-  std::optional<uint64_t> wan_bytes;
-  std::map<std::string, uint64_t> received;
-  for (Json& move : plan.at("moves")) {
-    move["bytes"] = nullptr;
-    if (!bytes_of_replica) continue;
-    const uint64_t bytes = move.at("partitions").get<uint64_t>() * *bytes_of_replica +
-                           move.value("database_bytes", uint64_t{0});
-    move["bytes"] = bytes;
-    if (move.contains("wan")) wan_bytes = wan_bytes.value_or(0) + bytes;
-    most = std::max(most, received[move.at("to").get<std::string>()] += bytes);
-  }
-  if (wan_bytes) plan["wan_bytes"] = *wan_bytes;
-  plan["seconds_least"] = nullptr;
-  const uint64_t rate = plan.at("bytes_per_second").get<uint64_t>();
-  if (bytes_of_replica && rate > 0) plan["seconds_least"] = (most + rate - 1) / rate;
-  return plan;
-}
-
-void PrintPlan(const Output& output, const Json& plan) {
-  output.Line(fmt::format("Layout {}: {}", plan.at("version").get<uint64_t>(),
-                          fmt::join(plan.at("changes").get<std::vector<std::string>>(), ", ")));
-  const auto percent = [](const Json& share) {
-    return fmt::format("{:.1f}%", share.get<double>());
-  };
-  std::vector<std::vector<std::string>> rows = {
-      {"node", "zone", "weight", "share now", "share after", "change"}};
-  const bool has_regions = plan.at("members").front().contains("region");
-  if (has_regions) rows.front().insert(rows.front().begin() + 1, "region");
-  for (const Json& member : plan.at("members")) {
-    const std::string zone = member.at("zone").get<std::string>();
-    rows.push_back({member.at("name").get<std::string>(), zone.empty() ? "-" : zone,
-                    fmt::format("{}", member.at("weight").get<uint64_t>()),
-                    percent(member.at("percent_before")), percent(member.at("percent_after")),
-                    member.at("change").get<std::string>()});
-    if (has_regions) rows.back().insert(rows.back().begin() + 1, member.value("region", ""));
-  }
-  for (const std::string& line : FormatTable(rows)) output.Line(line);
-  output.Line("");
-  rows = {{"from", "to", "partitions", "about"}};
-  for (const Json& move : plan.at("moves")) {
-    const Json& bytes = move.at("bytes");
-    rows.push_back({move.at("from").get<std::string>(), move.at("to").get<std::string>(),
-                    fmt::format("{}", move.at("partitions").get<uint64_t>()),
-                    bytes.is_number() ? FormatBytes(bytes.get<uint64_t>()) : "-"});
-  }
-  if (rows.size() == 1) {
-    output.Line("No data moves.");
-  } else {
-    for (const std::string& line : FormatTable(rows)) output.Line(line);
-    const Json& seconds = plan.at("seconds_least");
-    if (seconds.is_number() && seconds.get<uint64_t>() > 0) {
-      output.Line(
-          fmt::format("This takes at least {}, at {} a second per node (bytes_per_second), and "
-                      "longer if it is throttled to protect clients.",
-                      FormatSeconds(seconds.get<uint64_t>()),
-                      FormatBytes(plan.at("bytes_per_second").get<uint64_t>())));
-    }
-  }
-  if (plan.contains("wan_bytes")) output.Line(SayWanTransfer(plan.at("wan_bytes").get<uint64_t>()));
-  for (const Json& warning : plan.at("warnings")) {
-    output.Line("Warning: " + warning.get<std::string>());
-  }
-}
-
 Json ChangesOf(const ChangeOptions& options) {
   Json changes = Json::array();
   for (const std::string& lost : options.lost) {
@@ -224,87 +62,6 @@ Json ChangesOf(const ChangeOptions& options) {
   if (options.kind == "zone") change["zone"] = options.zone;
   changes.push_back(std::move(change));
   return changes;
-}
-
-// The share of the buckets' partitions whose replicas are all on these members. Requires a cluster
-// with one region.
-double ShareOnlyOn(const insight::BucketRules& rules, const insight::BucketClass& buckets,
-                   const std::set<std::string>& lost) {
-  const ring::Layout& layout = rules.layouts[rules.reading];
-  const auto shares = insight::SharesOf(rules, buckets);
-  if (shares.empty()) return 0;
-  const auto is_lost = [&](ring::PartitionId partition) {
-    return std::ranges::all_of(layout.PreferenceList(partition, shares.front().replicas),
-                               [&](ring::MemberIndex member) {
-                                 return lost.contains(layout.members()[member.value].name);
-                               });
-  };
-  if (buckets.partition) return is_lost(*buckets.partition) ? 1 : 0;
-  uint32_t count = 0;
-  for (uint32_t partition = 0; partition < layout.partition_count(); ++partition) {
-    if (is_lost({partition})) ++count;
-  }
-  return static_cast<double>(count) / layout.partition_count();
-}
-
-// Adds a warning for each bucket that has keys only on the members that the plan removes. The
-// nodes themselves warn of the buckets of a lost region.
-void WarnOfLostKeys(const GlobalOptions& global, const wire::NodeStatus& status, Json* plan) {
-  std::set<std::string> lost;
-  for (const Json& member : plan->at("members")) {
-    if (member.at("change") == "removed") lost.insert(member.at("name").get<std::string>());
-  }
-  if (lost.empty() || status.regions.size() > 1) return;
-  const auto terms = AskTerms(global);
-  if (!terms) return;
-  const BucketSettings& buckets = terms->buckets;
-  const auto rules = AskBucketRules(global, status, AskMemberViews(global, status));
-  if (!rules) return;
-  const auto may_lose = [&](const insight::BucketClass& each) {
-    return ShareOnlyOn(*rules, each, lost) > 0;
-  };
-  if (std::ranges::none_of(rules->classes, may_lose)) return;
-  for (const auto& [bucket, usage] :
-       EstimateUsage(global, status, buckets).value_or(UsageByBucket())) {
-    const insight::BucketClass* const own = insight::FindClass(*rules, bucket);
-    const double share = own == nullptr ? 0 : ShareOnlyOn(*rules, *own, lost);
-    if (share == 0) continue;
-    const auto part = [&](uint64_t all) {
-      return static_cast<uint64_t>(std::ceil(share * static_cast<double>(all)));
-    };
-    plan->at("warnings")
-        .push_back(fmt::format(
-            "Bucket {} loses about {}, because {:.0f}% of its partitions have no other replica.",
-            Quoted(bucket), SayKeys(part(usage.keys), part(usage.bytes)), 100 * share));
-  }
-}
-
-// Asks one member for a plan, and adds to it what the others know. Counting the keys that would be
-// lost takes long, so it is left out of a change that is `confirmed` already.
-Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status,
-                     const std::string& call, const Json& arguments, bool confirmed = false) {
-  auto plan = AskJson(global, AddressOfSelf(status), call, arguments);
-  if (!plan) return std::unexpected(plan.error());
-  try {
-    if (!confirmed) WarnOfLostKeys(global, status, &*plan);
-    const auto bytes_of_replica = BytesOfReplica(global, status, &*plan);
-    FoldDatabasesIntoMoves(&*plan);
-    Json estimated = WithEstimates(*std::move(plan), bytes_of_replica);
-    WarnOfFullDisks(global, status, &estimated);
-    return estimated;
-  } catch (const Json::exception&) {
-    return std::unexpected(kUnreadable);
-  }
-}
-
-// `json`: whether the plan is what is answered, and not only shown on the way to something else.
-ExitCode ShowPlan(const Output& output, const Json& plan, bool json) {
-  if (output.json()) {
-    if (json) output.Json(plan);
-  } else if (json || !output.quiet()) {
-    PrintPlan(output, plan);
-  }
-  return ExitCode::kOk;
 }
 
 ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, const Json& answer,
@@ -329,7 +86,7 @@ ExitCode Stage(const GlobalOptions& global, const ChangeOptions& options) {
   const auto plan =
       AskPlan(global, *status, options.plan ? "cluster.plan" : "cluster.stage", arguments);
   if (!plan) return output.Fail(plan.error());
-  if (const ExitCode shown = ShowPlan(output, *plan, true); shown != ExitCode::kOk) return shown;
+  ShowPlan(output, *plan, true);
   if (!options.plan) {
     output.Note(
         "Staged, and nothing has changed yet: 'eddyctl cluster commit' applies all staged changes, "
@@ -384,7 +141,8 @@ ExitCode Plan(const GlobalOptions& global) {
     output.Line("Nothing is staged.");
     return ExitCode::kOk;
   }
-  return ShowPlan(output, *plan, true);
+  ShowPlan(output, *plan, true);
+  return ExitCode::kOk;
 }
 
 ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options) {
@@ -398,7 +156,7 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
                         "nothing is staged, so nothing was changed: stage a change first; eddyctl "
                         "help cluster lists them"});
   }
-  if (const ExitCode shown = ShowPlan(output, *plan, false); shown != ExitCode::kOk) return shown;
+  ShowPlan(output, *plan, false);
   if (Status ok = CheckCanFinish(*plan, options.wait); !ok) return output.Fail(ok.error());
   if (const auto ended = AskToContinue(output, options.yes, "Make these changes?",
                                        "review them with 'eddyctl cluster plan'"))
@@ -478,14 +236,6 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
 
 }  // namespace
 
-std::string SayWanTransfer(uint64_t bytes) {
-  constexpr uint64_t kGigabitBytes = 125'000'000;
-  const auto seconds = [&](uint64_t rate) { return FormatSeconds((bytes + rate - 1) / rate); };
-  return fmt::format(
-      "About {} of this crosses between regions: {} at 1 Gbit/s, or {} at 100 Mbit/s.",
-      FormatBytes(bytes), seconds(kGigabitBytes), seconds(kGigabitBytes / 10));
-}
-
 std::string WarnOfNoVote(std::string_view lost) {
   return fmt::format(
       "This removes {0} WITHOUT A VOTE and gives up any data that only they hold. Use it only "
@@ -501,8 +251,8 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const Json arguments = {{"changes", change.changes}};
   const auto plan = AskPlan(global, *status, "cluster.plan", arguments, change.yes && !change.plan);
   if (!plan) return output.Fail(plan.error());
-  const ExitCode shown = ShowPlan(output, *plan, change.plan);
-  if (change.plan || shown != ExitCode::kOk) return shown;
+  ShowPlan(output, *plan, change.plan);
+  if (change.plan) return ExitCode::kOk;
   if (Status ok = CheckCanFinish(*plan, change.wait); !ok && !change.without_vote) {
     return output.Fail(ok.error());
   }

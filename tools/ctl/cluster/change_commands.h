@@ -1,7 +1,6 @@
 // Membership changes that are shown, confirmed and applied in one command.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -29,7 +28,5 @@ struct ImmediateChange {
 ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change);
 
 std::string WarnOfNoVote(std::string_view lost);
-// A sentence with the time that so many bytes take on common links.
-std::string SayWanTransfer(uint64_t bytes);
 
 }  // namespace eddy::tools

@@ -1,0 +1,31 @@
+// The plan of a membership change: which data moves, how long that takes, and what is at risk.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include <nlohmann/json.hpp>
+
+#include "base/status.h"
+#include "tools/ctl/command.h"
+#include "wire/hello.h"
+
+namespace eddy::tools {
+
+// Asks one member for a plan, and adds to it what the others know. Counting the keys that would be
+// lost takes long, so it is left out of a change that is `confirmed` already.
+Result<nlohmann::ordered_json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status,
+                                       const std::string& call,
+                                       const nlohmann::ordered_json& arguments,
+                                       bool confirmed = false);
+
+// Refuses a plan that would be stuck from the start. A command that `waits` may wait for the vote.
+Status CheckCanFinish(const nlohmann::ordered_json& plan, bool waits);
+
+// `is_answer`: the plan is the command's result, so --json and --quiet print it too.
+void ShowPlan(const Output& output, const nlohmann::ordered_json& plan, bool is_answer);
+
+// A sentence with the time that this many bytes take on common links.
+std::string SayWanTransfer(uint64_t bytes);
+
+}  // namespace eddy::tools
