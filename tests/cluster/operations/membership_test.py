@@ -374,8 +374,10 @@ class MembershipTest(unittest.TestCase):
             harness.wait_until(lambda: b"n2 cannot be reached" in n1.ctl("cluster", "leave", "n2", "--plan").stdout,
                                "a warning that leaving would wait for it")
             harness.wait_until(lambda: b"lacks_majority" in n1.ctl("cluster", "plan", "--json").stdout, "both to be missed")
-            # Two of three do not vote, so the order is refused; and of itself a node gives up nobody.
-            self.assertEqual(n1.ctl("cluster", "leave", "n2", "--force", "--yes").returncode, NOT_DONE)
+            # Two of three do not vote, so the order waits; and of itself a node gives up nobody.
+            ordered = n1.ctl("cluster", "leave", "n2", "--force", "--yes")
+            self.assertEqual(ordered.returncode, OK, ordered)
+            self.assertIn(b"nothing changes until a majority", ordered.stderr)
             refused = n1.ctl("cluster", "force-layout", "--lost", "n1", "--yes")
             self.assertEqual(refused.returncode, harness.USAGE, refused)
             self.assertIn(b"other members", refused.stderr)

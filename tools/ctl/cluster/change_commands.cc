@@ -157,7 +157,8 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
                         "help cluster lists them"});
   }
   ShowPlan(output, *plan, false);
-  if (Status ok = CheckCanFinish(*plan, options.wait); !ok) return output.Fail(ok.error());
+  if (Status ok = CheckCanFinish(*plan); !ok) return output.Fail(ok.error());
+  WarnOfMissingMajority(output, *plan);
   if (const auto ended = AskToContinue(output, options.yes, "Make these changes?",
                                        "review them with 'eddyctl cluster plan'"))
     return *ended;
@@ -253,8 +254,9 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   if (!plan) return output.Fail(plan.error());
   ShowPlan(output, *plan, change.plan);
   if (change.plan) return ExitCode::kOk;
-  if (Status ok = CheckCanFinish(*plan, change.wait); !ok && !change.without_vote) {
-    return output.Fail(ok.error());
+  if (!change.without_vote) {
+    if (Status ok = CheckCanFinish(*plan); !ok) return output.Fail(ok.error());
+    WarnOfMissingMajority(output, *plan);
   }
   if (!change.note.empty()) output.Note(change.note);
   if (const auto ended =

@@ -239,13 +239,14 @@ Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status
   }
 }
 
-Status CheckCanFinish(const Json& plan, bool waits) {
-  if (plan.contains("lacks_majority") && !waits) {
-    return Fail(
-        Code::kUnavailable,
-        "nothing was changed: a majority of the members must vote, and cannot be reached. Start "
-        "them, or, if they are permanently lost, see 'eddyctl help cluster force-layout'");
-  }
+void WarnOfMissingMajority(const Output& output, const Json& plan) {
+  if (!plan.contains("lacks_majority")) return;
+  output.Aside(
+      "Warning: nothing changes until a majority of the members can be reached. Start them, or, "
+      "if they are permanently lost, see 'eddyctl help cluster force-layout'.");
+}
+
+Status CheckCanFinish(const Json& plan) {
   if (!plan.contains("full_nodes")) return {};
   for (const Json& member : plan.at("members")) {
     // These are the ways out of trouble.

@@ -19,8 +19,10 @@ Result<nlohmann::ordered_json> AskPlan(const GlobalOptions& global, const wire::
                                        const nlohmann::ordered_json& arguments,
                                        bool confirmed = false);
 
-// Refuses a plan that would be stuck from the start. A command that `waits` may wait for the vote.
-Status CheckCanFinish(const nlohmann::ordered_json& plan, bool waits);
+// Refuses a plan that would be stuck from the start.
+Status CheckCanFinish(const nlohmann::ordered_json& plan);
+// Not a refusal, because the node keeps the order until the members are back.
+void WarnOfMissingMajority(const Output& output, const nlohmann::ordered_json& plan);
 
 // `is_answer`: the plan is the command's result, so --json and --quiet print it too.
 void ShowPlan(const Output& output, const nlohmann::ordered_json& plan, bool is_answer);
