@@ -16,6 +16,7 @@
 #include "base/database_properties.h"
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
+#include "ring/region.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/compact_command.h"
 #include "tools/ctl/cluster/member_calls.h"
@@ -48,6 +49,16 @@ ExitCode ShowChanged(const Output& output, const std::string& bucket, uint64_t v
   return ExitCode::kOk;
 }
 
+std::vector<std::string> ShownRegionsWithData(const wire::NodeStatus& status) {
+  const auto members = DataMembersByRegion(status);
+  std::vector<std::string> regions;
+  for (const std::string& region : status.regions) {
+    const std::string name = ring::ShownRegionName(region);
+    if (members.contains(name)) regions.push_back(name);
+  }
+  return regions;
+}
+
 Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
                                              const Json& changes,
                                              const std::vector<std::string>& unused) {
@@ -59,7 +70,9 @@ Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const 
         global, AddressOfSelf(*status), "settings.change",
         {{"changes", ListOfChanges(settings, changes)}, {"unused", unused}, {"plan", true}});
     if (!plan) return std::unexpected(plan.error());
-    change.regions = plan->value("regions", RegionChanges());
+    change.regions = plan->contains("regions")
+                         ? plan->at("regions").get<RegionChanges>()
+                         : InferRegionChanges(change, ShownRegionsWithData(*status));
   }
   if (!MayLoseData(change)) return std::vector<std::string>();
   const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
