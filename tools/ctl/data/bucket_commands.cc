@@ -2,6 +2,7 @@
 // a bucket with all its keys.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -91,10 +92,17 @@ Result<Json> AskTableProperties(const GlobalOptions& global, const Json& setting
                           bucket));
 }
 
-ExitCode PlaceTables(const GlobalOptions& global, const BucketOptions& options) {
+// nullopt: an ordinary bucket is meant. One that has keys may even have the name of the tables.
+std::optional<ExitCode> PlaceTables(const GlobalOptions& global, const BucketOptions& options) {
+  if (options.bucket != kBuiltInParent) return std::nullopt;
   const auto settings = AskSettings(global);
   if (!settings) return global.output.Fail(settings.error());
   const auto stored = AskTableProperties(global, *settings);
+  if (!stored && stored.error().code == Code::kConflict) {
+    global.output.Aside(
+        "Warning: this changes no tables, because an ordinary bucket with that name has keys.");
+    return std::nullopt;
+  }
   if (!stored) return global.output.Fail(stored.error());
   const auto properties = WithProperties(*stored, options.properties);
   if (!properties) return global.output.Fail(properties.error());
@@ -102,7 +110,7 @@ ExitCode PlaceTables(const GlobalOptions& global, const BucketOptions& options) 
 }
 
 ExitCode CreateBucket(const GlobalOptions& global, BucketOptions options) {
-  if (options.bucket == kBuiltInParent) return PlaceTables(global, options);
+  if (const auto ended = PlaceTables(global, options)) return *ended;
   options.creates = true;
   const Output& output = global.output;
   const auto settings = AskSettings(global);
@@ -141,7 +149,7 @@ bool AsksToGiveUpLog(const Json& settings, const BucketOptions& options) {
 }
 
 ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
-  if (options.bucket == kBuiltInParent) return PlaceTables(global, options);
+  if (const auto ended = PlaceTables(global, options)) return *ended;
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
