@@ -18,6 +18,8 @@ inline bool NamesMember(std::string_view name, std::string_view member) {
 }
 
 struct LeaderSettings {
+  static constexpr std::string_view kName = "leaders";
+
   std::map<std::string, std::string> moved;  // by logged database, the node that comes first
   std::set<std::string> avoided;
   uint64_t version = 0;  // of the settings that changed it last

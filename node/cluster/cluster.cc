@@ -7,6 +7,7 @@
 
 #include "base/database_properties.h"
 #include "base/ordered_bucket.h"
+#include "ring/leader_settings.h"
 
 namespace eddy::cluster {
 
@@ -20,6 +21,8 @@ static uint32_t DiskFormatOf(const Settings& settings) {
   };
   if (some_bucket_has(kGivesUpLog)) return storage::kFormatOfLogRemoval;
   if (some_bucket_has(kHoldsTables)) return storage::kFormatOfTablePlacement;
+  if (settings.replicas_from() != 0) return storage::kFormatOfCancelledReplicas;
+  if (settings.Find(ring::LeaderSettings::kName) != nullptr) return storage::kFormatOfCandidacy;
   return settings.format() == Settings::kFormatFirst ? storage::kFormatOfSettings
                                                      : storage::kFormatOfLaterSettings;
 }

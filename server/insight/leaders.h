@@ -17,7 +17,7 @@
 
 namespace eddy::insight {
 
-inline constexpr std::string_view kLeadersSetting = "leaders";
+inline constexpr std::string_view kLeadersSetting = ring::LeaderSettings::kName;
 
 // Without the version. kInvalidArgument for any other shape.
 Result<ring::LeaderSettings> LeaderSettingsFromJson(const nlohmann::ordered_json& json);
