@@ -1,6 +1,6 @@
 """Sidekiq, Celery and BullMQ run every job once, with no error, while their database's leader is killed. With a replicated log, the
-leader is also frozen and cut off. They also run through a rolling upgrade from the programs in EDDY_OLD_BIN, while their database
-gets a log, and through a cut between two regions. For the long tier.
+jobs have 100 KB, and the leader is also frozen and cut off. They also run through a rolling upgrade from the programs in EDDY_OLD_BIN,
+while their database gets a log, and through a cut between two regions. For the long tier.
 
 Needs Debian's python3-celery and ruby-sidekiq, and npm's bullmq in NODE_PATH. A test whose program is missing skips."""
 
@@ -23,17 +23,19 @@ JOBS_PER_STAGE = 50
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
 
 # Each program takes its node from the variable HOST. A producer enqueues numbered jobs, never more than 50 ahead of the workers, until the
-# key "enough" exists, and then stores their number in "jobs". A job counts its runs in the hash "runs".
+# key "enough" exists, and then stores their number in "jobs". A job counts its runs in the hash "runs", if its body of JOB_BYTES
+# is whole.
 CELERY = """
 import os, sys, time
 import redis
 from celery import Celery
 app = Celery("jobs", broker=f"redis://{os.environ['HOST']}:6379")
 client = redis.Redis(os.environ["HOST"])
+BODY = "x" * int(os.environ["JOB_BYTES"])
 
 @app.task(name="count")
-def count(number):
-    client.hincrby("runs", number)
+def count(number, body):
+    client.hincrby("runs", number, int(body == BODY))
 
 if sys.argv[1] == "work":
     app.worker_main(["worker", "--pool", "solo", "--without-mingle"])
@@ -43,7 +45,7 @@ else:
         if jobs > client.hlen("runs") + 50:
             time.sleep(0.01)  # poll
             continue
-        count.delay(jobs)
+        count.delay(jobs, BODY)
         jobs += 1
     client.set("jobs", jobs)
 """
@@ -53,17 +55,18 @@ require "sidekiq"
 options = { url: "redis://#{ENV['HOST']}:6379" }
 Sidekiq.configure_server { |config| config.redis = options }
 Sidekiq.configure_client { |config| config.redis = options }
+BODY = "x" * ENV["JOB_BYTES"].to_i
 
 class Count
   include Sidekiq::Worker
-  def perform(number) = Sidekiq.redis { |redis| redis.hincrby("runs", number, 1) }
+  def perform(number, body) = Sidekiq.redis { |redis| redis.hincrby("runs", number, body == BODY ? 1 : 0) }
 end
 
 unless Sidekiq.server?
   jobs = 0
   until Sidekiq.redis { |redis| redis.get("enough") }
     next sleep(0.01) if jobs > Sidekiq.redis { |redis| redis.hlen("runs") } + 50 # poll
-    Count.perform_async(jobs)
+    Count.perform_async(jobs, BODY)
     jobs += 1
   end
   Sidekiq.redis { |redis| redis.set("jobs", jobs) }
@@ -75,17 +78,19 @@ const { Queue, Worker } = require("bullmq");
 const Redis = require("ioredis");
 const connection = { host: process.env.HOST, port: 6379, maxRetriesPerRequest: null };
 const client = new Redis(connection);
+const body = "x".repeat(Number(process.env.JOB_BYTES));
 client.on("reconnecting", () => console.error("error: the connection was closed"));
 (async () => {
   if (process.argv[2] === "work") {
-    const worker = new Worker("jobs", (job) => client.hincrby("runs", job.data.number, 1), { connection, concurrency: 10 });
+    const count = (job) => client.hincrby("runs", job.data.number, Number(job.data.body === body));
+    const worker = new Worker("jobs", count, { connection, concurrency: 10 });
     return worker.on("error", console.error).on("failed", (_, error) => console.error(error));
   }
   const queue = new Queue("jobs", { connection: client });
   let jobs = 0;
   while (!(await client.exists("enough"))) {
     if (jobs > (await client.hlen("runs")) + 50) await new Promise((resume) => setTimeout(resume, 10));
-    else await queue.add("count", { number: jobs++ });
+    else await queue.add("count", { number: jobs++, body });
   }
   await client.set("jobs", jobs);
   process.exit(0);
@@ -95,6 +100,7 @@ client.on("reconnecting", () => console.error("error: the connection was closed"
 
 class JobQueuesTest(unittest.TestCase):
     environment = {}
+    job_bytes = 0
     programs = harness.BIN
     regions = ("",) * 3
 
@@ -103,6 +109,9 @@ class JobQueuesTest(unittest.TestCase):
 
     def nodes_of_clients(self, cluster, leader):
         return [node for node in cluster.nodes if node is not leader]
+
+    def variables_for(self, node):
+        return {"HOST": node.address, "JOB_BYTES": str(self.job_bytes)}
 
     def launch_more(self, cluster, commands):
         """Clients whose errors are expected."""
@@ -121,7 +130,7 @@ class JobQueuesTest(unittest.TestCase):
         leader = leader_of(cluster, "redis:0")
         others = self.nodes_of_clients(cluster, leader)
         logs = [os.path.join(cluster.folder, log) for log in ("worker.log", "producer.log")]
-        processes = [cluster.launch(command, log, {"HOST": node.address}) for command, log, node in zip(commands(program), logs, others)]
+        processes = [cluster.launch(command, log, self.variables_for(node)) for command, log, node in zip(commands(program), logs, others)]
         self.launch_more(cluster, commands(program))
         client = redis.Redis(others[0].address, STANDALONE, socket_timeout=SECONDS)
 
@@ -164,15 +173,18 @@ class JobQueuesTest(unittest.TestCase):
 
 class JobQueuesWithLogTest(JobQueuesTest):
     environment = BOOTSTRAP
+    job_bytes = 100_000
 
     def faults(self, cluster, leader):
-        return (leader.kill, leader.restart,
+        # With a penalty, the node would not lead at its next fault.
+        return (leader.kill, leader.restart, cluster.end_penalties,
                 lambda: leader.process.send_signal(signal.SIGSTOP), lambda: leader.process.send_signal(signal.SIGCONT),
-                lambda: cut_off(cluster, leader), lambda: cut_off(cluster, None))
+                cluster.end_penalties, lambda: cut_off(cluster, leader), lambda: cut_off(cluster, None))
 
 
 class JobQueuesWhileConvertedTest(JobQueuesWithLogTest):
     environment = {}
+    job_bytes = 0
 
     def faults(self, cluster, leader):
         def convert():
@@ -202,7 +214,7 @@ class JobQueuesAcrossRegionsTest(JobQueuesTest):
             wait_until(lambda: b"has no vote" in us.ctl("get", "any", "--bucket", "redis:0").stderr, "us to refuse", SECONDS)
 
         def start_far_worker():
-            cluster.launch(self.far_worker, os.path.join(cluster.folder, "far-worker.log"), {"HOST": us.address})
+            cluster.launch(self.far_worker, os.path.join(cluster.folder, "far-worker.log"), self.variables_for(us))
             with us.resp() as client:
                 wait_until(lambda: b"errorstat_CLUSTERDOWN" in client.ask("INFO", "errorstats"), "the worker to be refused", SECONDS)
 
@@ -222,6 +234,34 @@ class JobQueuesWhileUpgradedTest(JobQueuesTest):
         cluster.eddyd = harness.EDDYD
         second = super().nodes_of_clients(cluster, leader)[1]
         return leader.stop, leader.restart, second.stop, second.restart
+
+
+class JobQueuesWithLogOnOldNodeTest(JobQueuesWhileUpgradedTest):
+    environment = BOOTSTRAP
+    job_bytes = JobQueuesWithLogTest.job_bytes
+
+
+@unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
+class JobQueuesWithLogOnUpgradedNodeTest(JobQueuesWithLogTest):
+    """The clients use the node that is upgraded first, so they see the end of the upgrade, and then the faults."""
+
+    programs = OLD_PROGRAMS
+
+    def nodes_of_clients(self, cluster, leader):
+        cluster.eddyd = harness.EDDYD
+        self.first, self.last = super().nodes_of_clients(cluster, leader)
+        self.first.stop()
+        self.first.restart()
+        return [self.first] * 2
+
+    def faults(self, cluster, leader):
+        old_format = self.first.counter("now_common_format")
+
+        def await_new_format():
+            wait_until(lambda: all(node.counter("now_common_format") > old_format for node in cluster.nodes), "the new format", SECONDS)
+
+        return (leader.stop, leader.restart, self.last.stop, self.last.restart, await_new_format, cluster.end_penalties,
+                *super().faults(cluster, leader))
 
 
 if __name__ == "__main__":
