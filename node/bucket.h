@@ -59,7 +59,7 @@ struct BucketProperties {
   bool log_databases = false;
   // Of kBuiltInParent: the tables that name no bucket have its n and regions.
   bool holds_tables = false;
-  // With `log`: the records hold all that it acknowledges. Without: its last entries are applied.
+  // With `log`: the records hold all that it acknowledges. Without: its row stays in place.
   bool gives_up_log = false;
   uint8_t n = 3;
   // In the layouts before the one that n counts from (BucketTable::replicas_since); n where not

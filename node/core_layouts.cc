@@ -10,15 +10,7 @@ namespace eddy::node {
 
 void Node::Core::Follow(Now now, BucketTable table) {
   const bool owners_change = table.ReplicasDigest() != buckets.ReplicasDigest();
-  for (const auto& [name, bucket] : table.named()) {
-    const BucketProperties& was = buckets.Find(name);
-    const bool gets_log = bucket.log && !was.one_order();
-    const bool sheds_log = was.log && bucket.gives_up_log && !(was.gives_up_log && bucket.log);
-    if (gets_log && logs_.all().contains(name)) logs_.Of(name).ForgetRecords(now.monotonic);
-    if (gets_log || sheds_log) {
-      logs_.BeginConversion(name, router.leadership());
-    }
-  }
+  logs_.BeginConversions(now.monotonic, table, router.leadership());
   buckets = std::move(table);
   topology.Follow(buckets);
   FollowLeaderSettings();

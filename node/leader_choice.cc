@@ -25,8 +25,9 @@ unsigned LeaderRank(const wire::MemberReport& replica, const Placement& placemen
       static_cast<unsigned>(wire::Fitness::kFit) - static_cast<unsigned>(replica.fitness);
   const bool is_first = placement.log_slot &&
                         std::ranges::count(replica.candidacy.moved_here, *placement.log_slot) > 0;
-  return (unfitness << 3U) | (WeightOfPenalty(replica.candidacy.penalty) << 1U) |
-         (is_first ? 0U : 1U);
+  const unsigned penalty =
+      placement.ignores_penalties ? 0U : WeightOfPenalty(replica.candidacy.penalty);
+  return (unfitness << 3U) | (penalty << 1U) | (is_first ? 0U : 1U);
 }
 
 LeaderChoice::LeaderChoice(const Placement& placement,

@@ -354,7 +354,8 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
   placement.linearizable = bucket.one_order();
-  // A moved leader hands back while the log still makes that safe.
+  // The first replica takes over while the log still makes that safe.
+  placement.ignores_penalties = bucket.log && bucket.gives_up_log;
   if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);
   const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
                             uint8_t w, uint8_t r) {

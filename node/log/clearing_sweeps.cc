@@ -36,6 +36,12 @@ void ClearingSweeps::Tick(OpContext& context) {
   for (auto& [database, log] : node_.logs.all()) {
     if (log.clearings().empty() || !log.MayRead()) continue;
     const storage::Clearing& clearing = log.clearings().oldest();
+    if (!node_.buckets.Find(database).log) {
+      // New records have no generation now, so a sweep would delete them.
+      log.EndWatch();
+      log.EndClearing(clearing.generation);
+      continue;
+    }
     Sweep& sweep = sweeps_[database];
     if (sweep.term != log.term() || sweep.clearing.generation != clearing.generation) {
       log.EndWatch();
@@ -89,7 +95,9 @@ void ClearingSweeps::BeginPage(OpContext& context, const std::string& database, 
 
 ClearingSweeps::Sweep* ClearingSweeps::Find(uint64_t id) {
   for (auto& [database, sweep] : sweeps_) {
-    if (sweep.id == id && sweep.term == sweep.log->term()) return &sweep;
+    if (sweep.id == id && sweep.term == sweep.log->term() && node_.buckets.Find(database).log) {
+      return &sweep;
+    }
   }
   return nullptr;
 }

@@ -57,6 +57,15 @@ std::string LogKeyOf(std::string_view database) {
   return storage::EncodeKey({ring::TokenOf(bucket, key).value, bucket, key});
 }
 
+Result<Topology::Placed> PlaceLog(const Services& node, const std::string& database) {
+  wire::ClientRequest request{.bucket = database};
+  // The database's own quorums may no longer be strict majorities.
+  if (!node.buckets.Find(database).log) {
+    std::tie(request.bucket, request.key) = storage::NameOfLog(database);
+  }
+  return node.router.PlaceNow(request);
+}
+
 bool LacksRoom(const OpContext& context, const Placement& placement) {
   const PlaceMask full = FullReplicas(context, placement);
   if (full == 0) return false;
@@ -254,14 +263,7 @@ void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply re
 // --- Elections
 
 Result<Topology::Placed> DatabaseLog::Place() const {
-  const bool has_log = node_.buckets.Find(database_).log;
-  if (!has_log && !WritesThrough()) {
-    return Fail(Code::kBusy, "the database's consistency has changed; try again");
-  }
-  wire::ClientRequest request{.bucket = database_};
-  // The database's own quorums are no longer strict majorities.
-  if (!has_log) std::tie(request.bucket, request.key) = storage::NameOfLog(database_);
-  auto placed = node_.router.PlaceNow(request);
+  auto placed = PlaceLog(node_, database_);
   if (!placed || placed->placement.IsReplica(kSelf)) return placed;
   return Fail(Code::kUnavailable, "this node is no longer a replica of the database");
 }

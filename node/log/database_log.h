@@ -37,6 +37,8 @@ namespace eddy::node {
 
 // The encoded key of the database's row (storage/log/log_row.h).
 std::string LogKeyOf(std::string_view database);
+// The replicas that vote on that row, also after the database has lost its log.
+Result<Topology::Placed> PlaceLog(const Services& node, const std::string& database);
 // Whether the reachable replicas whose disks are not full are too few for a vote.
 bool LacksRoom(const OpContext& context, const Placement& placement);
 
@@ -139,6 +141,7 @@ class DatabaseLog {
   void Tick(OpContext& context);
 
   bool is_idle() const;
+  bool HasAppliedAll() const { return HasApplied(entries_begun_); }
   // Whether a backup could find a script's changes in some replicas' records and not in others'.
   bool has_unapplied_programs() const;
 
@@ -162,7 +165,7 @@ class DatabaseLog {
   }
   bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
   // Whether replies wait until their entry is applied.
-  bool WritesThrough() const { return node_.buckets.Find(database_).gives_up_log; }
+  bool WritesThrough() const { return !node_.buckets.Find(database_).keeps_log(); }
   Result<Topology::Placed> Place() const;
   void Elect(OpContext& context);
   Status Recover(OpContext& context, const OpenedKey& elected);

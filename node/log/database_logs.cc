@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "base/bytes.h"
+#include "base/database_properties.h"
 #include "base/words.h"
 #include "node/upkeep/background.h"
 #include "ring/token.h"
@@ -36,7 +37,8 @@ const std::string* DatabaseLogs::Unapplied(std::string_view key) const {
 
 void DatabaseLogs::ApplyClearings(std::string_view key, std::string* record) const {
   const auto log = logs_.find(storage::BucketIn(key));
-  if (log != logs_.end()) log->second.clearings().Apply(key, record);
+  if (log == logs_.end() || log->second.clearings().empty()) return;
+  if (node_.buckets.Find(log->first).log) log->second.clearings().Apply(key, record);
 }
 
 bool DatabaseLogs::IsBeingSwept(std::string_view bucket) {
@@ -135,16 +137,28 @@ void DatabaseLogs::AnswerAfterApply(OpContext& context, const Coordination& read
   log.AwaitApply(context, std::move(reply), std::move(result));
 }
 
-void DatabaseLogs::BeginConversion(std::string database, const Leadership& leadership) {
-  dispensable_.erase(database);
-  reviews_at_ = {};
-  const uint64_t ticket = leadership.next_ticket();
-  if (!leadership.HaveEndedBefore(ticket, database)) conversions_[std::move(database)] = ticket;
+void DatabaseLogs::BeginConversions(MonotonicTime now, const BucketTable& next,
+                                    const Leadership& leadership) {
+  for (const std::string& database : ColocatedDatabases()) {
+    const BucketProperties& was = node_.buckets.Find(database);
+    const BucketProperties& is = next.Find(database);
+    if (was.log == is.log && (is.keeps_log() || !was.keeps_log())) continue;
+    if (!was.log && logs_.contains(database)) Of(database).ForgetRecords(now);
+    dispensable_.erase(database);
+    reviews_at_ = {};
+    const uint64_t ticket = leadership.next_ticket();
+    const bool has_entries = !is.log && !Of(database).HasAppliedAll();
+    if (has_entries || !leadership.HaveEndedBefore(ticket, database)) {
+      conversions_[database] = ticket;
+    }
+  }
 }
 
 void DatabaseLogs::EndConversions(const Leadership& leadership) {
   std::erase_if(conversions_, [&](const auto& each) {
-    return leadership.HaveEndedBefore(each.second, each.first);
+    const auto& [database, ticket] = each;
+    return leadership.HaveEndedBefore(ticket, database) &&
+           (node_.buckets.Find(database).log || Of(database).HasAppliedAll());
   });
 }
 
@@ -219,15 +233,16 @@ void DatabaseLogs::AskWhetherDispensable(OpContext& context, const std::string& 
 }
 
 // Backups, change feeds and the removal of expired keys read the records. So an entry whose leader
-// has died must not wait for the database's next client.
+// has died must not wait for the database's next client, and must not end with the log.
 void DatabaseLogs::ReviewRows(OpContext& context) {
   const std::map<std::string, lattice::Ballot> before = std::exchange(unfinished_, {});
-  for (const auto& [database, bucket] : node_.buckets.named()) {
-    if (!bucket.log && !bucket.gives_up_log) continue;
+  for (const std::string& database : ColocatedDatabases()) {
+    if (!node_.buckets.named().contains(database) && !logs_.contains(database)) continue;
+    const BucketProperties& bucket = node_.buckets.Find(database);
     if (bucket.log && bucket.gives_up_log && !MayLoseLog(database)) {
       AskWhetherDispensable(context, database);
     }
-    const auto placed = node_.router.PlaceNow({.bucket = database});
+    const auto placed = PlaceLog(node_, database);
     if (!placed || !placed->placement.IsReplica(kSelf)) continue;
     std::string key = LogKeyOf(database);
     const std::optional<std::string> encoded = read_replica_(key, storage::Tier::kCache);
@@ -238,7 +253,8 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
       continue;
     }
     const auto row = storage::DecodeLogRow(*encoded);
-    if (!row) continue;
+    // A row without a time is of an older release, whose log may have ended long ago.
+    if (!row || (!bucket.log && row->time == WallTime())) continue;
     const auto unconfirmed = LogMessages::Decode(row->messages);
     const bool has_messages = unconfirmed && !unconfirmed->messages.empty();
     if (row->changes.empty() && row->clearings.empty() && !has_messages) continue;

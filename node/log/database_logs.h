@@ -72,9 +72,10 @@ class DatabaseLogs {
   void AnswerAfterApply(OpContext& context, const Coordination& read,
                         std::span<const std::string_view> words);
 
-  // A database gets its log or gives it up. The commands that this node has begun before
-  // end by the old rules, and its later requests wait for that, so that none overtakes them.
-  void BeginConversion(std::string database, const Leadership& leadership);
+  // The node is about to use these properties. If a database gets its log or gives it up, the
+  // commands that this node has begun end by the old rules, and its later requests wait for that,
+  // so that none overtakes them.
+  void BeginConversions(MonotonicTime now, const BucketTable& next, const Leadership& leadership);
   bool IsConverting(std::string_view database) const {
     return !conversions_.empty() && conversions_.contains(database);
   }

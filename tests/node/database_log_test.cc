@@ -508,6 +508,12 @@ class CompleteEntryTest : public DatabaseLogTest {
       }
     }
   }
+  void SettleFor(int ticks, Duration tick, const std::string& row = {}) {
+    for (; ticks > 0; --ticks) {
+      bench_.Advance(tick);
+      Settle(row);
+    }
+  }
 };
 
 TEST_F(CompleteEntryTest, TheNextTermRepeatsALongReplyAndPublishesTheMessage) {
@@ -548,6 +554,44 @@ TEST_F(CompleteEntryTest, ARestoredRecordLosesTheGenerationThatWouldOutliveAFlus
       bench_.store().PeekExactly(KeyOf("n"), storage::Tier::kDisk).value_or("");
   EXPECT_EQ(storage::SiblingsIn(stored), 1U);
   EXPECT_EQ(storage::GenerationOf(stored), 0U);
+}
+
+TEST_F(CompleteEntryTest, AWriteAfterTheLogsEndWaitsForItsAcknowledgedEntry) {
+  const uint64_t logged = Increment();
+  Elect();
+  AnswerVote();
+  ASSERT_EQ(NumberIn(logged), 1);
+  bench_.node().Follow(bench_.now(), BucketTable());
+  const uint64_t later = Increment();
+  SettleFor(10, std::chrono::milliseconds(5));
+  EXPECT_EQ(NumberIn(later), 2);
+}
+
+TEST_F(CompleteEntryTest, AReplicaFinishesTheRowOfALeaderThatDiedAsTheLogEnded) {
+  const std::string key = KeyOf("n");
+  const std::string record = storage::EncodeRecord(RecordOf(9, 1, "41"));
+  storage::Clearings clearings;
+  clearings.Add({.generation = 7});
+  const std::string flush = clearings.Encode(0);
+  storage::LogRow last{.ballot = {{4096, {{9, 9}, 1}}, 1}, .changes = {{key, record}}};
+  last.time = bench_.now().wall;
+  last.clearings = flush;
+  const std::string row = storage::EncodeLogRow(last);
+  bench_.Receive(
+      Bench::Peer(3),
+      wire::WriteRequest{
+          .op = 1, .key = LogKeyOf(database_), .record = row, .budget = std::chrono::seconds(2)});
+  bench_.Sync();
+  bench_.PeerDown(Bench::Peer(3));
+  bench_.node().Follow(bench_.now(), BucketTable());
+
+  SettleFor(80, std::chrono::milliseconds(50), row);
+
+  EXPECT_EQ(bench_.Stored(key).siblings().size(), 1U) << "a record without a generation stays";
+  const std::string finished =
+      bench_.store().PeekExactly(LogKeyOf(database_), storage::Tier::kDisk).value_or(row);
+  EXPECT_TRUE(storage::DecodeLogRow(finished)->changes.empty());
+  EXPECT_TRUE(storage::DecodeLogRow(finished)->clearings.empty());
 }
 
 TEST_F(CompleteEntryTest, AMemberNoticesOnceThatMessagesHaveLeftTheRowWithoutIt) {

@@ -59,6 +59,14 @@ TEST(LeaderChoice, NeedsTwoWayLinksToAMajorityOfWorkingStores) {
   EXPECT_FALSE(replicas.Choice().Elected().has_value());
 }
 
+TEST(LeaderChoice, ALogThatIsGivenUpGetsTheLeaderThatItsDatabaseWillHave) {
+  ReportingReplicas replicas(3);
+  replicas.reports[0].candidacy.penalty = wire::Penalty::kRestarted;
+  EXPECT_EQ(replicas.Choice().Elected(), 1U);
+  replicas.placement.ignores_penalties = true;
+  EXPECT_EQ(replicas.Choice().Elected(), 0U);
+}
+
 TEST(LeaderChoice, RanksByFitnessThenPenaltyThenTheOperatorsMove) {
   ReportingReplicas replicas(3);
   EXPECT_EQ(replicas.Choice(PlaceBit(0)).Elected(), 1U);
