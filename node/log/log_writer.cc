@@ -18,6 +18,7 @@
 #include "storage/voted/outcomes.h"
 #include "storage/voted/voted.h"
 #include "wire/context_token.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 
@@ -35,6 +36,25 @@ size_t BytesAddedBy(std::span<const RecordChange> changes) {
     for (const auto& added : change.edit.added) bytes += added.field.size() + added.value.size();
   }
   return bytes;
+}
+
+// Nothing but a flush deletes a key under the lease of a restore.
+bool WasFlushedDuringRestore(std::string_view encoded, WallTime now) {
+  if (!storage::HasChunks(encoded) || storage::SiblingsIn(encoded) > 0) return false;
+  const auto record = storage::DecodeOutline(encoded);
+  return record && wire::IsBeingRestored(record->context(), now);
+}
+
+// The restore goes on sending chunks, which would show as a part of the collection. So every
+// renewal of its lease, and the release, deletes the key again.
+void DeleteRestoredPart(OpContext& context, DatabaseLog& log, LogEntry& entry,
+                        const std::string& key, std::string* encoded) {
+  lattice::Record record = *storage::DecodeRecord(*encoded);
+  record.Delete(lattice::CausalContext(record.context()));
+  *encoded = storage::EncodeRecord(record);
+  log.Clear(context, entry,
+            {.first = storage::KeyOfChunk(key, std::string(1, '\0')),
+             .last = storage::KeyBehindChunks(key)});
 }
 
 // Its tombstone, if all that the record holds has expired.
@@ -284,6 +304,10 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   LogEntry& entry = log.OpenEntry();
   const bool has_effect = AddEvents(context, edit, reply.result, &entry) || has_changed;
   if (has_changed) {
+    if (edit.work == EditQueue::ChunkWork::kJoin && node_.MayClear(coordination) &&
+        WasFlushedDuringRestore(opened->record, log.TimeAt(context.now.wall))) {
+      DeleteRestoredPart(context, log, entry, opened->key, &*record);
+    }
     *record = log.Change(context.now.wall, entry, opened->key, std::move(opened->record),
                          *std::move(record));
   }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/words.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/reply.h"
 #include "node/commands/paced_reads.h"
 #include "node/requests/write_lanes.h"
@@ -16,6 +17,7 @@
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
 #include "tests/node/bench.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 namespace {
@@ -554,6 +556,32 @@ TEST_F(CompleteEntryTest, ARestoredRecordLosesTheGenerationThatWouldOutliveAFlus
       bench_.store().PeekExactly(KeyOf("n"), storage::Tier::kDisk).value_or("");
   EXPECT_EQ(storage::SiblingsIn(stored), 1U);
   EXPECT_EQ(storage::GenerationOf(stored), 0U);
+}
+
+TEST_F(CompleteEntryTest, TheReleaseOfAFlushedKeysLeaseClearsItsLaterChunks) {
+  const auto restore = [&](lattice::Record record, uint64_t lease) {
+    lattice::CausalContext context = types::ContextOfLevels(1);
+    context.Add({wire::kRestoreLeaseActor, 0, lease});
+    record.Delete(context);
+    wire::ClientRequest request = IncrementRequest();
+    request.action = wire::RestoreAction{.record = storage::EncodeRecord(record)};
+    bench_.Submit(std::move(request));
+  };
+  const auto end_ms = static_cast<uint64_t>(bench_.now().wall.time_since_epoch().count()) + 60'000;
+  restore({}, 2 * end_ms + 1);  // as a flush leaves it
+  Elect();
+  AnswerVote();
+
+  restore(RecordOf(9, 1, "expiry"), 2 * end_ms + 2);
+
+  const std::string encoded = RowIn(AnswerVote());
+  const auto row = storage::DecodeLogRow(encoded);
+  EXPECT_EQ(storage::SiblingsIn(storage::JoinChanges(*row)->at(KeyOf("n"))), 0U);
+  std::string chunk = StringOfGeneration(1);
+  storage::Clearings::Decode(row->clearings)
+      .value()
+      .Apply(storage::KeyOfChunk(KeyOf("n"), "a"), &chunk);
+  EXPECT_EQ(storage::SiblingsIn(chunk), 0U);
 }
 
 TEST_F(CompleteEntryTest, AWriteAfterTheLogsEndWaitsForItsAcknowledgedEntry) {

@@ -4,6 +4,7 @@
 //   while the lease lasts   the key's leader refuses clients (wire/restore_request.h)
 //   after the last chunk    one write ends the lease, and gives the key its real expiry
 //   if the restore stops    the key expires with the lease, like any other key
+//   after a flush           the log's leader deletes the rest too (node/log/log_writer.cc)
 //
 // The expiries are written by an actor that is derived from the saved record. So a lease names the
 // value that it is for, and the release can cover every renewal, even a later one by another

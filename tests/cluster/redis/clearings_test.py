@@ -1,9 +1,11 @@
 """Flushes, deletes and trims in a database with a replicated log, while they are being swept."""
 
+import shutil
+import subprocess
 import unittest
 
 import harness
-from replicated_log_test import BOOTSTRAP, FLAGS, connect
+from replicated_log_test import BOOTSTRAP, FLAGS, SECONDS, connect
 
 DELETE_IN_PAGES = """
 local cursor, pages = '0', 0
@@ -50,6 +52,16 @@ class ClearingsTest(unittest.TestCase):
         self.client(5).flushdb()
         for subscriber in subscribers:
             self.assertEqual(subscriber.read_response(), ["message", "__redis__:invalidate", None])
+
+    @unittest.skipUnless(shutil.which("redis-cli"), "redis-tools is not installed")
+    def test_an_rdb_file_has_nothing_that_was_flushed(self):
+        client = self.client(6)
+        client.mset({f"flushed:{number}": "old" for number in range(2000)})
+        client.sadd("set", *(f"flushed:{number}" for number in range(2000)))
+        client.pipeline().flushdb().sadd("set", "survivor").execute()
+        command = ["redis-cli", "-h", self.cluster.nodes[0].address, "-p", str(harness.STANDALONE), "--rdb", "-"]
+        dump = subprocess.run(command, check=True, capture_output=True, timeout=SECONDS).stdout
+        self.assertEqual((dump.count(b"survivor"), dump.count(b"flushed:")), (1, 0))
 
     def test_a_transaction_replaces_a_large_set(self):
         client = self.client(2)
