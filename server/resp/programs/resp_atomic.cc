@@ -1,5 +1,7 @@
 #include "server/resp/programs/resp_atomic.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -28,8 +30,11 @@ std::vector<std::string> KeysOfCall(const RespCall& call) {
   return keys;
 }
 
-bool CallOnlyReads(const RespCall& call) {
-  return (call.command.flags & RespCommand::kReadOnly) != 0;
+bool CallNeedsNoRoom(const RespCall& call) {
+  static constexpr auto kRemovals =
+      std::to_array<std::string_view>({"DEL", "LMPOP", "UNLINK", "XREADGROUP", "ZMPOP"});
+  return (call.command.flags & RespCommand::kReadOnly) != 0 ||
+         std::ranges::count(kRemovals, call.command.name) > 0;
 }
 
 bool CallIsForCache(const RespCall& call) {
@@ -71,8 +76,8 @@ void RunAsProgram(const RespCall& call, bool only_by_log, RespPipeline::Steps st
                  [&](const RespProgram& program, const std::vector<std::string>& keys) {
                    wire::ClientRequest request = RespRequestOf(program, keys);
                    if (keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
-                   // A read takes no credit from a cache, and so waits for no eviction.
-                   if (CallOnlyReads(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
+                   // It then takes no credit from the cache, and waits for no eviction.
+                   if (CallNeedsNoRoom(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
                    return StepsOf(call, SendAsProgram, std::move(request), keys.size(), only_by_log,
                                   std::move(stepwise));
                  });
@@ -86,7 +91,7 @@ bool RespCanRunAtomically(const RespCall& call) {
   for (const std::string_view word : call.arguments) bytes += word.size();
   const std::vector<std::string> keys = KeysOfCall(call);
   if (keys.size() < 2) return false;
-  if (call.pipeline.has_log() && (CallOnlyReads(call) || !CallIsForCache(call))) {
+  if (call.pipeline.has_log() && (CallNeedsNoRoom(call) || !CallIsForCache(call))) {
     for (const std::string& key : keys) bytes += key.size();
     return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;
   }
@@ -101,8 +106,7 @@ void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
 }
 
 bool RespIsAtomicByLog(const RespCall& call) {
-  return call.pipeline.has_log() && call.arguments.size() > 2 &&
-         (CallOnlyReads(call) || !CallIsForCache(call)) && RespCanRunAtomically(call);
+  return call.pipeline.has_log() && call.arguments.size() > 2 && RespCanRunAtomically(call);
 }
 
 void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise) {

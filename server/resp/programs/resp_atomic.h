@@ -19,8 +19,7 @@ bool RespCanRunAtomically(const RespCall& call);
 // instead if that is not possible.
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise);
 
-// The same two for a command that is atomic only with a replicated log, such as MGET. In a cache
-// only reads are, because a delete must not wait for room as a program does.
+// The same two for a command that is atomic only with a replicated log, such as MGET.
 bool RespIsAtomicByLog(const RespCall& call);
 void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise);
 

@@ -1,4 +1,5 @@
 // Pipelines in a database with a replicated log, from the connection's side.
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -184,6 +185,54 @@ TEST_F(RespBatchTest, TheCallsOfAScriptCountOnlyForItsLastRun) {
   output.on_done();
   const std::vector<std::string_view> get = {"GET", "a"};
   EXPECT_EQ(clients_.times().FiguresOf(*FindRespCommand(get))->calls, 1U);
+}
+
+TEST_F(RespBatchTest, ADeleteInACacheIsOneProgramThatNeedsNoRoom) {
+  EXPECT_EQ(Exchange("SET a 1\r\nSET b 2\r\n"), "+OK\r\n+OK\r\n");
+  node::BucketTable buckets;
+  ASSERT_TRUE(buckets.Set("redis:1", {.bytes_max = 1000}));
+  clients_.size_limits().Follow(buckets, {}, {});
+  const size_t before = front_.requests().size();
+
+  EXPECT_EQ(Exchange("DEL a b c\r\n"), ":2\r\n");
+
+  ASSERT_EQ(front_.requests().size(), before + 1);
+  EXPECT_FALSE(node::MayGrow(front_.requests().back()));
+}
+
+TEST_F(RespBatchTest, ADeleteOfFiftyThousandKeysIsOneProgramWithMoreTime) {
+  std::vector<std::string> words = {"DEL"};
+  for (int key = 0; key < 50'000; ++key) words.push_back(std::to_string(key));
+  Send(RespArray(words));
+  ASSERT_EQ(front_.held.size(), 1U);
+  EXPECT_EQ(front_.requests().at(0).deadline, std::chrono::seconds(30));
+  EXPECT_EQ(Answer(0, ":50000\r\n"), ":50000\r\n");
+}
+
+TEST_F(RespBatchTest, AnMGetThatIsTooLargeForAProgramRunsKeyByKey) {
+  Exchange("SET a 1\r\n");
+  // First in a batch, and then alone.
+  front_.AnswerNext({.result = std::string(kRespOneByOne)});
+  front_.AnswerNext({.error = Error{Code::kTooLarge, "the reply is too large"}});
+  EXPECT_EQ(Exchange("MGET a b\r\n"), "*2\r\n$1\r\n1\r\n$-1\r\n");
+  EXPECT_FALSE(node::RunsProgram(front_.requests().back()));
+}
+
+TEST_F(RespBatchTest, AMissedMessageClosesOnlyTheSubscribersOfItsTime) {
+  const MonotonicTime published_at = front_.now().monotonic;
+  FakeConnection earlier(&front_, {.clients = &clients_});
+  front_.Advance(std::chrono::seconds(1));
+  FakeConnection later(&front_, {.clients = &clients_});
+  for (FakeConnection* const subscriber : {&earlier, &later}) {
+    subscriber->Receive("SUBSCRIBE jobs\r\n");
+    subscriber->Turn();
+  }
+
+  clients_.CloseSubscribers(published_at);
+
+  EXPECT_TRUE(earlier.closed());
+  EXPECT_FALSE(later.closed());
+  EXPECT_FALSE(connection_.closed());
 }
 
 TEST_F(RespBatchTest, OnlyAMarkedProgramNeedsNoRoom) {
