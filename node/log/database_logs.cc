@@ -145,8 +145,10 @@ void DatabaseLogs::BeginConversions(MonotonicTime now, const BucketTable& next,
     if (was.log == is.log && (is.keeps_log() || !was.keeps_log())) continue;
     if (!was.log && logs_.contains(database)) Of(database).ForgetRecords(now);
     dispensable_.erase(database);
+    if (was.votes_on_keys()) continue;  // its commands must not leave voted records in a log
     reviews_at_ = {};
     const uint64_t ticket = leadership.next_ticket();
+    // Of() also makes ReviewRows visit a database that has no properties left.
     const bool has_entries = !is.log && !Of(database).HasAppliedAll();
     if (has_entries || !leadership.HaveEndedBefore(ticket, database)) {
       conversions_[database] = ticket;
