@@ -209,13 +209,32 @@ TEST_F(RespBatchTest, ADeleteOfFiftyThousandKeysIsOneProgramWithMoreTime) {
   EXPECT_EQ(Answer(0, ":50000\r\n"), ":50000\r\n");
 }
 
-TEST_F(RespBatchTest, AnMGetThatIsTooLargeForAProgramRunsKeyByKey) {
-  Exchange("SET a 1\r\n");
-  // First in a batch, and then alone.
-  front_.AnswerNext({.result = std::string(kRespOneByOne)});
-  front_.AnswerNext({.error = Error{Code::kTooLarge, "the reply is too large"}});
-  EXPECT_EQ(Exchange("MGET a b\r\n"), "*2\r\n$1\r\n1\r\n$-1\r\n");
-  EXPECT_FALSE(node::RunsProgram(front_.requests().back()));
+TEST_F(RespBatchTest, AnMGetWithAHugeReplyIsLeftToItsSenderOfEitherRelease) {
+  lattice::Record record;
+  record.Put({}, {.dot = {{9, 9}, 1}, .timestamp = {1}, .value = std::string(size_t{1} << 20, 'v')},
+             {});
+  std::vector<std::string_view> words(66, "a");
+  words.front() = "MGET";
+  RespProgram mget;
+  mget.database = 1;
+  mget.commands = {PackWords(words)};
+  const auto run = [&](const std::string& program) {
+    const WallTime now = front_.now().wall;
+    types::Overlay keys({}, {.now = now}, 1);
+    keys.GuessWith([&](std::string_view) { return record; });
+    return RunRespProgram({&front_, &clients_, nullptr},
+                          {.program = program, .keys = &keys, .now = now});
+  };
+  const std::string packed = mget.Pack();
+  const std::string mark = PackWords(std::vector<std::string_view>{"EDDY.SMALL"});
+  std::vector<std::string_view> of_format_15 = UnpackWords(packed).value();
+  of_format_15.emplace_back(mark);
+
+  EXPECT_EQ(run(PackWords(of_format_15)).error.value().code, Code::kTooLarge);
+
+  front_.AnswerNext({.result = std::string(kRespOneByOne)});  // the batch
+  front_.AnswerNext({.result = run(packed).reply});
+  EXPECT_EQ(Exchange("MGET a b\r\n"), "*2\r\n$-1\r\n$-1\r\n");
 }
 
 TEST_F(RespBatchTest, AMissedMessageClosesOnlyTheSubscribersOfItsTime) {
