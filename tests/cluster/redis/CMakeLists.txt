@@ -32,6 +32,8 @@ eddy_python_test(tracking_test SCRIPT tracking_test.py)
 eddy_python_test(transactions_test SCRIPT transactions_test.py COST 15)
 eddy_python_test(types_test SCRIPT types_test.py)
 
-eddy_python_test(job_queues_test SCRIPT job_queues_test.py TIMEOUT 600 COST 60 LONG)
+eddy_python_test(job_queues_test SCRIPT job_queues_test.py ARGS JobQueuesTest JobQueuesWhileConvertedTest JobQueuesAcrossRegionsTest
+                 JobQueuesWhileUpgradedTest TIMEOUT 600 COST 60 LONG)
+eddy_python_test(job_queues_with_log_test SCRIPT job_queues_test.py ARGS -k WithLog TIMEOUT 600 COST 200 LONG)
 eddy_python_test(large_collections_long_test SCRIPT large_collections_test.py ARGS -k stream COST 20 LONG)
 eddy_python_test(sentinel_clients_test SCRIPT sentinel_clients_test.py TIMEOUT 400 COST 40 LONG)

@@ -143,7 +143,8 @@ class JobQueuesTest(unittest.TestCase):
             wait_until(has_run, f"{runs} jobs to run", SECONDS)
 
         wait_for_runs(JOBS_PER_STAGE)
-        for step in self.faults(cluster, leader):
+        for number, step in enumerate(self.faults(cluster, leader), 1):
+            print(f"step {number}: {step.__name__}", flush=True)
             step()
             wait_for_runs(client.hlen("runs") + JOBS_PER_STAGE)
         client.set("enough", 1)
