@@ -141,8 +141,8 @@ bool ElectOp::Progress(OpContext& context) {
 
 bool ElectOp::OnTick(OpContext& context) {
   if (context.now.monotonic >= coordination_.deadline) {
-    return Fail(context, refused_ != 0 ? "other nodes kept changing the key; try again"
-                                       : "too few replicas of the key have answered in time");
+    return Fail(context, tries_ > 1 ? "other nodes kept changing the key; try again"
+                                    : "too few replicas of the key have answered in time");
   }
   return again_at_ && context.now.monotonic >= *again_at_ && Begin(context);
 }
