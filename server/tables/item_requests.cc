@@ -35,9 +35,9 @@ wire::ClientRequest EditRequest(std::string bucket, std::string key,
   return {.bucket = std::move(bucket), .key = std::move(key), .action = std::move(edit)};
 }
 
-wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps) {
-  return {.bucket = steps.front().bucket,
-          .key = steps.front().key,
+wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps, size_t anchor) {
+  return {.bucket = steps[anchor].bucket,
+          .key = steps[anchor].key,
           .action = wire::EditAction{types::PackSteps(steps)}};
 }
 

@@ -21,7 +21,8 @@ std::vector<std::string> WordsOf(const tables::ItemCommand& command);
 wire::ClientRequest EditRequest(std::string bucket, std::string key,
                                 const std::vector<std::string>& words);
 // Requires at least one step.
-wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps);
+// The leader of the key of `steps[anchor]` coordinates it, and queues it by that key.
+wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps, size_t anchor = 0);
 wire::ClientRequest GetRequest(std::string bucket, std::string_view key);
 
 // `result`: of the command, as types::ReplyWriter has written it.

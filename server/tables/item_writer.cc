@@ -1,7 +1,8 @@
 #include "server/tables/item_writer.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
+#include <tuple>
 #include <utility>
 
 #include "base/bytes.h"
@@ -246,10 +247,12 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
   const uint64_t stalls = context_.Stalls();
   // All transactions take their turns in one order, so no two wait for each other.
-  std::set<std::string> names;
-  for (const Part& part : parts) names.insert(part.table->Bucket() + part.key);
+  std::map<std::string, Part*> by_name;
+  for (Part& part : parts) by_name.emplace(part.table->Bucket() + part.key, &part);
   std::vector<Turnstiles::Turn> turns;
-  for (const std::string& name : names) {
+  for (const auto& named : by_name) {
+    const std::string& name = named.first;
+    named.second->has_waited = contended_.IsTaken(name);
     const Future<Turnstiles::Turn> entered = contended_.Enter(name);
     turns.push_back(co_await entered);
     if (context_.now().monotonic >= until) {
@@ -278,6 +281,17 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   }
 }
 
+size_t ItemWriter::AnchorOf(const std::vector<Part>& parts) {
+  using Kind = tables::ItemWrite::Kind;
+  // The names break ties, so that all nodes choose alike.
+  const auto rank = [](const Part& part) {
+    const Kind kind = part.command.write.kind;
+    return std::make_tuple(kind == Kind::kCheck, !part.has_waited, kind != Kind::kUpdate,
+                           part.table->Bucket() + part.key);
+  };
+  return static_cast<size_t>(std::ranges::min_element(parts, {}, rank) - parts.begin());
+}
+
 Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
     std::vector<Part>* parts, std::optional<types::KeyStep> token) {
   std::vector<types::KeyStep> steps;
@@ -285,7 +299,7 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
     steps.push_back({part.table->Bucket(), part.key, WordsOf(part.command)});
   }
   if (token) steps.push_back(*token);
-  const auto sent = context_.Submit(StepsRequest(steps), parts->front().scope);
+  const auto sent = context_.Submit(StepsRequest(steps, AnchorOf(*parts)), parts->front().scope);
   const wire::ClientReply answer = co_await sent;
   if (answer.error) co_return std::unexpected(*answer.error);
   const auto words = UnpackWords(answer.result);

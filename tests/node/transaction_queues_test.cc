@@ -27,6 +27,23 @@ TEST(TransactionQueues, TheNextBeginsWhenTheKeysOfTheFirstAreReleased) {
   EXPECT_TRUE(queues.Enter(AtMs(0), "a", 5));
 }
 
+TEST(TransactionQueues, AReservedTurnGoesToTheContinuationOrLapses) {
+  TransactionQueues queues;
+  EXPECT_TRUE(queues.Enter(AtMs(0), "k", 1));
+  EXPECT_FALSE(queues.Enter(AtMs(0), "k", 2));
+  EXPECT_FALSE(queues.Reserve(2, AtMs(100)));
+  EXPECT_FALSE(queues.Resume("k", 3));
+  EXPECT_TRUE(queues.Reserve(1, AtMs(100)));
+  EXPECT_TRUE(queues.Resume("k", 3));
+  EXPECT_FALSE(queues.Resume("k", 4));
+
+  EXPECT_TRUE(queues.Reserve(3, AtMs(200)));
+  EXPECT_TRUE(queues.Lapsed(AtMs(199)).empty());
+  EXPECT_EQ(queues.Lapsed(AtMs(200)), std::vector<uint64_t>{3});
+  EXPECT_EQ(queues.Leave(3), 2U);
+  EXPECT_TRUE(queues.Lapsed(AtMs(200)).empty());
+}
+
 TEST(TransactionQueues, OnlyTheFirstDissolvesAQueue) {
   TransactionQueues queues;
   queues.Enter(AtMs(0), "a", 1);

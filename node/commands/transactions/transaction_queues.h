@@ -54,8 +54,33 @@ class TransactionQueues {
     place.key() = *place.mapped().entry = finish;
     places_.insert(std::move(place));
   }
+  // The transaction has ended, and its sender will continue it with another one. True: it had the
+  // turn, and keeps its place until Resume or Leave.
+  bool Reserve(uint64_t transaction, MonotonicTime until) {
+    const auto place = places_.find(transaction);
+    if (place == places_.end()) return false;
+    if (place->second.queue->second.ids.front() != transaction) return false;
+    reserved_[transaction] = until;
+    return true;
+  }
+  // True: the key's turn was reserved, and this transaction has it now.
+  bool Resume(const std::string& key, uint64_t transaction) {
+    const auto queue = queues_.find(key);
+    if (queue == queues_.end() || reserved_.erase(queue->second.ids.front()) == 0) return false;
+    Replace(queue->second.ids.front(), transaction);
+    return true;
+  }
+  // Those whose reservations have run out. They have to Leave.
+  std::vector<uint64_t> Lapsed(MonotonicTime now) const {
+    std::vector<uint64_t> lapsed;
+    for (const auto& [id, until] : reserved_) {
+      if (now >= until) lapsed.push_back(id);
+    }
+    return lapsed;
+  }
   // Returns who has the turn now because of that; 0: nobody.
   uint64_t Leave(uint64_t id) {
+    reserved_.erase(id);
     const auto place = places_.extract(id);
     if (place.empty()) return 0;
     std::list<uint64_t>& ids = place.mapped().queue->second.ids;
@@ -99,6 +124,7 @@ class TransactionQueues {
 
   Queues queues_;
   std::map<uint64_t, Place> places_;
+  std::map<uint64_t, MonotonicTime> reserved_;  // each is the first of its queue
 };
 
 }  // namespace eddy::node

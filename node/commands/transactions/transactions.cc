@@ -6,9 +6,11 @@
 #include <fmt/core.h>
 
 #include "base/words.h"
+#include "model/tables/item_command.h"
 #include "model/types/command.h"
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"
+#include "model/types/reply.h"
 #include "node/requests/write_router.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -44,11 +46,31 @@ std::string_view TagOf(std::string_view bucket, std::string_view key) {
   return can ? key : std::string_view();
 }
 
-bool SomeStepWrites(std::string_view steps) {
-  const auto all = types::UnpackSteps(steps);
-  return all && std::ranges::any_of(*all, [](const types::KeyStep& step) {
-           return types::MannerOf(step.words.front()) != types::Manner::kLooks;
-         });
+bool StepWrites(const types::KeyStep& step) {
+  return types::MannerOf(step.words.front()) != types::Manner::kLooks;
+}
+
+bool StepWritesItem(const types::KeyStep& step) {
+  return step.words.front() == tables::kItemCommand ||
+         step.words.front() == tables::kItemShrinkCommand;
+}
+
+bool StepBringsEntries(const types::KeyStep& step) {
+  if (!StepWritesItem(step)) return false;
+  const auto command = tables::ItemCommand::DecodeBody(step.words.back());
+  return command && !command->entries.empty();
+}
+
+// Whether the steps have failed only for lack of index entries (model/tables/item_command.h).
+bool LacksOnlyEntries(std::string_view reply) {
+  const auto words = UnpackWords(reply);
+  if (!words || words->empty() || words->front() != "failed") return false;
+  return std::ranges::all_of(std::span(*words).subspan(1), [](std::string_view of_step) {
+    const auto value = types::ReplyReader(of_step).Next();
+    if (!value || value->kind != types::ReplyKind::kError) return true;
+    const auto item = tables::ItemReply::Decode(value->text);
+    return item.has_value() && !item->needed.empty();
+  });
 }
 
 // Small keys that the program makes large get chunks, on which commands draw differently. True: the
@@ -88,7 +110,7 @@ Transactions::Transactions(const Services& services, Executor* executor)
 
 void Transactions::Begin(OpContext& context, Executor::Spread&& program) {
   node_.fences.Succeed(program.run, running_.NextId());
-  Begin(context, std::move(program.edit), program.keys, false);
+  Begin(context, std::move(program.edit), program.keys, {});
 }
 
 void Transactions::BeginSteps(OpContext& context, EditQueue::Edit&& edit) {
@@ -97,11 +119,13 @@ void Transactions::BeginSteps(OpContext& context, EditQueue::Edit&& edit) {
   std::vector<std::string> keys;
   keys.reserve(steps->size());
   for (const types::KeyStep& step : *steps) keys.push_back(types::NameOfKey(step.bucket, step.key));
-  Begin(context, std::move(edit), keys, true);
+  Begin(context, std::move(edit), keys, *steps);
 }
 
 void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
-                         const std::vector<std::string>& keys, bool across_buckets) {
+                         const std::vector<std::string>& keys,
+                         std::span<const types::KeyStep> steps) {
+  const bool across_buckets = !steps.empty();
   if (running_.full()) {
     context.counters.Add(Count::kRefusedBusy);
     return edit.Answer(context, {.error = NothingWritten(TooManyOperations())});
@@ -114,11 +138,14 @@ void Transactions::Begin(OpContext& context, EditQueue::Edit&& edit,
     if (Status ok = AddKey(transaction, key); !ok)
       return edit.Answer(context, {.error = ok.error()});
   }
-  transaction.ExpectWrites(!across_buckets || SomeStepWrites(transaction.program()));
+  transaction.ExpectWrites(!across_buckets || std::ranges::any_of(steps, StepWrites));
   node_.operations.recent().Begin(edit.coordination.origin.request, transaction.id(), {}, true);
   TransactionOp& inserted = running_.Insert(std::move(transaction));
-  if (across_buckets ||
-      queues_.Enter(context.now.monotonic, edit.coordination.key, inserted.id())) {
+  const std::string& key = edit.coordination.key;
+  const bool takes_turns = !across_buckets || std::ranges::any_of(steps, StepWritesItem);
+  if (!takes_turns ||
+      (std::ranges::any_of(steps, StepBringsEntries) && queues_.Resume(key, inserted.id())) ||
+      queues_.Enter(context.now.monotonic, key, inserted.id())) {
     Try(context, inserted);
   }
 }
@@ -197,7 +224,8 @@ void Transactions::Advance(OpContext& context, TransactionOp& transaction) {
     if (transaction.phase() != TransactionOp::Phase::kRunning) return;
     RunProgram(context, transaction);
     // Transactions that only read their common key can run side by side.
-    if (transaction.has_run() && transaction.keys().front().words.empty()) {
+    if (!transaction.across_buckets() && transaction.has_run() &&
+        transaction.keys().front().words.empty()) {
       for (const uint64_t id : queues_.Dissolve(transaction.id())) BeginIfWaiting(context, id);
     }
   }
@@ -333,7 +361,12 @@ void Transactions::End(OpContext& context, TransactionOp& transaction) {
   const uint64_t id = transaction.id();
   const auto finisher = finishers_.find(transaction.record());
   const bool holds_keys = finisher != finishers_.end() && !transaction.HeldKeys().empty();
+  // Another transaction would outdate the entries that the sender is about to write.
+  const bool keeps_turn = transaction.across_buckets() && !holds_keys &&
+                          LacksOnlyEntries(reply->result) &&
+                          queues_.Reserve(id, now + node_.options.deadline_default / 8);
   running_.Erase(id);
+  if (keeps_turn) return;
   holds_keys ? queues_.Replace(id, finisher->second) : BeginIfWaiting(context, queues_.Leave(id));
 }
 
@@ -459,6 +492,7 @@ void Transactions::Tick(OpContext& context) {
       Try(context, *transaction);
     }
   }
+  for (const uint64_t id : queues_.Lapsed(now)) BeginIfWaiting(context, queues_.Leave(id));
   AbortOrphans(context);
   for (const uint64_t id : finishing_.Ids()) AdvanceFinish(context, id);
   std::erase_if(resting_, [&](const auto& held) {

@@ -8,10 +8,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "model/types/key_steps.h"
 #include "node/commands/executor.h"
 #include "node/commands/transactions/finish_op.h"
 #include "node/commands/transactions/transaction_op.h"
@@ -45,8 +47,9 @@ class Transactions {
   uint64_t finishes_begun() const { return finishes_begun_; }
 
  private:
+  // `steps` is empty for a program.
   void Begin(OpContext& context, EditQueue::Edit&& edit, const std::vector<std::string>& keys,
-             bool across_buckets);
+             std::span<const types::KeyStep> steps);
   Status AddKey(TransactionOp& transaction, std::string_view name) const;
   // Does nothing unless it is a transaction that waits in line.
   void BeginIfWaiting(OpContext& context, uint64_t id);
