@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/ordered_bucket.h"
 #include "base/words.h"
 #include "model/types/reply.h"
@@ -91,6 +92,15 @@ Task<wire::ClientReply> ReadWhenThereIsRoom(TableContext* context, RequestScope 
     wire::ClientReply reply = co_await sent;
     if (!IsRefusedAsBusy(reply) || context->now().monotonic >= until) co_return reply;
   }
+}
+
+Task<wire::ClientReply> ReadForPage(TableContext* context, RequestScope scope,
+                                    wire::ClientRequest request) {
+  const auto sent = context->Submit(request, scope);
+  wire::ClientReply reply = co_await sent;
+  if (!IsRefusedAsBusy(reply)) co_return reply;
+  const auto later = ReadWhenThereIsRoom(context, scope, std::move(request));
+  co_return co_await later;
 }
 
 }  // namespace
@@ -237,10 +247,50 @@ void ItemReader::Filling::AddIndexed(std::string_view reached) {
   while (!is_full) {
     std::optional<IndexPage::Placed> next = index_page.Take(reached);
     if (!next) return;
-    // The next page must begin after this item, even if no row has its key.
-    if (last_row.empty() || index_page.Precedes(last_row, next->key)) last_row = next->key;
-    if (open_row.empty() || index_page.Precedes(open_row, next->key)) open_row = next->key;
-    Insert(next->rank, std::move(next->item));
+    Place(*std::move(next));
+  }
+}
+
+void ItemReader::Filling::AddMoved(std::string_view reached) {
+  while (std::optional<IndexPage::Placed> next = index_page.Take(reached)) Place(*std::move(next));
+  while (page.items.size() > 1) {
+    const size_t others = bytes - tables::Value(page.items.back()).StoredBytes();
+    if (page.items.size() <= request.limit && others < ItemPage::kBytesMax) break;
+    bytes = others;
+    page.items.pop_back();
+    item_rows.pop_back();
+    last_row = item_rows.back();
+  }
+}
+
+void ItemReader::Filling::Hold(std::string_view item_key, const wire::ClientReply& item) {
+  unread.erase(Hash64(item_key));
+  const tables::StoredItem stored = StoredItemIn(item);
+  std::optional<tables::Entry>& entry = named[std::string(item_key)];
+  entry = stored.EntryIn(request.index->id, request.index->keys);
+  if (!entry) return;
+  index_page.Add(
+      entry->index_key + std::string(item_key),
+      request.project ? request.project(stored.item()) : std::string(stored.item().encoded()));
+}
+
+void ItemReader::Filling::Place(IndexPage::Placed placed) {
+  // The next page must begin after this item, even if no row has its key.
+  if (last_row.empty() || index_page.Precedes(last_row, placed.key)) last_row = placed.key;
+  if (open_row.empty() || index_page.Precedes(open_row, placed.key)) open_row = placed.key;
+  item_rows.insert(item_rows.begin() + static_cast<std::ptrdiff_t>(placed.rank),
+                   std::move(placed.key));
+  Insert(placed.rank, std::move(placed.item));
+}
+
+void ItemReader::Filling::NotePassed(RowRange before, const RowRange& rest) {
+  const bool continues = !passed.empty() && (rest.descends ? passed.back().from == before.end
+                                                           : passed.back().end == before.from);
+  if (!continues) passed.push_back(std::move(before));
+  if (rest.descends) {
+    passed.back().from = rest.end;
+  } else {
+    passed.back().end = rest.from;
   }
 }
 
@@ -252,16 +302,14 @@ void ItemReader::Filling::Insert(size_t rank, std::string item) {
 }
 
 std::string_view ItemReader::Filling::PlanRead(const node::ItemList::Row& row) {
-  // An index that serves as a queue has a tombstone for each item that has left it.
-  constexpr size_t kFollowedTombstonesMax = 1024;
   if (request.index == nullptr) return row.state == RowState::kUncertain ? row.key() : "";
   const auto entry = tables::EntryKey::Decode(row.key());
   if (!entry || named.contains(entry->item_key)) return {};
   if (row.state == RowState::kDeleted) {
-    // Its item may have moved into a part of the range that was listed earlier.
-    const bool may_hide_item = listings > 0 && request.index->keys.sort.has_value();
-    if (!may_hide_item || followed_tombstones == kFollowedTombstonesMax) return {};
-    ++followed_tombstones;
+    if (!request.index->keys.sort) return {};
+    tombstones.insert(Hash64(row.key()));
+    if (!passed.empty()) unread.insert(Hash64(entry->item_key));
+    return {};
   }
   named.emplace(entry->item_key, std::nullopt);
   return entry->item_key;
@@ -335,6 +383,7 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest,
     if (ahead.empty()) break;
     RowRange& range = ahead.front().first;
     Future<wire::ClientReply>& list = ahead.front().second;
+    RowRange before = range;
     const Task<Status> taking = TakeRows(&filling, &range, list);
     const Status taken = co_await taking;
     if (!taken) co_return std::unexpected(taken.error());
@@ -346,14 +395,47 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest,
       ahead.pop_front();
       ++listed;
     } else {
+      filling.NotePassed(std::move(before), range);
       list = context_.Submit(range.ListRequest(filling.RowsWanted()), filling.request.scope);
     }
   }
-  if (!is_cut_short) filling.AddIndexed({});
+  if (filling.request.index != nullptr) {
+    const Task<Status> search = FindMovedItems(&filling);
+    const Status searched = co_await search;
+    if (!searched) co_return std::unexpected(searched.error());
+    const std::string reached = is_cut_short ? filling.last_row : std::string();
+    filling.AddMoved(reached);
+  }
   skipped_rows_.NotePage(context_.now().monotonic, filling.request.table->name,
                          filling.page.items.size(), filling.skipped);
   if (is_cut_short || filling.is_full) co_return filling.Finish();
   co_return std::move(filling.page);
+}
+
+Task<Status> ItemReader::FindMovedItems(Filling* filling) {
+  const std::string bucket = filling->request.table->Bucket();
+  const RequestScope scope = filling->request.scope;
+  for (RowRange& range : filling->passed) {
+    while (!range.empty() && !filling->unread.empty()) {
+      const auto listing = ReadForPage(&context_, scope, range.ListRequest(kListedRowsMax));
+      const wire::ClientReply reply = co_await listing;
+      if (reply.error) co_return std::unexpected(*reply.error);
+      const node::ItemList list = node::ItemList::Decode(reply.result);
+      for (const node::ItemList::Row& row : list.rows) {
+        // A new tombstone counts too, because its item may have moved once more.
+        if (filling->tombstones.contains(Hash64(row.key()))) continue;
+        const auto entry = tables::EntryKey::Decode(row.key());
+        if (!entry || !filling->unread.contains(Hash64(entry->item_key))) continue;
+        const auto reading = ReadForPage(&context_, scope, GetRequest(bucket, entry->item_key));
+        const wire::ClientReply item = co_await reading;
+        if (item.error) co_return std::unexpected(*item.error);
+        filling->Hold(entry->item_key, item);
+      }
+      if (list.is_last || list.rows.empty()) break;
+      range.SkipRow(list.rows.back().record_key);
+    }
+  }
+  co_return Status();
 }
 
 Task<Result<ItemPage>> ItemReader::Walk(PageRequest request, RowRange* range) {
@@ -390,20 +472,14 @@ Task<Status> ItemReader::TakeRows(Filling* filling, RowRange* range,
     seen.end.push_back('\0');
     end = seen.end;
     ends_range = list.is_last || range->descends;
-    const auto again = context_.Submit(seen.ListRequest(filling->RowsWanted()), scope);
+    const auto again = ReadForPage(&context_, scope, seen.ListRequest(filling->RowsWanted()));
     reply = co_await again;
-    if (IsRefusedAsBusy(reply)) {
-      const auto later =
-          ReadWhenThereIsRoom(&context_, scope, seen.ListRequest(filling->RowsWanted()));
-      reply = co_await later;
-    }
     if (reply.error) co_return std::unexpected(*reply.error);
     list = node::ItemList::Decode(reply.result);
   }
   const Task<Result<size_t>> reading = ReadRows(filling, &list.rows);
   const Result<size_t> taken = co_await reading;
   if (!taken) co_return std::unexpected(taken.error());
-  ++filling->listings;
   if (list.is_last && *taken == list.rows.size()) {
     range->from = ends_range ? range->end : end;
   } else if (*taken > 0) {
@@ -457,21 +533,12 @@ void ItemReader::TakeEntry(Filling* filling, const node::ItemList::Row& row,
   const auto entry = tables::EntryKey::Decode(row.key());
   if (!entry) return;
   const PageRequest& request = filling->request;
-  const auto known = filling->named.find(entry->item_key);
-  if (item != nullptr) {
-    const tables::StoredItem stored = StoredItemIn(*item);
-    known->second = stored.EntryIn(request.index->id, request.index->keys);
-    if (known->second) {
-      filling->index_page.Add(
-          known->second->index_key + known->first,
-          request.project ? request.project(stored.item()) : std::string(stored.item().encoded()));
-    }
-  }
+  if (item != nullptr) filling->Hold(entry->item_key, *item);
   const size_t items_before = filling->page.items.size();
   filling->AddIndexed(WithoutStamp(*entry));
   if (filling->page.items.size() == items_before) filling->Add(WithoutStamp(*entry), "");
   if (row.state != RowState::kLive) return;
-  const std::optional<tables::Entry>& named = known->second;
+  const std::optional<tables::Entry>& named = filling->named.find(entry->item_key)->second;
   if (!named || named->index_key != entry->index_key || named->stamp != entry->stamp) {
     entries_.NoteStale(request.table, *entry, request.index->id);
   }

@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "base/status.h"
@@ -91,11 +92,15 @@ class ItemReader {
     std::string last_row = {};
     std::string open_row = {};
     bool is_full = false;
-    size_t listings = 0;        // that have been taken
     size_t read_bytes_max = 0;  // of the items that were read one by one
     // Of an index: the keys of the items that have been asked for, and the entries that they name.
     std::map<std::string, std::optional<tables::Entry>, std::less<>> named = {};
-    size_t followed_tombstones = 0;
+    std::vector<std::string> item_rows = {};  // the key, without a stamp, of each item of the page
+    // For FindMovedItems: the ranges after which a further listing began, hashes of the tombstones
+    // that were skipped, and hashes of the keys of their items, unless those have been read.
+    std::vector<RowRange> passed = {};
+    std::unordered_set<uint64_t> tombstones = {};
+    std::unordered_set<uint64_t> unread = {};
 
     // As many as are likely to fill it.
     uint32_t RowsWanted() const;
@@ -106,7 +111,14 @@ class ItemReader {
     void Add(std::string_view key, std::string_view item);
     // Adds the items that IndexPage::Take gives, until it is full.
     void AddIndexed(std::string_view reached);
+    // Likewise, but they displace the last items of a full page.
+    void AddMoved(std::string_view reached);
+    // Gives the item to `index_page`, if it is in the index.
+    void Hold(std::string_view item_key, const wire::ClientReply& item);
+    void Place(IndexPage::Placed placed);
     void Insert(size_t rank, std::string item);
+    // A listing has reduced the range from `before` to `rest`.
+    void NotePassed(RowRange before, const RowRange& rest);
     // The key of the item that has to be read for this row, or nothing. Call it once for each row.
     std::string_view PlanRead(const node::ItemList::Row& row);
   };
@@ -118,6 +130,9 @@ class ItemReader {
   // Begins anew if the index has been rebuilt meanwhile.
   Task<Result<ItemPage>> Read(PageRequest request, Rows rows);
   Task<Result<ItemPage>> Fill(PageRequest request, RowRange rest, ReplyMemory::Charge* charge);
+  // An item may have moved from a tombstone to a part of the range that was listed earlier. Lists
+  // those parts again, which is much cheaper than reading the item of every tombstone.
+  Task<Status> FindMovedItems(Filling* filling);
   // Adds the rows of a listing, as far as the page takes them, and moves the range on.
   Task<Status> TakeRows(Filling* filling, RowRange* range, Future<wire::ClientReply> listing);
   // Returns how many of them the page has taken.
