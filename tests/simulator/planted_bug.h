@@ -169,6 +169,7 @@ enum class PlantedBug : uint8_t {
   kPageIgnoresLock,          // a page shows an item that a transaction holds
   kPageListsOnce,            // a page that has met a difference does not list again
   kIndexKeepsCopies,         // a query of an index shows a copy instead of reading the item
+  kIndexDropsMovedItem,      // it leaves out an item whose sort key is not that of the entry
   kEntryAfterItem,           // an entry is written when its item may have been voted on
   kEntryRemovedEarly,        // the old entry is removed before the vote has succeeded
   kLockWithoutEntry,         // a transaction writes no entries
@@ -377,6 +378,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "page-ignores-lock",
                         "page-lists-once",
                         "index-keeps-copies",
+                        "index-drops-moved-item",
                         "entry-after-item",
                         "entry-removed-early",
                         "lock-without-entry",

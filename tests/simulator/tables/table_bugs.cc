@@ -99,6 +99,7 @@ bool TableBugs::PlantInList(const wire::ClientRequest& request, Done* done) {
   }
   if (IsIndexBucket(request.bucket)) {
     FlagReply(&answers_index_list_, done);
+    if (bug_ == PlantedBug::kIndexDropsMovedItem) NoteListedEntries(done);
     return true;
   }
   // Only a backfill asks for this many.
@@ -121,7 +122,35 @@ bool TableBugs::PlantInList(const wire::ClientRequest& request, Done* done) {
   return true;
 }
 
+void TableBugs::NoteListedEntries(Done* done) {
+  *done = [this, told = std::move(*done)](wire::ClientReply&& reply) mutable {
+    constexpr size_t kEmptySortKeyBytes = 2;
+    const node::ItemList list = node::ItemList::Decode(reply.result);
+    for (const node::ItemList::Row& row : list.rows) {
+      const auto entry = tables::EntryKey::Decode(row.key());
+      if (!entry || row.state == ListedState::kDeleted) continue;
+      const std::string_view key = entry->index_key;
+      if (key.size() == PartitionPrefixOf(key).size() + kEmptySortKeyBytes) continue;
+      listed_keys_.try_emplace(std::string(entry->item_key), key);
+    }
+    told(std::move(reply));
+    listed_keys_.clear();
+  };
+}
+
+void TableBugs::DropIfMoved(const wire::ClientRequest& get, Done* done) const {
+  const auto found = listed_keys_.find(get.key);
+  if (found == listed_keys_.end()) return;
+  *done = [listed = found->second, told = std::move(*done)](wire::ClientReply&& reply) mutable {
+    const auto key = tables::KeyOf(DefinitionOfIndex(1).keys, server::StoredItemIn(reply).item());
+    if (key && *key != listed && key->starts_with(PartitionPrefixOf(listed)))
+      reply.siblings.clear();
+    told(std::move(reply));
+  };
+}
+
 bool TableBugs::PlantInGet(const wire::ClientRequest& request, Done* done) {
+  DropIfMoved(request, done);
   if (bug_ != PlantedBug::kIndexKeepsCopies || !answers_index_list_) return true;
   std::string name = request.bucket + request.key;
   if (auto copy = copies_.extract(name)) {

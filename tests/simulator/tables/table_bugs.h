@@ -38,6 +38,8 @@ class TableBugs {
  private:
   bool PlantInList(const wire::ClientRequest& request, Done* done);
   bool PlantInGet(const wire::ClientRequest& request, Done* done);
+  void NoteListedEntries(Done* done);
+  void DropIfMoved(const wire::ClientRequest& get, Done* done) const;
   bool PlantInEntry(wire::ClientRequest* request, Done* done);
   void PlantInTransaction(wire::EditAction* edit, Done* done);
   bool PlantInToken(wire::ClientRequest* request, Done* done);
@@ -49,6 +51,7 @@ class TableBugs {
   // The service makes its next requests from inside the callback of a reply. While one runs, these
   // say what it has answered.
   std::optional<wire::ClientReply> uncertain_list_;
+  std::map<std::string, std::string> listed_keys_;  // of a sorted index, by item
   bool answers_index_list_ = false;
   bool answers_transaction_ = false;
 

@@ -3,7 +3,8 @@
 //   fresh     an item that a read or a page shows, or its absence, is linearizable; an item
 //             vanishes by itself only while it has expired
 //   no-ghost  an index shows an item only as it was at some moment of the call, under its key
-//   complete  an index shows every item that keeps its index key during the call
+//   complete  an index shows every item that keeps its index key during the call; a single page
+//             also shows every item that changes only its sort key
 //   no-gap    of items that are appended one after the other, a page skips none
 //   once      a write or a transaction takes effect once, through whichever nodes it is repeated,
 //             and not at all if it is refused
@@ -140,7 +141,8 @@ class TableClients {
   // All pages, of all segments.
   Task<Result<std::vector<ShownItem>>> ListAll(Listing listing);
   void CheckOrder(const Listing& listing, const std::vector<ShownItem>& shown) const;
-  void NoteListing(const Listing& listing, const std::vector<ShownItem>& shown, VirtualTime began);
+  void NoteListing(const Listing& listing, const std::vector<ShownItem>& shown, VirtualTime began,
+                   bool is_paged);
   Task<bool> FollowLog();
 
   const Setting setting_;

@@ -42,13 +42,15 @@ Expression OnAttribute(Operator op, std::string_view attribute, std::optional<in
   return expression;
 }
 
-Expression UpdateOf(const ItemOperation& operation, int64_t amount) {
+Expression UpdateOf(size_t item, const ItemOperation& operation, int64_t amount) {
   std::vector<Expression> actions;
   const auto set = [&](std::string_view attribute, int64_t number) {
     actions.push_back(number == 0 ? OnAttribute(Operator::kRemove, attribute, {})
                                   : OnAttribute(Operator::kSet, attribute, number));
   };
   set("writer", static_cast<int64_t>(operation.number));
+  constexpr uint64_t kRanks = 7;
+  set("rank", static_cast<int64_t>(1 + (MovesInIndex(item, 1) ? operation.number : item) % kRanks));
   for (size_t i = 0; i < kIndexedAttributes; ++i) {
     if (const auto key = operation.index_keys[i]) set(kIndexAttributes[i], *key);
   }
@@ -75,7 +77,7 @@ insight::Table DefinitionOfTable(std::string_view name, std::string parent) {
 insight::TableIndex DefinitionOfIndex(size_t index) {
   const std::string attribute(kIndexAttributes[index]);
   insight::TableIndex definition{.name = attribute, .keys = {{attribute, tables::Type::kNumber}}};
-  if (index > 0) definition.keys.sort = {"position", tables::Type::kNumber};
+  if (index > 0) definition.keys.sort = {"rank", tables::Type::kNumber};
   return definition;
 }
 
@@ -115,10 +117,11 @@ tables::ItemWrite WriteOf(size_t item, const ItemOperation& operation, int64_t a
                           .returns_old_on_failure = true};
   if (operation.kind == ItemOperation::Kind::kPut) {
     write.kind = Kind::kPut;
-    write.item = tables::ApplyUpdate(UpdateOf(operation, 0), tables::Value(write.item)).value();
+    write.item =
+        tables::ApplyUpdate(UpdateOf(item, operation, 0), tables::Value(write.item)).value();
   } else if (operation.kind == ItemOperation::Kind::kUpdate) {
     write.kind = Kind::kUpdate;
-    write.update = UpdateOf(operation, amount);
+    write.update = UpdateOf(item, operation, amount);
   } else if (operation.kind == ItemOperation::Kind::kDelete) {
     write.kind = Kind::kDelete;
   }

@@ -33,6 +33,9 @@ inline constexpr size_t kTableItems = kPlainItems + kAccounts;
 inline constexpr uint8_t kIndexKeys = 2;  // from 1 on
 inline constexpr std::string_view kExpiryAttribute = "expires";
 
+// Whether each write gives the item another sort key in the index.
+constexpr bool MovesInIndex(size_t item, size_t index) { return index > 0 && item % 3 != 0; }
+
 // With its first index, unless it is the log.
 insight::Table DefinitionOfTable(std::string_view name, std::string parent);
 insight::TableIndex DefinitionOfIndex(size_t index);

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -86,6 +87,7 @@ server::Task<Result<std::vector<TableClients::ShownItem>>> TableClients::ListAll
   const VirtualTime began = now();
   std::vector<ShownItem> shown;
   std::string start;
+  bool is_paged = false;
   for (int failures = 0; listing.segment.segment < listing.segment.total;) {
     const VirtualTime asked_at = now();
     const auto sent = PageOf(listing, start);
@@ -95,10 +97,11 @@ server::Task<Result<std::vector<TableClients::ShownItem>>> TableClients::ListAll
     if (page->items.size() > listing.limit) Fail("a page has more items than its limit");
     for (std::string& item : page->items) shown.push_back({std::move(item), asked_at, now()});
     start = std::move(page->last_key);
+    is_paged = is_paged || !start.empty();
     if (start.empty()) ++listing.segment.segment;
   }
   CheckOrder(listing, shown);
-  if (listing.table == kItemsTable) NoteListing(listing, shown, began);
+  if (listing.table == kItemsTable) NoteListing(listing, shown, began, is_paged);
   ++counters_[listing.index ? "table_index_reads" : "table_reads"];
   co_return shown;
 }
@@ -128,7 +131,13 @@ void TableClients::CheckOrder(const Listing& listing, const std::vector<ShownIte
 }
 
 void TableClients::NoteListing(const Listing& listing, const std::vector<ShownItem>& shown,
-                               VirtualTime began) {
+                               VirtualTime began, bool is_paged) {
+  // A page follows a moving item by its tombstones, so it must not outlast them.
+  Duration tombstone_age = std::chrono::seconds(10);
+  if (const Duration after = setting_.plan->node.reap_after; after != Duration{}) {
+    tombstone_age = std::min(tombstone_age, after);
+  }
+  const bool follows_moves = !is_paged && now() - began < tombstone_age;
   const uint64_t number = ++numbers_;
   std::set<std::pair<size_t, uint8_t>> seen;  // items, with their index keys
   for (const ShownItem& each : shown) {
@@ -145,6 +154,7 @@ void TableClients::NoteListing(const Listing& listing, const std::vector<ShownIt
         position <= listing.last && partition == listing.partition.value_or(partition)) {
       Note(item, ReadOfItem(number, "fresh", {}, {began, now()}));
     }
+    if (listing.index && MovesInIndex(item, *listing.index) && !follows_moves) continue;
     for (uint8_t key = 1; listing.index && key <= kIndexKeys; ++key) {
       if (seen.contains({item, key}) || key != listing.partition.value_or(key)) continue;
       ItemOperation absence{.kind = ItemOperation::Kind::kNotInIndex,
