@@ -50,14 +50,16 @@ Decimal DecodeDecimal(std::string_view payload) {
   return number;
 }
 
+std::unexpected<Error> NumberOverflow() {
+  return Fail(Code::kInvalidArgument,
+              "Number overflow. Attempting to store a number with magnitude larger than "
+              "supported range");
+}
+
 Result<std::string> EncodeDecimal(Decimal number) {
   number.TrimZeros();
   if (number.digits.empty()) return std::string(1, kZeroMark);
-  if (number.exponent > kExponentMax) {
-    return Fail(Code::kInvalidArgument,
-                "Number overflow. Attempting to store a number with magnitude larger than "
-                "supported range");
-  }
+  if (number.exponent > kExponentMax) return NumberOverflow();
   if (number.exponent < kExponentMin) {
     return Fail(Code::kInvalidArgument,
                 "Number underflow. Attempting to store a number with magnitude smaller than "
@@ -95,6 +97,9 @@ Result<std::string> SumOfDecimals(Decimal larger, Decimal smaller) {
     sum.digits.push_back(static_cast<char>('0' + digit - 10 * carry));
   }
   std::reverse(sum.digits.begin(), sum.digits.end());
+  sum.TrimZeros();
+  // DynamoDB reports an inexact sum as an overflow.
+  if (sum.digits.size() > kDigitsMax) return NumberOverflow();
   return EncodeDecimal(std::move(sum));
 }
 

@@ -44,6 +44,12 @@ Checked<TableRef> NamedTable(const Call& call, Json request) {
 // A table is found under any region and account, because clients put together ARNs themselves.
 Checked<TableRef> TableOfArn(const Call& call, Json request, std::string_view operation) {
   const std::string_view text = request["ResourceArn"].text();
+  if (!text.starts_with("arn:")) {
+    return Refusal(
+        ErrorType::kValidation,
+        fmt::format("One or more parameter values were invalid: ARNs must start with 'arn:': {}",
+                    text));
+  }
   const std::optional<TableArn> arn = ParseTableArn(text);
   if (!arn || arn->table.size() < 3 || !HasOnlyNameCharacters(arn->table)) {
     return Refusal(ErrorType::kValidation,

@@ -81,6 +81,8 @@ class TablesTest(TablesCase):
         arn = table["TableArn"]
         self.other.tag_resource(ResourceArn=arn, Tags=[{"Key": "stage", "Value": "test"}])
         self.other.untag_resource(ResourceArn=arn, TagKeys=["team"])
+        with self.assertRaisesRegex(self.db.exceptions.ClientError, "ValidationException.*ARNs must start with 'arn:'"):
+            self.db.list_tags_of_resource(ResourceArn="orders")
         self.assertEqual(self.db.list_tags_of_resource(ResourceArn=arn)["Tags"], [{"Key": "stage", "Value": "test"}])
         self.assert_fails("ValidationException", self.db.tag_resource, ResourceArn=arn, Tags=[{"Key": "eddy:bucket", "Value": "other"}])
 

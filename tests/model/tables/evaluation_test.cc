@@ -119,7 +119,7 @@ TEST(TableUpdate, RefusesWhatTheItemDoesNotAllow) {
   }
   EXPECT_THAT(Updated("SET a = x", item), HasSubstr("does not exist in the item"));
   EXPECT_THAT(Updated("ADD n :big", item), HasSubstr("Number overflow"));
-  EXPECT_THAT(Updated("SET n = n + :one", item), HasSubstr("38 significant digits"));
+  EXPECT_THAT(Updated("SET n = n + :one", item), HasSubstr("Number overflow"));
 }
 
 TEST(TableUpdate, LimitsTheDepthAndGivesUpOnHugeResults) {

@@ -12,7 +12,7 @@ def stored(number: Decimal) -> str:
         return "overflow"
     if number.adjusted() < -130:
         return "underflow"
-    return "significant" if len(number.as_tuple().digits) > 38 else str(number)
+    return "overflow" if len(number.as_tuple().digits) > 38 else str(number)
 
 
 def draw(rng: random.Random, exponent: int) -> Decimal:
