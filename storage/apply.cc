@@ -209,13 +209,10 @@ void UpdateReceipts(const EditVerb& edit, const tables::ItemHeader& header, cons
                  edit.terms.now);
   }
   // A command that changes nothing should need no vote, unless values are due to leave the disk.
-  if (reply || record != before.record) {
-    receipts.Trim(edit.terms.now, new_item.size());
-  } else if (header.invocation.IsNone() &&
-             edit.words.unpacked().front() == tables::kItemShrinkCommand) {
-    receipts.Trim(edit.terms.now, new_item.size());
-    outcomes->DropExpired(edit.terms.now);
-  }
+  const std::optional<WallTime> trim_at = tables::Receipts::TrimTimeIn(outcomes->receipts());
+  const bool is_due = trim_at && edit.terms.now > *trim_at;
+  if (is_due || reply || record != before.record) receipts.Trim(edit.terms.now, new_item.size());
+  if (is_due) outcomes->DropExpired(edit.terms.now);
   outcomes->SetReceipts(receipts.Encode());
 }
 

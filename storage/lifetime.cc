@@ -12,6 +12,7 @@
 #include "model/types/number.h"
 #include "model/types/string_notes.h"
 #include "storage/record_codec.h"
+#include "storage/voted/outcomes.h"
 #include "storage/voted/voted.h"
 
 namespace eddy::storage {
@@ -100,6 +101,9 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
     if (!voted) return {};
     Lifetime lifetime = LifetimeOf(voted->record, is_chunk);
     if (!voted->holder.empty()) lifetime.garbage_at = Lifetime::kNever;
+    if (lifetime.garbage_at == Lifetime::kNever) {
+      lifetime.trim_at = Outcomes::TrimTimeIn(voted->outcomes).value_or(Lifetime::kNever);
+    }
     return lifetime;
   }
   const bool has_fields = HasFields(encoded);

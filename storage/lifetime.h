@@ -21,6 +21,8 @@ struct Lifetime {
   WallTime garbage_at = kEnded;
   // Of a collection that never expires, this may be the time of an earlier write.
   WallTime written_at = {};
+  // Of a live item: after this time, a vote drops removed data from its receipts.
+  WallTime trim_at = kNever;
 };
 
 Lifetime LifetimeOf(std::string_view encoded, bool is_chunk);

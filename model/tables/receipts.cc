@@ -1,6 +1,7 @@
 #include "model/tables/receipts.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -82,11 +83,37 @@ std::string RepeatWrite(const ItemWrite& write, const ItemResult& result, std::s
   return write.update ? ApplyUpdate(*write.update, Value(base)).value_or(base) : base;
 }
 
+// Whether an attribute at any depth is gone or has shrunk. Mere overwrites do not count, or most
+// updates would cost a second vote.
+bool HasLostData(Value before, Value after) {
+  if (before == after || !before) return false;
+  if (before.type() != after.type()) return true;
+  if (before.type() != Type::kMap) {
+    return before.type() != Type::kNumber && after.encoded().size() < before.encoded().size();
+  }
+  std::map<std::string_view, Value> kept;
+  for (const auto& [name, value] : after.attributes()) kept.emplace(name, value);
+  bool has_lost = false;
+  for (const auto& [name, value] : before.attributes()) {
+    has_lost = has_lost || HasLostData(value, kept[name]);
+  }
+  return has_lost;
+}
+
 }  // namespace
 
-Receipts::Receipts(std::string_view encoded) {
+std::optional<WallTime> Receipts::TrimTimeIn(std::string_view encoded) {
+  ByteReader reader(encoded);
+  reader.U64();
+  const uint64_t at_ms = std::min(reader.Varint(), uint64_t{1} << 48);
+  if (at_ms == 0) return std::nullopt;
+  return WallTime(WallTime::duration(static_cast<int64_t>(at_ms)));
+}
+
+Receipts::Receipts(std::string_view encoded) : trim_at_(TrimTimeIn(encoded)) {
   ByteReader reader(encoded);
   item_hash_ = reader.U64();
+  reader.Varint();
   uint64_t at_ms = 0;
   std::string_view summary;
   while (reader.ok() && !reader.AtEnd()) {
@@ -103,7 +130,10 @@ Receipts::Receipts(std::string_view encoded) {
 
 std::string Receipts::Encode() const {
   std::string out;
-  if (!kept_.empty()) AppendU64(&out, item_hash_);
+  if (kept_.empty()) return out;
+  AppendU64(&out, item_hash_);
+  AppendVarint(&out,
+               static_cast<uint64_t>(trim_at_.value_or(WallTime()).time_since_epoch().count()));
   WallTime at;
   std::string_view summary;
   for (const Receipt& each : kept_) {
@@ -176,6 +206,7 @@ void Receipts::Follow(std::string_view before, std::string_view after) {
   }
   if (before != after) Rebase(before, after);
   item_hash_ = Hash64(after);
+  has_lost_data_ = has_lost_data_ || HasLostData(Value(before), Value(after));
 }
 
 void Receipts::Add(const Write& write, WallTime now) {
@@ -229,6 +260,14 @@ void Receipts::Trim(WallTime now, size_t item_bytes) {
     item_bytes = std::max(item_bytes, delta->size());  // it may have been deleted since
     is_full = is_full || bytes > kDeltasBytesMin + 2 * item_bytes;
     if (is_full) delta.reset();
+  }
+  if (trim_at_ && now > *trim_at_) trim_at_.reset();
+  const auto holds_values = [](const Receipt& each) {
+    return each.delta.has_value() ||
+           (!each.summary.empty() && CarriesAttributes(std::string_view(each.summary).substr(1)));
+  };
+  if (std::exchange(has_lost_data_, false) && std::ranges::any_of(kept_, holds_values)) {
+    trim_at_ = kept_.back().at + kKeptFor;
   }
 }
 

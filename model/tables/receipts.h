@@ -3,11 +3,12 @@
 // returned is a delta (model/tables/item_delta.h) from the next newer image, and the newest is one
 // from the item itself. Pure.
 //
-//   receipts = hash-of-item(u64) receipt*
+//   receipts = hash-of-item(u64) trim-at(varint) receipt*
 //   receipt  = flags(1 byte) id(u64) after(varint) [summary(bytes)] [delta(bytes)]
 //
 // `flags` is the attempt, plus 0x40 with a summary and 0x80 with a delta. A receipt without a
 // summary has that of the one before it, and `after` counts milliseconds from that one too.
+// `trim-at` is TrimTimeIn in milliseconds, or 0.
 #pragma once
 
 #include <chrono>
@@ -45,6 +46,10 @@ class Receipts {
   // Empty if there are none.
   std::string Encode() const;
 
+  // After this time, Trim drops the receipts that may hold data which the item has lost. nullopt:
+  // there are none. Reads only the first bytes.
+  static std::optional<WallTime> TrimTimeIn(std::string_view encoded);
+
   size_t size() const { return kept_.size(); }
   bool AwaitsRetry(WallTime now) const {
     return !kept_.empty() && now <= kept_.back().at + kKeptFor;
@@ -77,7 +82,9 @@ class Receipts {
   void Rebase(std::string_view base, std::string_view new_base);
 
   uint64_t item_hash_ = 0;
-  std::vector<Receipt> kept_;  // ascending by time
+  std::optional<WallTime> trim_at_;
+  bool has_lost_data_ = false;  // the item, since the last Trim
+  std::vector<Receipt> kept_;   // ascending by time
 };
 
 }  // namespace eddy::tables

@@ -72,7 +72,7 @@ class Reaper final : public Activity {
   // What a member said to the question or fence `id`; nullopt: it keeps something for others, or
   // goes by another layout.
   void OnQuietReply(PeerIndex from, uint64_t id, std::optional<uint64_t> epoch);
-  // Keys of linearizable buckets that hold only what has expired: a change of each is to clear it.
+  // Keys of linearizable buckets whose values or receipts have expired: a vote clears those.
   std::vector<std::string> TakeExpired() { return std::exchange(expired_, {}); }
   // The greatest Paxos round of any key that it has found dead (ActorLease::round_floor).
   uint64_t round_floor() const { return round_floor_; }
@@ -138,6 +138,9 @@ class Reaper final : public Activity {
   size_t OnPage(OpContext& context, uint32_t partition, storage::StoreResult& page);
   // Whether the row was taken up. `next`: the key of the record that follows.
   bool Examine(OpContext& context, size_t rank, storage::ScannedRow* row, const std::string& next);
+  // Likewise for a live item whose receipts hold removed data (storage::Lifetime::trim_at).
+  bool ExamineReceipts(const OpContext& context, size_t rank, const std::string& key,
+                       WallTime trim_at);
   // Whether the record may go, as far as it is about a collection that lies in several. Has those
   // tended that are in the way of that.
   bool MayGo(OpContext& context, const std::string& key, const std::string& record,

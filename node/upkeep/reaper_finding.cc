@@ -223,7 +223,11 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   }
   const WallTime now = context.now.wall;
   const BucketProperties& bucket = setting_.buckets.Find(key->bucket);
-  const WallTime garbage_at = storage::LifetimeOf(*row->record, key->IsChunk()).garbage_at;
+  const Lifetime lifetime = storage::LifetimeOf(*row->record, key->IsChunk());
+  if (lifetime.trim_at != Lifetime::kNever) {
+    return ExamineReceipts(context, rank, row->key, lifetime.trim_at);
+  }
+  const WallTime garbage_at = lifetime.garbage_at;
   const bool expires = garbage_at != Lifetime::kEnded;
   const bool is_of_table = IsOrderedBucket(key->bucket);
   const bool expires_by_log = bucket.log && expires && !key->IsChunk();
@@ -285,6 +289,20 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   if (found_.empty()) found_at_ = context.now.monotonic;
   found_bytes_ += found.key.size();
   found_.push_back(std::move(found));
+  return true;
+}
+
+bool Reaper::ExamineReceipts(const OpContext& context, size_t rank, const std::string& key,
+                             WallTime trim_at) {
+  constexpr Duration kPausePerVote = std::chrono::milliseconds(1);
+  const WallTime now = context.now.wall;
+  const std::optional<Duration> wait = WaitOf(Garbage::kCacheExpired, rank);
+  const bool is_due = wait && trim_at <= WallTimeBefore(now, *wait);
+  // The vote may fail, so there is always another visit.
+  scan_.Note({storage::TokenOfKey(key), Garbage::kCacheExpired, is_due ? now : trim_at});
+  if (!is_due) return false;
+  scan_at_ = std::max(scan_at_, context.now.monotonic) + kPausePerVote;
+  expired_.push_back(key);
   return true;
 }
 

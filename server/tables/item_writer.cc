@@ -8,7 +8,6 @@
 #include "base/bytes.h"
 #include "base/words.h"
 #include "model/tables/attempt.h"
-#include "model/tables/receipts.h"
 #include "model/types/reply.h"
 #include "server/tables/item_requests.h"
 
@@ -130,7 +129,6 @@ Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
     }
     const bool has_lost_race = !part.command.entries.empty();
     Tidy(&part, *reply);
-    ScheduleTrim(part, reply->result);
     if (reply->needed.empty()) co_return std::move(reply->result);
     const std::string name = part.table->Bucket() + part.key;
     if (!turn && (has_lost_race || contended_.IsTaken(name))) {
@@ -181,37 +179,6 @@ void ItemWriter::Tidy(Part* part, const tables::ItemReply& reply) {
   });
   entries_.Remove(*part->table, part->key, unused);
   entries_.Remove(*part->table, part->key, reply.obsolete);
-}
-
-void ItemWriter::ScheduleTrim(const Part& part, const tables::ItemResult& result) {
-  const std::optional<tables::Expression>& update = part.command.write.update;
-  const bool removes = result.new_bytes < result.old_bytes ||
-                       (update && std::ranges::count(update->operands, tables::Operator::kRemove,
-                                                     &tables::Expression::op) > 0);
-  // The receipts of a deleted item go with its tombstone.
-  if (removes && result.new_bytes > 0 && !part.command.is_global)
-    TrimLater(part.table->Bucket(), part.key);
-}
-
-void ItemWriter::TrimLater(const std::string& bucket, const std::string& key) {
-  constexpr size_t kTrimsMax = 10'000;
-  // The margin is for the clock of the item's leader.
-  constexpr Duration kDelay = tables::Receipts::kKeptFor + std::chrono::seconds(30);
-  if (const auto found = trims_.find({bucket, key}); found != trims_.end()) {
-    found->second = true;
-    return;
-  }
-  if (trims_.size() == kTrimsMax) return;
-  trims_[{bucket, key}] = false;
-  context_.After(kDelay, [this, bucket, key] {
-    const std::pair<std::string, std::string> item(bucket, key);
-    const bool repeats = trims_[item];
-    trims_.erase(item);
-    if (repeats) TrimLater(bucket, key);
-    const tables::ItemCommand vote{.kind = tables::ItemCommand::Kind::kVote};
-    context_.host().front().Submit(EditRequest(bucket, key, WordsOf(vote)),
-                                   [](const wire::ClientReply& /*reply*/) {});
-  });
 }
 
 Task<Status> ItemWriter::Recover(std::span<Part> parts, Error error, MonotonicTime until) {
@@ -325,7 +292,6 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
   if (is_committed || has_ended) {
     for (size_t place = 0; place < parts->size(); ++place) {
       Tidy(&(*parts)[place], is_committed ? replies[place] : tables::ItemReply());
-      if (is_committed) ScheduleTrim((*parts)[place], result.results[place]);
     }
     if (!by_token || *by_token) co_return by_token;
     co_return result;

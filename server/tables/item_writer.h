@@ -6,11 +6,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/hash.h"
@@ -85,17 +83,12 @@ class ItemWriter {
   Task<Status> Prepare(Part* part, tables::ItemReply reply);
   // Removes the entries that no item names after this reply, or after a refusal.
   void Tidy(Part* part, const tables::ItemReply& reply);
-  // What a write has removed may live on in the item's receipts, which only a command trims.
-  void ScheduleTrim(const Part& part, const tables::ItemResult& result);
-  void TrimLater(const std::string& bucket, const std::string& key);
   // Continues with newer definitions if the error calls for them, and otherwise returns it.
   Task<Status> Recover(std::span<Part> parts, Error error, MonotonicTime until);
 
   TableContext& context_;
   Catalogue& catalogue_;
   IndexEntries& entries_;
-  // The scheduled trims by bucket and key; true if a later write needs another one.
-  std::map<std::pair<std::string, std::string>, bool> trims_;
   // By item, transactions and the writes whose entries depend on its value. Side by side, all but
   // one would have to begin again.
   Turnstiles contended_{&context_};

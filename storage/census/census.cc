@@ -114,6 +114,7 @@ std::optional<WallTime> Census::Change(std::string_view key, Before before,
   if (after.empty() && !row.is_chunk && bucket && settings_.buckets[*bucket].is_cache) {
     garbage_[static_cast<size_t>(Garbage::kCacheTombstone)].Cancel(partition, row.token);
   }
+  if (row.lifetime.trim_at < old.lifetime.trim_at) Schedule(key, row, bucket, std::nullopt);
   const WallTime garbage_at = row.lifetime.garbage_at;
   if (after.empty() || garbage_at == Lifetime::kNever) return std::nullopt;
   // The visit for the earlier expiry finds the later one.
@@ -125,6 +126,9 @@ std::optional<WallTime> Census::Change(std::string_view key, Before before,
 
 void Census::Schedule(std::string_view key, const BucketTally::Row& row,
                       std::optional<size_t> bucket, std::optional<WallTime> died_at) {
+  if (row.lifetime.trim_at != Lifetime::kNever) {
+    Schedule({.token = row.token, .kind = Garbage::kCacheExpired, .since = row.lifetime.trim_at});
+  }
   const WallTime garbage_at = row.lifetime.garbage_at;
   if (row.bytes == 0 || garbage_at == Lifetime::kNever) return;
   const bool expires = garbage_at != Lifetime::kEnded;

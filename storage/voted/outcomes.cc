@@ -155,6 +155,11 @@ void Outcomes::EvictOne() {
   kept_.erase(oldest);
 }
 
+std::optional<WallTime> Outcomes::TrimTimeIn(std::string_view encoded) {
+  if (!HasReceipts(encoded)) return std::nullopt;
+  return tables::Receipts::TrimTimeIn(ByteReader(encoded.substr(1)).Bytes());
+}
+
 void Outcomes::SetReceipts(std::string encoded) {
   receipts_ = std::move(encoded);
   if (!receipts_.empty() && !evicted_) evicted_ = WallTime();

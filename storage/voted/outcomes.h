@@ -75,6 +75,8 @@ class Outcomes {
     return encoded.starts_with(kSecondForm) || HasReceipts(encoded);
   }
   static bool HasReceipts(std::string_view encoded) { return encoded.starts_with(kThirdForm); }
+  // tables::Receipts::TrimTimeIn, of an encoded list.
+  static std::optional<WallTime> TrimTimeIn(std::string_view encoded);
 
   const std::string& receipts() const { return receipts_; }
   void SetReceipts(std::string encoded);

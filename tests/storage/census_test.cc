@@ -9,11 +9,14 @@
 
 #include <gtest/gtest.h>
 
+#include "base/bytes.h"
 #include "base/random.h"
 #include "model/types/elements.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
+#include "storage/voted/outcomes.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 namespace {
@@ -110,6 +113,32 @@ TEST(RecordSeal, KeepsATimeOfDeathApartFromTheRecord) {
   EXPECT_EQ(UnsealRecord("key", &row, &died_at), 5U);
   EXPECT_EQ(row, "record");
   EXPECT_EQ(died_at, kCensusStart);
+}
+
+TEST(Census, SchedulesReceiptsWithRemovedDataAlsoAfterARestart) {
+  std::string receipts(sizeof(uint64_t), 'h');
+  AppendVarint(&receipts, static_cast<uint64_t>(kCensusStart.time_since_epoch().count()));
+  Outcomes outcomes;
+  outcomes.SetReceipts(receipts);
+  lattice::Record item;
+  item.Put({}, {.dot = {.actor = {1, 1}, .counter = 1}}, {});
+  const lattice::Round round{.number = 1, .proposer = {{1, 1}, 1}};
+  const std::string row = EncodeVoted({.accepted = {round, 1},
+                                       .promised = round,
+                                       .record = EncodeRecord(item),
+                                       .outcomes = outcomes.Encode()});
+
+  Census census(0);
+  std::vector<ScannedRow> rows;
+  rows.push_back({EncodeKey({.token = 7, .bucket = "b", .key = "k"}), row, {}});
+  ASSERT_TRUE(census.Execute({CensusBegin{0}}, {}).has_value());
+  ASSERT_TRUE(census.Execute({CensusFeed{std::move(rows), ""}}, {}).has_value());
+  const auto due = [&](WallTime now) {
+    const GarbageTake take{.notes = {}, .partition = 0, .since = {now, now, now, now}};
+    return DecodeSpans(census.Execute({take}, {}).value());
+  };
+  EXPECT_TRUE(due(kCensusStart - std::chrono::minutes(1)).empty());
+  EXPECT_EQ(due(kCensusStart + std::chrono::minutes(1)), (std::vector<TokenSpan>{{7, 7}}));
 }
 
 // One partition whose records change at random, also between the steps of a count.

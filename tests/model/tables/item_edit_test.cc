@@ -14,6 +14,7 @@
 #include "model/tables/stored_item.h"
 #include "model/types/reply.h"
 #include "storage/apply.h"
+#include "storage/lifetime.h"
 #include "storage/record_codec.h"
 #include "storage/voted/outcomes.h"
 #include "tests/model/tables/notation.h"
@@ -264,9 +265,12 @@ TEST_F(ItemEditTest, ARemovedAttributeLeavesWithTheReceiptThatReturnedIt) {
   ItemCommand command = Increment(1);
   command.write.returns = ItemWrite::Returns::kAllNew;
   Run(command);
+  EXPECT_EQ(storage::LifetimeOf(row_, false).trim_at, storage::Lifetime::kNever);
   Run(Put("{id:1}"));
+  EXPECT_EQ(storage::LifetimeOf(row_, false).trim_at, now_ + Receipts::kKeptFor);
   now_ += std::chrono::minutes(11);
   Run(Command(ItemCommand::Kind::kVote));
+  EXPECT_EQ(storage::LifetimeOf(row_, false).trim_at, storage::Lifetime::kNever);
   EXPECT_FALSE(row_.contains(secret));
 }
 
