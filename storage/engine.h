@@ -104,13 +104,17 @@ class Engine {
     return Fail(Code::kUnsupported, "this engine cannot read in descending order");
   }
 
-  // As an ascending Browse from each key that `next_start` gives, until it gives none. An engine
+  // As an ascending Browse of each range that `next_range` gives, until it gives none. An engine
   // can keep its place in its files from one to the next.
-  using NextStart = std::function<std::optional<std::string>()>;
-  [[nodiscard]] virtual Status BrowseEach(const NextStart& next_start, std::string_view to,
-                                          const Visitor& visit) {
-    while (const std::optional<std::string> from = next_start()) {
-      if (Status read = Browse(*from, to, Direction::kAscending, visit); !read) return read;
+  struct Range {
+    std::string from;
+    std::string to;
+  };
+  using NextRange = std::function<std::optional<Range>()>;
+  [[nodiscard]] virtual Status BrowseEach(const NextRange& next_range, const Visitor& visit) {
+    while (const std::optional<Range> range = next_range()) {
+      if (Status read = Browse(range->from, range->to, Direction::kAscending, visit); !read)
+        return read;
     }
     return {};
   }

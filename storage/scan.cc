@@ -96,18 +96,30 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     skipped += is_wanted ? 0 : 1 + stored.size() / 4096;
     return true;
   };
-  const auto next_start = [&]() -> std::optional<std::string> {
-    if (!std::exchange(seeks, false)) return std::nullopt;
-    return scan.spans.empty() ? from : std::max(from, FirstKeyOf(span->first));
+  // Once other rows have been met, a range ends with its span, because finding the next row would
+  // read another table's block. After a span without rows it does not, to skip many such at once.
+  bool ends_with_span = false;
+  size_t rows_before = 0;
+  const auto next_range = [&]() -> std::optional<Engine::Range> {
+    if (!std::exchange(seeks, false)) {
+      if (!ends_with_span || !page.next.empty() || span == scan.spans.end()) return std::nullopt;
+      if (++span == scan.spans.end()) return std::nullopt;
+    }
+    if (scan.spans.empty()) return Engine::Range{from, scan.end};
+    Engine::Range range{std::max(from, FirstKeyOf(span->first)), FirstKeyAfter(span->last)};
+    const bool has_found = std::exchange(rows_before, page.rows.size()) < page.rows.size();
+    ends_with_span = scan.is_strict && has_found && range.from < range.to && range.to < scan.end;
+    if (!ends_with_span) range.to = scan.end;
+    return range;
   };
   Status scanned;
   if (scan.is_strict && scan.descends && scan.spans.empty()) {
     scanned = engine->Browse(verb.key, scan.end, Engine::Direction::kDescending, visit);
   } else if (scan.is_strict) {
-    scanned = engine->BrowseEach(next_start, scan.end, visit);
+    scanned = engine->BrowseEach(next_range, visit);
   } else {
-    for (auto begin = next_start(); begin && scanned; begin = next_start()) {
-      scanned = engine->Scan(Space::kData, *begin, scan.end, visit);
+    for (auto range = next_range(); range && scanned; range = next_range()) {
+      scanned = engine->Scan(Space::kData, range->from, range->to, visit);
     }
   }
   if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};

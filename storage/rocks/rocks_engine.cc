@@ -316,16 +316,18 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
 }
 
 // The cache evicts blocks that were read only once first, so a long scan leaves the hot ones there.
-Status RocksEngine::BrowseEach(const NextStart& next_start, std::string_view to,
-                               const Visitor& visit) {
+Status RocksEngine::BrowseEach(const NextRange& next_range, const Visitor& visit) {
   CountNothing();
-  const rocksdb::Slice end = ToSlice(to);
+  std::optional<Range> range = next_range();
+  if (!range) return {};
+  rocksdb::Slice end = ToSlice(range->to);
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;  // as in Scan
   options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
-  while (const std::optional<std::string> from = next_start()) {
-    row->Seek(ToSlice(*from));
+  for (; range; range = next_range()) {
+    end = ToSlice(range->to);  // RocksDB reads the bound anew at each seek
+    row->Seek(ToSlice(range->from));
     while (row->Valid() && visit(row->key().ToStringView(), row->value().ToStringView())) {
       row->Next();
     }

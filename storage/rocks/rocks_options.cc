@@ -8,6 +8,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
 
+#include "storage/rocks/rocks_block_policy.h"
 #include "storage/rocks/rocks_patches.h"
 #include "storage/rocks/rocks_table_format.h"
 
@@ -81,7 +82,8 @@ rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSize
 }
 
 rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileSizes& sizes,
-                                              const std::shared_ptr<rocksdb::Cache>& cache) {
+                                              const std::shared_ptr<rocksdb::Cache>& cache,
+                                              bool holds_tables = false) {
   rocksdb::ColumnFamilyOptions options;
   options.write_buffer_size = memtable_bytes;
   options.max_write_buffer_number = kMemtablesMax;
@@ -92,6 +94,7 @@ rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileS
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormatVersion;
   table.block_size = kDataBlockBytes;
+  if (holds_tables) table.flush_block_policy_factory = MakeBlockPolicy();
   table.block_restart_interval = static_cast<int>(kEntriesPerRestart);
   table.checksum = rocksdb::kXXH3;
   table.block_cache = cache;
@@ -127,7 +130,7 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   constexpr size_t kSizes = 64;
   const size_t memtable_bytes = DataMemtableBytes(memory_limit_bytes, sizes) / kSizes *
                                 (kSizes - draw % (kSizes * 3 / 8 + 1));
-  space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache);
+  space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache, /*holds_tables=*/true);
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
   space(Space::kData).merge_operator = MakePatchOperator();

@@ -2,12 +2,18 @@
 
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <string>
+#include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/ordered_bucket.h"
+#include "storage/key.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_table_scan.h"
+#include "storage/scan.h"
 #include "tests/storage/temp_dir.h"
 
 namespace eddy::storage {
@@ -62,6 +68,45 @@ TEST_F(TableFormatTest, ANewerOneIsRefusedAndNotSalvaged) {
 TEST_F(TableFormatTest, ACorruptVersionIsNotTakenForANewerOne) {
   Overwrite(kVersionOffset, "\x07");
   EXPECT_TRUE(CheckTableFormats(path_).has_value());
+}
+
+TEST(BlockPolicy, GivesASmallTableItsOwnBlocksWhichScansAndSalvageFind) {
+  constexpr size_t kSlots = 20;
+  const TempDir directory;
+  const std::string path = directory.path() / "data";
+  const auto engine = RocksEngine::Open({.path = path});
+  ASSERT_TRUE(engine.has_value());
+  const std::string bucket = OrderedBucket{.id = 1, .parent = "b"}.Name();
+  ScanVerb scan{
+      .end = FirstKeyOf(UINT64_MAX), .rows_max = 100, .bucket = bucket, .is_strict = true};
+  const std::string other(1500, 'x');
+  std::vector<std::string> keys;
+  for (uint64_t token = 1; token <= 4 * kSlots; ++token) {
+    const bool is_item = token % 4 == 0;
+    keys.push_back(EncodeKey({.token = token << 32, .bucket = is_item ? bucket : "b", .key = "k"}));
+    if (is_item) scan.spans.push_back({token << 32, token << 32});
+    const std::string value = is_item ? "item" : other;
+    const WriteBatch batch = {{.space = Space::kData, .key = keys.back(), .value = value}};
+    ASSERT_TRUE((*engine)->Write(batch, Logging::kLogged).has_value());
+  }
+  ASSERT_TRUE((*engine)->Flush().has_value());
+  EXPECT_EQ(ScanPage(engine->get(), {.key = FirstKeyOf(0), .action = scan}).rows.size(), kSlots);
+
+  rocksdb::SstFileMetaData table;
+  table.smallestkey = keys.front();
+  table.largestkey = keys.back();
+  table.largest_seqno = UINT64_MAX;
+  size_t small_blocks = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(path)) {
+    if (entry.path().extension() != ".sst") continue;
+    std::string bytes(entry.file_size(), '\0');
+    std::ifstream(entry.path(), std::ios::binary).read(bytes.data(), std::ssize(bytes));
+    const TableScan found = ScanTable(bytes, table);
+    for (const auto& [offset, size, last_key] : found.blocks) {
+      if (IsOrderedKey(last_key) && size < 100) ++small_blocks;
+    }
+  }
+  EXPECT_EQ(small_blocks, kSlots);
 }
 
 }  // namespace
