@@ -73,7 +73,7 @@ class ItemWriter {
   // Derives its key, and gives its command the table's definition.
   [[nodiscard]] Status Complete(Part* part) const;
   Task<Result<tables::ItemResult>> WritePart(Part part);
-  // The part that is most likely to be contended. Transactions from all nodes take turns at its leader.
+  // The part that is most likely to be contended. All nodes take turns at its leader.
   static size_t AnchorOf(const std::vector<Part>& parts);
   // nullopt: it has to be sent again.
   Task<Result<std::optional<TransactionResult>>> TryTransaction(

@@ -1,4 +1,4 @@
-// Where RocksDB ends a data block: at kDataBlockBytes, or earlier where the rows of a DynamoDB table
+// Where RocksDB ends a data block: at kDataBlockBytes, or earlier where the rows of a table
 // begin or end. A table has a few rows in each hash slot, so a scan of a small one would otherwise
 // read and decompress mostly its neighbours. Any thread.
 #pragma once
