@@ -284,11 +284,12 @@ Status CheckConsistency(const ProcessSubject& process, const node::BucketTable& 
     }
     return Fail(Code::kInvalidArgument,
                 fmt::format("the consistency of bucket '{0}' cannot be changed from {1} to {2} "
-                            "while it has keys (deleted ones count only while a member is down): "
+                            "while {3} has keys (deleted ones count only while a member is down): "
                             "create another bucket with consistency={2} and the "
                             "same regions, and copy the keys: 'eddyctl export --bucket {0} | "
                             "eddyctl import --into OTHER -'",
-                            name, consistency_of(is), consistency_of(wanted)));
+                            name, consistency_of(is), consistency_of(wanted),
+                            name == "redis" ? "it or a database that inherits from it" : "it"));
   }
   return {};
 }

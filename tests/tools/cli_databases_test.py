@@ -27,10 +27,11 @@ class DatabasesTest(CliTest):
         self.node.admin("settings.change", changes=[change], by=by, unused=list(unused), wait=True)
         return stored().get("value")
 
-    def test_a_refused_change_of_redis_names_the_database_that_has_keys(self):
+    def test_redis_keeps_its_consistency_while_a_database_that_inherits_it_has_keys(self):
         self.start({})
         self.ctl("put", "user", "ada", "--bucket", "redis:3")
-        self.assertIn(b"'redis:3'", self.run_ctl("bucket", "set", "redis", "consistency=linearizable").stderr)
+        self.assertIn(b"a database that inherits", self.run_ctl("bucket", "set", "redis", "consistency=linearizable").stderr)
+        self.assertNotIn(b"linearizable", self.ctl("bucket", "list", "--placement"))
 
     def test_closing_and_dropping_redis_leave_the_databases_as_they_are(self):
         for environment in ({}, LOGS):

@@ -73,10 +73,8 @@ Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global, cons
   }
   const auto occupied = OccupiedBuckets(global, buckets);
   if (!occupied) return std::unexpected(occupied.error());
-  // The node's refusal names the first bucket that would change and is not listed here.
-  std::erase_if(buckets, [&](const std::string& name) {
-    return occupied->contains(bucket) || occupied->contains(name);
-  });
+  // Nodes check only buckets with settings, so `redis` answers for those that inherit from it.
+  if (!occupied->empty()) buckets.clear();
   return std::vector(buckets.begin(), buckets.end());
 }
 

@@ -29,7 +29,7 @@ nlohmann::ordered_json ListOfChanges(const nlohmann::ordered_json& settings,
 std::vector<std::string> SayLostLogs(const nlohmann::ordered_json& settings,
                                      const nlohmann::ordered_json& changes);
 
-// The bucket and the empty Redis databases that inherit its consistency; none if it has keys.
+// The bucket and the Redis databases that inherit its consistency, if none of them has keys.
 Result<std::vector<std::string>> VacantBuckets(const GlobalOptions& global,
                                                const nlohmann::ordered_json& settings,
                                                const std::string& bucket);
