@@ -53,8 +53,9 @@ struct Services {
     return command.logged && HasClearings() && buckets.Find(command.bucket).keeps_log();
   }
   // For types::EditTerms.
+  bool AllowsNotes() const { return view.common_format >= storage::kFormatOfNotes; }
   bool WritesNotes(const BucketProperties& bucket) const {
-    return !bucket.one_order() && view.common_format >= storage::kFormatOfNotes;
+    return !bucket.one_order() && AllowsNotes();
   }
   bool WritesItemReceipts() const { return view.common_format >= storage::kFormatOfReceipts; }
 };

@@ -565,8 +565,8 @@ void Elements::ExpireString(WallTime expires_at) {
   const std::vector<Sibling>& siblings = record_.siblings();
   // Even where no write is concurrent, a note saves writing a long value again.
   constexpr size_t kRewrittenBytesMax = 4096;
-  const bool by_note =
-      (WritesNotes() || text().size() > kRewrittenBytesMax) && !IsStringProvisional();
+  const bool saves_bytes = terms_->allows_notes && text().size() > kRewrittenBytesMax;
+  const bool by_note = (WritesNotes() || saves_bytes) && !IsStringProvisional();
   for (size_t place = 0; place < siblings.size(); ++place) {
     const Sibling& sibling = siblings[place];
     const bool is_replaced = &sibling == string_ ? !by_note : IsString(sibling) && !Derives();

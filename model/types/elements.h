@@ -65,6 +65,8 @@ struct EditTerms {
   bool has_read = false;
   // All nodes read model/tables/receipts.h.
   bool writes_receipts = false;
+  // All nodes read model/types/string_notes.h, even if this key needs no notes.
+  bool allows_notes = false;
 
   // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
   void MakeProvisional(ActorId unique) {

@@ -124,7 +124,8 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .random = node_.random.Next(),
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                    .writes_notes = node_.WritesNotes(bucket),
-                                   .writes_receipts = node_.WritesItemReceipts()},
+                                   .writes_receipts = node_.WritesItemReceipts(),
+                                   .allows_notes = node_.AllowsNotes()},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;
   verb.round = opened->round;

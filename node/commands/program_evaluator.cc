@@ -67,7 +67,8 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                                .now = run.time,
                                .ttl = bucket.ttl,
                                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
-                               .writes_notes = node_.WritesNotes(bucket)};
+                               .writes_notes = node_.WritesNotes(bucket),
+                               .allows_notes = node_.AllowsNotes()};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
   overlay.KeepNoEdits();

@@ -129,7 +129,8 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .ttl = properties.ttl,
                          .random = node_.random.Next(),
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,
-                         .writes_notes = node_.WritesNotes(properties)};
+                         .writes_notes = node_.WritesNotes(properties),
+                         .allows_notes = node_.AllowsNotes()};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
   limits.trims_unread = node_.MayClear(run.coordination());

@@ -105,6 +105,7 @@ class ChunkedReplica {
 
   ChunkLimits limits;
   std::optional<uint8_t> region;
+  bool allows_notes = false;
   std::map<std::string, Record> rows = {{"", Record()}};
   size_t reads = 0;
   size_t edits = 0;
@@ -119,7 +120,8 @@ class ChunkedReplica {
             .dots = dots,
             .timestamp = {(uint64_t{1'000'000} << 16) + ++clock_},
             .now = kChunkedNow,
-            .random = ++randoms_};
+            .random = ++randoms_,
+            .allows_notes = allows_notes};
   }
   lattice::Excerpt ExcerptOf(const std::string& chunk) {
     const std::string& encoded = encoded_[chunk] = storage::EncodeRecord(rows[chunk]);
@@ -1130,9 +1132,12 @@ TEST(ChunkedKey, AnApproximateTrimRemovesABoundedNumberOfBytes) {
               testing::AllOf(testing::Gt(50), testing::Lt(100)));
 }
 
-TEST(ChunkedKey, AnExpiryLeavesALongStringInPlace) {
+TEST(ChunkedKey, AnExpiryLeavesALongStringInPlaceOnceAllNodesReadNotes) {
   ChunkedReplica replica(1);
   replica.Run({"SET", std::string(5000, 'v')});
+  replica.Run({"EXPIRE", "5"});
+  EXPECT_EQ(replica.rows[""].siblings().size(), 1U);
+  replica.allows_notes = true;
   const lattice::Dot dot = replica.rows[""].siblings().front().dot;
   replica.Run({"EXPIRE", "9"});
   EXPECT_TRUE(replica.rows[""].siblings().front().dot == dot);
