@@ -81,7 +81,8 @@ Write ChunkSummaries::Finish() {
   return {Space::kMeta, std::string(kSummariesRow), std::move(value)};
 }
 
-bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows) {
+bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows,
+                            std::optional<Digest> known_digest) {
   if (write.space != Space::kData || ChunkIn(write.key).empty()) return false;
   if (!writes_.has_value()) {
     const Result<uint32_t> format = FormatOf(engine_);
@@ -96,7 +97,7 @@ bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows) {
   if (std::exchange(finishes_with_first_, false)) rows->push_back(Finish());
   Write& row = rows->emplace_back(Write{Space::kData, KeyOfSummary(write.key), std::nullopt});
   if (!write.value.has_value()) return true;
-  const Digest digest = RecordDigest(*write.value);
+  const Digest digest = known_digest ? *known_digest : RecordDigest(*write.value);
   std::string& value = row.value.emplace();
   AppendU64(&value, digest.high);
   AppendU64(&value, digest.low);

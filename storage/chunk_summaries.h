@@ -46,7 +46,7 @@ class ChunkSummaries {
 
   // Appends the rows that go with this write of a record, which is not sealed yet. Returns whether
   // they need kFormatOfSummaries.
-  bool Derive(const Write& write, WriteBatch* rows);
+  bool Derive(const Write& write, WriteBatch* rows, std::optional<Digest> known_digest = {});
 
  private:
   Engine* const engine_;

@@ -445,10 +445,12 @@ void Store::StageWrite(const Call& call, Found* found) {
   if (record == stored.record && found->bad_hint_bytes == 0 && (covered || record.empty())) {
     return;
   }
+  std::optional<Digest> digest;
   if (trees_ != nullptr && place.space == Space::kData) {
+    digest = DigestOf(record);
     const std::optional<Digest> known =
         applied.patch.empty() ? stored.outlined : BaseOfPatch(applied.patch);
-    trees_->Change(place.key, known ? known : DigestOf(stored.record), DigestOf(record));
+    trees_->Change(place.key, known ? known : DigestOf(stored.record), digest);
   }
   // A reader who asks from now on waits until it is as durable as it is to be. A promise is no
   // change, and what is removed is dead or held by others.
@@ -464,7 +466,7 @@ void Store::StageWrite(const Call& call, Found* found) {
   const auto died_at =
       place.space == Space::kData ? CountWrite(verb, stored, record) : std::nullopt;
   StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
-              verb.background, died_at, applied.patch);
+              verb.background, died_at, applied.patch, digest);
   // What was read is the past now, for the verbs that wait behind this one.
   call.fetch->rows.clear();
 }
@@ -576,7 +578,8 @@ static std::string_view RecordKeyIn(Space space, std::string_view row_key) {
 
 void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
                         Logging logging, size_t bytes_before, bool background,
-                        std::optional<WallTime> died_at, std::string_view patch) {
+                        std::optional<WallTime> died_at, std::string_view patch,
+                        std::optional<Digest> digest) {
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
@@ -599,6 +602,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
     turn_.push_back(StagedWrite{Write{place.space, std::string(place.key), std::move(value)},
                                 logging, remembered_since, hint_bytes, background, died_at});
     if (!patch.empty()) turn_.back().patch = patch;
+    turn_.back().digest = digest;
     records[turn_.back().write.key] = turn_.size() - 1;
     return;
   }
@@ -608,6 +612,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
     staged.patch = patch.empty() ? "" : ComposePatches(staged.patch, patch);
   staged.remembered_since = remembered_since;
   staged.died_at = died_at;
+  staged.digest = digest;
   staged.background = staged.background && background;
   // The record holds what both verbs wrote, so it is logged if one of them asks for it.
   if (logging == Logging::kLogged) staged.logging = Logging::kLogged;
@@ -699,14 +704,14 @@ void Store::CacheWrite(const StagedWrite& staged, uint8_t patches_left) {
   RecordCache::Found cached;
   if (staged.background && !cache_.Find(write.key, &cached)) return;
   if (write.value.has_value()) {
-    Cache(write.key, *write.value, staged.remembered_since, patches_left);
+    Cache(write.key, *write.value, staged.remembered_since, patches_left, staged.digest);
   } else {
     cache_.Erase(write.key);
   }
 }
 
 void Store::Cache(std::string_view key, std::string_view record, uint64_t remembered_since,
-                  uint8_t patches_left) {
+                  uint8_t patches_left, std::optional<Digest> known_digest) {
   if (sizes_ != nullptr && record.size() >= RecordSizes::kListedBytesMin) {
     sizes_->Note(key, record.size());
   }
@@ -719,7 +724,7 @@ void Store::Cache(std::string_view key, std::string_view record, uint64_t rememb
   if (HasFields(record) && !HasNotes(record)) return cache_.Erase(key);
   const Result<Record> outline = DecodeOutline(record);
   if (!outline.has_value()) return cache_.Erase(key);
-  const Digest digest = RecordDigest(record);
+  const Digest digest = known_digest ? *known_digest : RecordDigest(record);
   std::string kept;
   AppendU64(&kept, digest.high);
   AppendU64(&kept, digest.low);

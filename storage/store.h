@@ -166,6 +166,7 @@ class Store {
     bool background = false;       // as in the verb
     std::optional<WallTime> died_at = {};
     std::string patch = {};  // that makes the record of the engine's; empty: none is known
+    std::optional<Digest> digest = {};  // of the record, if it has been hashed
   };
   // A hint of the batches that are being written, for the ledger.
   struct HintChange {
@@ -268,7 +269,8 @@ class Store {
   // `bytes_before`: of the row as it was, where it is a hint's. `patch`: as in Applied.
   void StageRecord(const Place& place, std::string record, uint64_t remembered_since,
                    Logging logging, size_t bytes_before, bool background = false,
-                   std::optional<WallTime> died_at = {}, std::string_view patch = {});
+                   std::optional<WallTime> died_at = {}, std::string_view patch = {},
+                   std::optional<Digest> digest = {});
   // Tells the census of a write to Space::kData. Returns the time of death to store with it.
   std::optional<WallTime> CountWrite(const StoreVerb& verb, const Stored& before,
                                      std::string_view after);
@@ -296,7 +298,7 @@ class Store {
   void CacheWrite(const StagedWrite& staged, uint8_t patches_left);
   // Of a record that is too large for the cache it keeps the outline.
   void Cache(std::string_view key, std::string_view record, uint64_t remembered_since,
-             uint8_t patches_left = 0);
+             uint8_t patches_left = 0, std::optional<Digest> known_digest = {});
   void Book(Logging logging);
   void Finish(Waiting* waiting, const Status& status, std::vector<StoreResult>* results);
   void Release(uint64_t token);

@@ -196,7 +196,7 @@ void Store::StageSummaries() {
   // NeedFormat may append to the turn.
   for (size_t i = 0, staged = turn_.size(); i < staged; ++i) {
     WriteBatch& batch = turn_[i].logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
-    if (summaries_.Derive(turn_[i].write, &batch)) NeedFormat(kFormatOfSummaries);
+    if (summaries_.Derive(turn_[i].write, &batch, turn_[i].digest)) NeedFormat(kFormatOfSummaries);
   }
 }
 
