@@ -149,8 +149,11 @@ void SetFieldExpiry(const Call& call, const Elements::Element* field, WallTime w
 
 void AddFieldExpiryEvent(const Call& call, WallTime when) {
   if (when == kNever) return call.reply.AddEvent({'h', "hpersist"});
-  if (when <= call.key.now()) return call.reply.AddEvent({'h', "hdel"});
-  call.reply.AddEvent({'h', "hexpire", when.time_since_epoch().count()});
+  if (when > call.key.now()) {
+    return call.reply.AddEvent({'h', "hexpire", when.time_since_epoch().count()});
+  }
+  call.reply.AddEvent({'h', "hdel"});
+  if (call.key.size() == 0) call.reply.AddEvent({'g', "del"});
 }
 
 void ExpireFields(const Call& call, ExpiryUnit unit) {

@@ -1125,6 +1125,17 @@ TEST(ChunkedKey, AJobKeepsTheConsumersThatItDoesNotRead) {
   }
 }
 
+TEST(ChunkedKey, OnlyTakingTheLastFieldPublishesDel) {
+  ChunkedReplica hash = CollectionOfNumbers("hash", 20, kFew);
+  for (int field = 1; field <= 20; ++field) {
+    const std::string reply = hash.Run({"HGETDEL", "FIELDS", "1", std::to_string(field)});
+    ReplyReader reader(reply);
+    Words events;
+    while (const auto event = reader.NextEvent()) events.emplace_back(event->name);
+    EXPECT_EQ(events, (field < 20 ? Words{"hdel"} : Words{"hdel", "del"}));
+  }
+}
+
 TEST(ChunkedKey, AnApproximateTrimRemovesABoundedNumberOfBytes) {
   ChunkedReplica replica(1);
   replica.RunTurn(std::vector<Words>(120, {"XADD", "s", "*", "f", std::string(100'000, 'v')}));
