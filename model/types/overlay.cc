@@ -45,12 +45,25 @@ Overlay::Used& Overlay::Use(std::string_view key) {
   return used_.try_emplace(used, record->first, &record->second, terms_)->second;
 }
 
+void Overlay::PrepareLoad(std::string_view key, size_t words) {
+  const auto record = records_.find(key);
+  const auto used = used_.find(key);
+  if (!lacking_.empty() || record == records_.end()) return;
+  if (used != used_.end() && used->second.dots_before) return;
+  ChunkedKey* const large = enlarge_(key, words);
+  if (large == nullptr) return;
+  Add(std::string(key), large);
+  if (used != used_.end()) used_.erase(used);
+  records_.erase(record);
+}
+
 std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
   if (!refusal_.empty()) return ErrorReply(refusal_);
   const auto words = UnpackWords(packed_words);
   CHECK(words.has_value());
   const Manner manner = MannerOf(*words);
   grows_ |= manner == Manner::kGrows;
+  if (enlarge_ && words->front() == "EDDY.LOAD") PrepareLoad(key, words->size());
   const auto large = large_.find(key);
   const bool is_large = large != large_.end();
   if (is_large && manner == Manner::kGrows) added_bytes_ += std::ssize(packed_words);

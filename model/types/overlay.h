@@ -52,6 +52,10 @@ class Overlay {
   // Is to give a large key the chunks that it lacks, and to return whether it has.
   using GuessChunks = std::function<bool(std::string_view key)>;
   void GuessChunksWith(GuessChunks guess) { guess_chunks_ = std::move(guess); }
+  // Is called before a key that is still unchanged is loaded from so many words. It may return the
+  // key as a large one, as for Add, which saves the second run that Outgrown would cause.
+  using Enlarge = std::function<ChunkedKey*(std::string_view key, size_t words)>;
+  void EnlargeWith(Enlarge enlarge) { enlarge_ = std::move(enlarge); }
 
   // Short commands can add much, such as SETRANGE and COPY. The one that makes it more than
   // `bytes_max` takes everything back, and it and all later ones answer with `refusal`.
@@ -112,6 +116,7 @@ class Overlay {
   };
 
   Used& Use(std::string_view key);
+  void PrepareLoad(std::string_view key, size_t words);
   std::string RunOnLarge(std::string_view key, ChunkedKey* large,
                          std::span<const std::string_view> words);
   std::string RunOnSmall(std::string_view key, std::span<const std::string_view> words,
@@ -121,6 +126,7 @@ class Overlay {
   Review review_;
   Guess guess_;
   GuessChunks guess_chunks_;
+  Enlarge enlarge_;
   std::map<std::string_view, Used> used_;  // by key, of `records_`
   std::map<std::string, ChunkedKey*, std::less<>> large_;
   EditTerms terms_;

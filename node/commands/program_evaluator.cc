@@ -25,6 +25,8 @@ constexpr Duration kGroupTimeMax = std::chrono::milliseconds(50);
 // Of a group's replies, and of its records. Only a single program gets near the size at which a
 // record is refused, or a batch takes several messages.
 constexpr size_t kGroupBytesMax = size_t{4} << 20;
+// A field of a hash has a name, a value and an expiry.
+constexpr size_t kLoadedWordsPerElementMax = 3;
 
 // About the most that the run's batch can have.
 size_t BytesTouchedBy(const Run& run) {
@@ -80,6 +82,14 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   }
   Guesses guesses;
   AllowGuesses(run, &overlay, &guesses);
+  const auto enlarge = [&](std::string_view name, size_t words) -> types::ChunkedKey* {
+    const size_t elements = node_.options.chunks.elements;
+    if (elements == 0 || words <= kLoadedWordsPerElementMax * (elements + 1)) return nullptr;
+    Run::Key& key = run.KeyNamed(name);
+    chunks_.Open(context, run, &key);
+    return &*key.large->chunked;
+  };
+  overlay.EnlargeWith(std::cref(enlarge));
   RunRequests(run.time, run, &overlay, left_over);
 
   const std::vector<std::string> outgrown = overlay.Outgrown(node_.options.chunks);
@@ -96,6 +106,7 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   }
   for (const Run::Key& key : run.keys()) {
     if (!key.large) continue;
+    if (key.large->is_being_restored) return std::unexpected(KeyIsBeingRestored());
     run.outcome.is_guess &= !key.large->chunked->lacking().any();
     run.reads.reached.chunks += key.large->chunked->reached().chunks;
     run.reads.reached.bytes += key.large->chunked->reached().bytes;

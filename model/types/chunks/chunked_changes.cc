@@ -96,11 +96,12 @@ void ChunkedKey::ClearAll() {
 }
 
 void ChunkedKey::ClearChunks() {
+  // First, or the members of the chunks that were read would leave the order one by one.
+  if (book_->ordered()) book_->order().RemoveAll();
   for (auto& row : rows_) {
     if (row.first.empty() || row.second.excerpt.ReadAll().siblings().empty()) continue;
     Change(&row, {.dropped = DotsOf(row.second.record())});
   }
-  if (book_->ordered()) book_->order().RemoveAll();
   std::vector<std::string> others;
   for (const auto& [chunk, contents] : book_->chunks()) others.push_back(chunk);
   for (const std::string& chunk : others) {

@@ -264,7 +264,14 @@ void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& 
   std::ranges::copy_if(root_index().others, std::back_inserter(seen), [&](const Seen& one) {
     return !consumer || !IsStreamConsumer(*one.sibling) || NameIn(*one.sibling) == *consumer;
   });
-  std::ranges::sort(seen, {}, [](const Seen& one) { return one.sibling->dot; });
+  // Each record is a sorted run, and many such runs make introsort fall back to heapsort.
+  constexpr size_t kMergedFrom = 1024;
+  const auto dot_of = [](const Seen& one) { return one.sibling->dot; };
+  if (seen.size() < kMergedFrom) {
+    std::ranges::sort(seen, {}, dot_of);
+  } else {
+    std::ranges::stable_sort(seen, {}, dot_of);
+  }
   origins_.clear();
   std::vector<Sibling> siblings;
   siblings.reserve(seen.size() + 1);

@@ -34,10 +34,18 @@ std::vector<wire::ClientRequest> OfEach(Way* way, const Keys& keys, std::string_
   return requests;
 }
 
+// While a program lacks chunks of a key, a step gets a status in place of its reply. The program
+// will run again, so further steps would only waste work. Not for steps that answer with a status.
+bool IsPlaceholderReply(const wire::ClientReply& reply) {
+  const auto first = types::ReplyReader(reply.result).Next();
+  return first && first->kind == types::ReplyKind::kStatus;
+}
+
 // --- Under another name
 
 RespSteps Rename(Way way, std::string from, std::string to, bool if_absent) {
-  std::vector<wire::ClientRequest> looks = OfEach(&way, {from, to}, "EDDY.DUMP");
+  std::vector<wire::ClientRequest> looks = OfEach(&way, {from}, "EDDY.DUMP");
+  looks.push_back(way.Command(to, {"EXISTS"}));
   const auto found = co_await way.Ask(std::move(looks));
   if (way.Failed(found)) co_return;
   const WholeKey whole = WholeKeyIn(found[0]);
@@ -45,11 +53,11 @@ RespSteps Rename(Way way, std::string from, std::string to, bool if_absent) {
     way.Error(kNoSuchKey);
     co_return;
   }
-  if (if_absent && WholeKeyIn(found[1]).type != "none") {
+  if (if_absent && NumberIn(found[1]) != 0) {
     way.Integer(0);
     co_return;
   }
-  if (from != to) {
+  if (from != to && std::ranges::none_of(found, IsPlaceholderReply)) {
     // First there, then no more here: whoever is interrupted has it twice, and not lost.
     wire::ClientRequest load = LoadWhole(way.database(), to, whole);
     const auto loaded = co_await way.Ask(std::move(load));
