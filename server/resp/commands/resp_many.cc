@@ -34,13 +34,6 @@ std::vector<wire::ClientRequest> OfEach(Way* way, const Keys& keys, std::string_
   return requests;
 }
 
-// While a program lacks chunks of a key, a step gets a status in place of its reply. The program
-// will run again, so further steps would only waste work. Not for steps that answer with a status.
-bool IsPlaceholderReply(const wire::ClientReply& reply) {
-  const auto first = types::ReplyReader(reply.result).Next();
-  return first && first->kind == types::ReplyKind::kStatus;
-}
-
 // --- Under another name
 
 RespSteps Rename(Way way, std::string from, std::string to, bool if_absent) {

@@ -121,6 +121,8 @@ void Show(Way* way, const Combination& how, const Scores& scores) {
   way->Answer({.result = std::move(reply)});
 }
 
+constexpr int64_t kLookUpCost = 8;  // in members that are read
+
 // One of the keys that are combined.
 struct SetOperand {
   std::string key;
@@ -132,7 +134,6 @@ struct SetOperand {
 // Removes and returns the operands that are so large that it is cheaper to look up the members of
 // the first one in them than to read them. For an intersection, the smallest becomes the first.
 std::vector<SetOperand> TakeLargeOperands(Algebra algebra, std::vector<SetOperand>* operands) {
-  constexpr int64_t kLookUpCost = 8;  // in members that are read
   if (algebra == Algebra::kIntersection) std::ranges::stable_sort(*operands, {}, &SetOperand::size);
   const auto is_large = [most = kLookUpCost * operands->front().size](const SetOperand& operand) {
     return operand.size > most;
@@ -222,13 +223,61 @@ RespSteps CombineSets(Way way, std::vector<SetOperand> operands, Combination how
   if (!way.Failed(loaded)) way.Integer(size);
 }
 
+// At most `count` members from a reply of SSCAN or ZSCAN.
+Scores ScannedMembers(std::string_view reply, bool has_scores, int64_t count) {
+  types::ReplyReader reader(reply);
+  reader.Next();
+  reader.Next();  // the cursor
+  reader.Next();
+  Scores members;
+  for (auto next = reader.Next(); next && std::ssize(members) < count; next = reader.Next()) {
+    members.emplace(next->text, 0.0);
+    if (has_scores) reader.Next();
+  }
+  return members;
+}
+
+// Tries to reach the limit with growing samples of the smallest set, while that is cheaper than
+// reading it. Samples grow quickly, because each may make a program run again.
+RespSteps CountUpToLimit(Way way, std::vector<SetOperand> operands, Combination how) {
+  std::ranges::stable_sort(operands, {}, &SetOperand::size);
+  const SetOperand smallest = operands.front();
+  const std::string_view scan_name = smallest.is_sorted ? "ZSCAN" : "SSCAN";
+  for (int64_t count = how.limit; count <= smallest.size / kLookUpCost; count *= kLookUpCost) {
+    const std::string count_text = std::to_string(count);
+    wire::ClientRequest scan = way.Command(smallest.key, {scan_name, "0", "COUNT", count_text});
+    const auto page = co_await way.Ask(std::move(scan));
+    if (way.Failed(page)) co_return;
+    bool runs_again = IsPlaceholderReply(page[0]);
+    Scores common = ScannedMembers(page[0].result, smallest.is_sorted, count);
+    for (size_t i = 1; i < operands.size(); ++i) {
+      Scores found;
+      for (auto next = common.cbegin(); next != common.cend();) {
+        const std::vector<std::string_view> words = LookUpWords(operands[i], common, &next);
+        wire::ClientRequest look = way.Command(operands[i].key, words);
+        const auto replies = co_await way.Ask(std::move(look));
+        if (way.Failed(replies)) co_return;
+        runs_again |= IsPlaceholderReply(replies[0]);
+        AddLookedUp(words, replies[0].result, 1, &found);
+      }
+      common = std::move(found);
+    }
+    if (runs_again || std::ssize(common) >= how.limit) {
+      way.Integer(how.limit);
+      co_return;
+    }
+  }
+  CombineSets(std::move(way), std::move(operands), std::move(how));
+}
+
 RespSteps MeasureAndCombine(Way way, Keys keys, Combination how) {
   std::vector<SetOperand> operands;
   for (size_t i = 0; i < keys.size(); ++i) {
     operands.push_back({.key = keys[i], .weight = how.weights.empty() ? 1 : how.weights[i]});
   }
   // A key of the wrong type keeps the size 0, so it is read, which reports the error.
-  const size_t measured = how.algebra == Algebra::kUnion || keys.size() == 1 ? 0 : keys.size();
+  const bool reads_all = how.algebra == Algebra::kUnion || (keys.size() == 1 && how.limit == 0);
+  const size_t measured = reads_all ? 0 : keys.size();
   const auto request_at = [&](size_t index) {
     const std::string_view name = index < measured ? "SCARD" : "ZCARD";
     return way.Command(keys[index % measured], {name});
@@ -242,7 +291,8 @@ RespSteps MeasureAndCombine(Way way, Keys keys, Combination how) {
     operands[index % measured].size = NumberIn(reply);
     operands[index % measured].is_sorted = index >= measured;
   }
-  CombineSets(std::move(way), std::move(operands), std::move(how));
+  const auto combine = how.limit > 0 ? CountUpToLimit : CombineSets;
+  combine(std::move(way), std::move(operands), std::move(how));
 }
 
 void RunCombination(const RespCall& call, std::span<const std::string_view> words,

@@ -113,6 +113,11 @@ int64_t NumberIn(const wire::ClientReply& reply) {
   return value ? value->number : 0;
 }
 
+bool IsPlaceholderReply(const wire::ClientReply& reply) {
+  const auto first = types::ReplyReader(reply.result).Next();
+  return first && first->kind == types::ReplyKind::kStatus;
+}
+
 WholeKey WholeKeyIn(const wire::ClientReply& reply) {
   WholeKey whole;
   types::ReplyReader reader(reply.result);

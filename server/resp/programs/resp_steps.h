@@ -110,6 +110,9 @@ void RespListKeys(RespSteps::Way way, std::string pattern,
 
 // The number, or the text, of a reply that is one value.
 int64_t NumberIn(const wire::ClientReply& reply);
+// While a program lacks chunks of a key, a step gets a status in place of its reply. The program
+// will run again, so further steps would only waste work. Not for steps that answer with a status.
+bool IsPlaceholderReply(const wire::ClientReply& reply);
 
 // A key as a whole (model/types/whole.cc).
 struct WholeKey {

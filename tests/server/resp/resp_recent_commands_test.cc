@@ -127,6 +127,20 @@ TEST_F(RespRecentCommandsTest, StreamDeletionsRegardGroups) {
   EXPECT_EQ(Ask("XLEN s"), ":1");
 }
 
+TEST_F(RespRecentCommandsTest, ALimitedIntersectionIsExactWhereverItsMembersAre) {
+  for (int i = 0; i < 200; ++i) {
+    Ask("SADD low " + std::to_string(i));
+    Ask("ZADD high 5 " + std::to_string(i + 197));
+  }
+  EXPECT_EQ(Ask("SINTERCARD 1 low LIMIT 9"), ":9");
+  EXPECT_EQ(Ask("SINTERCARD 2 low none LIMIT 9"), ":0");
+  for (const char* const command : {"ZINTERCARD 2 low high", "ZINTERCARD 2 high low"}) {
+    EXPECT_EQ(Ask(std::string(command) + " LIMIT 2"), ":2");
+    EXPECT_EQ(Ask(std::string(command) + " LIMIT 4"), ":3");
+  }
+  EXPECT_TRUE(Ask("SINTERCARD 2 low high LIMIT 1").starts_with("-WRONGTYPE"));
+}
+
 TEST_F(RespRecentCommandsTest, IntersectionsAndDifferencesReadOnlyTheSmallSet) {
   Ask("SADD few 7 x");
   for (int i = 0; i < 40; ++i) {
