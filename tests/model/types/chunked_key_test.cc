@@ -1053,13 +1053,15 @@ CountedWork CountWork(ChunkedReplica* replica, const Words& words, bool is_sampl
 
 // The reference says "whole collection" for the rows with Scope::kWhole.
 TEST(ChunkedKey, OnlyCommandsThatDeclareItCostMoreOnAHundredTimesTheElements) {
-  for (const bool linearizable : {false, true}) {
+  // As in a spread, a linearizable and a logged database.
+  for (const ChunkLimits& limits :
+       {ChunkLimits(), ChunkLimits{.linearizable = true}, ChunkLimits{.trims_unread = true}}) {
     std::map<std::string_view, ChunkedReplica> small;
     std::map<std::string_view, ChunkedReplica> large;
     std::map<std::string_view, size_t> all_bytes;
     for (const std::string_view group : {"hash", "list", "set", "sorted-set", "stream"}) {
-      small.emplace(group, CollectionOfNumbers(group, 300, {.linearizable = linearizable}));
-      large.emplace(group, CollectionOfNumbers(group, 30'000, {.linearizable = linearizable}));
+      small.emplace(group, CollectionOfNumbers(group, 300, limits));
+      large.emplace(group, CollectionOfNumbers(group, 30'000, limits));
       all_bytes[group] = CountWork(&large.at(group), {"EDDY.DUMP"}, true).bytes;
     }
     for (const Command* command : Commands()) {

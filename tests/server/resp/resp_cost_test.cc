@@ -37,11 +37,13 @@ constexpr auto kSamplesOfFixedCost = std::to_array<std::string_view>({
     "GEOSEARCHSTORE to bigzset FROMMEMBER shop BYRADIUS 1 km",
     "LMOVE biglist to LEFT LEFT",
     "LMPOP 2 none biglist LEFT",
+    "RENAME few bigset",
     "RPOPLPUSH biglist to",
     "SDIFF few bigset",
     "SDIFFSTORE to few bigset",
     "SINTER bigset few",
     "SINTERCARD 2 bigset few",
+    "SINTERCARD 2 bigset bigset LIMIT 1",
     "SINTERSTORE to bigset few",
     "SMOVE bigset few 3",
     "TOUCH bigset few",
@@ -52,6 +54,7 @@ constexpr auto kSamplesOfFixedCost = std::to_array<std::string_view>({
     "ZDIFFSTORE to 2 few bigzset",
     "ZINTER 2 bigzset few",
     "ZINTERCARD 2 bigzset few",
+    "ZINTERCARD 2 bigzset bigzset LIMIT 1",
     "ZINTERSTORE to 2 bigzset few",
     "ZMPOP 2 none bigzset MIN",
     "ZRANGESTORE to bigzset 0 1",
@@ -59,7 +62,7 @@ constexpr auto kSamplesOfFixedCost = std::to_array<std::string_view>({
 // tools/reference_commands.toml must say "whole collection" for these.
 constexpr auto kSamplesOfWholeCost = std::to_array<std::string_view>({
     "COPY bigset to",
-    "MOVE bigset 1",
+    "MOVE bigset 2",
     "RENAME bigset to",
     "RENAMENX bigset to",
     "SORT biglist",
@@ -73,15 +76,23 @@ constexpr auto kSamplesOfWholeCost = std::to_array<std::string_view>({
 // Counts the words of a command's steps, and the elements of the keys that they read whole.
 class StepCostMeter {
  public:
-  explicit StepCostMeter(size_t size) : size_(size) { clients_.eventual_databases = {0, 1}; }
+  StepCostMeter(size_t size, bool has_log) : size_(size) {
+    clients_.eventual_databases = {0, 2};
+    clients_.logged_databases.set(1);
+    if (has_log) Send("SELECT 1");
+  }
 
   size_t Measure(std::string_view sample) {
     Fill(sample);
     const size_t first = front_.requests().size();
+    const size_t first_step = front_.steps().size();
     Send(std::string(sample));
     size_t work = 0;
     for (size_t i = first; i < front_.requests().size(); ++i) work += WorkOf(front_.requests()[i]);
     for (const auto& [ticket, blocked] : front_.blocked()) work += WorkOf(blocked.request);
+    for (size_t i = first_step; i < front_.steps().size(); ++i) {
+      work += WorkOf(front_.steps()[i].first, front_.steps()[i].second);
+    }
     return work;
   }
 
@@ -114,10 +125,12 @@ class StepCostMeter {
     std::string_view packed;
     if (const auto* get = std::get_if<wire::GetAction>(&request.action)) packed = get->words;
     if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) packed = edit->words;
-    if (packed.empty()) return 1;
+    return packed.empty() ? 1 : WorkOf(request.key, packed);
+  }
+
+  size_t WorkOf(std::string_view key, std::string_view packed) const {
     const auto words = *UnpackWords(packed);
-    const bool is_whole = request.key.starts_with("big") &&
-                          types::FindCommand(words[0]) != nullptr &&
+    const bool is_whole = key.starts_with("big") && types::FindCommand(words[0]) != nullptr &&
                           types::ReachOf(words, size_).kind == types::Reach::Kind::kAll;
     return words.size() + (is_whole ? size_ : 0);
   }
@@ -128,16 +141,23 @@ class StepCostMeter {
   FakeConnection connection_{&front_, {.clients = &clients_}};
 };
 
-bool CostGrowsWithKeys(std::string_view sample) {
+bool CostGrowsWithKeys(std::string_view sample, bool has_log) {
   SCOPED_TRACE(std::string(sample));
-  const size_t few = StepCostMeter(10).Measure(sample);
+  const size_t few = StepCostMeter(10, has_log).Measure(sample);
   EXPECT_GT(few, 0U);
-  return StepCostMeter(1000).Measure(sample) > 2 * few;
+  return StepCostMeter(1000, has_log).Measure(sample) > 2 * few;
 }
 
 TEST(RespCost, OnlyCommandsThatDeclareItCostMoreOnAHundredTimesTheElements) {
-  for (const auto sample : kSamplesOfFixedCost) EXPECT_FALSE(CostGrowsWithKeys(sample)) << sample;
-  for (const auto sample : kSamplesOfWholeCost) EXPECT_TRUE(CostGrowsWithKeys(sample)) << sample;
+  for (const bool has_log : {false, true}) {
+    SCOPED_TRACE(has_log ? "logged" : "spread");
+    for (const auto sample : kSamplesOfFixedCost) {
+      EXPECT_FALSE(CostGrowsWithKeys(sample, has_log)) << sample;
+    }
+    for (const auto sample : kSamplesOfWholeCost) {
+      EXPECT_TRUE(CostGrowsWithKeys(sample, has_log)) << sample;
+    }
+  }
 }
 
 TEST(RespCost, EveryCommandOnCollectionsDeclaresItsCost) {

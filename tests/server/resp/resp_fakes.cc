@@ -126,6 +126,10 @@ std::string FakeFront::PerformProgram(const std::string& bucket, std::string_vie
   types::Overlay keys({}, terms, dots_);
   keys.GuessWith([&](std::string_view key) { return held_[{bucket, std::string(key)}]; });
   keys.ReportTransientKeys();
+  keys.ReviewWith([this](std::string_view key, std::string_view words, std::string reply) {
+    steps_.emplace_back(key, words);
+    return reply;
+  });
   RespClients clients;
   node::ProgramOutput output = RunRespProgram(
       {this, &clients, nullptr}, {.program = program, .keys = &keys, .now = now_.wall});

@@ -72,6 +72,8 @@ class FakeFront final : public Front {
   const std::vector<uint64_t>& unblocked() const { return unblocked_; }
 
   const std::vector<wire::ClientRequest>& requests() const { return requests_; }
+  // The key and the packed words of each command that a program has run.
+  const std::vector<std::pair<std::string, std::string>>& steps() const { return steps_; }
   size_t pending() const { return pending_.size(); }
   size_t pending_max() const { return pending_max_; }
 
@@ -103,6 +105,7 @@ class FakeFront final : public Front {
   std::deque<Pending> pending_;
   std::deque<wire::ClientReply> scripted_;
   std::vector<wire::ClientRequest> requests_;
+  std::vector<std::pair<std::string, std::string>> steps_;
   std::map<uint64_t, Blocked> blocked_;
   uint64_t blocked_count_ = 0;
   std::vector<uint64_t> unblocked_;
