@@ -47,6 +47,7 @@ struct Services {
 
   // Whether the entries of replicated logs hold their time, messages and long replies.
   bool HasCompleteEntries() const { return view.common_format >= storage::kFormatOfLogSections; }
+  bool HasConsumerChunks() const { return view.common_format >= storage::kFormatOfConsumerChunks; }
   bool HasClearings() const { return view.common_format >= storage::kFormatOfClearings; }
   // Whether the command may delete by a clearing, which only a log can honour.
   bool MayClear(const Coordination& command) const {

@@ -92,6 +92,8 @@ inline constexpr uint32_t kFormatOfCandidacy = 16;
 inline constexpr uint32_t kFormatOfLogRemoval = 16;
 // With sections in the row of a replicated log (storage/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
+// With a chunk of a stream's idle consumers (model/types/chunks/chunks.h).
+inline constexpr uint32_t kFormatOfConsumerChunks = 16;
 // With receipts among the outcomes of an item (model/tables/receipts.h).
 inline constexpr uint32_t kFormatOfReceipts = 16;
 // From which on a log has clearings (storage/log/clearings.h) and serial listings.

@@ -590,6 +590,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   if (IsVoted(record) && IsLogKey(key)) NeedFormat(FormatOfLogRow(record));
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
+  if (types::IsOfConsumers(chunk)) NeedFormat(kFormatOfConsumerChunks);
   if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);
   if (!chunk.empty())
     NeedFormat(types::IsOfStream(chunk) ? kFormatOfStreamChunks : kFormatOfChunks);

@@ -63,10 +63,11 @@ Contents CountContents(std::span<const Sibling> siblings, WallTime now) {
   for (const Sibling& sibling : siblings) {
     if (!is_element(sibling)) continue;
     const Type type = CollectionOf(sibling.field);
-    if (type == Type::kNone) {
+    const bool is_consumer = type == Type::kNone && IsStreamConsumer(sibling.field);
+    if (type == Type::kNone && !is_consumer) {
       contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
     }
-    fields.Take(sibling, type == Type::kList || IsStreamEntry(sibling.field));
+    if (!is_consumer) fields.Take(sibling, type == Type::kList || IsStreamEntry(sibling.field));
     ++contents.siblings;
     contents.bytes += kBytesAroundSibling + sibling.field.size() + sibling.value.size();
     contents.state += StateOf(sibling.dot);

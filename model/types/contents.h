@@ -84,8 +84,8 @@ struct Contents {
   friend bool operator==(const Contents&, const Contents&) = default;
 };
 
-// Of the elements of hashes, sets, sorted sets and lists, and the entries and pending entries of
-// streams, among them.
+// Of the elements of hashes, sets, sorted sets and lists, and the entries, pending entries and
+// consumers of streams, among them.
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now);
 Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now);
 
@@ -109,7 +109,8 @@ inline Type CollectionOf(std::string_view field) {
 }
 // Whether it is an element, which may lie in a chunk.
 inline bool IsElementField(std::string_view field) {
-  return CollectionOf(field) != Type::kNone || IsStreamEntry(field) || IsPendingEntry(field);
+  return CollectionOf(field) != Type::kNone || IsStreamEntry(field) || IsPendingEntry(field) ||
+         IsStreamConsumer(field);
 }
 inline bool IsElement(const lattice::Sibling& sibling) { return IsElementField(sibling.field); }
 // About what it takes.

@@ -132,6 +132,9 @@ class Elements {
   // The same for the consumers that the command does not name.
   void AskForConsumers() { asked_for_consumers_ = true; }
   bool asked_for_consumers() const { return asked_for_consumers_; }
+  // And for the one that it names, in case that has moved to a chunk.
+  void AskForIdleConsumer() { asked_for_idle_consumer_ = true; }
+  bool asked_for_idle_consumer() const { return asked_for_idle_consumer_; }
   // The entries that the command removes, and how many of them its caller removes unseen.
   struct Trim {
     std::optional<StreamRange> range;
@@ -258,6 +261,7 @@ class Elements {
   std::pmr::vector<StreamRange> asked_for_{&arena_};
   std::vector<PendingRange> asked_for_pending_;
   bool asked_for_consumers_ = false;
+  bool asked_for_idle_consumer_ = false;
   Trim trim_;
 
   std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet

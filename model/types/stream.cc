@@ -175,6 +175,7 @@ Stream::Group* Stream::FindGroup(std::string_view name) {
 
 Stream::Consumer Stream::ReadConsumer(std::string_view group, std::string_view name) const {
   const Element* const element = key_.Find(NameOfConsumer(group, name));
+  if (element == nullptr) key_.AskForIdleConsumer();
   return element == nullptr ? Consumer() : DecodeConsumer(element);
 }
 

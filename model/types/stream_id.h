@@ -45,6 +45,7 @@ struct PendingRange {
 // These take the field of a sibling.
 inline bool IsStreamEntry(std::string_view field) { return field.starts_with("xe"); }
 inline bool IsPendingEntry(std::string_view field) { return field.starts_with("xp"); }
+inline bool IsStreamConsumer(std::string_view field) { return field.starts_with("xc"); }
 inline std::string_view GroupOfPending(std::string_view field) {
   return ByteReader(field.substr(2)).Bytes();
 }

@@ -128,6 +128,16 @@ std::set<std::string> ChunkBook::ChunksOf(const PendingRange& range) const {
   return names;
 }
 
+std::set<std::string> ChunkBook::ChunksOfConsumer(const std::optional<std::string>& name) const {
+  const std::string prefix = name ? ChunkOfConsumer(*name) : std::string(kConsumerChunks);
+  std::set<std::string> names;
+  auto chunk = chunks_.lower_bound(prefix);
+  for (; chunk != chunks_.end() && chunk->first.starts_with(prefix); ++chunk) {
+    names.insert(chunk->first);
+  }
+  return names;
+}
+
 std::set<std::string> ChunkBook::OverlappingPending() const {
   std::set<std::string> names;
   for (const std::string& name : overlapping_) {

@@ -103,6 +103,8 @@ class ChunkBook {
   std::set<std::string> ChunksOf(const StreamRange& range) const;
   // Likewise. For a range of one id also the chunk to which that pending entry would be added.
   std::set<std::string> ChunksOf(const PendingRange& range) const;
+  // Those that may hold this consumer (NameOfConsumer); nullopt: any consumer.
+  std::set<std::string> ChunksOfConsumer(const std::optional<std::string>& name) const;
   // Whether some of its entries belong to a later chunk.
   bool Overlaps(const std::string& chunk) const { return overlapping_.contains(chunk); }
   // Chunks whose pending entries may lie in another chunk too.

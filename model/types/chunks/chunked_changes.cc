@@ -196,6 +196,9 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
   if (!IsElement(added) || limits_.elements == 0) return own;
   if (IsStreamEntry(added.field)) return PlaceOfEntry(IdOfEntry(added.field), changes);
   if (IsPendingEntry(added.field)) return PlaceOfPending(added.field, changes);
+  if (IsStreamConsumer(added.field)) {
+    return is_moving_ ? RowOf(ChunkOfConsumer(NameIn(added))) : own;
+  }
   if (!HasName(added)) {
     // Once a list has chunks, its commands read them anyway, and a full record only costs writes.
     const bool is_full = levels_ > 0 && own->second.contents.bytes >= kListRootBytes;

@@ -39,10 +39,6 @@ inline bool HasName(const lattice::Sibling& sibling) {
   return CollectionOf(sibling.field) != Type::kNone && !HasPosition(sibling);
 }
 
-inline bool IsStreamConsumer(const lattice::Sibling& sibling) {
-  return sibling.field.starts_with("xc");
-}
-
 // Or its position.
 inline std::string_view NameIn(const lattice::Sibling& sibling) {
   return std::string_view(sibling.field).substr(1);

@@ -217,10 +217,11 @@ bool ChunkedKey::Tend() {
   if (!HasCounts()) return false;
   View({});
   const Elements key(view_, terms_, beyond_);
+  const bool has_groups =
+      !beyond_.pending.empty() || !book_->ChunksOfConsumer(std::nullopt).empty();
   if (key.type() == Type::kNone) {
     ClearAll();
-  } else if (!beyond_.counts[key.type()] &&
-             (key.type() != Type::kStream || beyond_.pending.empty())) {
+  } else if (!beyond_.counts[key.type()] && (key.type() != Type::kStream || !has_groups)) {
     ClearChunks();
   }
   return true;
@@ -242,7 +243,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   if (!HasCounts()) return std::nullopt;
   // A move needs disk space, so commands that free some do without it.
   const bool adds = Grows(words.front()) || StreamDotsFor(words) > 0;
-  if (adds && !MovePending()) return std::nullopt;
+  if (adds && (!MovePending() || !MoveConsumers())) return std::nullopt;
   if (limits_.linearizable && Grows(words.front())) {
     if (book_->chunks().size() >= limits_.linearizable_chunks_max) {
       return RefusalOf(fmt::format(

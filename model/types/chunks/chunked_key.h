@@ -141,7 +141,7 @@ class ChunkedKey {
   };
   // Of the key's own record, which every command looks into; made anew when that changes.
   struct RootIndex {
-    std::vector<Seen> others;     // that are no elements
+    std::vector<Seen> others;     // that are no elements, and consumers
     std::vector<uint64_t> names;  // the hashes of those that have one, by place
     std::vector<Seen> ends;       // of a list: the first and the last
     uint64_t renewals = 0;  // by how much the fingerprints of its elements exceed their states
@@ -207,7 +207,7 @@ class ChunkedKey {
   bool GatherRows(const std::set<std::string>& chunks, bool with_root, std::vector<Seen>* seen,
                   Wanted wanted);
   const RootIndex& root_index();
-  // Makes `view_` of them, and of what is no element. If `consumer` is given, which is a
+  // Makes `view_` of them and RootIndex::others. If `consumer` is given, which is a
   // NameOfConsumer, a stream's other consumers are left out.
   void View(std::vector<Seen> seen, const std::optional<std::string>& consumer = std::nullopt);
 
@@ -222,6 +222,9 @@ class ChunkedKey {
   void GatherEntries(const StreamRange& range, std::vector<Seen>* seen);
   void GatherLastEntry(std::vector<Seen>* seen);
   Rows::value_type* PlaceOfEntry(StreamId id, const ChangesOf& changes);
+  // Moves the consumers to chunks if the key's own record has too many. Each returns with its next
+  // command, so only the idle ones stay there. False: something is lacking.
+  bool MoveConsumers();
   // Of its pending entries (chunked_pending.cc). The siblings that these chunks, which are here,
   // and the key's own record hold, by field and dot.
   std::vector<Seen> PendingIn(const std::set<std::string>& chunks);
@@ -286,6 +289,7 @@ class ChunkedKey {
   bool changed_uncounted_ = false;
   bool settled_ = false;
   bool moved_pending_ = false;
+  bool moved_consumers_ = false;
   bool moved_elements_ = false;
   bool is_moving_ = false;
   bool changed_ = false;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
@@ -34,9 +35,10 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
   std::optional<StreamRange> trim;  // that they were chosen for
   std::optional<std::string> consumer =
       words.size() > 3 ? NameOfConsumer(words[2], words[3]) : std::string();
+  std::set<std::string> consumer_chunks;
   // Every command asks for that one.
   for (std::set<StreamRange> ranges = {kLastEntry};;) {
-    std::set<std::string> chunks;
+    std::set<std::string> chunks = consumer_chunks;
     for (const StreamRange& range : ranges) chunks.merge(book_->ChunksOf(range));
     for (const PendingRange& range : pending) chunks.merge(book_->ChunksOf(range));
     for (const std::string& chunk : trimmed_) chunks.erase(chunk);
@@ -46,6 +48,12 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
     if (!HasAll(chunks)) return std::nullopt;
     std::vector<Seen> seen;
     GatherPending(pending, &seen);
+    for (const std::string& chunk : consumer_chunks) {
+      Rows::value_type* const row = RowOf(chunk);
+      for (const lattice::Sibling& sibling : row->second.record().siblings()) {
+        if (!consumer || NameIn(sibling) == *consumer) seen.push_back({&sibling, row});
+      }
+    }
     for (const StreamRange& range : ranges) GatherEntries(range, &seen);
     std::ranges::sort(seen, {}, &Seen::sibling);
     seen.erase(std::ranges::unique(seen, {}, &Seen::sibling).begin(), seen.end());
@@ -58,7 +66,12 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
     std::string reply = RunOn(words, &key, random);
     if (consumer && (key.asked_for_consumers() || !is_stream)) {
       consumer.reset();
+      if (is_stream) consumer_chunks = book_->ChunksOfConsumer(std::nullopt);
       continue;
+    }
+    if (key.asked_for_idle_consumer() && consumer_chunks.empty()) {
+      consumer_chunks = book_->ChunksOfConsumer(consumer);
+      if (!consumer_chunks.empty()) continue;
     }
     // The limit of '~' is an estimate, which may depend on the entries in the view.
     if (unseen > 0 && key.trim().range != trim) {
@@ -129,6 +142,39 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOfEntry(StreamId id, const Change
   if (HasRoom(*last, limits_.elements, changes)) return &*last;
   levels_ = std::max(levels_, 1U);
   return RowOf(fresh);
+}
+
+bool ChunkedKey::MoveConsumers() {
+  constexpr size_t kConsumersMovedMax = 8192;  // in one turn
+  if (book_ == nullptr || !limits_.chunks_consumers || limits_.elements == 0 || moved_consumers_ ||
+      root().contents.siblings <= limits_.elements) {
+    return true;
+  }
+  std::vector<std::string_view> names;
+  for (const Seen& one : root_index().others) {
+    if (IsStreamConsumer(one.sibling->field)) names.push_back(NameIn(*one.sibling));
+  }
+  if (names.size() <= limits_.elements) return true;
+  names.resize(std::min(names.size(), kConsumersMovedMax));
+  const Reached by_commands = reached_;
+  const bool has_all = HasAll(book_->ChunksOfConsumer(std::nullopt));
+  reached_ = by_commands;
+  if (!has_all) return false;
+  moved_consumers_ = true;
+  View({});
+  terms_.dots = names.size();
+  Elements key(view_, terms_, beyond_);
+  if (key.type() != Type::kStream) return true;
+  for (const std::string_view name : names) {
+    if (const Elements::Element* const element = key.Find(name)) {
+      key.Set(Type::kStream, name, std::string(element->value));
+    }
+  }
+  levels_ = std::max(levels_, 1U);
+  is_moving_ = true;
+  Finish(&key);
+  is_moving_ = false;
+  return true;
 }
 
 }  // namespace eddy::types

@@ -49,6 +49,7 @@ bool ChunkedKey::GatherRows(const std::set<std::string>& chunks, bool with_root,
   if (!HasAll(chunks)) return false;
   const auto take = [&](Rows::value_type* row) {
     for (const Sibling& sibling : row->second.excerpt.ReadAll().siblings()) {
+      if (row == own_row() && IsStreamConsumer(sibling.field)) continue;  // View adds these
       if (wanted(sibling)) seen->push_back({&sibling, row});
     }
   };
@@ -70,7 +71,8 @@ const ChunkedKey::RootIndex& ChunkedKey::root_index() {
   for (const Sibling& sibling : root().record().siblings()) {
     const Seen one{&sibling, own_row()};
     index.names.push_back(HasName(sibling) ? Hash64(NameIn(sibling)) : 0);
-    if (!IsElement(sibling) && !IsOfBook(sibling)) index.others.push_back(one);
+    if (IsElement(sibling) ? IsStreamConsumer(sibling.field) : !IsOfBook(sibling))
+      index.others.push_back(one);
     if (HasPosition(sibling)) index.ends.push_back(one);
     index.renewals += FingerprintOf(sibling) - StateOf(sibling.dot);
   }
@@ -262,7 +264,7 @@ void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& 
   std::set<Rows::value_type*> rows = {own};
   for (const Seen& one : seen) rows.insert(one.row);
   std::ranges::copy_if(root_index().others, std::back_inserter(seen), [&](const Seen& one) {
-    return !consumer || !IsStreamConsumer(*one.sibling) || NameIn(*one.sibling) == *consumer;
+    return !consumer || !IsStreamConsumer(one.sibling->field) || NameIn(*one.sibling) == *consumer;
   });
   // Each record is a sorted run, and many such runs make introsort fall back to heapsort.
   constexpr size_t kMergedFrom = 1024;

@@ -85,7 +85,14 @@ std::string PendingSeries(std::string_view group) {
   return series;
 }
 
+std::string ChunkOfConsumer(std::string_view name) {
+  constexpr unsigned kConsumerChunkBits = 6;
+  return NameOfChunk(static_cast<uint8_t>(kConsumerChunks.front()),
+                     static_cast<uint32_t>(Hash64(name) >> (64 - kConsumerChunkBits)));
+}
+
 std::string_view SeriesOf(std::string_view chunk) {
+  if (IsOfConsumers(chunk)) return chunk;
   if (IsOfPending(chunk)) return chunk.substr(0, kPendingSeriesBytes);
   return chunk.starts_with(kEntrySeries) ? kEntrySeries : std::string_view();
 }

@@ -6,6 +6,7 @@
 //   of lists             64 neighbours share a chunk
 //   of streams           entries fill one chunk after the other, each named by its first id
 //   pending entries      likewise, in a series of chunks for each group
+//   idle consumers       the hash of their group and name picks one of 64 chunks
 //
 // Sorted sets lie as sets do, and have their order in memory (model/types/score_order.h).
 //
@@ -43,6 +44,8 @@ struct ChunkLimits {
   size_t reach_bytes = size_t{64} << 20;
   // Pending entries may go to chunks, where version 0.1 would not see them.
   bool chunks_pending = true;
+  // Consumers may move to chunks, where version 0.2 would not see them.
+  bool chunks_consumers = false;
   // The key is in a linearizable bucket, where the changes of its records are atomic.
   bool linearizable = false;
   // A trim removes whole chunks by their counts, which requires an exact index.
@@ -89,6 +92,10 @@ std::string_view SeriesOf(std::string_view chunk);
 std::string ChunkFrom(std::string_view series, StreamId id);
 inline bool IsOfStream(std::string_view chunk) { return !SeriesOf(chunk).empty(); }
 bool IsOfPending(std::string_view chunk);
+// Each chunk of consumers is a series by itself. `name`: a NameOfConsumer.
+inline constexpr std::string_view kConsumerChunks = "c";
+std::string ChunkOfConsumer(std::string_view name);
+inline bool IsOfConsumers(std::string_view chunk) { return chunk.starts_with(kConsumerChunks); }
 
 // Where a walk over a collection (HSCAN) goes on with this chunk, which is of a level; and the
 // first chunk at or behind it. 0 is the beginning.

@@ -142,17 +142,17 @@ void RunXGroupDestroy(const Call& call) {
 
 void RunXGroupCreateConsumer(const Call& call) {
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
-  Group* const group = FindOwnGroup(call, &stream);
-  if (group == nullptr) return;
-  const bool is_new = !group->consumers.contains(call.words[3]);
-  if (is_new) stream.Save(call.words[2], call.words[3], SeeConsumer(call, stream));
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
+  if (FindOwnGroup(call, &stream) == nullptr) return;
+  const Stream::Consumer consumer = SeeConsumer(call, stream);
+  const bool is_new = consumer.element == nullptr;
+  if (is_new) stream.Save(call.words[2], call.words[3], consumer);
   call.reply.Integer(is_new ? 1 : 0);
 }
 
 void RunXGroupDelConsumer(const Call& call) {
   if (!call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   Group* const group = FindOwnGroup(call, &stream);
   if (group == nullptr) return;
   AskForPending(call, {}, call.words[3]);
@@ -162,8 +162,10 @@ void RunXGroupDelConsumer(const Call& call) {
     stream.Remove(entry.element);
     ++pending;
   }
-  const auto consumer = group->consumers.find(call.words[3]);
-  if (consumer != group->consumers.end()) stream.Remove(consumer->second.element);
+  // After a partition it may be both in the key's own record and in a chunk.
+  call.key.AskForIdleConsumer();
+  const Stream::Consumer consumer = stream.ReadConsumer(call.words[2], call.words[3]);
+  if (consumer.element != nullptr) stream.Remove(consumer.element);
   call.reply.Integer(pending);
 }
 

@@ -133,6 +133,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .allows_notes = node_.AllowsNotes()};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
+  limits.chunks_consumers = node_.HasConsumerChunks();
   limits.trims_unread = node_.MayClear(run.coordination());
   if (linearizable) AdaptToVotes(run, *key, &terms);
   if (run.coordination().logged && run.coordination().new_round) {

@@ -522,6 +522,59 @@ TEST(ChunkedKey, AJobCostsTheSameHoweverManyEntriesArePending) {
   EXPECT_LE(bytes[5'120], 2 * bytes[100]);
 }
 
+TEST(ChunkedKey, AJobCostsTheSameHoweverManyConsumersAreIdle) {
+  const auto bytes_of_jobs = [](int idle, bool is_upgraded) {
+    ChunkedReplica stream = StreamWithPending(200, {.chunks_consumers = is_upgraded});
+    std::vector<Words> turn;
+    for (int i = 0; i < idle; ++i) {
+      turn.push_back({"XGROUP|CREATECONSUMER", "s", "g", std::to_string(i)});
+    }
+    stream.RunTurn(turn);
+    RunStreamJobs(&stream, 1'000, 1);
+    stream.bytes = 0;
+    RunStreamJobs(&stream, 2'000, 10);
+    return stream.bytes;
+  };
+  const size_t bytes_max = bytes_of_jobs(1, true) * 5 / 4;
+  EXPECT_LE(bytes_of_jobs(1'000, true), bytes_max);
+  EXPECT_GT(bytes_of_jobs(1'000, false), bytes_max) << "an older node must find them";
+}
+
+TEST(ChunkedKey, IdleConsumersAnswerWhatOneRecordWould) {
+  size_t consumer_chunks = 0;
+  for (uint64_t seed = 0; seed < 10; ++seed) {
+    Random random(seed);
+    ChunkedReplica chunked(1, {.elements = 4, .chunks_consumers = true});
+    ChunkedReplica whole(1, {.elements = 0});
+    for (uint64_t step = 1; step < 400; ++step) {
+      if (random.Chance(1, 20)) chunked.ForgetBook();
+      if (random.Chance(1, 10)) chunked.Run(RandomGroupCommand(&random, step), false);
+      const std::vector<Words> turn = {
+          RandomGroupCommand(&random, step),
+          {random.Chance(1, 3) ? "XGROUP|DELCONSUMER" : "XGROUP|CREATECONSUMER", "s", "g",
+           std::to_string(random.Below(30))}};
+      ASSERT_EQ(chunked.RunTurn(turn), whole.RunTurn(turn))
+          << "seed " << seed << ", step " << step << ": " << testing::PrintToString(turn);
+    }
+    const Words full = {"XINFO|STREAM", "s", "FULL", "COUNT", "0"};
+    ChunkedReplica copy(3);
+    copy.Run(LoadOf(&chunked));
+    ASSERT_EQ(copy.Run(full), whole.Run(full)) << "seed " << seed;
+    for (const auto& [chunk, record] : chunked.rows) consumer_chunks += IsOfConsumers(chunk);
+  }
+  EXPECT_GT(consumer_chunks, 50U);
+}
+
+TEST(ChunkedKey, TendingKeepsTheIdleConsumersOfAnEmptyStream) {
+  ChunkedReplica stream(1, {.elements = 4, .chunks_consumers = true});
+  stream.Run({"XGROUP|CREATE", "s", "g", "0", "MKSTREAM"});
+  for (int i = 0; i < 9; ++i)
+    stream.Run({"XREADGROUP", "s", "g", std::to_string(i), "0", "1", "ACK"});
+  ASSERT_GT(stream.rows.size(), 1U);
+  stream.Run({std::string(kTend)});
+  EXPECT_EQ(IntegerIn(stream.Run({"XINFO|CONSUMERS", "s", "g"})), 9);
+}
+
 TEST(ChunkedKey, PendingEntriesLeaveTheKeysOwnRecordOnlyAfterTheUpgrade) {
   ChunkedReplica stream = StreamWithPending(1'000, {.elements = 4, .chunks_pending = false});
   EXPECT_EQ(PendingEntriesIn(stream.rows[""]), 1'000U);
