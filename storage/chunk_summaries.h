@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/hash.h"
 #include "base/status.h"
 #include "storage/engine.h"
 #include "storage/verb.h"

@@ -17,6 +17,7 @@
 #include "base/random.h"
 #include "base/words.h"
 #include "storage/key.h"
+#include "storage/log/log_row.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/record_patch.h"
@@ -137,6 +138,33 @@ TEST_F(TurnsTest, AFullDiskRefusesTheWholeBatch) {
   Execute(move);
   EXPECT_TRUE(DecodeRecord(turns_->Peek(Key("from"), Tier::kDisk))->IsTombstone());
   EXPECT_EQ(DecodeRecord(turns_->Peek(Key("to"), Tier::kDisk))->siblings().size(), 1u);
+}
+
+TEST_F(TurnsTest, ABatchWhosePatchesGrowWhileItWaitsReleasesWhatItWasCharged) {
+  Open();
+  const auto [bucket, name] = NameOfLog("redis:1");
+  const std::string log = EncodeKey({.token = 1, .bucket = bucket, .key = name});
+  ASSERT_TRUE(IsLogKey(log));
+  StoreVerb put = Put(1, "log", std::string(1000, 'v'));
+  put.key = log;
+  Execute({put});
+  StoreOnDisk("a", "old");
+  const std::string row = turns_->Peek(log, Tier::kDisk);
+  engine_.memory.Evict(Space::kData, log);
+
+  // The log's row arrives first and replaces the patches. Then the batch waits for the other row.
+  const JoinVerb join{PatchToPart(row, RecordDigest(row), row)};
+  std::vector<StoreVerb> vote = {{.id = 2, .key = Key("a"), .action = join},
+                                 {.id = 2, .key = log, .action = join}};
+  vote[0].continues_batch = true;
+  const uint64_t reads = turns_->counters().disk_reads;
+  Execute(vote);
+  EXPECT_EQ(turns_->bytes_waiting(), 2 * join.record.size());
+  ReadAll();
+  EXPECT_EQ(turns_->counters().disk_reads, reads + 2);
+  CommitAndSync();
+  EXPECT_EQ(turns_->bytes_waiting(), 0U);
+  EXPECT_TRUE(turns_->idle());
 }
 
 // Batches and single verbs share keys, whose rows are evicted and come back in any order.
