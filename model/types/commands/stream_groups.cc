@@ -103,7 +103,7 @@ std::optional<GroupOptions> ReadGroupOptions(const Call& call, bool may_make) {
 void RunXGroupCreate(const Call& call) {
   const auto options = ReadGroupOptions(call, true);
   if (!options || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   if (!stream.exists() && !options->makes) return call.reply.Error(kNoStream);
   const std::string_view from = call.words[3];
   const auto last = ReadGroupStart(call, stream, from);
@@ -112,15 +112,17 @@ void RunXGroupCreate(const Call& call) {
   if (stream.FindGroup(name) != nullptr) {
     return call.reply.Error("BUSYGROUP Consumer Group name already exists");
   }
-  if (stream.groups().contains(name)) stream.RemoveGroup(name);
-  stream.Save(name, {.last = *last, .read = options->read});
+  // Workers send this command whenever they start, so only a new group reads all consumers.
+  Stream whole(&call.key);
+  if (whole.groups().contains(name)) whole.RemoveGroup(name);
+  whole.Save(name, {.last = *last, .read = options->read});
   call.reply.Status("OK");
 }
 
 void RunXGroupSetId(const Call& call) {
   const auto options = ReadGroupOptions(call, false);
   if (!options || !call.Is(Type::kStream)) return;
-  Stream stream(&call.key);
+  Stream stream(&call.key, Stream::Part::kNoConsumers);
   Group* const group = FindOwnGroup(call, &stream);
   if (group == nullptr) return;
   const auto last = ReadGroupStart(call, stream, call.words[3]);

@@ -128,7 +128,7 @@ void RunXInfoStream(const Call& call) {
   }
   const auto count = is_counted ? call.Integer(call.words[4]) : 10;
   if (!count || !call.Is(Type::kStream)) return;
-  const Stream stream(&call.key);
+  const Stream stream(&call.key, is_full ? Stream::Part::kAll : Stream::Part::kNoConsumers);
   if (!IsStreamThere(call, stream)) return;
   const auto groups = GroupsOf(stream);
   if (!is_full) {
