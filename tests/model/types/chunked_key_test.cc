@@ -18,6 +18,7 @@
 #include "base/random.h"
 #include "base/words.h"
 #include "model/types/command.h"
+#include "model/types/overlay.h"
 #include "model/types/reply.h"
 #include "model/types/run.h"
 #include "model/types/scores.h"
@@ -1177,6 +1178,24 @@ TEST(ChunkedKey, AJobKeepsTheConsumersThatItDoesNotRead) {
         Words{"XINFO|CONSUMERS", "s", "g"}, Words{"XGROUP|DESTROY", "s", "g"},
         Words{"XGROUP|CREATE", "s", "g", "0"}, Words{"XINFO|CONSUMERS", "s", "g"}}) {
     EXPECT_EQ(chunked.Run(words), whole.Run(words)) << words[0];
+  }
+}
+
+TEST(ChunkedKey, AProgramLoadsAnUnchangedKeyStraightIntoChunks) {
+  ChunkedReplica source = CollectionOfNumbers("set", 50, kFew);
+  for (const bool is_changed : {false, true}) {
+    ChunkBook book("book");
+    ChunkedKey large(Record(), &book, kFew, kScratchTerms);
+    Overlay::Records records;
+    records.try_emplace("to");
+    Overlay overlay(std::move(records), kScratchTerms, 1);
+    overlay.EnlargeWith([&](std::string_view /*key*/, size_t /*words*/) { return &large; });
+    const auto run = [&](const Words& words) { return overlay.Run("to", PackWords(Views(words))); };
+    run(Words{is_changed ? "SADD" : "SISMEMBER", "x"});
+    run(LoadOf(&source));
+    EXPECT_EQ(IntegerIn(run(Words{"SCARD"})), 50);
+    EXPECT_EQ(overlay.Outgrown(kFew).empty(), !is_changed);
+    EXPECT_EQ(large.EditedChunks().empty(), is_changed);
   }
 }
 
