@@ -44,7 +44,7 @@ struct ChunkLimits {
   size_t reach_bytes = size_t{64} << 20;
   // Pending entries may go to chunks, where version 0.1 would not see them.
   bool chunks_pending = true;
-  // Consumers may move to chunks, where version 0.2 would not see them.
+  // Consumers may move to chunks, where older versions would not see them.
   bool chunks_consumers = false;
   // The key is in a linearizable bucket, where the changes of its records are atomic.
   bool linearizable = false;

@@ -36,9 +36,17 @@ std::vector<wire::ClientRequest> OfEach(Way* way, const Keys& keys, std::string_
 
 // --- Under another name
 
-RespSteps Rename(Way way, std::string from, std::string to, bool if_absent) {
+struct RenameOptions {
+  bool if_absent = false;
+  // Without clearings, a very large key is replaced in one write only if it has been read.
+  bool has_clearings = false;
+};
+
+RespSteps Rename(Way way, std::string from, std::string to, RenameOptions options) {
+  const bool if_absent = options.if_absent;
+  const std::string_view look = if_absent || options.has_clearings ? "EXISTS" : "EDDY.DUMP";
   std::vector<wire::ClientRequest> looks = OfEach(&way, {from}, "EDDY.DUMP");
-  looks.push_back(way.Command(to, {"EXISTS"}));
+  looks.push_back(way.Command(to, {look}));
   const auto found = co_await way.Ask(std::move(looks));
   if (way.Failed(found)) co_return;
   const WholeKey whole = WholeKeyIn(found[0]);
@@ -171,8 +179,12 @@ RespSteps PopFromFirst(Way way, Keys keys, std::string command, std::string coun
 }
 
 void RespRunRename(const RespCall& call) {
-  RunAtomically(call, Rename, std::string(call.arguments[1]), std::string(call.arguments[2]),
-                call.command.name == "RENAMENX");
+  // Batches and clearings begin with the same format.
+  const bool has_clearings =
+      call.clients.leaders_know_batches && call.clients.logged_databases.test(call.client.database);
+  RunAtomically(
+      call, Rename, std::string(call.arguments[1]), std::string(call.arguments[2]),
+      RenameOptions{.if_absent = call.command.name == "RENAMENX", .has_clearings = has_clearings});
 }
 
 void RespRunCopy(const RespCall& call) {

@@ -37,7 +37,7 @@ constexpr auto kSamplesOfFixedCost = std::to_array<std::string_view>({
     "GEOSEARCHSTORE to bigzset FROMMEMBER shop BYRADIUS 1 km",
     "LMOVE biglist to LEFT LEFT",
     "LMPOP 2 none biglist LEFT",
-    "RENAME few bigset",
+    "RENAMENX few bigset",
     "RPOPLPUSH biglist to",
     "SDIFF few bigset",
     "SDIFFSTORE to few bigset",
