@@ -427,7 +427,10 @@ std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
 }
 
 bool DatabaseLog::AppliesAlone(const LogEntry& entry) const {
-  return entry.largest_change > kRepeatedBytesMax && node_.HasCompleteEntries();
+  // An entry with many values delays many clients, so it must save more to be worth the sync.
+  const bool is_large =
+      entry.largest_change > kRepeatedBytesMax || entry.large_changes_bytes > 4 * kRepeatedBytesMax;
+  return is_large && node_.HasCompleteEntries();
 }
 
 void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
@@ -437,8 +440,7 @@ void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
     voting_->last_entry = open_.empty() ? entries_begun_ : open_.front().number - 1;
     rows->push_back({key_, NextRow(voting_->entry, voting_->last_entry)});
   }
-  // Smaller values cost less to send again than to find in the row.
-  if (decided_.largest_change > 4 * node_.options.patch_bytes_min && node_.HasCompleteEntries()) {
+  if (decided_.large_changes_bytes > 0 && node_.HasCompleteEntries()) {
     PatchVote(row_, decided_.changes.size(), *rows);
   }
   // Assigning would keep the memory of the largest row.

@@ -39,8 +39,10 @@ void LogEntry::Seal(size_t patch_bytes_min) {
     }
     change.other = std::move(difference.record);
     change.patch = std::move(difference.patch);
-    largest_change =
-        std::max(largest_change, (change.other.empty() ? change.record : change.other).size());
+    const size_t change_bytes = (change.other.empty() ? change.record : change.other).size();
+    largest_change = std::max(largest_change, change_bytes);
+    // Smaller values cost less to send again than to find in the row.
+    if (change_bytes > 4 * patch_bytes_min) large_changes_bytes += change_bytes;
   }
 }
 

@@ -39,8 +39,9 @@ struct LogEntry {
 
   uint64_t number = 0;
   ChangedRecords changes = {};
-  size_t bytes = 0;           // of the records and messages
-  size_t largest_change = 0;  // its bytes in the row; set by Seal
+  size_t bytes = 0;                // of the records and messages
+  size_t largest_change = 0;       // its bytes in the row; set by Seal
+  size_t large_changes_bytes = 0;  // likewise, of all changes that are costly to repeat
   std::vector<LogReply> replies = {};
   bool has_outcomes = false;  // or anything else in the row that has to be durable
   bool has_programs = false;  // scripts or transactions have made some of the changes

@@ -60,6 +60,17 @@ class NewClusterTest(unittest.TestCase):
         self.assertEqual(ended.returncode, OK, ended)
         return ended.stdout.decode()
 
+    def test_an_entry_with_many_large_values_is_applied_by_its_own_vote(self):
+        leader = leader_of(self.cluster, "redis:0")
+        client, keys, entries = connect(leader), [f"page:{number}" for number in range(20)], 10
+        fill = "for _, key in ipairs(KEYS) do redis.call('SET', key, string.rep(ARGV[1], 16000)) end"
+        before = sum(node.counter("log_votes") for node in self.cluster.nodes)
+        for digit in range(entries):
+            client.eval(fill, len(keys), *keys, digit)
+        self.assertEqual(client.mget(keys), ["9" * 16000] * len(keys))
+        self.assertEqual(client.delete(*keys), len(keys))
+        self.assertGreaterEqual(sum(node.counter("log_votes") for node in self.cluster.nodes), before + 2 * entries)
+
     def refused(self, *words):
         ended = self.cluster.nodes[0].ctl(*words)
         self.assertNotEqual(ended.returncode, OK, ended)
