@@ -105,6 +105,11 @@ class UpgradeTest(unittest.TestCase):
         self.check_each_with("log.json", check)
         self.check_each_with("patches.json", check)
 
+    def test_settings_show_what_every_earlier_version_has_left(self):
+        def check(node, words, field, value):
+            self.assertEqual(json.loads(node.ctl(*words, "--json").stdout)[field], value)
+        self.check_each_with("settings.json", check)
+
     def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))
         self.assertTrue(known)

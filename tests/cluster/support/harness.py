@@ -96,11 +96,11 @@ class Node(local_cluster.Node):
         nodes = json.loads(self.ctl("status", "--json").stdout)["nodes"]
         return next(node for node in nodes if node["name"] == self.name)["counters"][name]
 
-    def dynamodb(self, operation, request):
+    def dynamodb(self, operation, request, headers=None):
         """One request of DynamoDB's API, without an SDK."""
         connection = http.client.HTTPConnection(self.address, HTTP, timeout=60)
         with contextlib.closing(connection):
-            connection.request("POST", "/", json.dumps(request), {"X-Amz-Target": "DynamoDB_20120810." + operation})
+            connection.request("POST", "/", json.dumps(request), {"X-Amz-Target": "DynamoDB_20120810." + operation, **(headers or {})})
             response = connection.getresponse()
             reply = json.load(response)
         assert response.status == 200, (operation, reply)
