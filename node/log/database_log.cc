@@ -284,16 +284,17 @@ void DatabaseLog::Elect(OpContext& context) {
   state_ = State::kElecting;
   op_ = operations.NextId();
   confirmed_ = ConfirmationsNeeded();
-  auto& made = operations.Make<ElectOp>(
-      Coordination{.op = op_,
-                   .key = key_,
-                   .quorum = placed->quorum,
-                   .deadline = context.now.monotonic + node_.options.deadline_default,
-                   .placement = placed->placement,
-                   .epoch = node_.topology.epoch(),
-                   .one_order = true},
-      lattice::Dot{node_.lease.actor(), *counter}, node_.lease.rounds(), /*greater_than=*/1,
-      node_.lease.round_floor());
+  election_deadline_ = context.now.monotonic + node_.options.deadline_default;
+  auto& made =
+      operations.Make<ElectOp>(Coordination{.op = op_,
+                                            .key = key_,
+                                            .quorum = placed->quorum,
+                                            .deadline = election_deadline_,
+                                            .placement = placed->placement,
+                                            .epoch = node_.topology.epoch(),
+                                            .one_order = true},
+                               lattice::Dot{node_.lease.actor(), *counter}, node_.lease.rounds(),
+                               /*greater_than=*/1, node_.lease.round_floor());
   operations.Settle(op_, made, made.Begin(context));
 }
 
@@ -303,9 +304,13 @@ bool DatabaseLog::Take(OpContext& context, const OpenedKey& elected) {
   op_ = 0;
   const Status recovered =
       elected.error ? std::unexpected(*elected.error) : Recover(context, elected);
-  if (!recovered) {
-    state_ = State::kClosed;
+  if (recovered) return true;
+  state_ = State::kClosed;
+  // Commands may have more time than the election had. The next tick begins another one for them.
+  if (context.now.monotonic < election_deadline_) {
     EndWaiting(context, recovered.error());
+  } else if (HasOtherLeader()) {
+    EndWaiting(context, LeaderOfLogIsChanging());
   }
   return true;
 }

@@ -193,6 +193,7 @@ class DatabaseLog {
   uint64_t op_ = 0;     // the election or the vote in flight; 0: none
   uint32_t failures_ = 0;
   MonotonicTime elects_at_;
+  MonotonicTime election_deadline_;
   MonotonicTime heeds_refusals_at_;
   uint64_t confirmations_needed_ = 0;
   uint64_t confirmed_ = 0;

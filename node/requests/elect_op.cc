@@ -74,13 +74,17 @@ bool ElectOp::OnStore(OpContext& context, storage::StoreResult result) {
 }
 
 void ElectOp::AskAll(OpContext& context) {
+  patient_until_ = context.now.monotonic + patience_;
+  // The reply "same" names no round, so only the first try may ask for it.
+  const auto have = tries_ == 1 ? std::optional(storage::RecordDigest(own_)) : std::nullopt;
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
     const PeerIndex owner = placement().replicas[place];
     if (owner == kSelf || !context.peers.Reachable(owner)) continue;
+    if (((asked_ | promised_) & PlaceBit(place)) != 0) continue;
     asked_ |= PlaceBit(place);
     context.Send(owner, wire::ReadRequest{.op = coordination_.op,
                                           .key = coordination_.key,
-                                          .have = storage::RecordDigest(own_),
+                                          .have = have,
                                           .budget = context.Left(coordination_.deadline),
                                           .as_owner = true,
                                           .promise = round_});
@@ -100,10 +104,18 @@ bool ElectOp::Take(std::string record) {
   return true;
 }
 
+bool ElectOp::AnswersEarlierTry(const wire::ReadReply& reply) const {
+  if (tries_ == 1 || reply.error) return false;
+  if (reply.same) return true;
+  const auto theirs = storage::DecodeVoted(reply.record);
+  return theirs && theirs->promised < round_;
+}
+
 bool ElectOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) {
   const size_t place = placement().PlaceOf(from);
   if (place == placement().replicas.size() || (asked_ & PlaceBit(place)) == 0) return false;
   context.peers.Answered(from);
+  if (AnswersEarlierTry(reply)) return false;
   asked_ &= ~PlaceBit(place);
   const bool promised = !reply.error && Take(reply.same ? own_ : std::move(reply.record));
   if (promised) promised_ |= PlaceBit(place);
@@ -144,7 +156,16 @@ bool ElectOp::OnTick(OpContext& context) {
     return Fail(context, tries_ > 1 ? "other nodes kept changing the key; try again"
                                     : "too few replicas of the key have answered in time");
   }
-  return again_at_ && context.now.monotonic >= *again_at_ && Begin(context);
+  if (again_at_) return context.now.monotonic >= *again_at_ && Begin(context);
+  const bool has_own_promise = (promised_ & PlaceBit(placement().PlaceOf(kSelf))) != 0;
+  if (!has_own_promise || context.now.monotonic < patient_until_) return false;
+  if (refused_ < round_.number) {
+    AskAll(context);
+    return false;
+  }
+  // The silent owners may only be far away.
+  patience_ *= 2;
+  return Begin(context);
 }
 
 bool ElectOp::Fail(OpContext& context, std::string text) {

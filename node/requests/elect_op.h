@@ -7,9 +7,13 @@
 //                         │                       ├── w of each live layout promise ──▶ opened
 //                         └── after a while ◀─────┴── somebody has promised a greater one
 //
+// A silent owner may never answer. So those that have refused, or could not be reached, are asked
+// again after a while, in a greater round if they need one.
+//
 // Nothing was changed where it fails.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -43,7 +47,9 @@ class ElectOp {
 
  private:
   const Placement& placement() const { return coordination_.placement; }
+  // Except those that have promised, or whose answer is awaited.
   void AskAll(OpContext& context);
+  bool AnswersEarlierTry(const wire::ReadReply& reply) const;
   // What an owner holds. False: it has not promised.
   bool Take(std::string record);
   bool Progress(OpContext& context);
@@ -62,6 +68,8 @@ class ElectOp {
   uint64_t refused_ = 0;  // the greatest number that stood in the way
   uint32_t tries_ = 0;
   std::optional<MonotonicTime> again_at_;
+  Duration patience_ = std::chrono::milliseconds(400);  // with silent owners
+  MonotonicTime patient_until_;
 };
 
 }  // namespace eddy::node

@@ -101,6 +101,20 @@ class DatabaseLogTest : public ::testing::Test {
       }
     }
   }
+  // The one request for a promise that the peer has got since the last call.
+  wire::ReadRequest PromiseAskedOf(NodeId peer) {
+    bench_.Sync();
+    const auto reads = bench_.Sent<wire::ReadRequest>(peer);
+    EXPECT_EQ(reads.size(), 1U);
+    return reads.at(0);
+  }
+  // `ahead`: by how much the round that the peer has promised exceeds the one that was asked for.
+  void AnswerPromise(NodeId peer, const wire::ReadRequest& read, uint64_t ahead = 0) {
+    storage::Voted voted;
+    voted.promised = read.promise.value_or(lattice::Round());
+    voted.promised.number += ahead;
+    bench_.Receive(peer, wire::ReadReply{.op = read.op, .record = storage::EncodeVoted(voted)});
+  }
   // Returns the vote that peer 2 has got, after both peers have answered it.
   wire::WriteRequest AnswerVote(const std::optional<Error>& error = {}) {
     bench_.Sync();
@@ -146,6 +160,45 @@ TEST_F(DatabaseLogTest, AReplyWaitsForAMajorityAndTheRecordsForTheNextVote) {
   EXPECT_FALSE(bench_.node().runs_commands());
   bench_.Advance(std::chrono::milliseconds(200));
   EXPECT_TRUE(storage::DecodeLogRow(RowIn(AnswerVote()))->changes.empty());
+}
+
+TEST_F(DatabaseLogTest, AnElectionOutbidsARefusalAndTakesNoLateReplyForAPromise) {
+  const uint64_t ticket = Increment();
+  const wire::ReadRequest first = PromiseAskedOf(Bench::Peer(3));
+  AnswerPromise(Bench::Peer(2), PromiseAskedOf(Bench::Peer(2)), lattice::Round::kStep);
+  bench_.Advance(std::chrono::milliseconds(500));
+  EXPECT_TRUE(PromiseAskedOf(Bench::Peer(2)).promise > first.promise);
+
+  bench_.Receive(Bench::Peer(3), wire::ReadReply{.op = first.op, .same = true, .record = {}});
+  AnswerPromise(Bench::Peer(3), first);
+  bench_.Sync();
+  EXPECT_TRUE(bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).empty());
+  Elect();
+  AnswerVote();
+  EXPECT_EQ(NumberIn(ticket), 1);
+}
+
+TEST_F(DatabaseLogTest, AnElectionAsksAStartingReplicaAgainWhileAnotherIsSilent) {
+  Increment();
+  const wire::ReadRequest first = PromiseAskedOf(Bench::Peer(2));
+  const Error starting{Code::kUnavailable, "this node is starting"};
+  bench_.Receive(Bench::Peer(2), wire::ReadReply{.op = first.op, .error = starting, .record = {}});
+  bench_.Advance(std::chrono::milliseconds(500));
+  EXPECT_TRUE(PromiseAskedOf(Bench::Peer(2)).promise == first.promise);
+  AnswerPromise(Bench::Peer(2), first);
+  EXPECT_TRUE(storage::IsLogKey(AnswerVote().key));
+}
+
+TEST_F(DatabaseLogTest, ACommandWithTimeLeftOutlastsAnElectionThatGetsNoAnswer) {
+  wire::ClientRequest request = IncrementRequest();
+  request.deadline = std::chrono::seconds(4);
+  const uint64_t ticket = bench_.Submit(std::move(request));
+  for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) PromiseAskedOf(peer);
+  bench_.Advance(std::chrono::seconds(2));
+  bench_.Advance(std::chrono::milliseconds(5));
+  Elect();
+  AnswerVote();
+  EXPECT_EQ(NumberIn(ticket), 1);
 }
 
 TEST_F(DatabaseLogTest, ALogThatIsGivenUpAppliesItsLastEntryBeforeItReplies) {
