@@ -40,9 +40,7 @@ struct RespCall {
 };
 
 // Of a write that went well.
-inline void RespRenderOk(const wire::ClientReply&, WallTime, RespWriter* writer) {
-  writer->Simple("OK");
-}
+inline void RespRenderOk(const wire::ClientReply&, RespWriter* writer) { writer->Simple("OK"); }
 
 inline constexpr std::string_view kRespCrossSlot =
     "CROSSSLOT Keys in request don't hash to the same slot: give them a {tag} in common, or use "

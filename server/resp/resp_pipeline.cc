@@ -526,7 +526,7 @@ void RespPipeline::Render(Place* place) {
   if (place->answered) last_answered_ = *place->answered;
   if (place->tells_replicas) return writer.Integer(replicas_of_last_write());
   if (place->failed > 0) return RenderError(*place, &writer);
-  if (place->render != nullptr) return place->render(place->reply, front_->now().wall, &writer);
+  if (place->render != nullptr) return place->render(place->reply, &writer);
   switch (place->gather) {
     case RespGather::kOne:
       outlet_->out()->append(place->bytes);

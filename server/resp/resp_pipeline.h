@@ -41,7 +41,7 @@ class RespTimes;
 struct RespClient;
 
 // Writes the reply of a read or of a plain write that went well.
-using RespRender = void (*)(const wire::ClientReply& reply, WallTime now, RespWriter* writer);
+using RespRender = void (*)(const wire::ClientReply& reply, RespWriter* writer);
 
 // How the operations of one command make one reply.
 enum class RespGather : uint8_t {

@@ -16,8 +16,10 @@ namespace eddy::server {
 
 namespace {
 
-void RenderValue(const wire::ClientReply& reply, WallTime now, RespWriter* writer) {
-  if (reply.siblings.empty() || reply.siblings.front().expires_at <= now) return writer->Null();
+// The read has decided whether the key has expired. By this node's clock, a key could be absent
+// before its log has deleted it, and present again for the next command.
+void RenderValue(const wire::ClientReply& reply, RespWriter* writer) {
+  if (reply.siblings.empty()) return writer->Null();
   writer->Bulk(reply.siblings.front().value);
 }
 

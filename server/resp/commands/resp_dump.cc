@@ -19,7 +19,7 @@ WallTime DumpedExpiry(int64_t ms) {
   return ms == -1 ? lattice::Sibling::kNever : WallTime(std::chrono::milliseconds(ms));
 }
 
-void RenderDump(const wire::ClientReply& reply, WallTime, RespWriter* writer) {
+void RenderDump(const wire::ClientReply& reply, RespWriter* writer) {
   const auto first = types::ReplyReader(reply.result).Next();
   if (first && first->kind == types::ReplyKind::kError) return writer->Error(first->text);
   const auto key = RespDumpedKey(reply);

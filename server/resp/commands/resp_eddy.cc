@@ -131,18 +131,18 @@ std::optional<wire::ClientRequest> ParseRequest(const RespCall& call, size_t at,
   return request;
 }
 
-void RenderContext(const wire::ClientReply& reply, WallTime, RespWriter* writer) {
+void RenderContext(const wire::ClientReply& reply, RespWriter* writer) {
   writer->Bulk(wire::ContextTokenToText(reply.context));
 }
 
-void RenderSiblings(const wire::ClientReply& reply, WallTime, RespWriter* writer) {
+void RenderSiblings(const wire::ClientReply& reply, RespWriter* writer) {
   writer->Array(2);
   writer->Bulk(wire::ContextTokenToText(reply.context));
   writer->Array(reply.siblings.size());
   for (const wire::ShownSibling& sibling : reply.siblings) writer->Bulk(sibling.value);
 }
 
-void RenderSiblingsWithMetadata(const wire::ClientReply& reply, WallTime, RespWriter* writer) {
+void RenderSiblingsWithMetadata(const wire::ClientReply& reply, RespWriter* writer) {
   writer->Array(2);
   writer->Bulk(wire::ContextTokenToText(reply.context));
   writer->Array(reply.siblings.size());

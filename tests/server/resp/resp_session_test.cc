@@ -395,6 +395,14 @@ TEST_F(RespSessionTest, WaitTellsHowManyReplicasHaveTheLastWriteBeforeIt) {
   EXPECT_EQ(Ask({"WAIT", "x", "0"}), "-ERR value is not an integer or out of range\r\n");
 }
 
+TEST_F(RespSessionTest, GetShowsWhatTheReadFoundEvenIfThisClockIsAhead) {
+  wire::ClientReply reply;
+  reply.siblings.push_back({.value = "v"});
+  reply.siblings.back().expires_at = front_.now().wall - std::chrono::seconds(1);
+  front_.AnswerNext(reply);
+  EXPECT_EQ(Ask({"GET", "k"}), "$1\r\nv\r\n");
+}
+
 // --- EDDY.*
 
 TEST_F(RespSessionTest, ShowsContextAndSiblingsOfAnyBucket) {
