@@ -124,6 +124,13 @@ bool Overlay::Flush() {
   return true;
 }
 
+bool Overlay::HasCreated(std::string_view key) const {
+  const auto found = used_.find(key);
+  if (found == used_.end()) return false;
+  const Used& used = found->second;
+  return used.has_held && used.dots_before && used.dots_before->empty();
+}
+
 std::vector<std::string> Overlay::Names() const {
   std::vector<std::string> names;
   for (const auto& [key, record] : records_) names.push_back(key);
@@ -139,8 +146,7 @@ std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
     used.series.Finish();
     ChunkEdit edit = EditBetween(*used.dots_before, used.record, terms_.author.actor);
     edit.expiry_changes = used.series.expiry_changes();
-    edit.spends_dot =
-        reports_transient_ && used.has_held && used.dots_before->empty() && edit.empty();
+    edit.spends_dot = reports_transient_ && edit.empty() && HasCreated(key);
     if (!edit.empty()) changes.emplace_back(key, std::move(edit));
   }
   return changes;

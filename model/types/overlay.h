@@ -66,6 +66,8 @@ class Overlay {
   void KeepNoEdits() { keeps_edits_ = false; }
   // `Changes` also has the keys that were created and deleted again (ChunkEdit::spends_dot).
   void ReportTransientKeys() { reports_transient_ = true; }
+  // Whether a command has created this small key, even if another has deleted it again.
+  bool HasCreated(std::string_view key) const;
 
   // What the command answers (model/types/reply.h). Requires one that is known
   // (model/types/command.h). A key that was not given is noted as lacking, and is absent unless
