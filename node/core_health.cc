@@ -86,6 +86,9 @@ void Node::Core::TickHealth(MonotonicTime now) {
 
   wire::NodeTimes times = health.times();
   times.ready_for = now - ready_at_.value_or(now);
+  for (Duration* const time : {&times.ready_for, &times.sync, &times.round_trip}) {
+    *time = std::min(*time, wire::kDeadlineMax);  // the longest that a message can carry
+  }
   leadership.Tell(times);
   if (leadership.TakeChangeOfReports()) commands_.blocking().NoteNewLeaders();
 }
