@@ -1,6 +1,7 @@
 // A replica of a table starts from a snapshot that lacks a write for which it has voted.
 #include <chrono>
 #include <utility>
+#include <variant>
 
 #include <gtest/gtest.h>
 
@@ -31,9 +32,14 @@ TEST(TableSnapshot, FormsNoMajorityWithALaggingReplicaUntilItHasCaughtUp) {
 
   table.Kill(kRestored);
   table.At(kRestored).RestoreDisk(std::move(snapshot));
+  // It learns that its disk is outdated, but cannot fetch the write.
+  table.Drop([&](NodeIndex from, NodeIndex, const wire::PeerMessage& message) {
+    return from == kWitness && !std::holds_alternative<wire::LeaseAnswer>(message);
+  });
   table.Start(kRestored);
   settle();
   table.Kill(kWitness);
+  table.Drop({});
   table.Start(kLagging);
   settle();
   EXPECT_FALSE(scan().has_value());
