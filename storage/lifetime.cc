@@ -55,7 +55,9 @@ class KeyVisibility {
       string_written_ = sibling.timestamp;
     } else if (sibling.field.front() == 'e') {
       key_until_ = std::max(key_until_.value_or(Lifetime::kEnded), sibling.expires_at);
-    } else if (sibling.field == types::kBookField || kElementTags.contains(sibling.field.front())) {
+    } else if (sibling.field == types::kBookField) {
+      chunks_until_ = std::max(chunks_until_, sibling.expires_at);
+    } else if (kElementTags.contains(sibling.field.front())) {
       elements_until_ = std::max(elements_until_, sibling.expires_at);
     } else {
       has_origin_note_ |= sibling.field == types::kOriginNoteField;
@@ -74,14 +76,22 @@ class KeyVisibility {
 
   // No further sibling can change the result.
   bool for_ever() const {
-    return key_until_ == Lifetime::kNever && elements_until_ == Lifetime::kNever;
+    return key_until_ == Lifetime::kNever && collection_until() == Lifetime::kNever;
   }
   WallTime until() const {
     return std::max(string_until_.value_or(has_counter_ ? Lifetime::kNever : Lifetime::kEnded),
-                    std::min(key_until_.value_or(Lifetime::kNever), elements_until_));
+                    collection_until());
   }
 
  private:
+  WallTime collection_until() const {
+    const WallTime contents_until = std::max(elements_until_, chunks_until_);
+    if (key_until_) return std::min(*key_until_, contents_until);
+    // A string that has replaced a large collection keeps the id of the chunk index, which shows
+    // nothing without the collection's expiry field (ChunkedKey::ShowsChunks).
+    return string_until_ ? elements_until_ : contents_until;
+  }
+
   std::optional<WallTime> string_until_;
   Timestamp string_written_;
   bool has_counter_ = false;
@@ -90,6 +100,7 @@ class KeyVisibility {
   bool has_expiry_note_ = false;
   std::optional<WallTime> key_until_;
   WallTime elements_until_ = Lifetime::kEnded;
+  WallTime chunks_until_ = Lifetime::kEnded;
 };
 
 }  // namespace

@@ -69,6 +69,18 @@ class ClearingsTest(unittest.TestCase):
         client.pipeline().unlink("set").sadd("set", *range(5000, 5300)).execute()
         self.assertEqual(sorted(map(int, client.smembers("set"))), list(range(5000, 5300)))
 
+    def test_a_string_that_replaces_a_large_list_expires(self):
+        client = self.client(12)
+        client.config_set("notify-keyspace-events", "Ex")
+        self.addCleanup(client.config_set, "notify-keyspace-events", "")
+        events = self.enterContext(client.pubsub())
+        events.subscribe("__keyevent@12__:expired")
+        self.assertEqual(events.get_message(timeout=SECONDS)["type"], "subscribe")
+        client.rpush("key", *range(3000))
+        client.set("key", "value", px=300)
+        self.assertEqual(events.get_message(timeout=SECONDS)["data"], "key")
+        self.assertEqual(client.dbsize(), 0)
+
     def test_trims_are_exact(self):
         client = self.client(3)
         elements = [str(number) for number in range(9000)]
