@@ -41,7 +41,7 @@ class StepsLifetime : public testing::Test {
   std::vector<std::string> three_keys = {"a", "b", "c"};
   std::shared_ptr<std::string> results = std::make_shared<std::string>();
   FakeFront front;
-  RespSteps::Way way{&front, 0, nullptr};
+  RespSteps::Way way{&front, 0, RespPipeline::Handle(nullptr), nullptr};
 };
 
 TEST_F(StepsLifetime, AskWaitsForAllRepliesAndKeepsTheirOrder) {
