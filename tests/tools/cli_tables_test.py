@@ -213,8 +213,25 @@ class ExportTest(TableCase):
             os.makedirs(os.path.dirname(path))
             with open(path, "w") as file:
                 file.write(text)
-        self.assertEqual(self.ctl_json("table", "import", table, os.path.dirname(path))["deleted"], 1)
+        report = self.ctl_json("table", "import", table, os.path.dirname(path))
+        self.assertEqual((report["imported"], report["deleted"], report["superseded"]), (2, 1, 1))
         self.assertEqual(self.items(table), [order(0), order(1, "new"), order(3)])
+
+    def test_requests_for_other_tables_stay_out_and_are_counted(self):
+        batches = {"theirs": 1}, {"ours": 2}, {"theirs": 3, "ours": 4}
+        text = "\n".join(json.dumps({name: [{"PutRequest": {"Item": order(number)}}] for name, number in batch.items()})
+                         for batch in batches).encode()
+        path = self.folder_file("batches.json", text)
+        self.assertEqual(self.ctl_json("table", "import", self.create("ours"), path)["other_tables"], 2)
+        self.assertIn(b"other tables: 2 skipped", self.ctl("table", "import", "ours", path))
+        self.assertEqual(self.items("ours"), [order(2), order(4)])
+        self.assertEqual(self.imported(self.create("neither"), path, code=PARTIAL), (0, 0, 4))
+        self.fails(("table", "import", "neither", "-"), PARTIAL, "several tables", stdin=text)
+        self.assertEqual(self.items("neither"), [order(1), order(3)])
+
+    def test_a_wrong_encoding_is_named(self):
+        path = self.folder_file("ansi.json", lines_of([order(2)]).decode().encode("cp1252"))
+        self.fails(("table", "import", self.create("ansi"), path), PARTIAL, "not UTF-8", "iconv")
 
     def test_a_bad_line_is_named_and_the_others_are_imported(self):
         bad = (b'{"Item":{"customer"\n', b'{"customer":"ann"}\n', lines_of([{"customer": {"S": "ann"}}]),

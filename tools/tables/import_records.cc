@@ -5,9 +5,9 @@
 #include <string>
 #include <utility>
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "tools/tables/json_parts.h"
 
 namespace eddy::tools {
@@ -61,36 +61,43 @@ Result<ImportRecord> ImportRecordOf(const std::vector<JsonPart>& members) {
                       .changed_at_us = TimeOfChange(ValueNamed(members, R"("Metadata")"))};
 }
 
-// A file for one table may name it differently.
-ImportRecords ImportRecordsOfBatch(const std::vector<JsonPart>& lists, std::string_view table) {
-  const std::string_view list = lists.size() == 1 ? lists.front().value : ValueNamed(lists, table);
+Result<ImportRecord> ImportRecordOfRequest(std::string_view request, std::string_view table) {
+  Result<ImportRecord> record = ImportRecordOf(JsonPartsOf(request));
+  if (record) record->table = table;
+  return record;
+}
+
+ImportRecords ImportRecordsOfBatch(const std::vector<JsonPart>& lists) {
   ImportRecords found;
-  if (list.empty()) {
-    found.records.emplace_back(
-        Fail(Code::kInvalidArgument,
-             fmt::format("these requests are for several tables, and none is {}", table)));
-  }
-  for (const JsonPart& request : JsonPartsOf(list)) {
-    found.records.push_back(ImportRecordOf(JsonPartsOf(request.value)));
+  for (const JsonPart& list : lists) {
+    found.tables.push_back(list.name);
+    for (const JsonPart& request : JsonPartsOf(list.value)) {
+      found.records.push_back(ImportRecordOfRequest(request.value, list.name));
+    }
   }
   return found;
 }
 
 }  // namespace
 
-ImportRecords ImportRecordsIn(std::string_view object, const ImportedTable& target) {
+ImportRecords ImportRecordsIn(std::string_view object, std::string_view partition_key) {
   const auto only = [](Result<ImportRecord> record) {
     ImportRecords found;
     found.records.push_back(std::move(record));
     return found;
   };
   if (!nlohmann::ordered_json::accept(object)) {
+    if (!IsUtf8(object)) {
+      return only(Fail(Code::kInvalidArgument,
+                       "this is not UTF-8. Convert the file, for example with "
+                       "'iconv -f WINDOWS-1252 -t UTF-8'"));
+    }
     return only(Fail(Code::kInvalidArgument, "this is not valid JSON"));
   }
   object.remove_prefix(object.find_first_not_of(" \t\r\n"));
   const std::vector<JsonPart> members = JsonPartsOf(object);
   // A bare item comes first, because its attributes may have any of the names below.
-  const std::vector<JsonPart> key = JsonPartsOf(ValueNamed(members, target.partition_key));
+  const std::vector<JsonPart> key = JsonPartsOf(ValueNamed(members, partition_key));
   if (key.size() == 1 && key.front().value.starts_with('"')) {
     return only(ImportRecordOfItem(object));
   }
@@ -101,9 +108,10 @@ ImportRecords ImportRecordsIn(std::string_view object, const ImportedTable& targ
     for (const JsonPart& item : JsonPartsOf(items)) {
       // It may also be a batch for a table with the name Items.
       const Result<ImportRecord> request =
-          members.size() == 1 ? ImportRecordOf(JsonPartsOf(item.value)) : NoImportRecord();
-      const bool is_request =
-          request && ValueNamed(JsonPartsOf(item.value), target.partition_key).empty();
+          members.size() == 1 ? ImportRecordOfRequest(item.value, members.front().name)
+                              : NoImportRecord();
+      const bool is_request = request && ValueNamed(JsonPartsOf(item.value), partition_key).empty();
+      if (is_request && page.tables.empty()) page.tables.push_back(request->table);
       page.records.push_back(is_request ? request : ImportRecordOfItem(item.value));
     }
     return page;
@@ -112,7 +120,7 @@ ImportRecords ImportRecordsIn(std::string_view object, const ImportedTable& targ
   const std::vector<JsonPart> lists = wrapped.starts_with('{') ? JsonPartsOf(wrapped) : members;
   const auto is_list = [](const JsonPart& part) { return part.value.starts_with('['); };
   if (!lists.empty() && std::ranges::all_of(lists, is_list)) {
-    return ImportRecordsOfBatch(lists, target.table);
+    return ImportRecordsOfBatch(lists);
   }
   return only(ImportRecordOf(members));
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -181,8 +182,8 @@ class TableImport {
   }
 
   void ImportObject(ImportPosition at, std::string_view object) {
-    const ImportRecords found =
-        ImportRecordsIn(object, {.table = table_name_, .partition_key = key_names_.front()});
+    const ImportRecords found = ImportRecordsIn(object, key_names_.front());
+    if (batch_tables_.empty()) FindBatchTables(found);
     (found.has_next_page ? has_pages_ : has_last_page_) = true;
     for (const Result<ImportRecord>& record : found.records) {
       if (stopped_at_ || Interrupted()) return;
@@ -193,7 +194,43 @@ class TableImport {
     }
   }
 
+  void NoteBatchTables(const ImportRecords& found) {
+    for (const std::string_view table : found.tables) batch_tables_.insert(CanonicalValue(table));
+  }
+
+  // Batches for a single table may name it differently, and only reading ahead tells whether there
+  // is a second. A pipe has no size and cannot be read twice, so its first batch decides.
+  void FindBatchTables(const ImportRecords& first) {
+    NoteBatchTables(first);
+    if (batch_tables_.empty() || batch_tables_.contains(table_name_) || bytes_ == 0) return;
+    auto ahead = ExportFiles::Find(options_.location);
+    if (!ahead) return;
+    for (const ExportFiles::File& file : ahead->files()) {
+      auto reader = ahead->Read(file, 1);
+      for (JsonReader::Line line; reader && !Interrupted();) {
+        const auto state = reader->Next(&line);  // the import itself reports errors
+        if (!state || *state == JsonReader::State::kEnd) break;
+        NoteBatchTables(ImportRecordsIn(line.text, key_names_.front()));
+      }
+    }
+  }
+
+  // Accounts for a request that is not admitted.
+  bool AdmitRequest(ImportPosition at, const std::string& table) {
+    if (batch_tables_.contains(table_name_)) {
+      if (table != table_name_) ++for_other_tables_;
+      return table == table_name_;
+    }
+    if (batch_tables_.size() == 1 && batch_tables_.contains(table)) return true;
+    Reject(at, {Code::kInvalidArgument,
+                fmt::format("the requests are for several tables, and this one is for {}. Import "
+                            "each table from a file of its own",
+                            table)});
+    return false;
+  }
+
   void Apply(ImportPosition at, const ImportRecord& record) {
+    if (!record.table.empty() && !AdmitRequest(at, CanonicalValue(record.table))) return;
     const bool is_change = !record.key.empty();
     std::string canonical = CanonicalValue(record.item);
     std::string key = is_change ? CanonicalValue(record.key) : KeyOfItem(canonical);
@@ -206,7 +243,10 @@ class TableImport {
     if (record.changed_at_us != 0) {
       // The files of several exports in one directory have random names.
       uint64_t& newest_us = changed_at_us_[key];
-      if (record.changed_at_us < newest_us) return;
+      if (record.changed_at_us < newest_us) {
+        ++superseded_;
+        return;
+      }
       newest_us = record.changed_at_us;
     }
     const auto has_key = [&](const Slot& other) { return other.sent && other.key == key; };
@@ -311,6 +351,13 @@ class TableImport {
                              if_any(KeyOutcome::kNewer, "kept because they are newer"),
                              if_any(KeyOutcome::kUnchecked, "kept without a comparison"),
                              FormatCount(rejected())));
+    if (for_other_tables_ > 0) {
+      output_.Line(
+          fmt::format("Requests for other tables: {} skipped", FormatCount(for_other_tables_)));
+    }
+    if (superseded_ > 0) {
+      output_.Line(fmt::format("Superseded changes: {} skipped", FormatCount(superseded_)));
+    }
     for (const std::string& line : account_.Advice()) output_.Aside(line);
     if (collisions_ > 0) {
       output_.Aside(fmt::format(
@@ -338,6 +385,8 @@ class TableImport {
                      {"there", present()},       {"rejected", rejected()},
                      {"complete", !stopped_at_}, {"exit_code", static_cast<int>(code)}};
       report["deleted"] = deleted_;
+      report["other_tables"] = for_other_tables_;
+      report["superseded"] = superseded_;
       report["outcomes"] = account_.ToJson();
       if (stopped_at_) report["continue_from"] = from;
       if (error_) report["error"] = error_->text;
@@ -365,7 +414,10 @@ class TableImport {
   std::vector<std::string> key_names_;                       // as JSON strings
   std::string table_name_;                                   // likewise
   std::unordered_map<std::string, uint64_t> changed_at_us_;  // by key, of its newest change
+  std::set<std::string> batch_tables_;                       // as JSON strings
   uint64_t deleted_ = 0;
+  uint64_t for_other_tables_ = 0;
+  uint64_t superseded_ = 0;
   bool has_pages_ = false;
   bool has_last_page_ = false;
   KeyClaims claims_;
