@@ -1,6 +1,8 @@
 #include "tests/simulator/mutants.h"
 
 #include <algorithm>
+#include <array>
+#include <chrono>
 #include <ranges>
 
 #include <fmt/core.h>
@@ -12,7 +14,48 @@ namespace eddy::sim {
 
 namespace {
 
+// Short runs of a small cluster with one kind of fault, for a bug that full runs rarely expose.
+struct FocusedHunt {
+  std::string_view bug;
+  std::string_view focus;
+  bool linearizable = false;
+};
+
+constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
+    {.bug = "promise-forgotten", .focus = "reset", .linearizable = true},
+    {.bug = "votes-for-all", .focus = "split", .linearizable = true},
+    {.bug = "commit-repeats", .focus = "none", .linearizable = true},
+    {.bug = "log-applied-undecided", .focus = "split"},
+    {.bug = "log-promise-ignored", .focus = "split"},
+    {.bug = "reply-in-later-entry", .focus = "power-loss"},
+});
+
+void NarrowHunt(PlantedBug bug, RunOptions* options) {
+  constexpr std::chrono::seconds kShortRun{5};
+  const std::string_view name = kPlantedBugNames[static_cast<size_t>(bug)];
+  const auto* const hunt = std::ranges::find(kFocusedHunts, name, &FocusedHunt::bug);
+  if (hunt != kFocusedHunts.end()) {
+    options->length = kShortRun;
+    options->plan.nodes = 3;
+    options->plan.operations_per_second = 1;
+    options->plan.focus = hunt->focus;
+    options->plan.linearizable = hunt->linearizable;
+  } else if (bug == PlantedBug::kFailedDiskLeads || bug == PlantedBug::kSlowNodeLeads) {
+    options->plan.nodes = 3;
+    options->plan.operations_per_second = 1;
+    options->plan.log = true;
+  }
+}
+
 Mutant RunMutant(PlantedBug bug, uint64_t seed) {
+  RunOptions options = OptionsOfHunt(bug, seed);
+  options.bug = bug;
+  return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
+}
+
+}  // namespace
+
+RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   RunOptions options;
   options.plan.seed = seed;
   options.plan.regions = IsOfRegions(bug);
@@ -20,11 +63,9 @@ Mutant RunMutant(PlantedBug bug, uint64_t seed) {
   options.plan.log = IsOfLogs(bug);
   options.plan.admission = IsOfAdmission(bug);
   options.plan.availability = IsOfAvailability(bug);
-  options.bug = bug;
-  return {.bug = bug, .seeds = seed, .violation = RunWorld(options).violation};
+  NarrowHunt(bug, &options);
+  return options;
 }
-
-}  // namespace
 
 CatchingSeeds ParseCatchingSeeds(std::string_view text) {
   CatchingSeeds seeds;

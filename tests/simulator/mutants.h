@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "tests/simulator/cluster.h"
 #include "tests/simulator/planted_bug.h"
 
 namespace eddy::sim {
@@ -23,6 +24,9 @@ using CatchingSeeds = std::map<PlantedBug, uint64_t>;
 // A line has a bug's name and its seed. Other lines are ignored.
 CatchingSeeds ParseCatchingSeeds(std::string_view text);
 std::string FormatCatchingSeeds(const CatchingSeeds& seeds);
+
+// The run in which `bug` is hunted, without the bug itself.
+RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed);
 
 // Tries the known seed, and then the seeds up to `seeds_max`, until the bug is caught. The search
 // begins where the known seed's kind of world does, because earlier seeds have no such world.

@@ -33,19 +33,13 @@ TEST_P(PlantedBugs, AreFound) {
   const std::string known{std::istreambuf_iterator<char>(file), {}};
   const Mutant mutant = HuntMutant(GetParam(), 5'000, ParseCatchingSeeds(known));
   EXPECT_NE(mutant.violation, "") << "not found in " << mutant.seeds << " seeds";
-  RunOptions without_bug;
-  without_bug.plan.seed = mutant.seeds;
-  without_bug.plan.regions = IsOfRegions(GetParam());
-  without_bug.plan.tables = IsOfTables(GetParam());
-  without_bug.plan.log = IsOfLogs(GetParam());
-  without_bug.plan.admission = IsOfAdmission(GetParam());
-  without_bug.plan.availability = IsOfAvailability(GetParam());
+  const RunOptions without_bug = OptionsOfHunt(GetParam(), mutant.seeds);
   // Many bugs are found by the same few seeds.
-  static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool>> checked;
+  static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool, std::string, bool>> checked;
   const auto& plan = without_bug.plan;
   if (checked
           .emplace(plan.seed, plan.regions, plan.tables, plan.log, plan.admission,
-                   plan.availability)
+                   plan.availability, plan.focus, plan.nodes.has_value())
           .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   }
