@@ -80,6 +80,9 @@ class ReplicasTest(unittest.TestCase):
         items = [{"id": {"S": str(number)}} for number in range(20)]
         for item in items:
             self.n1.dynamodb("PutItem", {"TableName": "orders", "Item": item})
+        self.assertRegex(self.ask(self.n1, "bucket", "set", "orders", "n=5", code=USAGE), "bucket set '?~tables'? n=5")
+        self.assertIn(b"has tables", self.n1.ctl("bucket", "drop", "~tables", "--yes").stderr)
+        self.assertRegex(self.ask(self.n1, "bucket", "list"), "~tables .* yes")
         self.assertIn("~tables: n = 5 (was 3)", self.ask(self.n1, "bucket", "defaults", "n=5", "--all", "--yes", "--wait"))
         self.assertEqual({each["n"] for each in json.loads(self.ask(self.n1, "bucket", "list", "--json"))["placement"]}, {5})
         for node in self.cluster.nodes[3:]:
@@ -109,6 +112,10 @@ class ReplicasTest(unittest.TestCase):
         self.ask(self.n1, "bucket", "create", "carts", "n=4", "--yes")
         said = self.ask(self.n1, "bucket", "set", "carts", "n=2", "--yes", code=NOT_DONE)
         self.assertIn("cluster wait", said)
+        command = ("timeout", "60", harness.EDDYCTL, "cluster", "wait", "--node", self.n1.address)
+        with subprocess.Popen(command, stderr=subprocess.PIPE) as waiting:
+            self.assertTrue(any(b"leave n5 --force" in line for line in waiting.stderr))
+            waiting.terminate()
         self.assertEqual(self.ask(self.n2, "get", "--bucket", "carts", "k7"), "v7")
         for node in self.cluster.nodes[:4]:
             node.kill()

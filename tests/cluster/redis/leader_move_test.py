@@ -43,7 +43,7 @@ class LeaderMoveTest(unittest.TestCase):
             try:
                 for node in self.nodes:
                     self.assertEqual(self.ctl("move", "redis:0", node.name)["moved"], {"redis:0": node.name})
-                self.assertNotIn("n3", self.ctl("avoid", "n3")["leaders"].values())
+                self.assertNotIn("n3", self.ctl("avoid", "n3.core1")["leaders"].values())
                 self.assertIn(b"n3 (avoided)", self.nodes[0].ctl("status").stdout)
                 self.assertEqual(self.ctl("reset", "n3")["avoided"], [])
                 self.assertEqual(self.ctl("reset", "redis:0")["moved"], {})
@@ -64,6 +64,7 @@ class LeaderMoveTest(unittest.TestCase):
         leader.kill()
         leader.restart()
         wait_until(lambda: leader.name in self.ctl("list")["penalties"], "the penalty", SECONDS)
+        self.assertIn(b"Its penalty", leader.ctl("leader", "reset", leader.name).stderr)
         self.assertIsNot(wait_until(self.leader, "a leader", SECONDS), leader)
 
     def test_sentinel_failover_names_another_master(self):

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/table.h"
+#include "ring/machine.h"
 #include "server/insight/leaders.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -30,6 +31,14 @@ struct LeaderWords {
   std::string database;
   std::string name;
 };
+
+// The first core has the name of its machine, so the setting cannot tell them apart.
+std::string NameInLeaderSettings(const Output& output, const std::string& name) {
+  if (!name.ends_with(".core1")) return name;
+  std::string machine(ring::MachineOf(name));
+  output.Note(fmt::format("{} is taken as {}, which includes all its cores.", name, machine));
+  return machine;
+}
 
 Result<ring::LeaderSettings> AskLeaderSettings(const GlobalOptions& global) {
   const auto settings = AskSettings(global);
@@ -124,7 +133,8 @@ ExitCode ApplyLeaders(const GlobalOptions& global, const ring::LeaderSettings& w
   return waited ? ListLeaders(global) : global.output.Fail(waited.error());
 }
 
-ExitCode MoveLeader(const GlobalOptions& global, const LeaderWords& words) {
+ExitCode MoveLeader(const GlobalOptions& global, LeaderWords words) {
+  words.name = NameInLeaderSettings(global.output, words.name);
   auto settings = AskLeaderSettings(global);
   if (!settings) return global.output.Fail(settings.error());
   settings->moved[words.database] = words.name;
@@ -134,22 +144,36 @@ ExitCode MoveLeader(const GlobalOptions& global, const LeaderWords& words) {
 ExitCode AvoidLeader(const GlobalOptions& global, const std::string& name) {
   auto settings = AskLeaderSettings(global);
   if (!settings) return global.output.Fail(settings.error());
-  settings->avoided.insert(name);
+  settings->avoided.insert(NameInLeaderSettings(global.output, name));
   return ApplyLeaders(global, *settings, {});
 }
 
-ExitCode ResetLeader(const GlobalOptions& global, const std::string& name) {
+std::string SayNothingToReset(const GlobalOptions& global, const std::string& name) {
+  const auto views = AskLeaders(global).value_or(std::vector<insight::NodeView>());
+  for (const insight::NodeView& view : views) {
+    if (!view.status || !ring::NamesMember(name, view.member.name)) continue;
+    const std::string penalty(insight::PenaltyName(view.status->penalty));
+    if (penalty.empty()) continue;
+    return fmt::format(
+        "{0} is not avoided. Its penalty ({1}) ends 30 seconds after its cause, or up to 16 "
+        "minutes if that recurred. If the cause is gone, end it now: eddyctl leader avoid {0} && "
+        "eddyctl leader reset {0}",
+        name, penalty);
+  }
+  return fmt::format(
+      "'{}' is neither a moved database nor an avoided node; 'eddyctl leader list' shows those",
+      name);
+}
+
+ExitCode ResetLeader(const GlobalOptions& global, const std::string& typed) {
+  const std::string name = NameInLeaderSettings(global.output, typed);
   auto settings = AskLeaderSettings(global);
   if (!settings) return global.output.Fail(settings.error());
   const auto overlaps = [&](const std::string& avoided) {
     return ring::NamesMember(name, avoided) || ring::NamesMember(avoided, name);
   };
   if (settings->moved.erase(name) + std::erase_if(settings->avoided, overlaps) == 0) {
-    return global.output.Fail(Error{
-        Code::kInvalidArgument,
-        fmt::format("'{}' is neither a moved database nor an avoided node; 'eddyctl leader list' "
-                    "shows those",
-                    name)});
+    return global.output.Fail(Error{Code::kInvalidArgument, SayNothingToReset(global, name)});
   }
   return ApplyLeaders(global, *settings, {});
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <map>
 #include <set>
 #include <thread>
 #include <utility>
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "ring/machine.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/wait.h"
 #include "tools/json_input.h"
@@ -27,6 +29,7 @@ struct Moving {
   bool settled = true;
   uint64_t version = 0;
   std::set<std::string> awaited;
+  std::set<std::string> unreachable;  // machines
 };
 
 // kUnavailable if no member answers.
@@ -62,9 +65,25 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
   for (const Json& member : newest->at("members")) {
     const bool done = member.at("reading").get<uint64_t>() == moving.version;
     if (!done) moving.awaited.insert(member.at("name").get<std::string>());
+    if (!member.value("reachable", true)) {
+      moving.unreachable.emplace(ring::MachineOf(member.at("name").get<std::string>()));
+    }
     moving.settled = moving.settled && done && !member.at("leaving").get<bool>();
   }
   return moving;
+}
+
+// Names each machine once, and not for a brief absence. `looks` counts how often each was missed.
+void NoteUnreachableMachines(const Output& output, const Moving& moving,
+                             std::map<std::string, int>* looks) {
+  constexpr int kLooksMissed = 8;
+  for (const std::string& name : moving.unreachable) {
+    if (++(*looks)[name] != kLooksMissed) continue;
+    output.Note(
+        fmt::format("Waiting for {0}, which is unreachable. Start it, or if it is permanently "
+                    "lost: eddyctl cluster leave {0} --force --yes",
+                    name));
+  }
 }
 
 }  // namespace
@@ -97,6 +116,7 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   auto answered_at = std::chrono::steady_clock::now();
   int settled = 0;
   Moving moving;
+  std::map<std::string, int> looks_missed;
   const auto waited = WaitFor(output, "comparisons", [&]() -> Result<HowFar> {
     try {
       auto now = LookAtMoves(global, addresses);
@@ -110,6 +130,7 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
     } catch (const Json::exception&) {
       return std::unexpected(kUnreadable);
     }
+    if (!moving.settled) NoteUnreachableMachines(output, moving, &looks_missed);
     settled = moving.settled ? settled + 1 : 0;
     return HowFar{.done = moving.filled, .total = moving.fills, .ended = settled == kLooksSettled};
   });

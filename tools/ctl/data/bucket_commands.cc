@@ -15,7 +15,6 @@
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
 #include "base/text.h"
-#include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
@@ -23,30 +22,18 @@
 #include "tools/ctl/data/bucket_drop.h"
 #include "tools/ctl/data/bucket_list_command.h"
 #include "tools/ctl/data/bucket_properties.h"
+#include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/data/log_removal.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket) {
-  const auto status = AskStatus(global);
-  if (!status) return std::unexpected(status.error());
-  auto client = OpenClient(global, Routing::kReplicas, 256);
-  if (!client) return std::unexpected(client.error());
-  KeysOfCluster keys(global, CurrentMembers(*status), bucket);
-  bool used = false;
-  const LivePass pass =
-      keys.ReadLive(client->get(), {.enough = [&] { return used; }},
-                    [&](const ListedKey&, const wire::ClientReply&) { used = true; });
-  if (!used && pass.error) return std::unexpected(*pass.error);
-  return !used;
-}
 
 // Whether these properties, as typed, may change how the bucket keeps its keys.
 bool MayChangeConsistency(const Json& settings, const BucketOptions& options) {
@@ -148,6 +135,23 @@ bool AsksToGiveUpLog(const Json& settings, const BucketOptions& options) {
          BucketSettings(BucketsAfter(settings)).HasLog(options.bucket);
 }
 
+// For `bucket set` with a name that no bucket has.
+std::string SayNoSuchBucket(const GlobalOptions& global, BucketOptions options) {
+  const std::string name = options.bucket;
+  const auto status = AskStatus(global);
+  const TablesByName defined =
+      status ? AskTables(global, *status).value_or(TablesByName()) : TablesByName();
+  if (!defined.contains(name)) {
+    return fmt::format(
+        "bucket {} has no keys and no properties; to create it: eddyctl bucket create {}",
+        Quoted(name), ArgumentsOf(options));
+  }
+  options.bucket = std::string(ListedParent(defined.at(name).parent));
+  return fmt::format(
+      "{} is a table; to change its bucket, with all tables in it: eddyctl bucket set {}",
+      Quoted(name), ArgumentsOf(options));
+}
+
 ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   if (const auto ended = PlaceTables(global, options)) return *ended;
   const Output& output = global.output;
@@ -159,13 +163,7 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
       BucketSettings::ParentOf(options.bucket).empty()) {
     const auto empty = IsUnused(global, options.bucket);
     if (!empty) return output.Fail(empty.error());
-    if (*empty) {
-      return output.Fail(
-          {Code::kInvalidArgument,
-           fmt::format("bucket {} has no keys and no properties; to create it: eddyctl bucket "
-                       "create {}",
-                       Quoted(options.bucket), ArgumentsOf(options))});
-    }
+    if (*empty) return output.Fail({Code::kInvalidArgument, SayNoSuchBucket(global, options)});
   }
   auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());

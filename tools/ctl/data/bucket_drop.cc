@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -39,13 +40,23 @@ std::string SayDrop(const GlobalOptions& global, const Json& settings, const std
                      Quoted(bucket), held);
 }
 
-Status CheckHasNoTables(const GlobalOptions& global, const std::string& bucket) {
+// An ordinary bucket of an earlier release may have the name that now stands for tables.
+bool StandsForTables(const GlobalOptions& global, const Json& settings, const std::string& bucket) {
+  if (bucket != kBuiltInParent) return false;
+  const SettingSeen seen = FindSetting(settings, SettingOf(bucket));
+  if (seen.there) return seen.value.contains(kHoldsTables);
+  return IsUnused(global, bucket).value_or(true);
+}
+
+Status CheckHasNoTables(const GlobalOptions& global, const Json& settings,
+                        const std::string& bucket) {
   const auto status = AskStatus(global);
   const auto defined = status ? AskTables(global, *status) : std::unexpected(status.error());
   if (!defined) return std::unexpected(defined.error());
+  const bool is_built_in = StandsForTables(global, settings, bucket);
   std::vector<std::string> names;
   for (const auto& [name, table] : *defined) {
-    if (table.parent == bucket) names.push_back(name);
+    if (table.parent == bucket || (is_built_in && table.parent.empty())) names.push_back(name);
   }
   if (names.empty()) return {};
   return Fail(
@@ -61,7 +72,8 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
   const Output& output = global.output;
   const auto settings = AskSettings(global);
   if (!settings) return output.Fail(settings.error());
-  if (Status none = CheckHasNoTables(global, bucket); !none) return output.Fail(none.error());
+  if (Status none = CheckHasNoTables(global, *settings, bucket); !none)
+    return output.Fail(none.error());
   if (!yes) {
     const std::string loss = SayDrop(global, *settings, bucket);
     if (const auto ended = ConfirmLosses(output, false, {loss}, "keep the bucket")) return *ended;

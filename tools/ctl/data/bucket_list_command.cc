@@ -55,6 +55,10 @@ BucketsWithData FindBucketsWithData(const GlobalOptions& global) {
             DecodeBase64(bucket.at("bucket_base64").get<std::string>(), Base64::kStandard);
         if (name) found.names.insert(*name);
       }
+      for (const Json& held : page.value("tables", Json::array())) {
+        if (held.at("items").get<uint64_t>() > 0)
+          found.names.insert(held.at("parent").get<std::string>());
+      }
       records += page.at("records").get<uint64_t>();
       return page.value("cursor", Json());
     };

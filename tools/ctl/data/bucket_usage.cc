@@ -94,6 +94,20 @@ std::map<std::string, size_t> DataMembersByRegion(const wire::NodeStatus& status
   return regions;
 }
 
+Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  auto client = OpenClient(global, Routing::kReplicas, 256);
+  if (!client) return std::unexpected(client.error());
+  KeysOfCluster keys(global, CurrentMembers(*status), bucket);
+  bool used = false;
+  const LivePass pass =
+      keys.ReadLive(client->get(), {.enough = [&] { return used; }},
+                    [&](const ListedKey&, const wire::ClientReply&) { used = true; });
+  if (!used && pass.error) return std::unexpected(*pass.error);
+  return !used;
+}
+
 Result<UsageByBucket> CountUsage(const GlobalOptions& global) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());

@@ -26,4 +26,7 @@ std::map<std::string, size_t> DataMembersByRegion(const wire::NodeStatus& status
                                                   const wire::NodeStatus& status,
                                                   const BucketSettings& buckets);
 
+// Whether the bucket has no live key. The items of its tables do not count.
+[[nodiscard]] Result<bool> IsUnused(const GlobalOptions& global, const std::string& bucket);
+
 }  // namespace eddy::tools
