@@ -104,7 +104,7 @@ std::string SayLessTolerant(const std::vector<BucketVerdict>& verdicts,
   return less.Say();
 }
 
-void RefineSafety(ClusterVerdict* verdict) {
+void RefineSafety(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
   Safety& safety = verdict->safety;
   if (!HasStandardBuckets(verdict->buckets)) {
     const auto best = [&](Tolerance BucketVerdict::* figure) {
@@ -114,7 +114,13 @@ void RefineSafety(ClusterVerdict* verdict) {
       };
       return (*std::ranges::max_element(verdict->buckets, {}, nodes)).*figure;
     };
-    safety.serving = best(&BucketVerdict::serving);
+    const auto needs_relay = [](const NodeView& view) {
+      return CounterOf(view, "now_broken_links") > 0U;
+    };
+    Tolerance serving = best(&BucketVerdict::serving);
+    // More replicas do not make up for the loss of a relay.
+    if (std::ranges::any_of(views, needs_relay)) serving.Lower(safety.serving);
+    safety.serving = serving;
     safety.kept = safety.kept_proven = best(&BucketVerdict::kept);
     verdict->health.failures_tolerated = safety.serving.nodes;
   }
@@ -196,7 +202,8 @@ void AdviseOnBuckets(ClusterVerdict* verdict) {
   }
 }
 
-void AdviseOnRegions(const BucketRules& rules, ClusterVerdict* verdict) {
+void AdviseOnRegions(const BucketRules& rules, const std::vector<NodeView>& views,
+                     ClusterVerdict* verdict) {
   if (verdict->lag.empty()) return;
   if (const std::string uncopied = BucketsInOneRegion(rules).Say(); !uncopied.empty()) {
     verdict->lag += "; not copied: " + uncopied;
@@ -204,6 +211,10 @@ void AdviseOnRegions(const BucketRules& rules, ClusterVerdict* verdict) {
   const std::optional<RegionRisk> risk = FindRegionRisk(rules);
   if (!risk) return;
   verdict->health.headline += " " + AsSentence(risk->text);
+  // Data can be copied neither from nor to a region that is down.
+  for (const RegionView& region : DescribeRegions(views)) {
+    if (region.ready == 0) return;
+  }
   verdict->health.advice.push_back(AsSentence(risk->advice.text()));
 }
 
@@ -265,10 +276,10 @@ ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeVi
   if (SpansRegions(views)) verdict.lag = SayLags(DescribeRegions(views));
   if (!rules || rules->classes.empty() || IsLoneAndNotReady(views)) return verdict;
   verdict.buckets = JudgeBuckets(*rules, views);
-  RefineSafety(&verdict);
+  RefineSafety(views, &verdict);
   RefineHealth(views, &verdict);
   AdviseOnBuckets(&verdict);
-  AdviseOnRegions(*rules, &verdict);
+  AdviseOnRegions(*rules, views, &verdict);
   return verdict;
 }
 

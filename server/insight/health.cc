@@ -281,6 +281,14 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   if (health.partitions_impaired > 0) health.verdict = Verdict::kImpaired;
   health.state = views.size() == 1 ? "the only node is ready"
                                    : fmt::format("all {} nodes are ready", views.size());
+  const auto relayed =
+      NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_broken_links") > 0U; });
+  if (!relayed.empty()) {
+    health.state = NodesThat(relayed, "using a relay because of a broken link");
+    health.advice.emplace_back(
+        "Repair the network before you stop a node: 'eddyctl doctor' names the broken links and "
+        "their relays.");
+  }
   if (!damaged.empty())
     health.state = NodesThat(damaged, "repairing corrupt records from the other replicas");
   if (!silent.empty() || cut || full) health.state = SayWhatFailed(views, cut);
@@ -303,7 +311,7 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
         "and writes of their keys can fail.",
         health.state, health.partitions_impaired, layout.partition_count(), majority, replicas,
         cut ? " within reach of some node" : "");
-  } else if (!silent.empty() || cut || full) {
+  } else if (!silent.empty() || cut || full || !relayed.empty()) {
     health.headline =
         fmt::format("DEGRADED: {}. All keys are readable and writable. {}", health.state, margin);
   } else if (!damaged.empty()) {

@@ -20,10 +20,24 @@ std::string_view WeaknessOf(const NodeView& view) {
   return "";
 }
 
+// Both ends count a broken link, so any surplus of the others is a link between two of them.
+bool RelaysForBrokenLink(const std::vector<NodeView>& views, std::string_view machine) {
+  bool relays = false;
+  uint64_t own = 0;
+  uint64_t others = 0;
+  for (const NodeView& view : views) {
+    const bool is_own = ring::MachineOf(view.member.name) == machine;
+    (is_own ? own : others) += CounterOf(view, "now_broken_links").value_or(0);
+    if (is_own && CounterOf(view, "now_tunnels_relayed") > 0U) relays = true;
+  }
+  return relays && others > own;
+}
+
 }  // namespace
 
 Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
                        std::string_view machine) {
+  const bool is_relay = RelaysForBrokenLink(views, machine);
   bool is_member = false;
   for (NodeView& view : views) {
     if (ring::MachineOf(view.member.name) != machine) continue;
@@ -42,6 +56,11 @@ Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
   }
   if (WithinReach(views).size() > 1)
     return Fail(Code::kUnavailable, "not all other nodes reach each other");
+  if (is_relay) {
+    return Fail(Code::kUnavailable,
+                fmt::format("{} relays the traffic of a broken link, which 'eddyctl doctor' names",
+                            machine));
+  }
   if (Judge(layout, views).partitions_impaired > 0) {
     return Fail(
         Code::kConflict,

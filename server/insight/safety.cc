@@ -41,6 +41,26 @@ uint32_t GroupsToSpare(const std::map<std::string, size_t>& groups, size_t neede
   return spare;
 }
 
+// While a link is broken, a machine that reaches all others directly must remain as its relay.
+Tolerance ToleranceOfRelays(const std::vector<NodeView>& views) {
+  std::set<std::string_view> ends;
+  for (const NodeView& view : views) {
+    if (CounterOf(view, "now_broken_links") > 0U) ends.insert(ring::MachineOf(view.member.name));
+  }
+  if (ends.empty()) return {.nodes = UINT32_MAX, .zones = UINT32_MAX};
+  std::map<std::string, size_t> by_machine;
+  std::map<std::string, size_t> by_zone;
+  for (const NodeView& view : views) {
+    const std::string machine(ring::MachineOf(view.member.name));
+    if (!view.ready() || ends.contains(machine)) continue;
+    by_machine[machine] = 1;
+    by_zone[view.member.zone.empty() ? machine : view.member.zone] = 1;
+  }
+  // If only one end has reported the link, the other end is among these.
+  const size_t needed = ends.size() == 1 ? 2 : 1;
+  return {.nodes = GroupsToSpare(by_machine, needed), .zones = GroupsToSpare(by_zone, needed)};
+}
+
 std::string Plural(uint32_t count, std::string_view what) {
   return fmt::format("{} {}{}", count, what, count == 1 ? "" : "s");
 }
@@ -150,6 +170,7 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
     safety.kept.Lower(kept);
     safety.kept_proven.Lower(kept_proven);
   }
+  safety.serving.Lower(ToleranceOfRelays(views));
   return safety;
 }
 

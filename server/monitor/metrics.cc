@@ -199,6 +199,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the node accepts only deletes because its disk is full or below "
      "disk_reserve_percent."},
     {"now_tunnels", "Members that this node reaches through a relay because of a broken link."},
+    {"now_broken_links", "Tunnels of this node whose direct link has not recovered yet."},
     {"now_tunnels_relayed", "Tunnels between other nodes that this node relays."},
     {"now_founded_apart",
      "Nodes in contact that belong to a separately bootstrapped cluster of the same name."},

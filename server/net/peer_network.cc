@@ -154,6 +154,7 @@ void PeerNetwork::AddCounters(std::vector<wire::Counter>* counters) const {
   add("tunnels_opened", peers.tunnels_opened);
   add("tunnel_bytes_relayed", transport_.relay().bytes_relayed());
   add("now_tunnels", transport_.Tunnels().size());
+  add("now_broken_links", transport_.CountBrokenLinks());
   add("now_tunnels_relayed", transport_.relay().tunnels());
   add("gossip_datagrams_sent", gossip_.counters().sent);
   add("gossip_datagrams_received", gossip_.counters().received);

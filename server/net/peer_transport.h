@@ -158,6 +158,8 @@ class PeerTransport {
   std::map<std::string, std::string> SecondCopies(MonotonicTime now) const;
   // The names of the members that it reaches through tunnels, each with that of the relay.
   std::map<std::string, std::string> Tunnels() const;
+  // How many of those it still cannot reach directly.
+  size_t CountBrokenLinks() const;
   const TunnelRelay& relay() const { return relay_; }
   const Counters& counters() const { return counters_; }
   uint64_t bytes_read() const { return shared_.bytes_read; }

@@ -17,6 +17,14 @@ std::map<std::string, std::string> PeerTransport::Tunnels() const {
   return tunnels;
 }
 
+size_t PeerTransport::CountBrokenLinks() const {
+  size_t broken = 0;
+  for (const auto& [id, link] : links_) {
+    if (link.policy.NeedsTunnel()) ++broken;
+  }
+  return broken;
+}
+
 bool PeerTransport::IsGoodHop(const Link& link) const {
   return link.is_neighbour && link.connection != nullptr && link.relay == nullptr &&
          !link.policy.IsPoor() && !IsCut(link);

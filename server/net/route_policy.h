@@ -55,6 +55,8 @@ class RoutePolicy {
   // The direct link is slower than kRoundTripMax, or has broken more than kBreaksMax times since a
   // connection last lived for kStableAfter.
   bool IsPoor() const { return slow_ || breaks_ > kBreaksMax; }
+  // There is a tunnel, and the direct link still answers no probe.
+  bool NeedsTunnel() const { return route_ == Route::kTunnel && !probes_.good_since; }
   // Whether a close from the other side may count as the end of the peer's process. It may not if
   // a relay could have caused it, or if the peer could have cancelled its dial.
   bool IsCloseByPeer() const { return route_ == Route::kDirect && heard_; }

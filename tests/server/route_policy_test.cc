@@ -79,6 +79,16 @@ TEST(RoutePolicy, AHealthyLinkNeedsNoRelayAndAnIdleOneNoPing) {
   });
 }
 
+TEST(RoutePolicy, ATunnelIsNeededOnlyWhileProbesFail) {
+  ForRouteSeeds(RoutePolicy::Route::kTunnel, [](RouteWorld& world) {
+    for (const bool works : {false, true, false}) {
+      world.direct_works = works;
+      EXPECT_FALSE(world.Run(5'000));
+      EXPECT_EQ(world.policy.NeedsTunnel(), !works);
+    }
+  });
+}
+
 TEST(RoutePolicy, ASilentLinkGetsTheOnlyRelayThatReachesThePeer) {
   ForRouteSeeds(RoutePolicy::Route::kDirect, [](RouteWorld& world) {
     world.reaching = {world.relays[world.random.Below(world.relays.size())]};

@@ -79,6 +79,8 @@ class StatusTest(unittest.TestCase):
             self.assertIn('region = "ue" is ignored', said(node, "doctor"))
             node.admin("fault.set", rules=[], disk_full=True)
             wait_until(lambda: node.counter("now_out_of_room"), "the disk to be full")
+            with urllib.request.urlopen(f"http://{node.address}:{harness.HTTP}/quorumz", timeout=60) as check:
+                self.assertEqual(check.status, 200, "reads and deletes still work")
             with node.resp() as client, self.assertRaisesRegex(RespError, "disk"):
                 client.ask("SET", "key", "value")
             self.assertEqual((node.counter("store_refused_no_room") > 0, node.counter("store_errors")), (True, 0))

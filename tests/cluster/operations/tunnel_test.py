@@ -53,6 +53,7 @@ class TunnelTest(unittest.TestCase):
             self.assert_publishes(n3, n1)
             self.done(n1.ctl("repair", "--key", "hinted", "--wait"))
 
+            self.assertIn(b"DEGRADED: n1 and n3 are using a relay", n1.ctl("status").stdout)
             # The console shows the second of these.
             for doctor in (json.loads(n1.ctl("doctor", "--json").stdout), n1.admin("cluster.doctor")):
                 self.assertEqual([finding["text"] for finding in doctor["findings"] if finding["subject"] == "network"],

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "client/routing.h"
+#include "server/insight/safe_stop.h"
 
 namespace eddy::insight {
 namespace {
@@ -57,6 +58,22 @@ Health JudgeWithFullDisks(uint32_t count, uint32_t full, uint32_t down = 0) {
     if (i + down >= count) views.back().status = Fail(Code::kUnavailable, "connection refused");
   }
   return Judge(*client::LayoutOf(status), views);
+}
+
+TEST(Health, ARelayIsNeededOnlyWhileTheLinkIsBroken) {
+  for (const uint32_t broken : {0U, 1U}) {
+    wire::NodeStatus status = StatusOf(3);
+    const ring::Layout layout = *client::LayoutOf(status);
+    status.counters = {{"now_tunnels", 1}, {"now_broken_links", broken}};
+    std::vector<NodeView> views;
+    for (const wire::MemberStatus& member : status.members) views.push_back({member, status});
+    views[2].status->counters = {{"now_tunnels_relayed", 1}};
+    const Health health = Judge(layout, views);
+    EXPECT_EQ(health.verdict, broken == 0 ? Verdict::kSafe : Verdict::kDegraded);
+    EXPECT_EQ(health.failures_tolerated, 1 - broken);
+    EXPECT_EQ(CheckSafeToStop(layout, views, "n3").has_value(), broken == 0);
+    EXPECT_TRUE(CheckSafeToStop(layout, views, "n1").has_value());
+  }
 }
 
 TEST(Health, OneFullDiskOfThreeLeavesNothingToSpare) {

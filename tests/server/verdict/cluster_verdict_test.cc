@@ -347,6 +347,9 @@ TEST_F(BucketVerdictTest, NamesTheDataThatASecondRegionLacksAndTheCommandsThatCo
   const insight::ClusterVerdict verdict = Judge(0);
   EXPECT_THAT(verdict.health.headline, HasSubstr("Buckets '~tables', 'redis:0', "));
   EXPECT_THAT(verdict.lag, HasSubstr("not copied: buckets 'patients', '~tables', 'redis:0'"));
+  const auto proposes_copy = testing::Contains(HasSubstr("this data in every region"));
+  EXPECT_THAT(verdict.health.advice, proposes_copy);
+  EXPECT_THAT(Judge(1).health.advice, Not(proposes_copy));
   EXPECT_THAT(insight::FindRegionRisk(RulesAsSent(layout_, table_)).value().advice.commands(),
               testing::ElementsAre(HasSubstr("bucket set redis regions="), HasSubstr("~tables")));
 }
