@@ -308,8 +308,8 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
         WasFlushedDuringRestore(opened->record, log.TimeAt(context.now.wall))) {
       DeleteRestoredPart(context, log, entry, opened->key, &*record);
     }
-    *record = log.Change(context.now.wall, entry, opened->key, std::move(opened->record),
-                         *std::move(record));
+    record = log.Change(context.now.wall, entry, opened->key, std::move(opened->record),
+                        std::move(*record));
   }
   if (coordination.shows_context) {
     reply.result.clear();

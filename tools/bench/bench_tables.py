@@ -36,7 +36,7 @@ from bench_clients import PATIENCE_SECONDS, Address, Load, Script, costs_in_turn
 from bench_console import check_programs, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json
 from bench_load import load_without_errors
 from bench_servers import HTTP_PORT, Eddy, Servers, settle
-from local_cluster import cpu_seconds
+from local_cluster import Cluster, cpu_seconds
 
 ITEM_BYTES = 1000
 PAGE_ITEMS = 100
@@ -374,6 +374,7 @@ def process_figures(servers: Servers, file: str, name: str) -> list[int]:
 
 def restart_cold(eddy: Eddy) -> None:
     """Leaves the data in neither the nodes' caches nor the kernel's."""
+    assert isinstance(eddy.group, Cluster)
     for node in eddy.group.nodes:
         node.stop()
     eddy.processes.clear()
@@ -408,7 +409,8 @@ def put_large(table: Table, number: int, size: int) -> bytes:
 
 
 def busy_item_rows(options: Options, eddy: Eddy) -> Iterator[Json]:
-    table, total = Table(options, eddy, "busy", 1, indexed=True), max(options.requests // QUERIES_FEWER, 16)
+    table = Table(options, eddy, "busy", 1, indexed=True)
+    total: int = max(options.requests // QUERIES_FEWER, 16)
 
     def change(number: int) -> Json:
         return {"TableName": table.name, "Key": table.key(0), "UpdateExpression": "SET #g = :g",

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/number.h"
 #include "model/types/reach.h"
