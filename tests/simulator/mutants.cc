@@ -19,6 +19,7 @@ struct FocusedHunt {
   std::string_view bug;
   std::string_view focus;
   bool linearizable = false;
+  uint32_t nodes = 3;
 };
 
 constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
@@ -28,6 +29,8 @@ constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
     {.bug = "log-applied-undecided", .focus = "split"},
     {.bug = "log-promise-ignored", .focus = "split"},
     {.bug = "reply-in-later-entry", .focus = "power-loss"},
+    // A third replica would repair the damaged record.
+    {.bug = "patch-base-lost", .focus = "power-loss", .nodes = 2},
 });
 
 void NarrowHunt(PlantedBug bug, RunOptions* options) {
@@ -36,7 +39,7 @@ void NarrowHunt(PlantedBug bug, RunOptions* options) {
   const auto* const hunt = std::ranges::find(kFocusedHunts, name, &FocusedHunt::bug);
   if (hunt != kFocusedHunts.end()) {
     options->length = kShortRun;
-    options->plan.nodes = 3;
+    options->plan.nodes = hunt->nodes;
     options->plan.operations_per_second = 1;
     options->plan.focus = hunt->focus;
     options->plan.linearizable = hunt->linearizable;

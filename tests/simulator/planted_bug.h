@@ -449,7 +449,9 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kFallbackAtOnce,      PlantedBug::kGroupUnrecorded,
     PlantedBug::kGenerationUnchecked, PlantedBug::kRoundFloorLost,
     PlantedBug::kLeaveAwaited,        PlantedBug::kReconnectionTrusted,
-    PlantedBug::kReturnsAtOnce,       PlantedBug::kBeaconVouchesForDisk};
+    PlantedBug::kReturnsAtOnce,       PlantedBug::kBeaconVouchesForDisk,
+    PlantedBug::kAckBeforeSync,       PlantedBug::kLeadsByOwnView,
+    PlantedBug::kLogUnsynced,         PlantedBug::kLogReadUnconfirmed};
 
 // Few seeds expose these, or none. backfill_races_test.cc and page_races_test.cc do.
 inline constexpr std::array kBugsWithoutSeed = {
