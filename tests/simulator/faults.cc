@@ -166,6 +166,8 @@ bool Faults::Inject(Fault fault) {
       return target_->Rot(active.node);
     case Fault::kClockJump: {
       if (plan_.focus == kFocusWrongClock) {
+        // Only peers can tell a node that its clock is wrong.
+        if (plan_.nodes == 1) return false;
         active.node = NodeIndex{static_cast<uint8_t>(plan_.seed % plan_.nodes)};
         target_->node(active.node).SetSkew(std::chrono::hours(random_.Chance(1, 2) ? 2 : -2));
         break;
