@@ -23,6 +23,7 @@ struct FocusedHunt {
 };
 
 constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
+    {.bug = "stage-mute", .focus = "leave", .nodes = 4},
     {.bug = "promise-forgotten", .focus = "reset", .linearizable = true},
     {.bug = "votes-for-all", .focus = "split", .linearizable = true},
     {.bug = "commit-repeats", .focus = "none", .linearizable = true},

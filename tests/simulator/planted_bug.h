@@ -442,6 +442,8 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
+    PlantedBug::kForgetHistory,       PlantedBug::kHintUnacked,
+    PlantedBug::kHintAsOwn,           PlantedBug::kDamageForgotten,
     PlantedBug::kScriptUnvoted,       PlantedBug::kHolderHidden,
     PlantedBug::kReservedForEver,     PlantedBug::kResignationUntold,
     PlantedBug::kAddSkipsPresent,     PlantedBug::kReceiptsDropped,
