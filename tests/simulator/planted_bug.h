@@ -453,7 +453,9 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLeaveAwaited,        PlantedBug::kReconnectionTrusted,
     PlantedBug::kReturnsAtOnce,       PlantedBug::kBeaconVouchesForDisk,
     PlantedBug::kAckBeforeSync,       PlantedBug::kLeadsByOwnView,
-    PlantedBug::kLogUnsynced,         PlantedBug::kLogReadUnconfirmed};
+    PlantedBug::kLogUnsynced,         PlantedBug::kLogReadUnconfirmed,
+    PlantedBug::kLeaveUnheard,        PlantedBug::kGroupRepeats,
+    PlantedBug::kLogReadTorn};
 
 // Few seeds expose these, or none. backfill_races_test.cc and page_races_test.cc do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -454,8 +454,10 @@ node::ProgramOutput SimNode::Run(const node::ProgramInput& input) {
   if (setting_.bug == PlantedBug::kWokenBlind && input.has_waited) {
     return {.reply = {}, .waits_as = std::string(input.program), .rivals = "blind"};
   }
-  const bool follows_its_like = !input.keys->edits().empty() && input.program == last_program_;
   const bool is_linearizable = setting_.plan->redis && setting_.plan->redis->linearizable();
+  // The keys of a group keep no edits.
+  const bool follows_write = is_linearizable ? !input.keys->edits().empty() : input.keys->grows();
+  const bool follows_its_like = follows_write && input.program == last_program_;
   const PlantedBug repeats =
       is_linearizable ? PlantedBug::kCommitRepeats : PlantedBug::kGroupRepeats;
   if (setting_.bug == repeats && follows_its_like) return {.reply = last_reply_};
