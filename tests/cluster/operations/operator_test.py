@@ -210,7 +210,7 @@ class OperatorTest(unittest.TestCase):
             away.signal(signal.SIGCONT)
         self.ask("tasks", "wait")
         self.assertEqual(self.ask_json("tasks")["tasks"], [])
-        self.assertIn("eddyctl cluster cancel", self.refusal("tasks", "cancel", "transfer", code=harness.REFUSED))
+        self.assertIn(" cluster cancel'", self.refusal("tasks", "cancel", "transfer", code=harness.REFUSED))
         self.assertIn("scrub_hours", self.refusal("tasks", "cancel", "scrub", code=harness.REFUSED))
         self.assertIn("did you mean repair", self.refusal("tasks", "cancel", "repiar"))
         self.assertIn("there are n1, n2, n3", self.refusal("tasks", "wait", "n9/repair"))

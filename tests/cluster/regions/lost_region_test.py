@@ -122,7 +122,7 @@ class ProtectedDataTest(regions_test.RegionsCase):
                          r"redis:0 +linearizable \(log\) +1 in eu \(n1\) +n1 .* loses all keys")
         finding, = [each for each in self.eu.admin("cluster.doctor")["findings"] if "stored only in region eu" in each["text"]]
         self.assertIn("log=false failover=vote regions=eu", json.dumps(finding))
-        self.set_bucket("set", "redis:2", "log=false", "failover=vote", "regions=eu,us")
+        self.set_bucket("set", "redis:2", "log=false", "failover=vote", "regions=eu:1,us:1")
         for command in finding["commands"]:
             self.set_bucket(*shlex.split(command.partition(" bucket ")[2]))
         self.assertNotIn("Not copied", self.ctl(self.eu, "region", "list"))
