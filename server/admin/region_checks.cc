@@ -228,7 +228,10 @@ Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable
                              const node::BucketTable& after) {
   for (const auto& [name, bucket] : AllBucketsOf(after)) {
     const BucketProperties& was = FormerPropertiesOf(before, after, name);
-    const bool is_same = was.regions == bucket->regions && was.n == bucket->n &&
+    // A database that gives up its log names the region where it already is, however small.
+    const bool stays = bucket->gives_up_log && was.regions.empty() && bucket->regions.size() == 1 &&
+                       ReplicasIn(layout, layout.first_region(), *bucket) == size_t{was.n};
+    const bool is_same = (stays || was.regions == bucket->regions) && was.n == bucket->n &&
                          was.home == bucket->home && was.w_regions == bucket->w_regions;
     if (is_same) continue;
     if (Status ok = CheckRegionsOfBucket(layout, name, *bucket, after.rename()); !ok) return ok;
