@@ -10,6 +10,9 @@ namespace eddy::node {
 namespace {
 
 constexpr uint64_t kNumbersPerMillisecond = 1024;
+// A vote copies the row several times, and one script may publish 64 MiB. What the row leaves out
+// is still published. If the leader dies first, the subscribers are disconnected.
+constexpr size_t kMessageBytesInRowMax = size_t{4} << 20;
 
 void AppendLogMessage(std::string* encoded, const wire::Publication& message) {
   AppendVarint(encoded, message.op);
@@ -59,13 +62,23 @@ void LogMessages::Add(wire::Publication message, uint64_t entry, WallTime now) {
 std::string LogMessages::Encode(uint64_t last_entry) const {
   std::string encoded;
   if (last_number_ == 0) return encoded;
-  AppendVarint(&encoded, last_number_);
-  AppendVarint(&encoded, dropped_);
-  for (const Kept& kept : published_) AppendLogMessage(&encoded, kept.message);
+  std::vector<const Kept*> held;
+  size_t bytes = published_bytes_;
+  for (const Kept& kept : published_) held.push_back(&kept);
   for (const Kept& kept : undecided_) {
     if (kept.entry > last_entry) break;
-    AppendLogMessage(&encoded, kept.message);
+    held.push_back(&kept);
+    bytes += kept.bytes();
   }
+  uint64_t previous = dropped_;
+  auto next = held.begin();
+  for (; bytes > kMessageBytesInRowMax; ++next) {
+    bytes -= (*next)->bytes();
+    previous = (*next)->message.op;
+  }
+  AppendVarint(&encoded, last_number_);
+  AppendVarint(&encoded, previous);
+  for (; next != held.end(); ++next) AppendLogMessage(&encoded, (*next)->message);
   return encoded;
 }
 
@@ -77,6 +90,8 @@ void LogMessages::Publish(OpContext& context, uint64_t last_entry,
     kept.published_at = context.now.monotonic;
     published_bytes_ += kept.bytes();
     Deliver(context, kept.message);
+    // Keeps each notice small, and frees the messages that it has carried.
+    if (published_bytes_ > kMessageBytesInRowMax) Advance(context, members);
   }
   Advance(context, members);
 }

@@ -796,5 +796,17 @@ TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {
   EXPECT_STREQ(resolved("redis", "log"), "refused");
 }
 
+TEST(LogMessages, TheRowHoldsOnlyTheNewestMegabytesAndCountsTheOthersAsDropped) {
+  LogMessages messages("redis:0");
+  for (int i = 0; i < 10; ++i) {
+    messages.Add({.channel = "news", .message = std::string(1'000'000, 'x')}, 1, WallTime());
+  }
+  const auto row = LogMessages::Decode(messages.Encode(1));
+  ASSERT_TRUE(row.has_value());
+  EXPECT_EQ(row->previous, 6U);
+  ASSERT_EQ(row->messages.size(), 4U);
+  EXPECT_EQ(row->messages.front().op, 7U);
+}
+
 }  // namespace
 }  // namespace eddy::node
