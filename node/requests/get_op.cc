@@ -349,7 +349,12 @@ bool GetOp::Hedge(OpContext& context, size_t place) {
            context.now.monotonic >= replica.asked_at + context.options.hedge_max &&
            context.peers.TimeOf(candidates_[other], Work::kRead).last_at() < replica.asked_at;
   };
-  bool may = context.hedges.Take();
+  // A replica whose disk hangs still answers other reads from memory, so it never counts as gone.
+  // A read that has waited for half of its time therefore does not depend on the budget.
+  const MonotonicTime now = context.now.monotonic;
+  bool may = context.hedges.Take() ||
+             now - waits_since_ >=
+                 std::max<Duration>(coordination_.deadline - now, 2 * context.options.hedge_max);
   for (size_t other = 0; !may && other < heirs_begin_; ++other) may = gone(other);
   if (!may) {
     context.counters.Add(Count::kHedgesRefused);
