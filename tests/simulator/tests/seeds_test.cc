@@ -166,6 +166,14 @@ TEST(ChosenSeeds, StayAvailableUnderLastingFaults) {
   }
 }
 
+TEST(ChosenSeeds, StayAvailableWhenAHangingDiskAnswersOnlySomeReads) {
+  RunOptions options;
+  options.plan.seed = 700088;
+  options.plan.availability = true;
+  options.plan.log = true;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 // An election misses the deadline of a command that has waited for a lock.
 TEST(ChosenSeeds, KeepTheLeaderAfterOneLateVote) {
   RunOptions options;
