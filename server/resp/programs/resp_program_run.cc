@@ -166,9 +166,6 @@ namespace {
 constexpr std::string_view kReplyTooLarge =
     "-ERR nothing done: the reply would have more than 64 MiB; read fewer values in one "
     "transaction or script\r\n";
-constexpr std::string_view kPublishesTooMuch =
-    "ERR nothing done: a transaction or script publishes at most 64 MiB; publish less at a time";
-
 RespProgramDoor& ProgramDoorOf(RespClients* clients) {
   auto& door = clients->program_door();
   if (door == nullptr) door = std::make_shared<RespProgramDoor>();
@@ -213,7 +210,6 @@ class ProgramRun final : LuaHost {
 
   // What KEYS was asked for, and nobody has listed yet: nothing that was done counts.
   const std::optional<std::string>& lacks_listed() const { return lacks_listed_; }
-  bool publishes_too_much() const { return publishes_too_much_; }
   bool lacks_script() const { return lacks_script_; }
 
   std::string Run(Words words) {
@@ -266,8 +262,7 @@ class ProgramRun final : LuaHost {
     const bool sharded = call.command.name == "SPUBLISH";
     if (RespChannels::IsReserved(channel, sharded)) return call.Error(RespChannels::kReservedError);
     if (door_.published_bytes() > kRecordBytesMax) {
-      publishes_too_much_ = true;
-      return call.Error(kPublishesTooMuch);
+      return call.Error("ERR a script publishes at most 64 MiB; publish less at a time");
     }
     door_.Publish({.channel = RespChannels::PublishedAs(client_, channel),
                    .message = std::string(call.arguments[2]),
@@ -454,7 +449,6 @@ class ProgramRun final : LuaHost {
   uint64_t scripts_ = 0;     // that have begun
   bool reads_only_ = false;  // the last of them
   bool lacks_script_ = false;
-  bool publishes_too_much_ = false;
   bool is_long_ = false;
 };
 
@@ -524,7 +518,6 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   if (program.is_transaction) writer.Array(program.commands.size());
   const auto undone = [&](std::string_view reply) {
     input.keys->TakeBack();
-    run.TakePublished();  // frees the messages
     return node::ProgramOutput{.reply = std::string(reply)};
   };
   const bool is_batch = !program.is_transaction && program.commands.size() > 1;
@@ -538,13 +531,12 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
     const std::string reply = run.Run(*UnpackWords(command));
     output.reply += reply;
     if (run.lacks_script()) return undone(is_batch ? kRespOneByOne : kRespLacksScript);
-    if (is_batch && (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
-                     run.publishes_too_much() || output.reply.size() > kValueBytesMax ||
-                     lua.now() > began + kRespBatchTimeMax)) {
+    if (is_batch &&
+        (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
+         output.reply.size() > kValueBytesMax || lua.now() > began + kRespBatchTimeMax)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
-    if (run.publishes_too_much()) return undone(fmt::format("-{}\r\n", kPublishesTooMuch));
     if (run.was_refused()) return undone(fmt::format("-{}\r\n", kRespOverLimit));
     if (const std::string& refusal = input.keys->refusal(); !refusal.empty()) {
       return undone(fmt::format("-{}\r\n", refusal));
