@@ -232,7 +232,6 @@ TEST_F(RespBatchTest, AnMGetWithAHugeReplyIsLeftToItsSenderOfEitherRelease) {
 
   EXPECT_EQ(run(PackWords(of_format_15)).error.value().code, Code::kTooLarge);
 
-  front_.AnswerNext({.result = std::string(kRespOneByOne)});  // the batch
   front_.AnswerNext({.result = run(packed).reply});
   EXPECT_EQ(Exchange("MGET a b\r\n"), "*2\r\n$-1\r\n$-1\r\n");
 }
