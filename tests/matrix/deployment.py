@@ -181,6 +181,8 @@ class Deployment:
         with self.http_of_member(member) as client:
             faults = json.dumps({"rules": rules, "disk_full": disk_full})
             status, body = client.request("POST", "/admin/v1/fault.set", faults, {"Content-Type": "application/json"})
+        if b"unknown argument 'tunnel'" in body:  # a node of 0.3, which builds no tunnels
+            return self.set_faults(member, [{name: rule[name] for name in rule.keys() - {"tunnel"}} for rule in rules], disk_full)
         assert status == 200, (status, body)
 
     def wait_healthy(self):
