@@ -197,9 +197,19 @@ std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
 }
 
 void Node::TakeEffects(Effects* effects) {
-  effects->clear();
   core_->EndTurn();
-  if (!core_->effects.empty()) effects->swap(core_->effects);
+  // Most lists are empty in most turns, and those are not swapped.
+  const auto take = [](auto& from, auto& to) {
+    to.clear();
+    if (!from.empty()) to.swap(from);
+  };
+  auto& [sends, crowded, verbs, answers, published, oversized] = core_->effects;
+  take(sends, effects->sends);
+  take(crowded, effects->crowded);
+  take(verbs, effects->verbs);
+  take(answers, effects->answers);
+  take(published, effects->published);
+  take(oversized, effects->oversized);
 }
 
 const Staleness& Node::staleness() const { return core_->staleness; }
