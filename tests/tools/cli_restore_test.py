@@ -160,5 +160,35 @@ class LiveKeysTest(CliTest):
         self.assertEqual((counts_in(report), report["outcomes"]["failed"]["examples"]), ({"restored": 2, "failed": 1}, ["line 3"]))
 
 
+class LoggedCollectionTest(CliTest):
+    JOBS = [b"%d" % job for job in range(20_000)]
+
+    def setUp(self):
+        self.node = self.enterContext(Cluster(1, flags=("--durability", "os", "--enable-fault-injection"))).nodes[0]
+        self.ctl("bucket", "set", "redis:1", "log=true")
+        self.redis = self.enterContext(self.node.resp())
+        self.redis.ask("SELECT", 1)
+        self.redis.ask("RPUSH", "jobs", *self.JOBS)
+        backups = os.path.join(self.folder, self.key())
+        self.ctl("backup", "create", backups)
+        self.command = [EDDYCTL, "backup", "restore", backups, "--bucket", "redis:1", "--node", self.node.address]
+
+    def edits(self):
+        return self.node.counters()["edits"]
+
+    def test_a_restore_that_dies_after_a_flush_leaves_no_part_of_the_key(self):
+        self.redis.ask("DEL", "jobs")
+        with subprocess.Popen([*self.command, "--over-deletes", "--rate", "20"], stderr=subprocess.DEVNULL) as process:
+            wait_until(lambda: self.redis.ask("KEYS", "*"), "the first jobs")
+            self.redis.ask("FLUSHDB")
+            flushed = self.edits()
+            wait_until(lambda: self.edits() > flushed + 3, "more chunks")
+            process.kill()
+        self.ctl("faults", "set", "[]", "--clock-offset", "180000")  # beyond the lease
+        self.assertEqual(self.redis.ask("LLEN", "jobs"), 0)
+        self.redis.ask("RPUSH", "jobs", "new")
+        self.assertEqual(self.redis.ask("LRANGE", "jobs", 0, -1), [b"new"])
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <ranges>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -136,6 +137,7 @@ bool ChunkedKey::HasCounts() {
     lacking_.count = true;
     return false;
   }
+  if (std::exchange(discards_chunks_, false)) ClearChunks();
   const Reached by_commands = reached_;
   bool has = true;
   for (const std::string& chunk : book_->Outdated(terms_.now)) {
@@ -231,7 +233,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
                                            uint64_t random) {
   trimmed_.clear();
   if (words.front() == kTend) return Tend() ? std::optional<std::string>("") : std::nullopt;
-  if (book_ != nullptr && !book_->whole() && levels_ > 0) {
+  if (book_ != nullptr && !book_->whole() && levels_ > 0 && !discards_chunks_) {
     const Reach named = ReachOf(words, 0);
     lacking_.order |= named.kind == Reach::Kind::kRanks;
     if (MayRunUncounted(named)) {

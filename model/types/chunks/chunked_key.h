@@ -71,6 +71,8 @@ class ChunkedKey {
   std::optional<Outline> Show();
   // Nothing says that the key has chunks, and somebody has seen one.
   void Suspect();
+  // The chunks hold no part of the key, so the first command empties them, even if it only reads.
+  void DiscardChunks() { discards_chunks_ = true; }
   // Whether a command can make a collection so large that it gets chunks.
   static bool Grows(std::string_view command);
   // The chunks that this command names are noted as lacking, as far as they are and `reached` stays
@@ -277,6 +279,7 @@ class ChunkedKey {
   EditTerms terms_;
   unsigned levels_before_;
   unsigned levels_;
+  bool discards_chunks_ = false;
   bool suspects_ = false;
   Rows rows_;
   std::optional<RootIndex> root_index_;

@@ -139,7 +139,11 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   if (run.coordination().logged && run.coordination().new_round) {
     terms.new_round = node_.logs.Of(run.coordination().bucket).NextLockNumber(context);
   }
+  // A restore goes on sending chunks after a flush has deleted their key, and may never end.
+  const bool has_orphans = run.coordination().logged && root->siblings().empty() &&
+                           wire::RestoreLeaseEnd(root->context()).has_value();
   large.chunked.emplace(*std::move(root), large.book, limits, terms);
+  if (has_orphans) large.chunked->DiscardChunks();
   large.guessed.clear();
   large.guesses = true;
   for (const auto& [chunk, record] : large.records) {
