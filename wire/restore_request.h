@@ -43,6 +43,16 @@ inline std::string RestoreCondition(const lattice::CausalContext& context) {
   return lattice::Seen{.context = context, .there = {}}.Encode();
 }
 
+// A condition with this dot asks a database with a log to replace the key, with all its chunks, in
+// one entry. The record must consist of new writes. kConflict: that is not possible now.
+inline constexpr lattice::Dot kRestoreReplaces{{.high = 0x7265706c61636500, .low = 0}, 1};
+
+inline std::string ReplacingCondition() {
+  lattice::CausalContext context;
+  context.Add({kRestoreReplaces.actor, 0, kRestoreReplaces.counter});
+  return RestoreCondition(context);
+}
+
 // A restore holds a lease on a large linearizable collection until all its chunks are stored, and
 // the key's leader refuses clients meanwhile (tools/backup/restore_lease.h). The lease is this
 // actor's last dot in the key's context. An odd counter is twice the end of the lease in

@@ -45,16 +45,21 @@ bool WasFlushedDuringRestore(std::string_view encoded, WallTime now) {
   return record && wire::IsBeingRestored(record->context(), now);
 }
 
-// The restore goes on sending chunks, which would show as a part of the collection. So every
-// renewal of its lease, and the release, deletes the key again.
-void DeleteRestoredPart(OpContext& context, DatabaseLog& log, LogEntry& entry,
-                        const std::string& key, std::string* encoded) {
-  lattice::Record record = *storage::DecodeRecord(*encoded);
+// Requires a sound record.
+std::string TombstoneOfRestoredKey(std::string_view encoded) {
+  lattice::Record record = *storage::DecodeRecord(encoded);
   record.Delete(lattice::CausalContext(record.context()));
-  *encoded = storage::EncodeRecord(record);
-  log.Clear(context, entry,
-            {.first = storage::KeyOfChunk(key, std::string(1, '\0')),
-             .last = storage::KeyBehindChunks(key)});
+  return storage::EncodeRecord(record);
+}
+
+storage::Clearing ClearingOfAllChunks(const std::string& key) {
+  return {.first = storage::KeyOfChunk(key, std::string(1, '\0')),
+          .last = storage::KeyBehindChunks(key)};
+}
+
+bool IsReplacingRestore(const EditQueue::Edit& edit) {
+  return edit.work == EditQueue::ChunkWork::kJoin && edit.seen &&
+         edit.seen->Covers(wire::kRestoreReplaces);
 }
 
 // Its tombstone, if all that the record holds has expired.
@@ -186,11 +191,29 @@ bool LogWriter::AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bo
   return true;
 }
 
+bool LogWriter::MayReplace(const EditQueue::Edit& edit, const OpenedKey& opened,
+                           WallTime now) const {
+  const auto stored = storage::DecodeOutline(opened.record);
+  const auto restored = storage::DecodeOutline(edit.words.unpacked().back());
+  if (!stored || !restored || !node_.MayClear(edit.coordination) ||
+      node_.logs.Of(edit.coordination.bucket).clearings().is_full()) {
+    return false;
+  }
+  // If another restore has made the same writes, the key's tombstone would delete them.
+  const auto is_known = [&](const lattice::Sibling& sibling) {
+    return stored->context().Covers(sibling.dot);
+  };
+  return !wire::IsBeingRestored(stored->context(), now) &&
+         std::ranges::none_of(restored->siblings(), is_known);
+}
+
 bool LogWriter::AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit,
                                 const OpenedKey& opened) {
   if (!edit.seen) return false;
-  const Result<bool> as_read =
-      storage::IsAsRead(*edit.seen, opened.record, node_.logs.TimeFor(context, edit.coordination));
+  const WallTime now = node_.logs.TimeFor(context, edit.coordination);
+  const Result<bool> as_read = IsReplacingRestore(edit)
+                                   ? Result<bool>(MayReplace(edit, opened, now))
+                                   : storage::IsAsRead(*edit.seen, opened.record, now);
   if (as_read && *as_read) return false;
   const Error changed{Code::kConflict,
                       "nothing written: the key has changed since it was read: read it again, and "
@@ -295,7 +318,10 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
     auto verb = writer_.VerbOf(context, coordination, std::move(words), dots);
     if (!verb) return edit.Answer(context, {.error = verb.error()});
     if (coordination.new_round) verb->terms.new_round = log.NextLockNumber(context);
-    record = ApplyInMemory(*std::move(verb), opened->record, &reply.result);
+    record =
+        IsReplacingRestore(edit)
+            ? ApplyInMemory(*std::move(verb), TombstoneOfRestoredKey(opened->record), &reply.result)
+            : ApplyInMemory(*std::move(verb), opened->record, &reply.result);
   }
   if (!record) return edit.Answer(context, {.error = NothingWritten(record.error())});
 
@@ -306,7 +332,12 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   if (has_changed) {
     if (edit.work == EditQueue::ChunkWork::kJoin && node_.MayClear(coordination) &&
         WasFlushedDuringRestore(opened->record, log.TimeAt(context.now.wall))) {
-      DeleteRestoredPart(context, log, entry, opened->key, &*record);
+      // The restore goes on sending chunks, which would show as a part of the collection. So every
+      // renewal of its lease, and the release, deletes the key again.
+      record = TombstoneOfRestoredKey(*record);
+      log.Clear(context, entry, ClearingOfAllChunks(opened->key));
+    } else if (IsReplacingRestore(edit) && storage::HasChunks(opened->record)) {
+      log.Clear(context, entry, ClearingOfAllChunks(opened->key));
     }
     record = log.Change(context.now.wall, entry, opened->key, std::move(opened->record),
                         std::move(*record));

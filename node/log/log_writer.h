@@ -66,6 +66,8 @@ class LogWriter {
   bool AnswerIfDone(OpContext& context, const EditQueue::Edit& edit, bool is_program,
                     std::span<const EditQueue::Edit* const> resent);
   bool AnswerIfChanged(OpContext& context, const EditQueue::Edit& edit, const OpenedKey& opened);
+  // For wire::kRestoreReplaces.
+  bool MayReplace(const EditQueue::Edit& edit, const OpenedKey& opened, WallTime now) const;
   std::optional<Error> WhyRefused(OpContext& context, const Coordination& coordination,
                                   uint64_t term, bool grows);
   void Look(OpContext& context, DatabaseLog& log, const EditQueue::Edit& edit,

@@ -189,6 +189,20 @@ class LoggedCollectionTest(CliTest):
         self.redis.ask("RPUSH", "jobs", "new")
         self.assertEqual(self.redis.ask("LRANGE", "jobs", 0, -1), [b"new"])
 
+    def test_an_overwritten_key_is_never_empty_or_partial(self):
+        for live in (1, 3000):
+            self.redis.ask("DEL", "jobs")
+            self.redis.ask("RPUSH", "jobs", *["wrong"] * live)
+            lengths = set()
+            with subprocess.Popen([*self.command, "--overwrite", "--yes"], stdout=subprocess.DEVNULL) as process:
+                while process.poll() is None:
+                    try:
+                        lengths.add(self.redis.ask("LLEN", "jobs"))
+                    except RespError as error:
+                        self.assertIn("is being restored", str(error))
+            self.assertEqual((process.returncode, lengths - {live, len(self.JOBS)}), (OK, set()))
+            self.assertTrue(self.redis.ask("LRANGE", "jobs", 0, -1) == self.JOBS)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -449,13 +449,42 @@ void Restore::Clear(const WorkPointer& work) {
   probe->bucket = work->bucket;
   probe->client_key = ProbeKeyFor(work->bucket, work->client_key);
   SendParts(probe, {}, ProbeWrites(Now()), [this, work, probe] {
-    if (!probe->error) return Delete(work);
+    if (!probe->error) return Replace(work);
     Error& error = *probe->error;
     if (error.code == Code::kDenied)
       error.text += "; allow this user the keys eddy-restore-probe-*";
     Refuse(work,
            {error.code == Code::kUnknownOutcome ? Code::kUnavailable : error.code,
             "the key is unchanged, because a test write to its replicas failed: " + error.text});
+  });
+}
+
+void Restore::Replace(const WorkPointer& work) {
+  // A size limit counts chunks until they are swept, so their successors could be refused.
+  if (!may_clear_ || options_.has_old_members || !options_.buckets_now.HasLog(work->bucket) ||
+      options_.buckets_now.NumberOf(work->bucket, "bytes_max") > 0) {
+    return Delete(work);
+  }
+  Record record = RecordOver(*work, work->there);
+  std::optional<RestoreLease> lease;
+  if (work->large) lease.emplace(&record, work->there, Now(), options_.deadline);
+  wire::RestoreAction action{.record = storage::EncodeRecord(record)};
+  if (action.record.size() > options_.part_bytes_max) return Delete(work);
+  work->lease = std::move(lease);
+  work->undelete = UndeletesIn(record.context());
+  work->condition = wire::ReplacingCondition();
+  Ask(*work, std::move(action), [this, work](const wire::ClientReply& reply) {
+    work->condition.clear();
+    if (reply.error) {
+      work->lease.reset();
+      work->undelete = 0;
+      return reply.error->code == Code::kConflict ? Delete(work) : FailDelete(work, *reply.error);
+    }
+    work->is_cleared = true;
+    work->before.reset();
+    work->outcome = KeyOutcome::kRestored;
+    work->read_back = work->large;
+    Decide(work, work->large ? Chunks::kSent : Chunks::kSkipped);
   });
 }
 
@@ -468,26 +497,32 @@ void Restore::Delete(const WorkPointer& work) {
   Ask(*work, wire::EditAction{PackWords(std::vector<std::string_view>{"DEL"})},
       [this, work](const wire::ClientReply& reply) {
         work->is_cleared = !reply.error;
-        if (!reply.error) return Look(work);
-        Error error = *reply.error;
-        if (error.code == Code::kUnknownOutcome) {
-          may_clear_ = false;
-          error.text = "the key may have been deleted: " + error.text +
-                       ". To get the backup's value: " + options_.command;
-        }
-        Refuse(work, std::move(error));
+        reply.error ? FailDelete(work, *reply.error) : Look(work);
       });
+}
+
+void Restore::FailDelete(const WorkPointer& work, Error error) {
+  if (error.code == Code::kUnknownOutcome) {
+    may_clear_ = false;
+    error.text = "the key may have been deleted: " + error.text +
+                 ". To get the backup's value: " + options_.command;
+  }
+  Refuse(work, std::move(error));
+}
+
+Record Restore::RecordOver(const Work& work, const lattice::CausalContext& there) const {
+  const uint64_t undelete = std::max(UndeletesIn(there), UndeletesIn(work.record.context())) + 1;
+  const bool is_string = TypeShown(work.record, Now()) == Type::kString;
+  Record record = UndeletedRecord(
+      is_string ? RewrittenRecord(work.record, there, work.rules, Now()) : work.record, undelete);
+  record.Delete(there);
+  return record;
 }
 
 void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& there) {
   if (options_.dry_run) return Skip(work, KeyOutcome::kRestored);
-  work->undelete = std::max(UndeletesIn(there), UndeletesIn(work->record.context())) + 1;
-  if (TypeShown(work->record, Now()) == Type::kString) {
-    // It has replaced a large collection.
-    work->record = RewrittenRecord(work->record, there, work->rules, Now());
-  }
-  work->record = UndeletedRecord(work->record, work->undelete);
-  work->record.Delete(there);
+  work->record = RecordOver(*work, there);
+  work->undelete = UndeletesIn(work->record.context());
   const wire::GetAction get{.words = WordsOfRead(*work, ""), .record = true};
   Ask(*work, get, [this, work](const wire::ClientReply& reply) {
     if (reply.error && reply.error->code != Code::kTooLarge) return Refuse(work, *reply.error);

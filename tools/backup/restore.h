@@ -183,7 +183,12 @@ class Restore {
   void Resume(const WorkPointer& work);
   // Deletes the cluster's value if its replicas accept writes, and looks again.
   void Clear(const WorkPointer& work);
+  // Does without the delete, where a log can exchange the values in one entry.
+  void Replace(const WorkPointer& work);
   void Delete(const WorkPointer& work);
+  void FailDelete(const WorkPointer& work, Error error);
+  // The key's own record as new writes, which replace all that `there` covers.
+  lattice::Record RecordOver(const Work& work, const lattice::CausalContext& there) const;
   void Undelete(const WorkPointer& work, const lattice::CausalContext& there);
 
   // The decisions: the key's own record and its chunks are sent, or nothing is.
