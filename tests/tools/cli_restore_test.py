@@ -174,7 +174,7 @@ class LoggedCollectionTest(CliTest):
         self.command = [EDDYCTL, "backup", "restore", backups, "--bucket", "redis:1", "--node", self.node.address]
 
     def edits(self):
-        return self.node.counters()["edits"]
+        return self.node.counter("edits")
 
     def test_a_restore_that_dies_after_a_flush_leaves_no_part_of_the_key(self):
         self.redis.ask("DEL", "jobs")

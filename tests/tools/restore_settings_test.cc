@@ -45,6 +45,19 @@ TEST_F(RestoreSettingsTest, ANewClusterGetsAllAndWhatWouldStopTheRestoreComesLas
   EXPECT_FALSE(plan.stays_open);
 }
 
+TEST_F(RestoreSettingsTest, ACopyIsOpenAndKeepsItsOriginalsConsistencyAndRegions) {
+  SettingValues backup = {{"bucket/redis", R"({"log_databases":true})"},
+                          {"bucket/patients", R"({"closed":true,"regions":"eu"})"}};
+  CopyBucketProperties("redis:0", "redis:1", &backup);
+  CopyBucketProperties("redis:0", "spread", &backup);
+  CopyBucketProperties("patients", "redis:2", &backup);
+  EXPECT_EQ(backup.at("bucket/redis:1"), R"({"log":true})");
+  EXPECT_EQ(backup.at("bucket/spread"), R"({"conflict":"lww","consistency":"linearizable"})");
+  EXPECT_EQ(backup.at("bucket/redis:2"), R"({"conflict":"siblings","log":false,"regions":"eu"})");
+  EXPECT_TRUE(
+      PlanSettings(backup, {.regions = {{"us", 3}}}, {.bucket = "redis:2"}).Withholds("redis:2"));
+}
+
 TEST_F(RestoreSettingsTest, TheSameSettingsNeedNoWord) {
   const SettingsPlan plan = PlanSettings(backup_, {.settings = backup_, .is_new = true}, {});
   EXPECT_TRUE(plan.before_keys.empty() && plan.after_keys.empty());

@@ -184,8 +184,9 @@ void Restore::Take(BackupRecord record) {
     // A chunk whose key's own record is in no copy is kept, in case the cluster has that record.
     // A linearizable key could be another one by now.
     if (is_chunk)
-      work->chunks =
-          work->rules.linearizable || options_.dry_run ? Chunks::kSkipped : Chunks::kSent;
+      work->chunks = work->rules.linearizable || options_.dry_run || options_.is_copy
+                         ? Chunks::kSkipped
+                         : Chunks::kSent;
   }
   work->chunks_follow = record.chunks_follow;
   current_ = record.chunks_follow ? work : nullptr;
@@ -205,6 +206,7 @@ void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   work->bytes = Open(work.get(), record);
   work->record = std::move(record);
   work->is_tombstone = work->record.IsTombstone();
+  if (work->is_tombstone && options_.is_copy) return Skip(work, std::nullopt);
   if (work->is_tombstone) return Write(work, std::nullopt);
   if (HoldsLease(work->record)) {
     // A failure in the dry run would keep an overwrite from all other keys.
@@ -347,6 +349,11 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
     if (ShowSameValue(work->record, there, work->rules, now)) return Skip(work, KeyOutcome::kEqual);
     return options_.dry_run ? Skip(work, KeyOutcome::kNewer) : rewrite();
   }
+  if (options_.is_copy) {
+    if (TypeShown(there, now) == Type::kNone) return rewrite();
+    const bool is_equal = ShowSameValue(work->record, there, work->rules, now);
+    return Skip(work, is_equal ? KeyOutcome::kEqual : KeyOutcome::kNewer);
+  }
   RestoreDecision decision = DecideRestore(work->record, there, work->rules, now);
   if (decision.outcome == KeyOutcome::kDeleted && options_.over_deletes) return rewrite();
   if (!decision.record) return Skip(work, decision.outcome);
@@ -355,6 +362,7 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
 }
 
 void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there) {
+  if (options_.is_copy) return Undelete(work, there);
   if (there.empty()) return Write(work, KeyOutcome::kRestored);
   // What has ended there is another value, which must not show again as a part of this one.
   const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
@@ -374,6 +382,8 @@ void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContex
 
 // Count turns kNewer into kEqual, because that needs all chunks of the backup.
 void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalContext& there) {
+  if (options_.is_copy && UndeleteOf(work->record, there) == 0)
+    return Skip(work, KeyOutcome::kNewer);
   const KeyOutcome outcome =
       HasSeenAllOf(there, work->record) ? KeyOutcome::kNewer : KeyOutcome::kRestored;
   // Its chunks are sent in case some were lost, which a closed bucket would refuse.

@@ -52,6 +52,9 @@ struct RestoreOptions {
   bool overwrite = false;
   std::set<std::string> equal_collections = {};
   bool dry_run = false;  // writes nothing; the keys to overwrite count as newer
+  // The keys go to another bucket of the cluster. Nodes number their writes across all buckets, so
+  // the old dots would cover unrelated writes there: values get new dots, and deletes are left out.
+  bool is_copy = false;
   // The cluster's bucket for one of the backup's; none: the same.
   std::function<std::string(std::string_view bucket)> bucket_for = {};
   std::function<std::string(const std::string& key)> name_of = {};  // for examples

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
+#include "base/database_properties.h"
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
 #include "node/cluster/settings.h"
@@ -270,6 +271,33 @@ void SetBucketProperties(const BucketSettings::Own& buckets, SettingValues* sett
     (*settings)[bucket.empty() ? kDefaultsSetting : std::string(kBucketSettings) + bucket] =
         object.dump();
   }
+}
+
+void CopyBucketProperties(const std::string& original, const std::string& copy,
+                          SettingValues* settings) {
+  BucketSettings::Own own = BucketPropertiesIn(*settings);
+  const BucketSettings then(own);
+  own.erase(copy);
+  const BucketSettings::Values inherited = BucketSettings(own).Of(copy);
+  BucketSettings::Values values = then.Of(original);
+  std::erase_if(values, [&](const auto& each) {
+    return inherited.contains(each.first) && inherited.at(each.first) == each.second;
+  });
+  for (const char* const name : {"closed", "bytes_max", "eviction", "point_in_time", "log",
+                                 "log_databases", kGivesUpLog, kHoldsTables}) {
+    values.erase(name);
+  }
+  const bool has_log = then.HasLog(original);
+  if (has_log) {
+    for (const std::string_view name : kPropertiesWithoutLog) values.erase(std::string(name));
+    values.erase("failover");
+  }
+  const bool is_database = std::ranges::count(ColocatedDatabases(), copy) > 0;
+  if (is_database) values["log"] = has_log ? "true" : "false";
+  if (then.Linearizable(original) || (has_log && !is_database)) {
+    values["consistency"] = R"("linearizable")";
+  }
+  SetBucketProperties({{copy, values}}, settings);
 }
 
 bool HasUsers(const SettingValues& settings) {

@@ -40,6 +40,10 @@ struct StoredSettings {
 BucketSettings::Own BucketPropertiesIn(const SettingValues& settings);
 // Replaces the settings of these buckets.
 void SetBucketProperties(const BucketSettings::Own& buckets, SettingValues* settings);
+// Gives `copy` the properties of `original`, except those that close it, evict its keys or keep
+// their history. Where it cannot have the original's log, it is linearizable.
+void CopyBucketProperties(const std::string& original, const std::string& copy,
+                          SettingValues* settings);
 bool HasUsers(const SettingValues& settings);
 
 bool IsBucketSetting(std::string_view name);

@@ -264,6 +264,57 @@ class UndeleteTest(RestoreCase):
                              [LARGE - 1, 1, b"text"])
 
 
+class CopyTest(RestoreCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(3))
+        cls.node = cls.cluster.nodes[0]
+
+    def test_siblings_are_copied_and_a_write_with_their_context_replaces_them(self):
+        data.fill_strings(self.node)
+        done(self.node.ctl("backup", "create", self.folder))
+        for bucket in ("shop", "redis"):
+            self.restore(self.node, "--bucket", bucket, "--as", bucket + "-before")
+        self.assertEqual(self.node.get("text", "--bucket", "redis-before"), "two apples")
+        with self.node.resp() as redis:
+            context, values = redis.ask("EDDY.GET", "shop-before", "cart")[:2]
+            self.assertCountEqual(values, [b"apples", b"pears"])
+            done(self.node.ctl("put", "cart", "both", "--bucket", "shop-before", "--context=" + context.decode()))
+            self.assertEqual(redis.ask("EDDY.GET", "shop-before", "cart")[1], [b"both"])
+            self.assertCountEqual(redis.ask("EDDY.GET", "shop", "cart")[1], values)
+
+    def test_a_database_of_each_kind_is_copied_and_keys_of_the_target_are_protected(self):
+        kinds = {1: ("log=true",), 2: ("log=false", "consistency=linearizable"), 3: ("log=false",)}
+        redis = self.enterContext(self.node.resp())
+        for number, properties in kinds.items():
+            done(self.node.ctl("bucket", "set", f"redis:{number}", *properties))
+            wait_for_settings(self.cluster)
+            redis.ask("SELECT", number)
+            data.fill_collections(redis, LARGE, "")
+        done(self.node.ctl("backup", "create", self.folder))
+        for number, properties in kinds.items():
+            with self.subTest(properties):
+                flags = ("--bucket", f"redis:{number}", "--as", f"redis:{number + 10}")
+                redis.ask("SELECT", number)
+                redis.ask("FLUSHDB")
+                self.assertEqual(self.restore(self.node, *flags)["back"], 5)
+                self.assertEqual(redis.ask("KEYS", "*"), [])
+                redis.ask("SELECT", number + 10)
+                self.assertEqual(data.read_collections(redis, ""), data.expected_collections(LARGE))
+                redis.ask("RPUSH", "list", -1)
+                self.assertIn("--overwrite", self.restore(self.node, *flags, code=REFUSED)["error"]["text"])
+                self.assertEqual(self.restore(self.node, *flags, "--overwrite", "--yes")["back"], 1)
+                self.assertEqual(data.read_collections(redis, ""), data.expected_collections(LARGE))
+
+    def test_a_delete_in_the_original_does_not_reach_the_target(self):
+        for bucket in ("target", "original"):
+            done(self.node.ctl("put", "key", bucket, "--bucket", bucket))
+        done(self.node.ctl("del", "key", "--bucket", "original"))
+        done(self.node.ctl("backup", "create", self.folder))
+        self.restore(self.node, "--bucket", "original", "--as", "target", "--overwrite", "--yes")
+        self.assertEqual(self.node.get("key", "--bucket", "target"), "target")
+
+
 class FullDiskTest(RestoreCase):
     def test_an_overwrite_deletes_nothing_that_it_cannot_write(self):
         node = self.enterContext(Cluster(1, ("--enable-fault-injection",))).nodes[0]

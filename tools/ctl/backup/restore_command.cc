@@ -10,6 +10,8 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "base/limits.h"
+#include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "storage/identity.h"
 #include "tools/ctl/admin_json.h"
@@ -45,6 +47,18 @@ bool MayHaveOldMembers(const wire::NodeStatus& status) {
   return format == status.counters.end() || format->value < storage::kFormatOfRestoreLeases;
 }
 
+// Empty if --as is absent or right.
+std::string WrongWithNewName(const RestoreFlags& flags) {
+  if (flags.as.empty()) return "";
+  if (!flags.table.empty()) return WrongWithTableName(flags.as);
+  if (flags.bucket.empty()) return "name the original with --bucket or --table";
+  if (flags.as == kBuiltInParent || flags.bucket == kBuiltInParent) {
+    return "tables are copied one at a time, with --table";
+  }
+  if (IsUtf8(flags.as) && flags.as.size() <= kBucketBytesMax) return "";
+  return fmt::format("a bucket's name has up to {} bytes of UTF-8", kBucketBytesMax);
+}
+
 class RestoreWork {
  public:
   RestoreWork(const GlobalOptions& global, RestoreFlags flags)
@@ -53,7 +67,8 @@ class RestoreWork {
         flags_(std::move(flags)),
         source_(output_, flags_) {
     flags_.options.deadline = global.timeout;
-    flags_.options.over_deletes |= flags_.options.overwrite;
+    flags_.options.is_copy = flags_.copies_bucket();
+    flags_.options.over_deletes |= flags_.options.overwrite || flags_.options.is_copy;
   }
 
   ExitCode Run() {
@@ -71,6 +86,9 @@ class RestoreWork {
  private:
   // Returns an exit code if the restore must end.
   std::optional<ExitCode> MakePlan() {
+    if (const std::string wrong = WrongWithNewName(flags_); !wrong.empty()) {
+      return output_.FailOutsideCluster({Code::kInvalidArgument, "--as: " + wrong});
+    }
     if (flags_.continue_from) {
       const auto token = TokenFrom(*flags_.continue_from);
       if (!token) return output_.FailOutsideCluster(token.error());
@@ -186,14 +204,17 @@ void AddRestoreCommand(Verb backup) {
   const Option bucket =
       restore.Take("--bucket", &run->bucket, "Only the keys and tables of this bucket")
           .Value("NAME");
-  const Option table = restore.Take("--table", &run->table, "Only this table")
-                           .Value("NAME")
-                           .Check(WrongWithTableName)
-                           .Excludes(bucket);
-  restore.Take("--as", &run->table_as, "Restore that table under this name, with TTL off")
+  restore.Take("--table", &run->table, "Only this table")
       .Value("NAME")
       .Check(WrongWithTableName)
-      .Needs(table);
+      .Excludes(bucket);
+  restore
+      .Take("--as", &run->as,
+            "Restore that bucket's keys, or that table with TTL off, under this name")
+      .Value("NAME")
+      .Check([](const std::string& name) {
+        return std::string(name.empty() ? "the name is empty" : "");
+      });
   restore.Flag("--over-deletes", &run->options.over_deletes,
                "Also restore keys and items that were deleted after the backup");
   restore.Flag("--overwrite", &run->options.overwrite,

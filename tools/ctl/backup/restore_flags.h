@@ -20,7 +20,7 @@ struct RestoreFlags {
   std::string id;
   std::string bucket;  // empty: all
   std::string table;   // not empty: nothing else
-  std::string table_as;
+  std::string as;      // not empty: the name of that bucket or table in the cluster
   std::optional<std::string> continue_from;
   uint64_t rate = 0;  // records a second; 0: as fast as can be
   bool another_cluster = false;
@@ -32,6 +32,8 @@ struct RestoreFlags {
   bool yes = false;
   RestoreOptions options;
   Verb verb;
+
+  bool copies_bucket() const { return !bucket.empty() && !as.empty() && as != bucket; }
 };
 
 inline bool RestoreShowsProgress(const Output& output) {

@@ -49,7 +49,7 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
   options.name_of = [this](const std::string& key) { return NameOf(key); };
   options.bucket_for = [this](std::string_view bucket) {
     const std::string* const moved = plan_.tables().BucketFor(bucket);
-    return moved != nullptr ? *moved : std::string(bucket);
+    return moved != nullptr ? *moved : std::string(TargetOf(bucket));
   };
   Restore restore(
       std::move(options),
@@ -117,10 +117,14 @@ std::optional<BackupRecord> RestorePass::NextWanted(client::Client* client) {
     }
     if (!flags_.table.empty()) continue;
     if (!flags_.bucket.empty() && (!named || named->bucket != flags_.bucket)) continue;
-    if (!named || !plan_.settings().Withholds(named->bucket)) return next;
+    if (!named || !plan_.settings().Withholds(TargetOf(named->bucket))) return next;
     if (!named->IsChunk() && !next->record.IsTombstone()) ++keys_.withheld;
   }
   return std::nullopt;
+}
+
+std::string_view RestorePass::TargetOf(std::string_view bucket) const {
+  return flags_.copies_bucket() ? std::string_view(flags_.as) : bucket;
 }
 
 bool RestorePass::IsLost(const std::string& key) const {
@@ -143,7 +147,7 @@ void RestorePass::ShowFailed(const std::string& key, const Error& error) {
 std::string RestorePass::NameOf(const std::string& key) const {
   const auto named = storage::DecodeKey(key);
   if (!IsOrderedBucket(named->bucket)) {
-    return fmt::format("{} in bucket {}", Quoted(named->key), Quoted(named->bucket));
+    return fmt::format("{} in bucket {}", Quoted(named->key), Quoted(TargetOf(named->bucket)));
   }
   const insight::HiddenNames names(plan_.tables().tables());
   return fmt::format("{} in {}", names.Key(named->bucket, named->key).value_or("an item"),

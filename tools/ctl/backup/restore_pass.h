@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "client/client.h"
 #include "tools/backup/restore.h"
@@ -42,6 +43,7 @@ class RestorePass {
  private:
   void Send(client::Client* client, Restore* restore);
   std::optional<BackupRecord> NextWanted(client::Client* client);
+  std::string_view TargetOf(std::string_view bucket) const;
   bool IsLost(const std::string& key) const;
   void ShowFailed(const std::string& key, const Error& error);
   std::string NameOf(const std::string& key) const;

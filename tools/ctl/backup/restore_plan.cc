@@ -12,6 +12,7 @@
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/data/occupied_buckets.h"
 
 namespace eddy::tools {
 
@@ -33,8 +34,10 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
   backup_settings_ = source_.Settings(cluster_.current());
   buckets_then_ = BucketSettings(BucketPropertiesIn(backup_settings_));
   auto chosen =
-      TableRestore::Choose(global_, backup_settings_,
-                           {.table = flags_.table, .as = flags_.table_as, .bucket = flags_.bucket});
+      TableRestore::Choose(global_, flags_.copies_bucket() ? SettingValues() : backup_settings_,
+                           {.table = flags_.table,
+                            .as = flags_.table.empty() ? "" : flags_.as,
+                            .bucket = flags_.bucket});
   if (!chosen) return std::unexpected(chosen.error());
   tables_.emplace(*std::move(chosen));
   // For a lost bucket, the report says what the backup lacks.
@@ -47,12 +50,47 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
     scope.bucket = tables_->tables().begin()->second.parent;
     scope.none = scope.bucket.empty();
   }
+  if (flags_.copies_bucket()) {
+    if (Status planned = PlanBucketCopy(&scope); !planned) return planned;
+  }
   // Settings are named in JSON, so a bucket with any other name has the defaults.
   scope.keep = scope.keep || !IsUtf8(scope.bucket);
   const bool is_origin = source_.IsOf(global_, status);
   if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin); !planned) return planned;
   if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
   tables_->Plan(cluster_.current(), cluster_.plan());
+  return {};
+}
+
+Status RestorePlan::PlanBucketCopy(SettingsScope* scope) {
+  const std::string& copy = flags_.as;
+  if (lost_.Contains(copy)) {
+    return Fail(
+        Code::kConflict,
+        fmt::format("nothing was restored: bucket {} is marked as lost. Choose another name, or "
+                    "first run 'eddyctl cluster accept-loss'",
+                    Quoted(copy)));
+  }
+  if (!flags_.options.overwrite && !flags_.continue_from) {
+    const auto occupied = OccupiedBuckets(global_, {copy});
+    if (!occupied) return std::unexpected(occupied.error());
+    if (!occupied->empty()) {
+      return Fail(Code::kConflict,
+                  fmt::format("nothing was restored: bucket {} has keys. Choose another name, or "
+                              "restore over them: {}",
+                              Quoted(copy), source_.Again().With("--overwrite").Text()));
+    }
+  }
+  for (const auto& [name, table] : TablesIn(backup_settings_)) {
+    if (table.parent != flags_.bucket) continue;
+    output_.Aside(
+        fmt::format("Table {} is not copied with its bucket: use --table and --as.", name));
+  }
+  CopyBucketProperties(flags_.bucket, copy, &backup_settings_);
+  buckets_then_ = BucketSettings(BucketPropertiesIn(backup_settings_));
+  scope->bucket = copy;
+  // A bucket that the operator has prepared stays as it is, and all databases inherit from redis.
+  scope->keep |= copy == "redis" || BucketPropertiesIn(cluster_.current()).contains(copy);
   return {};
 }
 
@@ -139,6 +177,7 @@ std::optional<ExitCode> RestorePlan::ApplyBeforeKeys() {
 
 Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys,
                                                       const UnfilledKeys& unfilled) const {
+  if (flags_.copies_bucket()) return RestoredLosses();
   const bool is_one_table = !flags_.table.empty();
   if (lost_.losses.empty() || (is_one_table && tables_->tables().empty())) return RestoredLosses();
   const std::string_view bucket = is_one_table

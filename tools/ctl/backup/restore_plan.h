@@ -51,6 +51,8 @@ class RestorePlan {
  private:
   static std::string BucketInWords(const std::string& bucket);
   std::string RegionsInBackup(const std::string& bucket) const;
+  // For --bucket with --as: plans the properties of the copy in place of the original's.
+  Status PlanBucketCopy(SettingsScope* scope);
   Status CheckCopyIsNotLost() const;
   std::string KeysOnly() const;
   void SayList(std::string_view heading, const std::vector<std::string>& lines) const;
