@@ -49,6 +49,7 @@ BucketProperties PropertiesOfTables(const BucketProperties& parent) {
           .regions = parent.regions,
           .regions_before = parent.regions_before,
           .w_regions = parent.w_regions,
+          .point_in_time = parent.point_in_time,
           .spread = parent.spread};
 }
 
@@ -132,6 +133,13 @@ uint8_t BucketProperties::QuorumSizeIn(std::string_view region) const {
 Status BucketTable::Check(const BucketProperties& properties) {
   if (auto quorum = ResolveQuorum(properties, {}, properties.n); !quorum) {
     return std::unexpected(quorum.error());
+  }
+  if (properties.point_in_time &&
+      (properties.is_cache() || properties.durability == storage::Durability::kMemory)) {
+    return Fail(Code::kInvalidArgument,
+                "a bucket that evicts keys or has durability = \"memory\" cannot be restored to a "
+                "point in time: set point_in_time=false, or give it eviction=noeviction and "
+                "another durability");
   }
   const RegionShares& regions = properties.regions;
   for (const RegionShare& share : regions) {
@@ -384,6 +392,11 @@ void BucketTable::SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t ne
   newest_table_ids_ = std::move(newest_ids);
   dropped_tables_ = {.next_id = next_id};
   for (const auto& [id, newest] : newest_table_ids_) dropped_tables_.live.push_back(id);
+}
+
+bool BucketTable::KeepsHistory(std::string_view bucket) const {
+  const auto table = item_buckets_.find(bucket);
+  return (table != item_buckets_.end() && table->second) || Find(bucket).point_in_time;
 }
 
 Status BucketTable::CheckTable(std::string_view bucket, uint64_t known_id) const {

@@ -3,6 +3,7 @@
 // properties of its own has the defaults.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -95,6 +96,8 @@ struct BucketProperties {
   Failover failover = Failover::kAny;
   // A write is acknowledged when so many regions have it.
   uint8_t w_regions = 1;
+  // Replicas keep what its rows held before each change (storage/undo/undo_log.h).
+  bool point_in_time = false;
   uint64_t spread = 0;  // as in ReplicaCount; the table sets it
 
   // As `home`: each region runs the commands of its own clients.
@@ -218,6 +221,15 @@ class BucketTable {
   // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
   // that none has had (base/ordered_bucket.h).
   void SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id);
+  // The item buckets of all tables, each with its table's own `point_in_time`.
+  const std::map<std::string, bool, std::less<>>& item_buckets() const { return item_buckets_; }
+  void AddItemBucket(const std::string& bucket, bool point_in_time) {
+    item_buckets_[bucket] = point_in_time;
+  }
+  // Whether the bucket has `point_in_time`. A table has it by itself, or from its parent.
+  bool KeepsHistory(std::string_view bucket) const;
+  std::chrono::hours undo_hours() const { return undo_hours_; }
+  void SetUndoHours(std::chrono::hours hours) { undo_hours_ = hours; }
   // Whether a table exists that names no bucket.
   bool uses_built_in_parent() const { return uses_built_in_parent_; }
   void UseBuiltInParent() { uses_built_in_parent_ = true; }
@@ -253,6 +265,8 @@ class BucketTable {
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};
   std::map<std::string, BucketProperties, std::less<>> tables_of_;  // by parent
   std::map<uint64_t, uint64_t> newest_table_ids_;
+  std::map<std::string, bool, std::less<>> item_buckets_;
+  std::chrono::hours undo_hours_{48};
   bool uses_built_in_parent_ = false;
   DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;

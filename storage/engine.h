@@ -18,8 +18,8 @@
 namespace eddy::storage {
 
 // Column families.
-enum class Space : uint8_t { kData = 0, kHints = 1, kMeta = 2 };
-inline constexpr int kSpaces = 3;
+enum class Space : uint8_t { kData = 0, kHints = 1, kMeta = 2, kUndo = 3 };
+inline constexpr int kSpaces = 4;
 
 // How far a read may go: kCache answers from memory alone or says kNotCached.
 enum class Tier { kCache, kDisk };
@@ -118,6 +118,14 @@ class Engine {
     }
     return {};
   }
+
+  // Removes the rows of Space::kUndo up to this tick (storage/undo/undo_page.h), after a Sync. Unless
+  // `exactly`, those may stay that share a file with later ones. Slow. Any thread.
+  [[nodiscard]] virtual Status DropUndoPages(uint64_t /*last_tick*/, bool /*exactly*/) {
+    return {};
+  }
+  // The disk space that Space::kUndo takes.
+  virtual uint64_t UndoBytes() { return 0; }
 
   virtual EngineEstimate Estimate() = 0;
 

@@ -22,6 +22,7 @@
 //   summaries         every chunk has its summary (storage/chunk_summaries.h)
 //   journal/<page>, revoked/<node>, single/<bucket>: see storage/resend_rows.h
 //   outbox/<page>, outbox-cursors: see storage/outbox_rows.h
+//   undo, undo-tick: see storage/undo/undo_state.h
 //   expiries          keyspace events that are still to come (server/key_watch.h); after a stop
 #pragma once
 
@@ -44,7 +45,7 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 16;
+inline constexpr uint32_t kFormatVersion = 17;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -98,6 +99,8 @@ inline constexpr uint32_t kFormatOfConsumerChunks = 16;
 inline constexpr uint32_t kFormatOfReceipts = 16;
 // From which on a log has clearings (storage/log/clearings.h) and serial listings.
 inline constexpr uint32_t kFormatOfClearings = 16;
+// With undo pages (storage/undo/undo_page.h), or the settings that ask for them.
+inline constexpr uint32_t kFormatOfUndo = 17;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

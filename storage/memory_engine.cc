@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "storage/record_patch.h"
+#include "storage/undo/undo_page.h"
 
 namespace eddy::storage {
 
@@ -78,6 +79,15 @@ Status MemoryEngine::Browse(std::string_view from, std::string_view to, Directio
     const auto& [space, key] = (--row)->first;
     if (space != Space::kData || key < from || !visit(key, row->second)) break;
   }
+  return {};
+}
+
+Status MemoryEngine::DropUndoPages(uint64_t last_tick, bool /*exactly*/) {
+  if (Status synced = Sync(); !synced) return synced;
+  const Row first(Space::kUndo, "");
+  const Row end(Space::kUndo, FirstUndoKeyAfter(last_tick));
+  for (Rows* rows : {&rows_, &durable_})
+    rows->erase(rows->lower_bound(first), rows->lower_bound(end));
   return {};
 }
 

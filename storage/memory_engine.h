@@ -26,6 +26,7 @@ class MemoryEngine final : public Engine {
               const Visitor& visit) override;
   Status Browse(std::string_view from, std::string_view to, Direction direction,
                 const Visitor& visit) override;
+  Status DropUndoPages(uint64_t last_tick, bool exactly) override;
   EngineEstimate Estimate() override;
   uint64_t Revision() override { return revision_; }
 

@@ -113,6 +113,7 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
         insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
     if (!table) return std::unexpected(table.error());
     if (table->parent.empty()) buckets->UseBuiltInParent();
+    buckets->AddItemBucket(table->Bucket(), table->point_in_time);
     for (const uint64_t id : table->Ids()) {
       if (table->newest_id < next && newest_ids.emplace(id, table->newest_id).second) continue;
       return Fail(Code::kInvalidArgument,
@@ -120,6 +121,20 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
     }
   }
   buckets->SetTables(std::move(newest_ids), next.get<uint64_t>());
+  return {};
+}
+
+Status ReadUndoHours(const cluster::Settings& settings, node::BucketTable* buckets) {
+  constexpr int64_t kHoursMax = 35 * 24;
+  const auto* const value = settings.Find(kUndoHoursName);
+  if (value == nullptr) return {};
+  const Json json = Json::parse(value->text, nullptr, false);
+  const int64_t hours = json.is_number_integer() ? json.get<int64_t>() : 0;
+  if (hours < 1 || hours > kHoursMax) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("undo_hours takes an integer within 1 to {}", kHoursMax));
+  }
+  buckets->SetUndoHours(std::chrono::hours(hours));
   return {};
 }
 
@@ -220,6 +235,7 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
     }
   }
   if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
+  if (Status ok = ReadUndoHours(settings, &table); !ok) return std::unexpected(ok.error());
   table.SetLost(LostBucketsOf(settings).losses);
   if (const auto* value = settings.Find(insight::kLeadersSetting)) {
     auto leaders = insight::LeaderSettingsFromJson(Json::parse(value->text, nullptr, false));

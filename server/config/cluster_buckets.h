@@ -7,6 +7,7 @@
 //   replicas_before   {"carts":3}              what n was before it was changed last; by the empty
 //                                              name that of bucket_defaults
 //                     {"carts":{"n":3,"regions":"eu"}}      where its regions have changed
+//   undo_hours        48                       how long point_in_time keeps history
 //   lost_buckets      see server/insight/lost_buckets.h
 //   renamed_region    {"from":"eu","to":"fra"}              see server/admin/region_rename.h
 //
@@ -32,6 +33,7 @@ namespace eddy::server {
 
 inline constexpr std::string_view kBucketDefaultsName = "bucket_defaults";
 inline constexpr std::string_view kBucketPrefixName = "bucket/";
+inline constexpr std::string_view kUndoHoursName = "undo_hours";
 
 inline std::string SettingOfBucket(std::string_view bucket) {
   return std::string(kBucketPrefixName).append(bucket);

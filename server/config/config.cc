@@ -274,6 +274,7 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       HomeField("home", &bucket->home),
       ChoiceField("failover", kFailovers, &bucket->failover),
       NumberField("w_regions", 1, ring::kRegionsMax, &bucket->w_regions),
+      SwitchField("point_in_time", &bucket->point_in_time),
   };
 }
 

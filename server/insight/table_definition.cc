@@ -128,14 +128,15 @@ std::string Table::Encode() const {
                    {"retired_id", index.retired_id},
                    {"details", TableJson::parse(index.details, nullptr, false)}});
   }
-  const TableJson json = {{"id", id},
-                          {"parent", parent},
-                          {"keys", KeysJson(keys)},
-                          {"indexes", std::move(all)},
-                          {"newest_id", newest_id},
-                          {"ttl_attribute", ttl_attribute},
-                          {"created_ms", created_at.time_since_epoch().count()},
-                          {"details", TableJson::parse(details, nullptr, false)}};
+  TableJson json = {{"id", id},
+                    {"parent", parent},
+                    {"keys", KeysJson(keys)},
+                    {"indexes", std::move(all)},
+                    {"newest_id", newest_id},
+                    {"ttl_attribute", ttl_attribute},
+                    {"created_ms", created_at.time_since_epoch().count()},
+                    {"details", TableJson::parse(details, nullptr, false)}};
+  if (point_in_time) json["point_in_time"] = true;
   return json.dump(-1, ' ', false, TableJson::error_handler_t::replace);
 }
 
@@ -151,6 +152,7 @@ Result<Table> Table::Decode(std::string_view name, std::string_view json) {
       .ttl_attribute = reader.Text(object, "ttl_attribute"),
       .created_at = WallTime(std::chrono::milliseconds(reader.Number(object, "created_ms"))),
       .details = reader.Details(object)};
+  table.point_in_time = object.contains("point_in_time") && object.at("point_in_time") == true;
   for (const TableJson& each : reader.Member(object, "indexes", TableJson::value_t::array)) {
     TableIndex index = reader.Index(each);
     reader.Require(table.FindIndex(index.name) == nullptr);

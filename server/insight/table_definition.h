@@ -52,6 +52,7 @@ struct Table {
   WallTime created_at = {};
   // A JSON object with what only DynamoDB's API uses: tags, billing mode and the like.
   std::string details = "{}";
+  bool point_in_time = false;  // as the property of a bucket
 
   std::string Bucket() const;
   std::string BucketOfIndex(uint64_t index_id) const;

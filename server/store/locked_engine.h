@@ -41,6 +41,10 @@ class LockedEngine final : public storage::Engine {
     const std::lock_guard lock(mutex_);
     return engine_->Browse(from, to, direction, visit);
   }
+  Status DropUndoPages(uint64_t last_tick, bool exactly) override {
+    const std::lock_guard lock(mutex_);
+    return engine_->DropUndoPages(last_tick, exactly);
+  }
   storage::EngineEstimate Estimate() override {
     const std::lock_guard lock(mutex_);
     return engine_->Estimate();

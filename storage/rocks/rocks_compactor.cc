@@ -216,7 +216,8 @@ std::vector<rocksdb::LiveFileMetaData> RocksCompactor::UncheckedTables() const {
   db_->GetLiveFilesMetaData(&tables);
   std::erase_if(tables, [&](const rocksdb::LiveFileMetaData& table) {
     return checked_.contains(table.name) ||
-           table.column_family_name == families_.Of(Space::kMeta)->GetName();
+           (table.column_family_name != families_.Of(Space::kData)->GetName() &&
+            table.column_family_name != families_.Of(Space::kHints)->GetName());
   });
   // The oldest rows are the most likely to be obsolete.
   std::ranges::sort(tables, {}, [](const rocksdb::LiveFileMetaData& table) {

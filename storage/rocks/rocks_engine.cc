@@ -118,6 +118,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
   std::shared_ptr<Watch> watch;
   std::shared_ptr<RocksRecovery> recovery;
   const auto rewriter = std::make_shared<TableRewriter>();
+  auto undo_remover = std::make_unique<UndoPageRemover>();
   const auto make_options = [&] {
     RocksOptions rocks = MakeRocksOptions(options.memory_limit_bytes, options.draw, options.sizes);
     rocks.database.env = env.get();
@@ -125,6 +126,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
     for (rocksdb::ColumnFamilyOptions& space : rocks.spaces) {
       space.compaction_filter_factory = rewriter;
     }
+    rocks.spaces[static_cast<size_t>(Space::kUndo)].compaction_filter = undo_remover.get();
     // What they heard when it was opened before has been dealt with.
     watch = std::make_shared<Watch>();
     recovery = std::make_shared<RocksRecovery>();
@@ -144,6 +146,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                                                       mended->memtables, watch, recovery,
                                                       *std::move(synced), mended->news));
   engine->env_ = std::move(env);
+  engine->undo_remover_ = std::move(undo_remover);
   if (options.with_compactor) {
     engine->compactor_ =
         std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(), recovery.get());
@@ -192,6 +195,7 @@ RocksEngine::~RocksEngine() { recovery_->End(); }
 
 Result<Presence> RocksEngine::Get(Space space, std::string_view key, Tier tier,
                                   std::string* value) {
+  if (HandleOf(space) == nullptr) return Presence::kAbsent;
   CountNothing();
   rocksdb::ReadOptions options;
   options.read_tier = tier == Tier::kCache ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier;
@@ -224,6 +228,9 @@ Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
   data_keys_.clear();
   for (const storage::Write& write : batch) {
     if (write.space == Space::kData) data_keys_.push_back(ToSlice(write.key));
+    if (write.space == Space::kUndo) {
+      if (Status allowed = families_->AllowUndo(); !allowed) return allowed;
+    }
     rocksdb::ColumnFamilyHandle* space = HandleOf(write.space);
     if (write.is_patch) {
       if (Status allowed = families_->AllowPatches(); !allowed) return allowed;
@@ -280,6 +287,7 @@ Status RocksEngine::Checkpoint(const std::string& directory) {
 
 Status RocksEngine::Scan(Space space, std::string_view from, std::string_view to,
                          const Visitor& visit) {
+  if (HandleOf(space) == nullptr) return {};
   CountNothing();
   const rocksdb::Slice end = ToSlice(to);
   rocksdb::ReadOptions options;
@@ -337,6 +345,26 @@ Status RocksEngine::BrowseEach(const NextRange& next_range, const Visitor& visit
     }
   }
   return {};
+}
+
+Status RocksEngine::DropUndoPages(uint64_t last_tick, bool exactly) {
+  if (undo_remover_ == nullptr) return Fail(Code::kUnsupported, "the directory is read-only");
+  if (Status synced = Sync(); !synced) return synced;
+  return undo_remover_->Drop(*families_, last_tick, exactly);
+}
+
+uint64_t RocksEngine::UndoBytes() {
+  using Properties = rocksdb::DB::Properties;
+  rocksdb::ColumnFamilyHandle* const family = HandleOf(Space::kUndo);
+  if (family == nullptr) return 0;
+  const auto property = [&](const std::string& name) {
+    uint64_t value = 0;
+    return db_->GetIntProperty(family, name, &value) ? value : 0;
+  };
+  // Pages in a memtable take about as much in the write-ahead log.
+  const bool has_unflushed = property(Properties::kNumEntriesActiveMemTable) > 0;
+  return property(Properties::kLiveSstFilesSize) +
+         (has_unflushed ? property(Properties::kCurSizeAllMemTables) : 0);
 }
 
 EngineEstimate RocksEngine::Estimate() {

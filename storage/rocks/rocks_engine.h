@@ -22,6 +22,7 @@
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_pacer.h"
 #include "storage/rocks/rocks_recovery.h"
+#include "storage/rocks/rocks_undo.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {
@@ -65,6 +66,8 @@ class RocksEngine final : public Engine {
   Status BrowseEach(const NextRange& next_range, const Visitor& visit) override;
   Status Browse(std::string_view from, std::string_view to, Direction direction,
                 const Visitor& visit) override;
+  Status DropUndoPages(uint64_t last_tick, bool exactly) override;
+  uint64_t UndoBytes() override;
   EngineEstimate Estimate() override;
   uint64_t Revision() override { return db_->GetLatestSequenceNumber(); }
   EngineUsage Usage() override;
@@ -97,7 +100,8 @@ class RocksEngine final : public Engine {
 
   rocksdb::ColumnFamilyHandle* HandleOf(Space space) const { return families_->Of(space); }
 
-  std::unique_ptr<rocksdb::Env> env_;  // null where nothing is written
+  std::unique_ptr<rocksdb::Env> env_;              // null where nothing is written
+  std::unique_ptr<UndoPageRemover> undo_remover_;  // likewise
   const std::unique_ptr<Families> families_;
   rocksdb::DB* const db_;                            // of families_
   const std::shared_ptr<TokenMemtables> memtables_;  // of Space::kData

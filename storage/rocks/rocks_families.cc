@@ -80,7 +80,7 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
     for (const std::string_view name : kSpaceNames) {
       const bool exists = std::ranges::any_of(
           *names, [&](const std::string& known) { return SpaceOf(known) == SpaceOf(name); });
-      if (!exists) names->emplace_back(name);
+      if (!exists && SpaceOf(name) != Space::kUndo) names->emplace_back(name);
     }
   }
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
@@ -100,6 +100,7 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
           : rocksdb::DB::OpenForReadOnly(database, path, families, &handles, &db);
   if (!status.ok()) return std::unexpected(ToError(status));
   std::unique_ptr<Families> opened(new Families(std::unique_ptr<rocksdb::DB>(db)));
+  opened->undo_options_ = options.spaces[static_cast<size_t>(Space::kUndo)];
   opened->allows_patches_ = allows_patches;
   for (; handles.size() > names->size(); handles.pop_back()) {
     CHECK(db->DestroyColumnFamilyHandle(handles.back()).ok());
@@ -108,13 +109,14 @@ Result<std::unique_ptr<Families>> Families::Open(const std::string& path,
   std::ranges::sort(handles, {}, [](const auto* handle) { return handle->GetID(); });
   for (rocksdb::ColumnFamilyHandle* handle : handles) {
     auto& space = opened->spaces_[static_cast<size_t>(*SpaceOf(handle->GetName()))];
-    if (space == nullptr) {
+    if (space.load() == nullptr) {
       space = handle;
     } else {
       opened->leftovers_.push_back(handle);
     }
   }
-  if (std::ranges::find(opened->spaces_, nullptr) == opened->spaces_.end()) return opened;
+  const auto has = [&](Space space) { return opened->Of(space) != nullptr; };
+  if (has(Space::kData) && has(Space::kHints) && has(Space::kMeta)) return opened;
   return Fail(Code::kInvalidArgument,
               fmt::format("no node has written to {}: check the path", path));
 }
@@ -126,6 +128,25 @@ Families::~Families() {
   for (rocksdb::ColumnFamilyHandle* family : leftovers_) {
     CHECK(db_->DestroyColumnFamilyHandle(family).ok());
   }
+}
+
+std::vector<rocksdb::ColumnFamilyHandle*> Families::all() const {
+  std::vector<rocksdb::ColumnFamilyHandle*> existing;
+  for (rocksdb::ColumnFamilyHandle* family : spaces_) {
+    if (family != nullptr) existing.push_back(family);
+  }
+  return existing;
+}
+
+Status Families::AllowUndo() {
+  if (Of(Space::kUndo) != nullptr) return {};
+  constexpr auto kIndex = static_cast<size_t>(Space::kUndo);
+  rocksdb::ColumnFamilyHandle* made = nullptr;
+  const rocksdb::Status status =
+      db_->CreateColumnFamily(undo_options_, std::string(kSpaceNames[kIndex]), &made);
+  spaces_[kIndex] = made;
+  // The family exists even if RocksDB could not write its OPTIONS file.
+  return made != nullptr ? Status() : ToStatus(status);
 }
 
 Status Families::AllowPatches() {
@@ -155,7 +176,7 @@ Status Families::DropLeftovers() {
 }
 
 Status Families::Replace(Space space, rocksdb::ColumnFamilyHandle* fresh) {
-  return Drop(std::exchange(spaces_[static_cast<size_t>(space)], fresh));
+  return Drop(spaces_[static_cast<size_t>(space)].exchange(fresh));
 }
 
 }  // namespace eddy::storage

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,10 +19,11 @@
 
 namespace eddy::storage {
 
-inline constexpr std::array<std::string_view, kSpaces> kSpaceNames = {"data", "hints", "meta"};
+inline constexpr std::array<std::string_view, kSpaces> kSpaceNames = {"data", "hints", "meta",
+                                                                      "undo"};
 std::string OtherFamilyName(std::string_view space);
 
-using SpaceHandles = std::array<rocksdb::ColumnFamilyHandle*, kSpaces>;  // by Space
+using SpaceHandles = std::array<std::atomic<rocksdb::ColumnFamilyHandle*>, kSpaces>;  // by Space
 
 Error ToError(const rocksdb::Status& status);
 [[nodiscard]] Status ToStatus(const rocksdb::Status& status);
@@ -44,8 +46,10 @@ class Families {
   Families& operator=(const Families&) = delete;
 
   rocksdb::DB* db() const { return db_.get(); }
+  // Null for Space::kUndo until AllowUndo, because older versions refuse a directory that has it.
   rocksdb::ColumnFamilyHandle* Of(Space space) const { return spaces_[static_cast<size_t>(space)]; }
-  std::vector<rocksdb::ColumnFamilyHandle*> all() const { return {spaces_.begin(), spaces_.end()}; }
+  std::vector<rocksdb::ColumnFamilyHandle*> all() const;
+  [[nodiscard]] Status AllowUndo();
   // Call it before a patch is written. It adds an empty family, because of which older versions
   // refuse the directory at once. Otherwise they would cut off the log at its first patch before
   // they read the format.
@@ -62,6 +66,7 @@ class Families {
   const std::unique_ptr<rocksdb::DB> db_;
   SpaceHandles spaces_{};
   std::vector<rocksdb::ColumnFamilyHandle*> leftovers_;
+  rocksdb::ColumnFamilyOptions undo_options_;
   bool allows_patches_ = false;
 };
 

@@ -135,6 +135,12 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   space(Space::kData).memtable_factory = options.data_memtables;
   space(Space::kData).merge_operator = MakePatchOperator();
   space(Space::kHints) = MakeSpaceOptions(kHintsMemtableBytes, sizes, cache);
+  rocksdb::ColumnFamilyOptions& undo = space(Space::kUndo);
+  undo = MakeSpaceOptions(DataMemtableBytes(memory_limit_bytes, sizes) / 2, sizes, cache);
+  // With one compression for all levels, a file moves down without being rewritten. It does so at
+  // once, because files in level 0 cannot be deleted whole.
+  undo.compression_per_level.clear();
+  undo.level0_file_num_compaction_trigger = 1;
   space(Space::kMeta) = MakeSpaceOptions(
       std::clamp(DataMemtableBytes(memory_limit_bytes, sizes) / 4, kMiB, kMetaMemtableBytesMax),
       sizes, cache);

@@ -21,6 +21,7 @@
 #include "storage/rocks/rocks_meta_copy.h"
 #include "storage/rocks/rocks_reclaim.h"
 #include "storage/rocks/rocks_reindex.h"
+#include "storage/rocks/rocks_undo.h"
 
 namespace eddy::storage {
 
@@ -159,6 +160,7 @@ Status SalvageSpace(const RocksOptions& options, const ReindexingFileSystem& fil
                     Families* families, size_t* bad_tables, std::set<TokenRange>* lost) {
   rocksdb::DB* db = families->db();
   rocksdb::ColumnFamilyHandle* old = families->Of(space);
+  if (old == nullptr) return {};
   Result<Tables> sorted = SortTables(*families, files, options, space);
   if (!sorted.has_value()) return std::unexpected(sorted.error());
   Tables& tables = *sorted;
@@ -167,6 +169,8 @@ Status SalvageSpace(const RocksOptions& options, const ReindexingFileSystem& fil
   if (space == Space::kMeta) {
     return Fail(Code::kCorruption, "the rows that identify this node are corrupt");
   }
+  if (Status forgotten = ForgetUndoWindows(*families); !forgotten) return forgotten;
+  if (space == Space::kUndo) return families->Replace(space, nullptr);
   const std::string_view name = kSpaceNames[static_cast<size_t>(space)];
   Result<rocksdb::ColumnFamilyHandle*> fresh =
       MakeFamily(db, old->GetName() == name ? OtherFamilyName(name) : std::string(name),
@@ -226,7 +230,7 @@ Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options
   Status salvaged = families->DropLeftovers();
   std::set<TokenRange> damaged;
   std::set<TokenRange> ignored;
-  for (const Space space : {Space::kMeta, Space::kData, Space::kHints}) {
+  for (const Space space : {Space::kMeta, Space::kData, Space::kHints, Space::kUndo}) {
     if (!salvaged.has_value()) break;
     salvaged = SalvageSpace(options, *files, space, families, &report.bad_tables,
                             space == Space::kData ? &damaged : &ignored);
@@ -241,6 +245,7 @@ Result<SalvageReport> Salvage(const std::string& directory, RocksOptions options
 }
 
 Status MarkDamaged(const Families& families, const std::vector<TokenRange>& ranges) {
+  if (Status forgotten = ForgetUndoWindows(families); !forgotten) return forgotten;
   rocksdb::WriteBatch batch;
   for (const TokenRange range : ranges) {
     const auto put =

@@ -46,7 +46,8 @@ BucketSettings::Values BuiltInProperties() {
           {"regions", R"("")"},
           {"home", R"("")"},
           {"failover", R"("any")"},
-          {"w_regions", "1"}};
+          {"w_regions", "1"},
+          {"point_in_time", "false"}};
 }
 
 // Redis database 0 does not inherit the defaults.

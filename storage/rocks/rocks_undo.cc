@@ -1,0 +1,45 @@
+#include "storage/rocks/rocks_undo.h"
+
+#include <rocksdb/convenience.h>
+
+#include "storage/undo/undo_page.h"
+#include "storage/undo/undo_state.h"
+
+namespace eddy::storage {
+
+Status UndoPageRemover::Drop(const Families& families, uint64_t last_tick, bool exactly) {
+  rocksdb::ColumnFamilyHandle* const family = families.Of(Space::kUndo);
+  if (family == nullptr) return {};
+  last_tick_ = last_tick;
+  const std::string last_key = UndoPageKey(last_tick, UINT32_MAX);
+  const rocksdb::Slice last(last_key);
+  const rocksdb::Status deleted =
+      rocksdb::DeleteFilesInRange(families.db(), family, nullptr, &last);
+  if (!deleted.ok() || !exactly) return ToStatus(deleted);
+  rocksdb::FlushOptions flush;
+  flush.allow_write_stall = true;
+  if (Status flushed = ToStatus(families.db()->Flush(flush, family)); !flushed) return flushed;
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.allow_write_stall = true;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+  return ToStatus(families.db()->CompactRange(options, family, nullptr, &last));
+}
+
+bool UndoPageRemover::Filter(int /*level*/, const rocksdb::Slice& key,
+                             const rocksdb::Slice& /*value*/, std::string* /*new_value*/,
+                             bool* /*value_changed*/) const {
+  return TickOfUndoKey(key.ToStringView()) <= last_tick_;
+}
+
+Status ForgetUndoWindows(const Families& families) {
+  rocksdb::ColumnFamilyHandle* const meta = families.Of(Space::kMeta);
+  const std::string key(kUndoStateRow);
+  std::string row;
+  if (families.db()->Get(rocksdb::ReadOptions(), meta, key, &row).IsNotFound()) return {};
+  rocksdb::WriteOptions synced;
+  synced.sync = true;
+  return ToStatus(families.db()->Delete(synced, meta, key));
+}
+
+}  // namespace eddy::storage

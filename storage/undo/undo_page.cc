@@ -1,0 +1,56 @@
+#include "storage/undo/undo_page.h"
+
+#include <chrono>
+
+#include "base/bytes.h"
+#include "storage/record_codec.h"
+
+namespace eddy::storage {
+
+std::optional<std::string> UndoImage::Row() const {
+  if (before.empty()) return std::nullopt;
+  std::string row(before);
+  if (space != Space::kMeta) SealRecord(key, /*remembered_since=*/1, &row);
+  return row;
+}
+
+std::string UndoPageKey(uint64_t tick, uint32_t number) {
+  std::string key;
+  AppendBigEndian64(&key, tick);
+  AppendBigEndian32(&key, number);
+  return key;
+}
+
+uint64_t TickOfUndoKey(std::string_view key) { return ByteReader(key).BigEndian64(); }
+
+void BeginUndoPage(WallTime now, std::string* page) {
+  AppendU64(page, static_cast<uint64_t>(now.time_since_epoch().count()));
+}
+
+void AppendUndoImage(const UndoImage& image, std::string* page) {
+  // With room for the checksum, so that sealing does not copy a large image.
+  const size_t bytes_max = image.key.size() + image.before.size() + 3 * kVarintBytesMax;
+  AppendAtMost(page, bytes_max, [&](ByteWriter* writer) {
+    writer->Varint(static_cast<uint64_t>(image.space));
+    writer->Bytes(image.key);
+    writer->Bytes(image.before);
+  });
+}
+
+Result<UndoPage> DecodeUndoPage(std::string_view key, std::string* value) {
+  if (Status sound = UnsealRow(key, value); !sound) return std::unexpected(sound.error());
+  ByteReader reader(*value);
+  UndoPage page{.tick = TickOfUndoKey(key)};
+  page.written_at = WallTime(std::chrono::milliseconds(static_cast<int64_t>(reader.U64())));
+  while (!reader.AtEnd()) {
+    const UndoImage image{
+        .space = static_cast<Space>(reader.U8()), .key = reader.Bytes(), .before = reader.Bytes()};
+    if (!reader.ok() || image.space > Space::kMeta) {
+      return Fail(Code::kCorruption, "an undo page is malformed");
+    }
+    page.images.push_back(image);
+  }
+  return page;
+}
+
+}  // namespace eddy::storage

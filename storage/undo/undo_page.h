@@ -1,0 +1,50 @@
+// A row of Space::kUndo: the images that some rows had before they changed in one tick
+// (docs/internals/decisions/undo-log.md). To return to the end of a tick, read all later pages in
+// key order, and give each row its first image. Pure.
+//
+//   key   = tick(be64) number(be32)
+//   value = wall-ms(u64) image* checksum
+//   image = space(u8) key(bytes) before(bytes)
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/time.h"
+#include "storage/engine.h"
+
+namespace eddy::storage {
+
+// Borrows its bytes.
+struct UndoImage {
+  Space space = Space::kData;
+  std::string_view key;
+  // An encoded record, or the sealed value of a row of Space::kMeta. Empty: there was no row.
+  std::string_view before;
+
+  // The value as an engine holds it; nullopt: there was no row.
+  std::optional<std::string> Row() const;
+};
+
+struct UndoPage {
+  uint64_t tick = 0;
+  WallTime written_at = {};            // by the node's clock
+  std::vector<UndoImage> images = {};  // oldest first
+};
+
+std::string UndoPageKey(uint64_t tick, uint32_t number);
+inline std::string FirstUndoKeyAfter(uint64_t tick) { return UndoPageKey(tick + 1, 0); }
+uint64_t TickOfUndoKey(std::string_view key);
+
+// A page is built by these two, and then SealRow.
+void BeginUndoPage(WallTime now, std::string* page);
+void AppendUndoImage(const UndoImage& image, std::string* page);
+
+// Removes the checksum from `*value`, and borrows from the rest. Fails with kCorruption.
+[[nodiscard]] Result<UndoPage> DecodeUndoPage(std::string_view key, std::string* value);
+
+}  // namespace eddy::storage
