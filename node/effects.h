@@ -75,15 +75,6 @@ struct Effects {
     return sends.empty() && crowded.empty() && verbs.empty() && answers.empty() &&
            published.empty() && oversized.empty();
   }
-  // Member by member: a third of what std::swap does.
-  void swap(Effects& other) noexcept {
-    sends.swap(other.sends);
-    crowded.swap(other.crowded);
-    verbs.swap(other.verbs);
-    answers.swap(other.answers);
-    published.swap(other.published);
-    oversized.swap(other.oversized);
-  }
   void clear() {
     sends.clear();
     crowded.clear();

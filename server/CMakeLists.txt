@@ -100,6 +100,7 @@ eddy_library(eddy_server
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
           memory/memory_governor.cc
+          net/connection_batch.cc net/socket_batch.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
         PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)

@@ -65,6 +65,7 @@ void EventLoop::BeforeWait() {
 void EventLoop::AfterWait() {
   // If input has arrived, its handler has read the clock already, at the start of the work.
   meter_.Woke(clock_.Read().monotonic);
+  handler_->ReadInput();
   if (std::exchange(tick_due_, false)) handler_->Tick();
   handler_->RunTurn();
 }

@@ -22,6 +22,8 @@ class EventLoop {
   class Handler {
    public:
     virtual ~Handler() = default;
+    // Comes first after each wait, for the sockets that libuv has found ready and not read.
+    virtual void ReadInput() = 0;
     virtual void RunTurn() = 0;
     // Comes after the sockets were read, so that no request times out while its answer waits there.
     virtual void Tick() = 0;

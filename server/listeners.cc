@@ -212,6 +212,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
   resp_clients_.clients_max =
       std::min<size_t>(options_.clients_max, context.config.connections_max);
   tcp_.loop = context.loop;
+  tcp_.batch = &batch_;
   tcp_.input_age = options_.input_age;
   tcp_.connections_max = options_.clients_max;
   tcp_.client_memory = &client_memory_;

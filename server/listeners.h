@@ -26,6 +26,7 @@
 #include "server/key_watch.h"
 #include "server/monitor/slow_limits.h"
 #include "server/net/client_memory.h"
+#include "server/net/connection_batch.h"
 #include "server/net/exposure.h"
 #include "server/net/input_age.h"
 #include "server/net/native_door.h"
@@ -90,6 +91,7 @@ class Listeners {
   ShardInterest& shard_interest() { return resp_clients_.channels().interest(); }
   SubscriberCounts& subscriber_counts() { return resp_clients_.channels().counts(); }
 
+  void ReadInput() { batch_.Read(); }
   // A turn lets the sessions continue that have woken, and ends with one write per connection.
   void RunWoken();
   void Flush() { tcp_.Flush(); }
@@ -141,6 +143,7 @@ class Listeners {
 
   ClientMemory client_memory_;
   MemoryAccount state_memory_;  // transactions and subscriptions
+  ConnectionBatch batch_;
   TcpShared tcp_;
   NativeDoor native_;
   std::optional<HttpDoor> http_;  // from Serve on

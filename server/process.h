@@ -85,6 +85,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
 
  private:
   // EventLoop::Handler
+  void ReadInput() override { listeners_->ReadInput(); }
   void RunTurn() override;
   void Tick() override;
   void OnSignal(int signal) override;

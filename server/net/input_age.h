@@ -80,6 +80,8 @@ class InputAge {
       unsent_bytes_ = 0;
       if (queued >= kStallMin) NoteDelay({.since = now, .queued = queued}, queued);
     }
+    // `bytes` have left the socket, but other connections are handled first and may stall.
+    void ReadAhead(size_t bytes) { just_read_bytes_ = bytes; }
     // Around the handling of `bytes` that were just read from the socket.
     void BeginRead(MonotonicTime now, size_t bytes) {
       if (age_ == nullptr) return;

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "server/clock.h"
+#include "server/net/connection_batch.h"
 #include "server/net/socket_address.h"
 
 namespace eddy::server {
@@ -96,10 +97,11 @@ void TcpShared::ReviewHeldBack() {
 }
 
 void TcpShared::Flush() {
-  unsent.Drain([](TcpConnection* connection) {
+  unsent.Drain([this](TcpConnection* connection) {
     connection->in_unsent_ = false;
-    connection->Flush();
+    connection->Flush(batch);
   });
+  if (batch != nullptr) batch->FinishWrites();
   if (client_memory == nullptr) return;
   if (client_memory->over_limit() && evicting == 0) EvictLargest();
   client_memory->EndTurn();
@@ -137,6 +139,7 @@ TcpConnection::TcpConnection(TcpShared* shared, Duration hello_max, OnClosed on_
 }
 
 TcpConnection::~TcpConnection() {
+  if (in_readable_) shared_->batch->Forget(this);
   if (in_woken_) shared_->woken.Remove(this);
   if (in_unsent_) shared_->unsent.Remove(this);
   if (in_held_back_) std::erase(shared_->held_back, this);
@@ -248,7 +251,9 @@ void TcpConnection::SetReading() {
         ConnectionOf(handle->data)->AllocateInput(buffer);
       },
       [](uv_stream_t* handle, ssize_t size, const uv_buf_t* buffer) {
-        ConnectionOf(handle->data)->OnRead(size, buffer);
+        // libuv reports an empty buffer as an error, and keeps watching the socket.
+        if (size == UV_ENOBUFS && buffer->base == nullptr) return;
+        ConnectionOf(handle->data)->OnRead(size, buffer->base);
       });
   if (failed != 0) Close(uv_strerror(failed));
 }
@@ -339,7 +344,13 @@ size_t TcpConnection::RoomFor(std::string_view held) const {
   return message > held.size() ? message - held.size() : TcpShared::kScratchBytes / 4;
 }
 
+int TcpConnection::Descriptor() { return DescriptorOfSocket(&socket_); }
+
 void TcpConnection::AllocateInput(uv_buf_t* buffer) {
+  if (shared_->batch != nullptr && input_.empty() && stage_ == Stage::kOpen) {
+    *buffer = uv_buf_init(nullptr, 0);
+    return shared_->batch->ReadLater(this);
+  }
   if (input_.empty() || sealed() || stage_ == Stage::kLingering) {
     *buffer = uv_buf_init(reinterpret_cast<char*>(shared_->scratch.get()),
                           static_cast<unsigned>(TcpShared::kScratchBytes));
@@ -350,16 +361,16 @@ void TcpConnection::AllocateInput(uv_buf_t* buffer) {
   *buffer = uv_buf_init(to, static_cast<unsigned>(std::min<size_t>(room, 1u << 30)));
 }
 
-void TcpConnection::OnRead(ssize_t size, const uv_buf_t* buffer) {
+void TcpConnection::OnRead(ssize_t size, char* buffer) {
   if (size == 0 || closed()) return;
   if (size == UV_EOF) return OnEnd();
   if (size < 0) return CloseForError(static_cast<int>(size));
   shared_->bytes_read += static_cast<uint64_t>(size);
   if (stage_ != Stage::kOpen) return;
   read_since_check_ = true;
-  std::string_view bytes(buffer->base, static_cast<size_t>(size));
+  std::string_view bytes(buffer, static_cast<size_t>(size));
   if (preamble_ != nullptr) {
-    bytes = bytes.substr(0, TakePreamble(buffer->base, bytes.size()));
+    bytes = bytes.substr(0, TakePreamble(buffer, bytes.size()));
     if (bytes.empty() || closed()) return;
   }
   if (const TlsGate* const gate = std::exchange(gate_, nullptr)) {
@@ -514,7 +525,7 @@ void TcpConnection::QueueFlush() {
   shared_->unsent.Add(this);
 }
 
-void TcpConnection::Flush() {
+void TcpConnection::Flush(ConnectionBatch* batch) {
   if (closed() || stage_ == Stage::kConnecting) return;
   if (unsent_bytes() > shared_->limits.unsent_bytes_max) return Evict("does not read its replies");
   if (writing_) {
@@ -527,9 +538,13 @@ void TcpConnection::Flush() {
     shared_->buffers.TakeBack(&out_);
     return OnFlushed();
   }
+  if (batch != nullptr) return batch->Write(this);
   uv_buf_t buffer = uv_buf_init(out_.data(), static_cast<unsigned>(out_.size()));
-  const int tried = uv_try_write(stream(), &buffer, 1);
-  if (tried < 0 && tried != UV_EAGAIN) return CloseForError(tried);
+  OnWriteTried(uv_try_write(stream(), &buffer, 1));
+}
+
+void TcpConnection::OnWriteTried(int tried) {
+  if (tried < 0 && tried != UV_EAGAIN && tried != UV_ENOBUFS) return CloseForError(tried);
   const auto sent = static_cast<size_t>(std::max(tried, 0));
   shared_->bytes_written += sent;
   if (sent == out_.size()) {

@@ -55,6 +55,7 @@ struct TcpLimits {
   std::chrono::seconds vanished_max{30};
 };
 
+class ConnectionBatch;
 class TcpConnection;
 
 // Connections with something to do at the end of a turn, each once.
@@ -85,6 +86,7 @@ struct TcpShared {
   RequestMemory* memory = nullptr;        // null: nobody counts, and it is never short
   InputAge* input_age = nullptr;          // null: nobody asks how old input is
   ClientMemory* client_memory = nullptr;  // null: these connections are not clients
+  ConnectionBatch* batch = nullptr;       // null: each connection makes its own system calls
   // Called when a client is closed for being behind, with the bytes that it holds.
   std::function<void(const TcpConnection&, size_t bytes, std::string_view reason)> on_evicted;
   ConnectionQueue woken;
@@ -205,6 +207,7 @@ class TcpConnection final : public Outlet {
 
  private:
   friend struct TcpShared;
+  friend class ConnectionBatch;
   friend class ConnectionQueue;
   enum class Stage : uint8_t { kConnecting, kOpen, kFlushing, kLingering, kClosed };
 
@@ -225,10 +228,12 @@ class TcpConnection final : public Outlet {
   using NameOf = int (*)(const uv_tcp_t*, sockaddr*, int*);
   std::string AddressOf(NameOf name_of) const;
   uv_stream_t* stream() { return reinterpret_cast<uv_stream_t*>(&socket_); }
+  int Descriptor();
+  // Leaves the buffer empty if the batch is to read instead of libuv.
   void AllocateInput(uv_buf_t* buffer);
   // How much more room the message wants whose beginning is `held`.
   size_t RoomFor(std::string_view held) const;
-  void OnRead(ssize_t size, const uv_buf_t* buffer);
+  void OnRead(ssize_t size, char* buffer);
   bool WritePreamble();
   // Removes the preamble's part from what was read, and returns the size of the rest.
   size_t TakePreamble(char* bytes, size_t size);
@@ -247,7 +252,9 @@ class TcpConnection final : public Outlet {
   bool has_output() const {
     return !out_.empty() || !pieces_.empty() || (tls_ != nullptr && tls_->has_output());
   }
-  void Flush();
+  void Flush(ConnectionBatch* batch = nullptr);
+  // `tried`: how much of out_ the socket took at once, or an error of libuv.
+  void OnWriteTried(int tried);
   // Hands all that waits to uv_write, of which the first `sent` bytes have left.
   void WriteRest(size_t sent);
   void OnWritten(int status);
@@ -318,6 +325,7 @@ class TcpConnection final : public Outlet {
   bool slow_ = false;
   bool stalled_ = false;
 
+  bool in_readable_ = false;
   bool in_woken_ = false;
   bool in_unsent_ = false;
   bool in_large_ = false;

@@ -56,6 +56,13 @@ TEST_F(InputAgeTest, IsTheStallOnlyForWhatHadArrivedWhenItEnded) {
   EXPECT_EQ(Read(10), Duration::zero());
 }
 
+TEST_F(InputAgeTest, CountsForInputThatWasReadBeforeAnotherConnectionStalled) {
+  source_.ReadAhead(10);
+  Pass(seconds(8));
+  source_.BeginRead(now_, 10);
+  EXPECT_EQ(Consume(0), seconds(8));
+}
+
 TEST_F(InputAgeTest, CountsForTheReadThatEndsTheStall) {
   Send(10);
   now_ += seconds(8);

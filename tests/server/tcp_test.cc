@@ -4,9 +4,11 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
+#include "server/net/connection_batch.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tcp_listener.h"
 #include "tests/server/loop.h"
@@ -78,6 +80,7 @@ class TcpTest : public testing::Test {
   // Before the first connection.
   void Open(TcpLimits limits = {}, size_t connections_max = 100, Duration hello_max = {}) {
     shared_.loop = loop_.get();
+    shared_.batch = &batch_;
     shared_.memory = &memory_;
     shared_.client_memory = &client_memory_;
     shared_.limits = limits;
@@ -96,6 +99,7 @@ class TcpTest : public testing::Test {
         [this] { return time_; });
     ASSERT_TRUE(listener_->Listen().has_value());
     loop_.turn = [this] {
+      batch_.Read();
       shared_.RunWoken();
       shared_.Flush();
     };
@@ -130,6 +134,7 @@ class TcpTest : public testing::Test {
   TestLoop loop_;
   RequestMemory memory_{200'000'000};
   ClientMemory client_memory_{64'000'000};
+  ConnectionBatch batch_;
   TcpShared shared_;
   LineSession::Control control_;
   TcpConnection* connection_ = nullptr;  // the last one
@@ -145,6 +150,17 @@ TEST_F(TcpTest, CarriesBytesBothWaysHoweverTheyArrive) {
     loop_.Step();
   }
   EXPECT_TRUE(Receives(&client, text));
+}
+
+TEST_F(TcpTest, AnswersMoreClientsAtOnceThanOneBatchHolds) {
+  Open();
+  std::vector<std::unique_ptr<TestSocket>> clients(2 * SocketBatch::kSocketsMax + 1);
+  for (auto& client : clients) client = std::make_unique<TestSocket>(listener_->port());
+  ASSERT_TRUE(loop_.Until([&] { return listener_->connections() == clients.size(); }));
+  const auto line = [](size_t i) { return std::to_string(i) + "\n"; };
+  for (size_t i = 0; i < clients.size(); ++i)
+    ASSERT_EQ(clients[i]->SendSome(line(i)), line(i).size());
+  for (size_t i = 0; i < clients.size(); ++i) EXPECT_TRUE(Receives(clients[i].get(), line(i)));
 }
 
 TEST_F(TcpTest, CarriesMessagesLargerThanAnyBuffer) {

@@ -1,0 +1,61 @@
+#include "server/net/connection_batch.h"
+
+#include <uv.h>
+
+#include <utility>
+
+namespace eddy::server {
+
+void ConnectionBatch::ReadLater(TcpConnection* connection) {
+  if (!std::exchange(connection->in_readable_, true)) readable_.Add(connection);
+}
+
+void ConnectionBatch::Forget(TcpConnection* connection) { readable_.Remove(connection); }
+
+void ConnectionBatch::Add(TcpConnection* connection, std::span<char> bytes) {
+  connections_[size_] = connection;
+  transfers_[size_] = {.socket = connection->Descriptor(), .bytes = bytes};
+  ++size_;
+}
+
+void ConnectionBatch::Read() {
+  if (readable_.empty()) return;
+  readable_.Drain([this](TcpConnection* connection) {
+    connection->in_readable_ = false;
+    if (!connection->reading_) return;
+    char* const buffer = reinterpret_cast<char*>(buffers_.get() + size_ * kBufferWords);
+    Add(connection, std::span<char>(buffer, TcpShared::kScratchBytes));
+    if (size_ == SocketBatch::kSocketsMax) FinishReads();
+  });
+  FinishReads();
+}
+
+void ConnectionBatch::FinishReads() {
+  const size_t count = std::exchange(size_, 0);
+  sockets_.Receive(std::span(transfers_).first(count));
+  for (size_t i = 0; i < count; ++i) {
+    const ssize_t result = transfers_[i].result;
+    if (result > 0) connections_[i]->age_.ReadAhead(static_cast<size_t>(result));
+  }
+  for (size_t i = 0; i < count; ++i) {
+    const ssize_t result = transfers_[i].result;
+    if (result == UV_EAGAIN) continue;
+    connections_[i]->OnRead(result == 0 ? ssize_t{UV_EOF} : result, transfers_[i].bytes.data());
+  }
+}
+
+void ConnectionBatch::Write(TcpConnection* connection) {
+  Add(connection, std::span<char>(connection->out_.data(), connection->out_.size()));
+  if (size_ == SocketBatch::kSocketsMax) FinishWrites();
+}
+
+void ConnectionBatch::FinishWrites() {
+  if (size_ == 0) return;
+  const size_t count = std::exchange(size_, 0);
+  sockets_.Send(std::span(transfers_).first(count));
+  for (size_t i = 0; i < count; ++i) {
+    connections_[i]->OnWriteTried(static_cast<int>(transfers_[i].result));
+  }
+}
+
+}  // namespace eddy::server
