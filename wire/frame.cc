@@ -63,19 +63,31 @@ Result<std::optional<Frame>> ParseFrame(std::string_view input, size_t payload_b
 }
 
 void AppendFrame(FrameKind kind, std::string_view payload, std::string* out) {
-  CHECK(payload.size() <= kPeerPayloadBytesMax);
-  const auto length = static_cast<uint32_t>(payload.size());
-  const auto number = static_cast<uint32_t>(kind);
-  const uint64_t checksum = Checksum(number, payload);
-  char header[kFrameHeaderBytes];
-  std::memcpy(header, &length, sizeof(length));
-  std::memcpy(header + kKindOffset, &number, sizeof(number));
-  std::memcpy(header + kChecksumOffset, &checksum, sizeof(checksum));
-  // What is there already moves once, not with each part.
-  out->reserve(out->size() + sizeof(header) + payload.size() + kFrameAlignment);
-  out->append(header, sizeof(header));
-  out->append(payload);
-  out->append(PaddingAfter(payload.size()), '\0');
+  AppendFrameOfParts(kind, {payload}, out);
+}
+
+void AppendFrameOfParts(FrameKind kind, std::initializer_list<std::string_view> parts,
+                        std::string* out) {
+  size_t payload_bytes = 0;
+  for (const std::string_view part : parts) payload_bytes += part.size();
+  CHECK(payload_bytes <= kPeerPayloadBytesMax);
+  const size_t begin = out->size();
+  const size_t end = begin + kFrameHeaderBytes + payload_bytes + PaddingAfter(payload_bytes);
+  out->resize_and_overwrite(end, [&](char* bytes, size_t /*size*/) {
+    // The padding comes first, as one word, whose excess the rest overwrites.
+    std::memset(bytes + end - kFrameAlignment, 0, kFrameAlignment);
+    char* const header = bytes + begin;
+    char* to = header + kFrameHeaderBytes;
+    for (const std::string_view part : parts) to += part.copy(to, part.size());
+    const auto length = static_cast<uint32_t>(payload_bytes);
+    const auto number = static_cast<uint32_t>(kind);
+    const uint64_t checksum =
+        Checksum(number, std::string_view(header + kFrameHeaderBytes, payload_bytes));
+    std::memcpy(header, &length, sizeof(length));
+    std::memcpy(header + kKindOffset, &number, sizeof(number));
+    std::memcpy(header + kChecksumOffset, &checksum, sizeof(checksum));
+    return end;
+  });
 }
 
 }  // namespace eddy::wire

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -65,5 +66,8 @@ size_t FrameBytes(std::string_view input);
 
 // Appends header, payload and padding. Requires a payload of at most kPeerPayloadBytesMax.
 void AppendFrame(FrameKind kind, std::string_view payload, std::string* out);
+// The same for the payload that these parts make, one after the other.
+void AppendFrameOfParts(FrameKind kind, std::initializer_list<std::string_view> parts,
+                        std::string* out);
 
 }  // namespace eddy::wire

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "wire/codec.h"
+#include "wire/fixed_layout.h"
 #include "wire/flat.h"
 #include "wire/peer_message.h"
 #include "wire/region_codec.h"
@@ -812,6 +813,7 @@ Status Encoder::AppendPeerMessage(const PeerMessage& message, std::string* out,
         if (RecordBytes(body) > record_bytes_max) {
           return Fail(Code::kTooLarge, "a record is larger than that node takes");
         }
+        if (AppendInFixedLayout(body, out)) return {};
         MakeRoom(&builder_, BulkBytes(body));
         const auto flat = ToBody(builder_.get(), body);
         const auto root = flat::CreatePeerMessage(*builder_, body.op, BodyType(flat), flat.Union());
@@ -825,10 +827,12 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
   // A batch is limited by its bytes, and has a table for each record. The work stays proportional
   // to the payload, even if a forged message names one table many times.
   constexpr size_t kKeyedRecordBytesMin = 16;
-  const auto root = Root<flat::PeerMessage>(payload, "message",
-                                            kTablesMax + payload.size() / kKeyedRecordBytesMin);
-  if (!root) return std::unexpected(root.error());
-  const flat::PeerMessage& message = **root;
+  if (!HasFixedLayout(payload)) {
+    const auto root = Root<flat::PeerMessage>(payload, "message",
+                                              kTablesMax + payload.size() / kKeyedRecordBytesMin);
+    if (!root) return std::unexpected(root.error());
+  }
+  const flat::PeerMessage& message = *flatbuffers::GetRoot<flat::PeerMessage>(payload.data());
   const uint64_t op = message.op();
   if (message.body_type() > flat::PeerBody::MAX) {
     return Fail(Code::kUnsupported, "a message of a newer version");
