@@ -104,6 +104,11 @@ std::string BackupLocation::Words() const {
   return words;
 }
 
+std::string BackupLocation::WorkDirectory() const {
+  const std::string chosen = work_directory.empty() ? VariableOrEmpty("TMPDIR") : work_directory;
+  return chosen.empty() ? "/var/tmp" : chosen;
+}
+
 void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* location) {
   // An unset shell variable must not turn encryption off or send a backup to Amazon.
   const auto not_empty = [](const std::string& value) {
@@ -140,15 +145,13 @@ void AddDeletedObjectsOption(Verb verb, BackupLocation* location) {
 
 void AddWorkDirectoryOption(Verb verb, BackupLocation* location) {
   verb.Take("--work-dir", &location->work_directory,
-            "Directory for the temporary copy of an S3 or encrypted backup [$TMPDIR or /var/tmp]")
+            "Directory for temporary files, such as the copy of an S3 or encrypted backup [$TMPDIR or /var/tmp]")
       .Value("DIR");
 }
 
 Result<std::unique_ptr<BackupPlace>> OpenBackupPlace(const BackupLocation& location) {
   RepositoryOptions options{
-      .key = std::nullopt, .work_directory = location.work_directory, .now = WallTimeNow};
-  if (options.work_directory.empty()) options.work_directory = VariableOrEmpty("TMPDIR");
-  if (options.work_directory.empty()) options.work_directory = "/var/tmp";
+      .key = std::nullopt, .work_directory = location.WorkDirectory(), .now = WallTimeNow};
   if (!location.key_file.empty()) {
     auto key = ReadBackupKey(location.key_file);
     if (!key) return std::unexpected(key.error());

@@ -21,6 +21,7 @@ struct BackupLocation {
 
   // The words that name the same place in another command, quoted for a shell.
   std::string Words() const;
+  std::string WorkDirectory() const;
 };
 
 // Adds the argument DIR, described by `about`, and the options for S3 and encryption.

@@ -1,8 +1,5 @@
 #include "tools/backup/repository_copy.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <filesystem>
 #include <optional>
 #include <system_error>
@@ -13,42 +10,16 @@
 
 #include "base/figures.h"
 #include "storage/rocks/durable_file.h"
+#include "tools/backup/work_folder.h"
 
 namespace eddy::tools {
 
 namespace {
 
-constexpr std::string_view kCopyPrefix = "eddyctl-backup-copy-";
-// Inside the locked directory, and created after the lock is held.
-constexpr const char* kCopyFolder = "backup";
-
-void RemoveAbandonedCopies(const std::string& work_directory) {
-  std::error_code error;
-  std::filesystem::directory_iterator entry(work_directory, error);
-  for (; !error && entry != std::filesystem::end(entry); entry.increment(error)) {
-    const std::filesystem::path& path = entry->path();
-    struct stat status = {};
-    std::error_code ignored;
-    const bool is_ours = path.filename().string().starts_with(kCopyPrefix) &&
-                         ::lstat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode) &&
-                         status.st_uid == ::geteuid() &&
-                         std::filesystem::exists(path / kCopyFolder, ignored);
-    if (is_ours && FolderLock::Take(path)) std::filesystem::remove_all(path, ignored);
-  }
-}
-
 class RepositoryCopy final : public LocalBackup {
  public:
-  RepositoryCopy(Repository* repository, std::string root, FolderLock lock)
-      : repository_(*repository),
-        root_(std::move(root)),
-        directory_(root_ + "/" + kCopyFolder),
-        lock_(std::move(lock)) {}
-
-  ~RepositoryCopy() override {
-    std::error_code ignored;
-    std::filesystem::remove_all(root_, ignored);
-  }
+  RepositoryCopy(Repository* repository, std::unique_ptr<WorkFolder> folder)
+      : repository_(*repository), folder_(std::move(folder)), directory_(folder_->path()) {}
 
   const std::string& directory() const override { return directory_; }
   bool is_copy() const override { return true; }
@@ -85,12 +56,12 @@ class RepositoryCopy final : public LocalBackup {
     uint64_t bytes = 0;
     for (const BackupNode& node : nodes) bytes += node.bytes();
     std::error_code error;
-    const uint64_t available = std::filesystem::space(root_, error).available;
+    const uint64_t available = std::filesystem::space(directory_, error).available;
     if (error || bytes <= available) return {};
     return Fail(Code::kIo,
                 fmt::format("a temporary copy of the backup needs {}, but {} has only {} free: "
                             "choose another directory with --work-dir",
-                            FormatBytes(bytes), std::filesystem::path(root_).parent_path().string(),
+                            FormatBytes(bytes), folder_->work_directory(),
                             FormatBytes(available)));
   }
 
@@ -110,9 +81,8 @@ class RepositoryCopy final : public LocalBackup {
   }
 
   Repository& repository_;
-  const std::string root_;
+  const std::unique_ptr<WorkFolder> folder_;
   const std::string directory_;
-  const FolderLock lock_;
   std::optional<ObjectIndex> index_;
 };
 
@@ -121,14 +91,10 @@ class RepositoryCopy final : public LocalBackup {
 Result<std::unique_ptr<LocalBackup>> MakeRepositoryCopy(Repository* repository,
                                                         const BackupDocuments& documents,
                                                         const std::string& work_directory) {
-  RemoveAbandonedCopies(work_directory);
-  std::string root = fmt::format("{}/{}{}", work_directory, kCopyPrefix, RandomHex(16));
-  auto lock = FolderLock::Take(root);
-  if (!lock) {
-    return Fail(Code::kIo, lock.error().text + "; choose another directory with --work-dir");
-  }
-  auto copy = std::make_unique<RepositoryCopy>(repository, std::move(root), std::move(*lock));
-  Status done = MakePrivateDirectories(copy->directory());
+  auto folder = WorkFolder::Create(work_directory);
+  if (!folder) return std::unexpected(folder.error());
+  auto copy = std::make_unique<RepositoryCopy>(repository, std::move(*folder));
+  Status done;
   for (const auto& [name, text] : documents) {
     if (done) done = storage::WriteFileDurably(copy->directory() + "/" + name, text);
   }

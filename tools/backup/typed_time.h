@@ -1,0 +1,27 @@
+// Points in time as operators type and read them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "base/time.h"
+
+namespace eddy::tools {
+
+// Returns Unix seconds, and drops any fraction. Accepts:
+//
+//   2026-03-01T10:41:55Z, 2026-03-01 11:41+01:00, 20260301T104155.000Z, 2026-03-01 10:41:55 UTC
+//   1772361715, @1772361715, and milliseconds (13 digits)
+//   10m ago, 1h30m ago, 2 hours ago
+//
+// A time without an offset is kInvalidArgument, because logs are often in another time zone than
+// the shell, and a wrong guess would restore the wrong hour.
+[[nodiscard]] Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now);
+
+// "2026-03-01T10:41:55Z"
+std::string FormatUnixSecond(uint64_t second);
+uint64_t UnixSecondOf(WallTime time);
+
+}  // namespace eddy::tools
