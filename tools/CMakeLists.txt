@@ -14,7 +14,7 @@ eddy_library(eddy_tools
           backup/backup_reader.cc backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
           backup/export/export.cc backup/export/import.cc backup/export/json_lines.cc backup/export/json_reader.cc
           backup/export/key_source.cc backup/export/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
-          backup/backup_cut.cc backup/restore_settings.cc
+          backup/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore_settings.cc
           backup/export/shown_values.cc backup/export/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc

@@ -145,7 +145,8 @@ void AddDeletedObjectsOption(Verb verb, BackupLocation* location) {
 
 void AddWorkDirectoryOption(Verb verb, BackupLocation* location) {
   verb.Take("--work-dir", &location->work_directory,
-            "Directory for temporary files, such as the copy of an S3 or encrypted backup [$TMPDIR or /var/tmp]")
+            "Directory for temporary files, such as the copy of an S3 or encrypted backup [$TMPDIR "
+            "or /var/tmp]")
       .Value("DIR");
 }
 

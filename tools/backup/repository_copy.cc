@@ -61,8 +61,7 @@ class RepositoryCopy final : public LocalBackup {
     return Fail(Code::kIo,
                 fmt::format("a temporary copy of the backup needs {}, but {} has only {} free: "
                             "choose another directory with --work-dir",
-                            FormatBytes(bytes), folder_->work_directory(),
-                            FormatBytes(available)));
+                            FormatBytes(bytes), folder_->work_directory(), FormatBytes(available)));
   }
 
   Status Copy(const std::string& node, const BackupFile& file, const CheckProgress& progress) {

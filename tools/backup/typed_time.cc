@@ -127,9 +127,10 @@ Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now) {
   if (!second) second = TimeScanner(lower).Before(static_cast<int64_t>(UnixSecondOf(now)));
   if (second) return static_cast<uint64_t>(*second);
   if (const auto in_utc = TimeScanner(lower + "z").DateAndTime()) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("{} has no time zone: write {} for UTC, or add an offset such as +01:00",
-                            Quoted(text), FormatUnixSecond(static_cast<uint64_t>(*in_utc))));
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("{} has no time zone: write {} for UTC, or add an offset such as +01:00",
+                    Quoted(text), FormatUnixSecond(static_cast<uint64_t>(*in_utc))));
   }
   return Fail(Code::kInvalidArgument,
               fmt::format("{} is not a time: write one such as {}, {} or '10m ago'", Quoted(text),

@@ -13,7 +13,8 @@ namespace eddy::tools {
 
 class WorkFolder {
  public:
-  [[nodiscard]] static Result<std::unique_ptr<WorkFolder>> Create(const std::string& work_directory);
+  [[nodiscard]] static Result<std::unique_ptr<WorkFolder>> Create(
+      const std::string& work_directory);
   ~WorkFolder();
   WorkFolder(const WorkFolder&) = delete;
   WorkFolder& operator=(const WorkFolder&) = delete;

@@ -1,0 +1,35 @@
+// A node's checkpoint as it was at the end of an earlier tick: a read-only engine in which each row
+// has the oldest image from the later undo pages (storage/undo/undo_page.h), or else its value in
+// the checkpoint. Rows that were not saved keep their later values, so the caller must know which
+// buckets reach the tick (storage/undo/coverage.h). One thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "base/status.h"
+#include "storage/engine.h"
+#include "storage/undo/undo_page.h"
+
+namespace eddy::storage {
+
+struct RewindOptions {
+  uint64_t tick = 0;
+  // Makes an empty engine for the images, if there is more than one segment. Null: use memory.
+  std::function<Result<std::unique_ptr<Engine>>()> make_scratch = {};
+  // Receives the size of each page, twice. False ends the rewind with kUnavailable.
+  std::function<bool(uint64_t bytes)> progress = {};
+  size_t segment_bytes = size_t{4} << 20;  // of the pages that are in memory at a time
+};
+
+// kCorruption if a page after the tick is damaged.
+[[nodiscard]] Result<std::unique_ptr<Engine>> Rewind(std::unique_ptr<Engine> checkpoint,
+                                                     const RewindOptions& options);
+
+// Visits the pages after the tick, oldest first, until `visit` returns false.
+[[nodiscard]] Status VisitUndoPagesAfter(Engine* engine, uint64_t tick,
+                                         const std::function<bool(const UndoPage&)>& visit);
+
+}  // namespace eddy::storage
