@@ -1,6 +1,7 @@
 #include "server/tables/item_writer.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -61,6 +62,22 @@ Result<std::optional<TransactionResult>> ResultOfToken(std::string_view reply) {
   if (text == "other") return TransactionResult{Outcome::kTokenMismatch};
   if (text == "OK" || text == "reused") return std::nullopt;
   return Fail(Code::kUnknownOutcome, tables::kOvertakenAttempt);
+}
+
+// Ends with the first error, and cancels the rest so that none changes its part afterwards.
+Task<Status> AwaitPreparations(std::vector<Task<Status>> preparations) {
+  const std::vector<Task<Status>> running = std::move(preparations);
+  for (const Task<Status>& preparation : running) {
+    const Status prepared = co_await preparation;
+    if (!prepared) co_return prepared;
+  }
+  co_return Status();
+}
+
+Result<TransactionResult> TakeGroupResult(TableTransaction* transaction) {
+  Result<std::vector<tables::ItemResult>>& results = *transaction->group_result;
+  if (!results) return std::unexpected(results.error());
+  return TransactionResult{.results = std::move(*results)};
 }
 
 }  // namespace
@@ -201,7 +218,8 @@ Task<Status> ItemWriter::Recover(std::span<Part> parts, Error error, MonotonicTi
 Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> writes,
                                                      IdempotencyToken token,
                                                      Invocation invocation) {
-  std::vector<Part> parts;
+  const auto transaction = std::make_shared<TableTransaction>();
+  std::vector<Part>& parts = transaction->parts;
   for (TableWrite& write : writes) {
     Part& part = parts.emplace_back(Part{.table = std::move(write.table)});
     part.command.write = std::move(write.write);
@@ -213,6 +231,9 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   const std::optional<types::KeyStep> step = TokenStep(*parts.front().table, token, invocation);
   const MonotonicTime until = context_.now().monotonic + kDeadlinesOfRounds * context_.deadline();
   const uint64_t stalls = context_.Stalls();
+  transaction->token = step;
+  transaction->until = until;
+  transaction->stalls = stalls;
   // All transactions take their turns in one order, so no two wait for each other.
   std::map<std::string, Part*> by_name;
   for (Part& part : parts) by_name.emplace(part.table->Bucket() + part.key, &part);
@@ -220,12 +241,16 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   for (const auto& named : by_name) {
     const std::string& name = named.first;
     named.second->has_waited = contended_.IsTaken(name);
-    const Future<Turnstiles::Turn> entered = contended_.Enter(name);
+    const Future<Turnstiles::Turn> entered = contended_.Enter(name, transaction);
     turns.push_back(co_await entered);
+    if (transaction->group_result.has_value()) co_return TakeGroupResult(transaction.get());
     if (context_.now().monotonic >= until) {
       co_return Fail(Code::kBusy, "nothing written: too many writes wait for an item; try again");
     }
   }
+  const Task<bool> together = CommitGroup(GatherGroup(transaction));
+  co_await together;
+  if (transaction->group_result.has_value()) co_return TakeGroupResult(transaction.get());
   for (;;) {
     if (Status ok = context_.CheckNoStallSince(stalls); !ok) {
       for (Part& part : parts) Tidy(&part, {});
@@ -246,6 +271,90 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
       co_return co_await canceled;
     }
   }
+}
+
+TransactionGroup ItemWriter::GatherGroup(const std::shared_ptr<TableTransaction>& first) {
+  TransactionGroup group;
+  for (const Part& part : first->parts) {
+    for (const auto& other : contended_.WaitingTransactions(part.table->Bucket() + part.key)) {
+      if (other->has_joined_group || other->stalls != first->stalls) continue;
+      if (context_.now().monotonic >= other->until) continue;
+      if (group.members().empty() && !group.Admit(first)) return group;
+      if (!group.Admit(other)) return group;
+    }
+  }
+  return group;
+}
+
+Task<bool> ItemWriter::CommitGroup(TransactionGroup group) {
+  // To find the refused members, to ask for entries, to ask again after a race, and to commit.
+  constexpr int kGroupRoundsMax = 4;
+  using Member = TransactionGroup::Member;
+  std::vector<Member>& members = group.members();
+  // This stays their answer if the reply is lost, or if this task is canceled.
+  for (const Member& member : members) {
+    member.transaction->group_result.emplace(Fail(
+        Code::kUnknownOutcome, "the transaction may have committed; repeat it with its token"));
+  }
+  for (int rounds = 0; rounds < kGroupRoundsMax && members.size() > 1; ++rounds) {
+    const TableTransaction& first = *members.front().transaction;
+    if (context_.Stalls() != first.stalls || context_.now().monotonic >= first.until) break;
+    const auto sent = context_.Submit(StepsRequest(group.Steps(), AnchorOf(first.parts)),
+                                      first.parts.front().scope);
+    const wire::ClientReply answer = co_await sent;
+    if (answer.error && MayBeWritten(*answer.error)) co_return false;
+    if (answer.error) break;
+    const Result<bool> is_committed = group.TakeReply(answer.result);
+    if (!is_committed.has_value()) co_return false;
+    if (*is_committed) {
+      for (Member& member : members) {
+        std::vector<tables::ItemResult> results;
+        for (size_t place = 0; place < member.replies.size(); ++place) {
+          Tidy(&member.transaction->parts[place], member.replies[place]);
+          results.push_back(std::move(member.replies[place].result));
+        }
+        member.transaction->group_result.emplace(std::move(results));
+      }
+      context_.counters().grouped_transactions += members.size();
+      co_return true;
+    }
+    const Task<Status> preparation = PrepareGroup(&group);
+    const Status prepared = co_await preparation;
+    if (!prepared) break;
+  }
+  for (const Member& member : members) ReleaseFromGroup(member.transaction.get());
+  co_return false;
+}
+
+Task<Status> ItemWriter::PrepareGroup(TransactionGroup* group) {
+  using Member = TransactionGroup::Member;
+  for (const Member& member : group->members()) {
+    if (member.is_refused) ReleaseFromGroup(member.transaction.get());
+  }
+  // Without the refused members, the others may need different entries.
+  if (std::erase_if(group->members(), std::mem_fn(&Member::is_refused)) > 0) co_return Status();
+  std::vector<Task<Status>> preparations;
+  for (Member& member : group->members()) {
+    preparations.push_back(PrepareParts(&member.transaction->parts, std::move(member.replies)));
+  }
+  const Task<Status> all = AwaitPreparations(std::move(preparations));
+  co_return co_await all;
+}
+
+Task<Status> ItemWriter::PrepareParts(std::vector<Part>* parts,
+                                      std::vector<tables::ItemReply> replies) {
+  std::vector<Task<Status>> preparations;
+  for (size_t place = 0; place < parts->size(); ++place) {
+    if (replies[place].needed.empty()) continue;
+    Tidy(&(*parts)[place], {});
+    preparations.push_back(Prepare(&(*parts)[place], std::move(replies[place])));
+  }
+  return AwaitPreparations(std::move(preparations));
+}
+
+void ItemWriter::ReleaseFromGroup(TableTransaction* transaction) {
+  for (Part& part : transaction->parts) Tidy(&part, {});
+  transaction->group_result.reset();
 }
 
 size_t ItemWriter::AnchorOf(const std::vector<Part>& parts) {
@@ -296,16 +405,9 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
     if (!by_token || *by_token) co_return by_token;
     co_return result;
   }
-  std::vector<Task<Status>> preparations;
-  for (size_t place = 0; place < parts->size(); ++place) {
-    if (replies[place].needed.empty()) continue;
-    Tidy(&(*parts)[place], {});
-    preparations.push_back(Prepare(&(*parts)[place], std::move(replies[place])));
-  }
-  for (const Task<Status>& preparation : preparations) {
-    const Status prepared = co_await preparation;
-    if (!prepared) co_return std::unexpected(prepared.error());
-  }
+  const Task<Status> preparation = PrepareParts(parts, std::move(replies));
+  const Status prepared = co_await preparation;
+  if (!prepared) co_return std::unexpected(prepared.error());
   co_return std::nullopt;
 }
 

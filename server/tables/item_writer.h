@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -20,6 +21,7 @@
 #include "server/tables/catalogue.h"
 #include "server/tables/index_entries.h"
 #include "server/tables/invocation.h"
+#include "server/tables/transaction_group.h"
 #include "server/tables/turnstiles.h"
 
 namespace eddy::server {
@@ -61,26 +63,28 @@ class ItemWriter {
   Task<Result<tables::ItemResult>> Expire(TableRef table, std::string item);
 
  private:
-  // One item's part in a request, through all rounds of asking for entries and writing them.
-  struct Part {
-    TableRef table;
-    tables::ItemCommand command = {};
-    std::string key = {};
-    RequestScope scope = {};
-    bool has_waited = false;  // for its turn at this node
-  };
+  using Part = ItemPart;
 
   // Derives its key, and gives its command the table's definition.
   [[nodiscard]] Status Complete(Part* part) const;
   Task<Result<tables::ItemResult>> WritePart(Part part);
   // The part that is most likely to be contended. All nodes take turns at its leader.
   static size_t AnchorOf(const std::vector<Part>& parts);
+  // Requires the turns of `first`. Has no members if no other transaction waits for them.
+  TransactionGroup GatherGroup(const std::shared_ptr<TableTransaction>& first);
+  // Sets the `group_result` of the members, except for those that have to run alone. True: some
+  // have committed.
+  Task<bool> CommitGroup(TransactionGroup group);
+  Task<Status> PrepareGroup(TransactionGroup* group);
+  // Requires that the group has written nothing of it.
+  void ReleaseFromGroup(TableTransaction* transaction);
   // nullopt: it has to be sent again.
   Task<Result<std::optional<TransactionResult>>> TryTransaction(
       std::vector<Part>* parts, std::optional<types::KeyStep> token);
   Task<Result<TransactionResult>> Cancel(types::KeyStep token, TransactionResult canceled);
   // Writes the entries that the reply asks for, in place of those that were prepared.
   Task<Status> Prepare(Part* part, tables::ItemReply reply);
+  Task<Status> PrepareParts(std::vector<Part>* parts, std::vector<tables::ItemReply> replies);
   // Removes the entries that no item names after this reply, or after a refusal.
   void Tidy(Part* part, const tables::ItemReply& reply);
   // Continues with newer definitions if the error calls for them, and otherwise returns it.

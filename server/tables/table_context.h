@@ -29,6 +29,7 @@ class TableContext {
     uint64_t rows_walked = 0;
     uint64_t items_backfilled = 0;
     uint64_t unrecognized_retries = 0;  // of writes to global tables, which run again
+    uint64_t grouped_transactions = 0;  // that have shared their commit
   };
 
   // The host outlives it. `deadline`: the node's default for one request.

@@ -16,21 +16,35 @@ Turnstiles::Turn::~Turn() {
       queues->waiting.erase(queue);
       continue;
     }
-    const std::function<void(Turn)> next = std::move(queue->second.front());
+    const std::function<void(Turn)> next = std::move(queue->second.front().resume);
     queue->second.pop_front();
     next(Turn(queues, queue->first));
   }
 }
 
-Future<Turnstiles::Turn> Turnstiles::Enter(const std::string& name) {
+Future<Turnstiles::Turn> Turnstiles::Enter(const std::string& name,
+                                           std::weak_ptr<TableTransaction> transaction) {
   Future<Turn> turn;
   const auto [queue, is_free] = queues_->waiting.try_emplace(name);
   if (is_free) {
     turn.Callback()(Turn(queues_, name));
   } else {
-    queue->second.emplace_back(turn.Callback());
+    queue->second.push_back({.resume = turn.Callback(), .transaction = std::move(transaction)});
   }
   return turn;
+}
+
+std::vector<std::shared_ptr<TableTransaction>> Turnstiles::WaitingTransactions(
+    std::string_view name) const {
+  constexpr size_t kListedWaitersMax = 32;
+  std::vector<std::shared_ptr<TableTransaction>> found;
+  const auto queue = queues_->waiting.find(name);
+  if (queue == queues_->waiting.end()) return found;
+  for (const Waiter& waiter : queue->second) {
+    if (auto transaction = waiter.transaction.lock()) found.push_back(std::move(transaction));
+    if (found.size() == kListedWaitersMax) break;
+  }
+  return found;
 }
 
 }  // namespace eddy::server

@@ -7,10 +7,13 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/tables/table_context.h"
 
 namespace eddy::server {
+
+struct TableTransaction;
 
 class Turnstiles {
   struct Queues;
@@ -33,14 +36,20 @@ class Turnstiles {
   explicit Turnstiles(const TableContext* context)
       : queues_(std::make_shared<Queues>(Queues{.context = context})) {}
 
-  Future<Turn> Enter(const std::string& name);
+  Future<Turn> Enter(const std::string& name, std::weak_ptr<TableTransaction> transaction = {});
+  // The first of those that wait, in order. None of them resumes before the present turn ends.
+  std::vector<std::shared_ptr<TableTransaction>> WaitingTransactions(std::string_view name) const;
   bool IsTaken(std::string_view name) const { return queues_->waiting.contains(name); }
 
  private:
+  struct Waiter {
+    std::function<void(Turn)> resume;
+    std::weak_ptr<TableTransaction> transaction;
+  };
   struct Queues {
     const TableContext* context = nullptr;
     // A name is listed while somebody has its turn.
-    std::map<std::string, std::deque<std::function<void(Turn)>>, std::less<>> waiting = {};
+    std::map<std::string, std::deque<Waiter>, std::less<>> waiting = {};
     std::deque<std::string> ended = {};  // turns that are being passed on
   };
 

@@ -204,6 +204,7 @@ bool TableBugs::PlantInToken(wire::ClientRequest* request, Done* done) {
   if (!steps || steps->back().words.front() != tables::kTokenCommand) return true;
   const types::KeyStep token = steps->back();
   steps->pop_back();
+  if (steps->back().words.front() == tables::kTokenCommand) return true;  // of a group
   auto run = [this, steps = *std::move(steps),
               told = std::move(*done)](wire::ClientReply&& used) mutable {
     if (used.error) return told(std::move(used));
