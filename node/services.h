@@ -59,6 +59,9 @@ struct Services {
     return !bucket.one_order() && AllowsNotes();
   }
   bool WritesItemReceipts() const { return view.common_format >= storage::kFormatOfReceipts; }
+  bool ArchivesItemReceipts() const {
+    return view.common_format >= storage::kFormatOfReceiptArchives;
+  }
 };
 
 }  // namespace eddy::node

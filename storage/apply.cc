@@ -198,6 +198,7 @@ void UpdateReceipts(const EditVerb& edit, const tables::ItemHeader& header, cons
   const std::string old_item = ItemOfRecord(before.record);
   const std::string new_item = ItemOfRecord(record);
   tables::Receipts receipts(outcomes->receipts());
+  receipts.NoteArchive(header.archive);
   receipts.Follow(old_item, new_item);
   receipts.Forget(header.invocation);
   if (reply) {
@@ -211,7 +212,10 @@ void UpdateReceipts(const EditVerb& edit, const tables::ItemHeader& header, cons
   // A command that changes nothing should need no vote, unless values are due to leave the disk.
   const std::optional<WallTime> trim_at = tables::Receipts::TrimTimeIn(outcomes->receipts());
   const bool is_due = trim_at && edit.terms.now > *trim_at;
-  if (is_due || reply || record != before.record) receipts.Trim(edit.terms.now, new_item.size());
+  if (is_due || reply || record != before.record) {
+    if (!edit.terms.archives_receipts) receipts.DropExcessImages(new_item.size());
+    receipts.Trim(edit.terms.now);
+  }
   if (is_due) outcomes->DropExpired(edit.terms.now);
   outcomes->SetReceipts(receipts.Encode());
 }
@@ -424,6 +428,22 @@ Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
   return known->has_value();
 }
 
+// Whether the write has to wait for an archive of its item's receipts. Then `*reply` asks for that.
+bool AwaitsArchive(const EditVerb& edit, const tables::ItemHeader& header, const Voted& before,
+                   std::string* reply) {
+  if (header.invocation.IsNone() || !edit.terms.archives_receipts || !before.holder.empty() ||
+      before.outcomes.size() <= tables::Receipts::kInlineBytes) {
+    return false;
+  }
+  const Result<Outcomes> list = Outcomes::Decode(before.outcomes);
+  if (!list.has_value()) return false;
+  const std::optional<std::string> demand =
+      tables::Receipts(list->receipts())
+          .DemandArchive(header, ItemOfRecord(before.record), edit.terms.now);
+  if (demand) types::ReplyWriter(reply).Error(*demand);
+  return demand.has_value();
+}
+
 // The key's outcomes after an edit that was not done before.
 std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header, Voted before,
                           std::string_view record, const std::string& reply) {
@@ -436,7 +456,10 @@ std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header
   std::optional<std::string_view> answer;  // set: the invocation is to be recorded
   if (!header.invocation.IsNone() && (has_changed || is_retry)) {
     const auto value = types::ReplyReader(reply).Next();
-    if (value && !tables::AsksForEntries(value->text)) answer = value->text;
+    if (value && !tables::AsksForEntries(value->text) &&
+        (value->kind != types::ReplyKind::kError || !tables::AsksForArchive(value->text))) {
+      answer = value->text;
+    }
   }
   const bool has_receipts =
       Outcomes::HasReceipts(outcomes) || (answer && edit.terms.writes_receipts);
@@ -506,8 +529,9 @@ Result<std::string> ApplyVotedEdit(EditVerb* edit, std::string_view stored,
   }
   types::EditTerms& terms = edit->terms;
   terms.new_round = before.accepted.round == round ? 0 : round.number;
+  const bool stays = was_done || AwaitsArchive(*edit, header, before, &applied->reply);
   Result<VotedChange> change =
-      was_done ? AsItIs(before) : ChangeVoted(edit, before, remembered_since, &applied->reply);
+      stays ? AsItIs(before) : ChangeVoted(edit, before, remembered_since, &applied->reply);
   if (!change.has_value()) return std::unexpected(change.error());
   if (change->record == before.record && change->holder.empty() && !HasVotedChunks(before.record)) {
     Result<Record> there = DecodeRecord(change->record);

@@ -97,6 +97,8 @@ inline constexpr uint32_t kFormatOfLogSections = 16;
 inline constexpr uint32_t kFormatOfConsumerChunks = 16;
 // With receipts among the outcomes of an item (model/tables/receipts.h).
 inline constexpr uint32_t kFormatOfReceipts = 16;
+// With receipts that name an archive.
+inline constexpr uint32_t kFormatOfReceiptArchives = 17;
 // From which on a log has clearings (storage/log/clearings.h) and serial listings.
 inline constexpr uint32_t kFormatOfClearings = 16;
 // With undo pages (storage/undo/undo_page.h), or the settings that ask for them.

@@ -61,6 +61,7 @@ std::string ItemHeader::Encode() const {
   AppendU64(&out, invocation.sequence);
   AppendU8(&out, SwapZeroAndOne(attempt));
   AppendVarint(&out, static_cast<uint64_t>(sent_at.time_since_epoch().count()));
+  if (archive != 0) AppendU64(&out, archive);
   return out;
 }
 
@@ -68,10 +69,11 @@ ItemHeader HeaderIn(std::string_view words) {
   ByteReader reader(words);
   if (!reader.Bytes().starts_with(kItemCommand)) return {};
   reader = ByteReader(reader.Bytes());
-  const ItemHeader header{reader.Varint(),
-                          {reader.U64(), reader.U64()},
-                          SwapZeroAndOne(reader.U8()),
-                          WallTime(std::chrono::milliseconds(reader.Varint()))};
+  ItemHeader header{reader.Varint(),
+                    {reader.U64(), reader.U64()},
+                    SwapZeroAndOne(reader.U8()),
+                    WallTime(std::chrono::milliseconds(reader.Varint()))};
+  if (!reader.AtEnd()) header.archive = reader.U64();
   return reader.AtEnd() ? header : ItemHeader();
 }
 
@@ -150,6 +152,11 @@ bool CarriesAttributes(std::string_view reply) {
 
 bool AsksForEntries(std::string_view reply) { return ByteReader(reply).Varint() > 0; }
 
+bool AsksForArchive(std::string_view reply) {
+  const std::optional<ItemReply> decoded = ItemReply::Decode(reply);
+  return decoded && !decoded->to_archive.empty();
+}
+
 std::string ItemReply::Encode() const {
   std::string out;
   AppendEntries(&out, needed);
@@ -163,6 +170,10 @@ std::string ItemReply::Encode() const {
   }
   AppendEntries(&out, named);
   AppendEntries(&out, obsolete);
+  if (archive != 0) {
+    AppendU64(&out, archive);
+    AppendBytes(&out, to_archive);
+  }
   return out;
 }
 
@@ -179,6 +190,10 @@ std::optional<ItemReply> ItemReply::Decode(std::string_view encoded) {
   }
   reply.named = ReadEntries(&reader);
   reply.obsolete = ReadEntries(&reader);
+  if (!reader.AtEnd()) {
+    reply.archive = reader.U64();
+    reply.to_archive = reader.Bytes();
+  }
   if (!reader.AtEnd()) return std::nullopt;
   return reply;
 }

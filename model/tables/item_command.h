@@ -71,6 +71,10 @@ struct ItemReply {
   // Of a write, those of the command's entries that the item names now. Otherwise all it names.
   std::vector<Entry> named = {};
   std::vector<Entry> obsolete = {};  // that it has named until this write
+  // The id of an archive (model/tables/receipts.h), or 0. With `to_archive`, nothing has happened,
+  // and the sender is to store that. Without, the write has run before, and its reply is there.
+  uint64_t archive = 0;
+  std::string to_archive = {};
 
   std::string Encode() const;
   static std::optional<ItemReply> Decode(std::string_view encoded);

@@ -2,7 +2,7 @@
 // the types of values and expressions. Pure.
 //
 //   words  = name header body
-//   header = known_id(varint) invocation(two u64) attempt(1 byte) sent_at(varint)
+//   header = known_id(varint) invocation(two u64) attempt(1 byte) sent_at(varint) [archive(u64)]
 //
 // `attempt` is 0 for the first, 1 for a retry without a number, and otherwise the number.
 #pragma once
@@ -28,6 +28,7 @@ struct ItemHeader {
   RequestId invocation = {};       // of an SDK, which takes effect once; none: there is none
   uint8_t attempt = 1;             // as in model/tables/attempt.h
   WallTime sent_at = {};           // of this attempt, at the earliest
+  uint64_t archive = 0;            // that the sender has stored (model/tables/receipts.h)
 
   std::string Encode() const;
 };
@@ -39,6 +40,7 @@ std::string_view OperationIn(std::string_view words, std::string_view otherwise)
 
 // The command has not been done, and will be sent again.
 bool AsksForEntries(std::string_view reply);
+bool AsksForArchive(std::string_view reply);
 bool CarriesAttributes(std::string_view reply);
 // The encoded item; empty if it is absent.
 std::string ItemIn(const lattice::Record& record);

@@ -28,6 +28,7 @@ constexpr size_t kCapacityDeltaBytesMax = 128;
 // The first byte of a summary.
 constexpr uint8_t kNeedsImage = 1;  // for the returned attributes
 constexpr uint8_t kImageIsOld = 2;  // otherwise it is the new item without given attributes
+constexpr uint8_t kIsArchived = 4;  // only the id of the archive follows
 
 uint64_t ReceiptIdOf(RequestId invocation) {
   std::string bytes;
@@ -159,6 +160,9 @@ std::optional<ItemEffect> Receipts::Replay(RequestId invocation, std::string_vie
   if (found == kept_.end()) return std::nullopt;
   ByteReader summary(found->summary);
   const uint8_t form = summary.U8();
+  if ((form & kIsArchived) != 0) {
+    return ItemEffect{.reply = ItemReply{.archive = summary.U64()}.Encode()};
+  }
   const bool needs_image = (form & kNeedsImage) != 0;
   std::optional<ItemReply> reply = ItemReply::Decode(summary.rest());
   const std::optional<ItemCommand> command = ItemCommand::DecodeBody(body);
@@ -245,12 +249,40 @@ void Receipts::Forget(RequestId invocation) {
   if (found != kept_.end()) found->id = 0;
 }
 
-void Receipts::Trim(WallTime now, size_t item_bytes) {
-  auto first = kept_.begin();
-  for (size_t left = kept_.size(); left > 0; --left, ++first) {
-    if (left <= kMax && now <= first->at + (left > kOlderMax ? kRecent : kKeptFor)) break;
+uint64_t Receipts::ArchiveIdOf(const Receipt& last) {
+  std::string bytes;
+  AppendU64(&bytes, static_cast<uint64_t>(last.at.time_since_epoch().count()));
+  return Hash64(bytes, last.id) | 1;
+}
+
+std::optional<std::string> Receipts::DemandArchive(const ItemHeader& header, std::string_view item,
+                                                   WallTime now) && {
+  NoteArchive(header.archive);
+  Trim(now);
+  size_t bytes = 0;
+  for (const Receipt& each : kept_) bytes += each.delta ? each.delta->size() : 0;
+  // A sender that has done its part gets more room, because others have written meanwhile.
+  const size_t room =
+      header.archive == 0 ? kInlineBytes + item.size() / 2 : kDeltasBytesMin + 2 * item.size();
+  if (bytes <= room) return std::nullopt;
+  Follow(item, {});
+  return ItemReply{.archive = ArchiveIdOf(kept_.back()), .to_archive = Encode()}.Encode();
+}
+
+void Receipts::NoteArchive(uint64_t archive) {
+  if (archive == 0) return;
+  const auto last = std::ranges::find(kept_, archive, &Receipts::ArchiveIdOf);
+  if (last == kept_.end()) return;
+  for (auto each = kept_.begin(); each <= last; ++each) {
+    if (!each->delta) continue;
+    each->delta.reset();
+    each->summary.clear();
+    AppendU8(&each->summary, kIsArchived);
+    AppendU64(&each->summary, archive);
   }
-  kept_.erase(kept_.begin(), first);
+}
+
+void Receipts::DropExcessImages(size_t item_bytes) {
   size_t bytes = 0;
   bool is_full = false;
   for (size_t place = kept_.size(); place-- > 0;) {
@@ -261,6 +293,14 @@ void Receipts::Trim(WallTime now, size_t item_bytes) {
     is_full = is_full || bytes > kDeltasBytesMin + 2 * item_bytes;
     if (is_full) delta.reset();
   }
+}
+
+void Receipts::Trim(WallTime now) {
+  auto first = kept_.begin();
+  for (size_t left = kept_.size(); left > 0; --left, ++first) {
+    if (left <= kMax && now <= first->at + (left > kOlderMax ? kRecent : kKeptFor)) break;
+  }
+  kept_.erase(kept_.begin(), first);
   if (trim_at_ && now > *trim_at_) trim_at_.reset();
   const auto holds_values = [](const Receipt& each) {
     return each.delta.has_value() ||

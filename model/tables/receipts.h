@@ -9,6 +9,11 @@
 // `flags` is the attempt, plus 0x40 with a summary and 0x80 with a delta. A receipt without a
 // summary has that of the one before it, and `after` counts milliseconds from that one too.
 // `trim-at` is TrimTimeIn in milliseconds, or 0.
+//
+// Large deltas move to an archive: a copy of the receipts under a key of its own, which expires.
+// The key leader refuses a write until its sender has stored that, so no failure loses an image:
+//
+//   write ──▶ "store archive 7" ──▶ archive ──▶ write, with archive 7 ──▶ done
 #pragma once
 
 #include <chrono>
@@ -32,6 +37,10 @@ class Receipts {
   static constexpr std::chrono::seconds kRecent{10};
   static constexpr size_t kOlderMax = 16;
   static constexpr std::chrono::minutes kKeptFor{10};
+  // Deltas of this size in all never need an archive.
+  static constexpr size_t kInlineBytes = 4096;
+  // In a header: the sender has failed to store the archive. The ids of archives are odd.
+  static constexpr uint64_t kFailedArchive = 2;
 
   // One command. Items and replies are encoded, and `body` is that of an ItemCommand.
   struct Write {
@@ -57,7 +66,7 @@ class Receipts {
   // The attempt that has run, if any.
   std::optional<uint8_t> AttemptOf(RequestId invocation) const;
   // The reply for a retry with this body, given the item as it is now. nullopt: the invocation or
-  // its image is no longer kept.
+  // its image is no longer kept. The reply may only name an archive, whose item is empty.
   std::optional<ItemEffect> Replay(RequestId invocation, std::string_view body,
                                    std::string_view item) const;
 
@@ -66,8 +75,16 @@ class Receipts {
   // Requires that Follow was told of the write.
   void Add(const Write& write, WallTime now);
   void Forget(RequestId invocation);
-  // Drops the oldest receipts and images beyond the limits.
-  void Trim(WallTime now, size_t item_bytes);
+  // Drops the oldest receipts beyond the limits.
+  void Trim(WallTime now);
+  // Drops the oldest images beyond the limit, for as long as some nodes know no archives.
+  void DropExcessImages(size_t item_bytes);
+
+  // The encoded ItemReply that refuses a write with this header, if an archive is due first.
+  std::optional<std::string> DemandArchive(const ItemHeader& header, std::string_view item,
+                                           WallTime now) &&;
+  // Replaces the images that this archive holds by its id.
+  void NoteArchive(uint64_t archive);
 
  private:
   struct Receipt {
@@ -78,6 +95,8 @@ class Receipts {
     std::optional<std::string> delta = {};
   };
 
+  // Of the archive that ends with this receipt.
+  static uint64_t ArchiveIdOf(const Receipt& last);
   // Makes the newest image, which is a delta from `base`, one from `new_base`.
   void Rebase(std::string_view base, std::string_view new_base);
 

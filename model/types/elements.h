@@ -65,6 +65,7 @@ struct EditTerms {
   bool has_read = false;
   // All nodes read model/tables/receipts.h.
   bool writes_receipts = false;
+  bool archives_receipts = false;  // and know their archives
   // All nodes read model/types/string_notes.h, even if this key needs no notes.
   bool allows_notes = false;
 

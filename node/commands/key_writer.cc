@@ -125,6 +125,7 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                    .writes_notes = node_.WritesNotes(bucket),
                                    .writes_receipts = node_.WritesItemReceipts(),
+                                   .archives_receipts = node_.ArchivesItemReceipts(),
                                    .allows_notes = node_.AllowsNotes()},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;

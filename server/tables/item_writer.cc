@@ -11,6 +11,7 @@
 #include "model/tables/attempt.h"
 #include "model/types/reply.h"
 #include "server/tables/item_requests.h"
+#include "server/tables/receipt_archive.h"
 
 namespace eddy::server {
 
@@ -144,17 +145,34 @@ Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
       if (!recovered) co_return std::unexpected(recovered.error());
       continue;
     }
+    const bool must_archive = !reply->to_archive.empty();
+    if (reply->archive != 0 && !must_archive) {
+      const auto replayed = ReplayFromArchive(&context_, &part, reply->archive);
+      co_return co_await replayed;
+    }
     const bool has_lost_race = !part.command.entries.empty();
-    Tidy(&part, *reply);
-    if (reply->needed.empty()) co_return std::move(reply->result);
+    if (!must_archive) {
+      Tidy(&part, *reply);
+      if (reply->needed.empty()) co_return std::move(reply->result);
+    }
     const std::string name = part.table->Bucket() + part.key;
-    if (!turn && (has_lost_race || contended_.IsTaken(name))) {
+    if (!turn && (must_archive || has_lost_race || contended_.IsTaken(name))) {
       const bool waits = contended_.IsTaken(name);
+      if (waits) std::string().swap(reply->to_archive);  // it is large, and will be outdated
       const Future<Turnstiles::Turn> entered = contended_.Enter(name);
       turn.emplace(co_await entered);
       if (waits && context_.now().monotonic < until) continue;
     }
-    if (context_.now().monotonic >= until) co_return KeptChanging();
+    if (context_.now().monotonic >= until) {
+      Tidy(&part, {});
+      co_return KeptChanging();
+    }
+    if (must_archive) {
+      const Task<uint64_t> stored = StoreReceiptArchive(&context_, &part, *std::move(reply));
+      const uint64_t archive = co_await stored;
+      part.command.header.archive = archive;
+      continue;
+    }
     const Task<Status> preparation = Prepare(&part, *std::move(reply));
     const Status prepared = co_await preparation;
     if (prepared) continue;

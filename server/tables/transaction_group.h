@@ -16,19 +16,9 @@
 #include "base/time.h"
 #include "model/tables/item_command.h"
 #include "model/types/key_steps.h"
-#include "server/tables/catalogue.h"
-#include "server/tables/request_scope.h"
+#include "server/tables/item_part.h"
 
 namespace eddy::server {
-
-// One item's part in a request, through all rounds of asking for entries and writing them.
-struct ItemPart {
-  TableRef table;
-  tables::ItemCommand command = {};
-  std::string key = {};
-  RequestScope scope = {};
-  bool has_waited = false;  // for its turn at this node
-};
 
 struct TableTransaction {
   std::vector<ItemPart> parts;

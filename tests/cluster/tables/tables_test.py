@@ -346,6 +346,22 @@ class TablesTest(TablesCase):
         self.assertEqual(self.attempts("UpdateItem", save, 2), [200])
         self.assertEqual(self.get(item["TableName"], id="a")["n"], 13)
 
+    def test_retries_get_their_values_after_the_whole_item_was_replaced_many_times(self):
+        name = self.table("id")
+        kinds = ("NONE", "ALL_OLD", "UPDATED_OLD", "ALL_NEW", "UPDATED_NEW", "ALL_OLD", "ALL_OLD", "ALL_OLD")
+
+        def replace(number, attempt):
+            request = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "SET body = :b ADD n :n",
+                       "ExpressionAttributeValues": typed({":b": str(number) * 390_000, ":n": 1}), "ReturnValues": kinds[number]}
+            status, reply = support.post(self.cluster.nodes[(number + attempt) % 3].address, "UpdateItem", request,
+                                         {"amz-sdk-invocation-id": "replace%d" % number, "amz-sdk-request": "attempt=%d" % attempt})
+            self.assertEqual(status, 200, reply)
+            return reply
+
+        for number, first in enumerate([replace(number, 1) for number in range(len(kinds))]):
+            self.assertTrue(replace(number, 2) == first, number)
+        self.assertEqual(self.get(name, id="a")["n"], len(kinds))
+
     def test_retries_of_the_sdks_for_php_and_java_take_effect_once(self):
         name = self.table("id")
         add = {"TableName": name, "Key": typed({"id": "a"}), "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": typed({":n": 1})}

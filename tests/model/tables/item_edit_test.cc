@@ -2,6 +2,7 @@
 #include "model/tables/item_edit.h"
 
 #include <chrono>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -71,7 +72,8 @@ class ItemEditTest : public testing::Test {
                       .dots = 5,
                       .now = now_,
                       .random = counter_,
-                      .writes_receipts = writes_receipts_},
+                      .writes_receipts = writes_receipts_,
+                      .archives_receipts = archives_receipts_},
             .round = kRound}};
     storage::Applied applied;
     Result<std::string> row = storage::Apply(&verb, row_, 0, {kLeader, counter_ + 5}, &applied);
@@ -102,6 +104,7 @@ class ItemEditTest : public testing::Test {
   }
 
   bool writes_receipts_ = true;
+  bool archives_receipts_ = false;
   std::string row_;
   WallTime now_{std::chrono::seconds(1'700'000'000)};
   uint64_t counter_ = 0;
@@ -242,6 +245,41 @@ TEST_F(ItemEditTest, RetriesGetTheirFirstRepliesFromReceiptsThatHoldNoCopies) {
     }
   }
   EXPECT_EQ(Shown(), "");
+}
+
+TEST_F(ItemEditTest, OverwrittenImagesMoveToArchivesBeforeTheyLeaveTheItem) {
+  archives_receipts_ = true;
+  std::map<uint64_t, std::string> archives;
+  std::vector<std::pair<ItemCommand, std::string>> writes;
+  for (const char letter : std::string_view("abcdefgh")) {
+    ItemCommand command = Put("{id:1,text:'" + std::string(50'000, letter) + "'}");
+    command.header = Increment(writes.size() + 1, 2).header;
+    command.write.returns = ItemWrite::Returns::kAllOld;
+    const std::string before = Shown();
+    ItemReply reply = Run(command);
+    if (!reply.to_archive.empty()) {
+      EXPECT_TRUE(Shown() == before);
+      EXPECT_EQ(Run(command).archive, reply.archive) << "the sender may have died";
+      archives[reply.archive] = reply.to_archive;
+      command.header.archive = reply.archive;
+      reply = Run(command);
+    }
+    EXPECT_LT(row_.size(), 101'000U);
+    writes.emplace_back(command, reply.result.attributes);
+  }
+  EXPECT_EQ(archives.size(), 6U);
+  const std::string last_row = row_;
+  for (auto& [command, returned] : writes) {
+    ++command.header.attempt;
+    ItemReply reply = Run(command);
+    if (reply.archive != 0) {
+      const Receipts archived(archives.at(reply.archive));
+      const auto effect = archived.Replay(command.header.invocation, command.EncodeBody(), {});
+      reply = ItemReply::Decode(effect.value().reply).value();
+    }
+    EXPECT_TRUE(reply.result.attributes == returned) << command.header.invocation.sequence;
+  }
+  EXPECT_TRUE(row_ == last_row);
 }
 
 TEST_F(ItemEditTest, ARetryGetsTheImagesForTheCapacityOfIndexes) {
