@@ -105,13 +105,20 @@ class Engine {
   }
 
   // As an ascending Browse of each range that `next_range` gives, until it gives none. An engine
-  // can keep its place in its files from one to the next.
+  // can keep its place in its files from one to the next. Rows other than the wanted ones may be
+  // missing or outdated.
+  struct BucketRows {
+    std::string_view bucket;
+    uint64_t first_token = 0;
+    uint64_t last_token = 0;
+  };
   struct Range {
     std::string from;
     std::string to;
   };
   using NextRange = std::function<std::optional<Range>()>;
-  [[nodiscard]] virtual Status BrowseEach(const NextRange& next_range, const Visitor& visit) {
+  [[nodiscard]] virtual Status BrowseEach(const BucketRows& /*wanted*/, const NextRange& next_range,
+                                          const Visitor& visit) {
     while (const std::optional<Range> range = next_range()) {
       if (Status read = Browse(range->from, range->to, Direction::kAscending, visit); !read)
         return read;

@@ -116,7 +116,8 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
   if (scan.is_strict && scan.descends && scan.spans.empty()) {
     scanned = engine->Browse(verb.key, scan.end, Engine::Direction::kDescending, visit);
   } else if (scan.is_strict) {
-    scanned = engine->BrowseEach(next_range, visit);
+    scanned =
+        engine->BrowseEach({scan.bucket, first_token, TokensOfScan(verb).last}, next_range, visit);
   } else {
     for (auto range = next_range(); range && scanned; range = next_range()) {
       scanned = engine->Scan(Space::kData, range->from, range->to, visit);

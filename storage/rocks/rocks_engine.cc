@@ -14,9 +14,11 @@
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "storage/key.h"
 #include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_compactor.h"
 #include "storage/rocks/rocks_directory.h"
+#include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_salvage.h"
@@ -311,6 +313,9 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
   const rocksdb::Slice end = ToSlice(to);
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;  // as in Scan
+  if (IsOrderedKey(from) && to.starts_with(OrderedBoundOf(TokenOfKey(from), BucketIn(from), ""))) {
+    options.table_filter = FilterOfFilesWith({BucketIn(from), TokenOfKey(from), TokenOfKey(from)});
+  }
   options.iterate_lower_bound = &begin;
   options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
@@ -324,13 +329,15 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
 }
 
 // The cache evicts blocks that were read only once first, so a long scan leaves the hot ones there.
-Status RocksEngine::BrowseEach(const NextRange& next_range, const Visitor& visit) {
+Status RocksEngine::BrowseEach(const BucketRows& wanted, const NextRange& next_range,
+                               const Visitor& visit) {
   CountNothing();
   std::optional<Range> range = next_range();
   if (!range) return {};
   rocksdb::Slice end = ToSlice(range->to);
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;  // as in Scan
+  options.table_filter = FilterOfFilesWith(wanted);
   options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
   for (; range; range = next_range()) {

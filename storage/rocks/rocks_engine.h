@@ -63,7 +63,8 @@ class RocksEngine final : public Engine {
   Status Flush() override;
   Status Scan(Space space, std::string_view from, std::string_view to,
               const Visitor& visit) override;
-  Status BrowseEach(const NextRange& next_range, const Visitor& visit) override;
+  Status BrowseEach(const BucketRows& wanted, const NextRange& next_range,
+                    const Visitor& visit) override;
   Status Browse(std::string_view from, std::string_view to, Direction direction,
                 const Visitor& visit) override;
   Status DropUndoPages(uint64_t last_tick, bool exactly) override;

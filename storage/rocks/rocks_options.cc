@@ -9,6 +9,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "storage/rocks/rocks_block_policy.h"
+#include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_patches.h"
 #include "storage/rocks/rocks_table_format.h"
 
@@ -134,6 +135,7 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
   space(Space::kData).merge_operator = MakePatchOperator();
+  space(Space::kData).table_properties_collector_factories.push_back(MakeFileContentsCollector());
   space(Space::kHints) = MakeSpaceOptions(kHintsMemtableBytes, sizes, cache);
   rocksdb::ColumnFamilyOptions& undo = space(Space::kUndo);
   undo = MakeSpaceOptions(DataMemtableBytes(memory_limit_bytes, sizes) / 2, sizes, cache);

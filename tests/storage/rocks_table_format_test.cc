@@ -3,7 +3,10 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include <gmock/gmock.h>
@@ -107,6 +110,38 @@ TEST(BlockPolicy, GivesASmallTableItsOwnBlocksWhichScansAndSalvageFind) {
     }
   }
   EXPECT_EQ(small_blocks, kSlots);
+}
+
+TEST(FileContents, LetAReadSkipTheFilesOfOtherTablesButNoDeletion) {
+  const TempDir directory;
+  const std::string path = directory.path() / "data";
+  const auto engine = RocksEngine::Open({.path = path});
+  ASSERT_TRUE(engine.has_value());
+  const std::string ours = OrderedBucket{.id = 1, .parent = "b"}.Name();
+  const std::string theirs = OrderedBucket{.id = 2, .parent = "b"}.Name();
+  const std::string kept = EncodeKey({.token = 1, .bucket = ours, .key = "k"});
+  const std::string foreign = EncodeKey({.token = 2, .bucket = theirs, .key = "k"});
+  const std::string deleted = EncodeKey({.token = 3, .bucket = ours, .key = "k"});
+  const std::string value = "item";
+  const auto write_file = [&](const WriteBatch& batch) {
+    ASSERT_TRUE((*engine)->Write(batch, Logging::kLogged).has_value());
+    ASSERT_TRUE((*engine)->Flush().has_value());
+  };
+  write_file({{.space = Space::kData, .key = kept, .value = value},
+              {.space = Space::kData, .key = deleted, .value = value}});
+  write_file({{.space = Space::kData, .key = foreign, .value = value}});
+  write_file({{.space = Space::kData, .key = deleted, .value = std::nullopt}});
+
+  std::optional<Engine::Range> range = Engine::Range{FirstKeyOf(0), FirstKeyOf(4)};
+  std::vector<std::string> seen;
+  const Status browsed = (*engine)->BrowseEach(
+      {ours, 0, 3}, [&] { return std::exchange(range, std::nullopt); },
+      [&](std::string_view key, std::string_view /*stored*/) {
+        seen.emplace_back(key);
+        return true;
+      });
+  EXPECT_TRUE(browsed.has_value());
+  EXPECT_THAT(seen, testing::ElementsAre(kept));
 }
 
 }  // namespace
