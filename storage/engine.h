@@ -105,8 +105,8 @@ class Engine {
   }
 
   // As an ascending Browse of each range that `next_range` gives, until it gives none. An engine
-  // can keep its place in its files from one to the next. Rows other than the wanted ones may be
-  // missing or outdated.
+  // can keep its place in its files from one to the next. Rows other than the wanted ones
+  // may be missing or outdated.
   struct BucketRows {
     std::string_view bucket;
     uint64_t first_token = 0;

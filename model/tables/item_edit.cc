@@ -193,7 +193,7 @@ class ItemEditor {
       if (reply_.epoch == 0 && !command_.is_global && !terms_.is_provisional) BeginEpoch();
       // The transaction fails and stores nothing, but its later writes of this item have to ask for
       // the entries that they will need after this one.
-      if (reply_.epoch != 0 && terms_.is_provisional) {
+      if (reply_.epoch != 0 && !command_.is_global && terms_.is_provisional) {
         effect_.change = Change::kSet;
         effect_.value = StoredItem::Encode(reply_.epoch, entries, Value(*after));
       }

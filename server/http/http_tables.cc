@@ -92,6 +92,9 @@ std::string HttpTables::Metrics() const {
                counters.rows_walked);
   page.Counter("eddy_table_items_backfilled_total",
                "Items that this node has visited to build an index.", counters.items_backfilled);
+  page.Counter("eddy_table_grouped_transactions_total",
+               "Transactions that waited for the same item and shared a commit.",
+               counters.grouped_transactions);
   page.Counter(
       "eddy_table_unrecognized_retries_total",
       "Writes that an SDK repeated and that may have taken effect twice, as in a global table.",

@@ -17,6 +17,7 @@ namespace eddy::server {
 
 namespace {
 
+using GroupMember = TransactionGroup::Member;
 using Outcome = TransactionResult::Outcome;
 
 // For all rounds of a write together.
@@ -307,10 +308,9 @@ TransactionGroup ItemWriter::GatherGroup(const std::shared_ptr<TableTransaction>
 Task<bool> ItemWriter::CommitGroup(TransactionGroup group) {
   // To find the refused members, to ask for entries, to ask again after a race, and to commit.
   constexpr int kGroupRoundsMax = 4;
-  using Member = TransactionGroup::Member;
-  std::vector<Member>& members = group.members();
+  std::vector<GroupMember>& members = group.members();
   // This stays their answer if the reply is lost, or if this task is canceled.
-  for (const Member& member : members) {
+  for (const GroupMember& member : members) {
     member.transaction->group_result.emplace(Fail(
         Code::kUnknownOutcome, "the transaction may have committed; repeat it with its token"));
   }
@@ -325,7 +325,7 @@ Task<bool> ItemWriter::CommitGroup(TransactionGroup group) {
     const Result<bool> is_committed = group.TakeReply(answer.result);
     if (!is_committed.has_value()) co_return false;
     if (*is_committed) {
-      for (Member& member : members) {
+      for (GroupMember& member : members) {
         std::vector<tables::ItemResult> results;
         for (size_t place = 0; place < member.replies.size(); ++place) {
           Tidy(&member.transaction->parts[place], member.replies[place]);
@@ -340,19 +340,19 @@ Task<bool> ItemWriter::CommitGroup(TransactionGroup group) {
     const Status prepared = co_await preparation;
     if (!prepared) break;
   }
-  for (const Member& member : members) ReleaseFromGroup(member.transaction.get());
+  for (const GroupMember& member : members) ReleaseFromGroup(member.transaction.get());
   co_return false;
 }
 
 Task<Status> ItemWriter::PrepareGroup(TransactionGroup* group) {
-  using Member = TransactionGroup::Member;
-  for (const Member& member : group->members()) {
+  for (const GroupMember& member : group->members()) {
     if (member.is_refused) ReleaseFromGroup(member.transaction.get());
   }
   // Without the refused members, the others may need different entries.
-  if (std::erase_if(group->members(), std::mem_fn(&Member::is_refused)) > 0) co_return Status();
+  if (std::erase_if(group->members(), std::mem_fn(&GroupMember::is_refused)) > 0)
+    co_return Status();
   std::vector<Task<Status>> preparations;
-  for (Member& member : group->members()) {
+  for (GroupMember& member : group->members()) {
     preparations.push_back(PrepareParts(&member.transaction->parts, std::move(member.replies)));
   }
   const Task<Status> all = AwaitPreparations(std::move(preparations));

@@ -1,5 +1,5 @@
-// Stores and reads the archives of an item's receipts (model/tables/receipts.h). Each is an expiring
-// key of the table's system bucket. Loop thread only; the part outlives the task.
+// Stores and reads the archives of an item's receipts (model/tables/receipts.h). Each is an
+// expiring key of the table's system bucket. Loop thread only; the part outlives the task.
 #pragma once
 
 #include <cstdint>

@@ -185,6 +185,7 @@ enum class PlantedBug : uint8_t {
   kRetryRunsAgain,           // an item does not remember invocations
   kRefusalUnrecorded,        // a retry passes for a first attempt, whose refusal is not recorded
   kRepeatedIdIsRetry,        // a new request gets the reply of an earlier one with its id
+  kArchiveUnwritten,         // a write claims an archive of receipts that was never stored
   kTokenForgotten,           // a transaction does not find its idempotency token
   kTokenOutsideTransaction,  // a token is recorded before its transaction runs
   kTransactionTorn,          // a transaction leaves out its second write
@@ -394,6 +395,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "retry-runs-again",
                         "refusal-unrecorded",
                         "repeated-id-is-retry",
+                        "archive-unwritten",
                         "token-forgotten",
                         "token-outside-transaction",
                         "transaction-torn",
@@ -457,10 +459,11 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLeaveUnheard,        PlantedBug::kGroupRepeats,
     PlantedBug::kLogReadTorn};
 
-// Few seeds expose these, or none. backfill_races_test.cc and page_races_test.cc do.
+// Few seeds expose these, or none. Tests with a DirectedTable do.
 inline constexpr std::array kBugsWithoutSeed = {
-    PlantedBug::kBackfillSkipsDeleted, PlantedBug::kBackfillUnfenced,
-    PlantedBug::kPageHidesTombstones, PlantedBug::kPageListsOnce, PlantedBug::kPageTrustsUnsettled};
+    PlantedBug::kArchiveUnwritten, PlantedBug::kBackfillSkipsDeleted,
+    PlantedBug::kBackfillUnfenced, PlantedBug::kPageHidesTombstones,
+    PlantedBug::kPageListsOnce,    PlantedBug::kPageTrustsUnsettled};
 
 // These need a split that leaves one link inside a region, and no other fault for a long time.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

@@ -78,6 +78,10 @@ bool TableBugs::PlantInRequest(wire::ClientRequest* request, Done* done) {
   if (edit == nullptr) return PlantInEntry(request, done);
   std::optional<tables::ItemCommand> command = ItemCommandIn(edit->words);
   if (!command) {
+    if (bug_ == PlantedBug::kArchiveUnwritten && request->key.contains("receipts/")) {
+      (*done)({});
+      return false;
+    }
     PlantInTransaction(edit, done);
     return PlantInToken(request, done);
   }

@@ -1,12 +1,16 @@
-// Many writes of one item by transactions that share a commit.
+// Many writes of one item: transactions that share a commit, and retries that come late.
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "model/tables/value.h"
 #include "tests/simulator/tests/directed_table.h"
 
 namespace eddy::sim {
@@ -85,6 +89,42 @@ TEST_F(TableWriterTest, AnItemThatAGroupDeletesIsWrittenAgainByTheNextGroup) {
             std::vector<Ending>(5, Ending::kCommitted));
   EXPECT_EQ(IndexedBalance(), 2);
   EXPECT_EQ(counters_.grouped_transactions, 4U);
+}
+
+// Replaces a large item five times, and repeats the second write after its node has died.
+bool LateRetryGetsItsOldItem(PlantedBug bug) {
+  DirectedTable table(bug, /*reap_after=*/{});
+  const auto version = [](uint64_t number) {
+    const std::string key = KeyAttributesOf(0);
+    const std::string text = tables::MakeValue(
+        tables::Type::kString, std::string(20'000, static_cast<char>('a' + number)));
+    std::vector<std::pair<std::string_view, tables::Value>> attributes;
+    for (const auto& [name, value] : tables::Value(key).attributes())
+      attributes.emplace_back(name, value);
+    attributes.emplace_back("text", tables::Value(text));
+    return tables::MakeMap(std::move(attributes));
+  };
+  const auto put = [&](NodeIndex at, uint64_t number, uint32_t attempt) {
+    const tables::ItemWrite write{.item = version(number),
+                                  .returns = tables::ItemWrite::Returns::kAllOld};
+    const server::Invocation invocation{.id = {1, number}, .attempt = attempt};
+    return table.Call<tables::ItemResult>(at, [&](server::TableService* service) {
+      return service->writer().Write({service->catalogue().Find(kScratchTable), write}, invocation);
+    });
+  };
+  for (uint64_t number = 1; number <= 5; ++number) {
+    EXPECT_TRUE(put(NodeIndex{0}, number, 1).has_value());
+  }
+  table.Kill(NodeIndex{0});
+  table.RunFor(std::chrono::seconds(5));
+  const Result<tables::ItemResult> retried = put(NodeIndex{1}, 2, 2);
+  EXPECT_TRUE(put(NodeIndex{1}, 6, 1).value().attributes == version(5)) << "the retry ran again";
+  return retried.has_value() && retried->attributes == version(1);
+}
+
+TEST(TableWriterArchive, AnswersARetryAfterManyOverwritesAndTheLossOfANode) {
+  EXPECT_TRUE(LateRetryGetsItsOldItem(PlantedBug::kNone));
+  EXPECT_FALSE(LateRetryGetsItsOldItem(PlantedBug::kArchiveUnwritten));
 }
 
 }  // namespace
