@@ -574,6 +574,8 @@ struct ParcelReply {
 struct LagRequest {
   uint64_t op = 0;
   bool wants_vote = false;  // node/regions/vote_lease.h
+  // To a neighbour: those of which the sender has no report (node/regions/home_reports.h).
+  std::vector<NodeId> missing = {};
 
   friend bool operator==(const LagRequest&, const LagRequest&) = default;
 };
@@ -596,6 +598,9 @@ struct HomeReport {
   ring::RegionMask silent_regions = 0;
   bool gives_vote = false;
   bool is_promoted = false;
+  // As in node::HomeSummary. Version 0.3 sends neither, and only neighbours get the second.
+  std::optional<Duration> voted_ago = {};
+  std::optional<Duration> stopped_ago = {};
 
   friend bool operator==(const HomeReport&, const HomeReport&) = default;
 };

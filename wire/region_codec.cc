@@ -25,16 +25,18 @@ Offset<flat::HomeReport> ToHomeReport(FlatBufferBuilder* builder, const HomeRepo
   for (const HomeReport::Bucket& each : report.buckets) {
     buckets.emplace_back(each.name_hash, each.roles, each.unsent);
   }
-  return flat::CreateHomeReportDirect(*builder, buckets.empty() ? nullptr : &buckets,
-                                      ToAge(report.age), report.silent_regions, report.gives_vote,
-                                      report.is_promoted);
+  return flat::CreateHomeReportDirect(
+      *builder, buckets.empty() ? nullptr : &buckets, ToAge(report.age), report.silent_regions,
+      report.gives_vote, report.is_promoted, ToAge(report.voted_ago), ToAge(report.stopped_ago));
 }
 
 HomeReport FromHomeReport(const flat::HomeReport& flat) {
   HomeReport report{.age = FromAge(flat.age_us()),
                     .silent_regions = flat.silent_regions(),
                     .gives_vote = flat.gives_vote(),
-                    .is_promoted = flat.is_promoted()};
+                    .is_promoted = flat.is_promoted(),
+                    .voted_ago = FromAge(flat.voted_ago_us()),
+                    .stopped_ago = FromAge(flat.stopped_ago_us())};
   if (flat.buckets() == nullptr) return report;
   for (const flat::HomeBucket* each : *flat.buckets()) {
     report.buckets.push_back(
@@ -54,7 +56,11 @@ Offset<flat::ParcelReply> ToBody(FlatBufferBuilder* builder, const ParcelReply& 
 }
 
 Offset<flat::LagRequest> ToBody(FlatBufferBuilder* builder, const LagRequest& request) {
-  return flat::CreateLagRequest(*builder, request.wants_vote);
+  std::vector<flat::Id> missing;
+  missing.reserve(request.missing.size());
+  for (const NodeId id : request.missing) missing.push_back(ToId(id));
+  return flat::CreateLagRequestDirect(*builder, request.wants_vote,
+                                      missing.empty() ? nullptr : &missing);
 }
 
 Offset<flat::LagReply> ToBody(FlatBufferBuilder* builder, const LagReply& reply) {
@@ -76,7 +82,10 @@ Result<PeerMessage> FromRegionBody(uint64_t op, const flat::ParcelReply& flat) {
 }
 
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagRequest& flat) {
-  return LagRequest{.op = op, .wants_vote = flat.wants_vote()};
+  LagRequest request{.op = op, .wants_vote = flat.wants_vote()};
+  if (flat.missing() == nullptr) return request;
+  for (const flat::Id* id : *flat.missing()) request.missing.push_back(FromId<NodeId>(id));
+  return request;
 }
 
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagReply& flat) {

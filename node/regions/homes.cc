@@ -90,14 +90,33 @@ HomeUse Homes::UseIn(MonotonicTime now, ring::RegionId region, const Home& home)
   return use;
 }
 
+HomeSummary Homes::OwnSummary(MonotonicTime now, const std::vector<NodeId>& missing) const {
+  const ring::RegionMask silent = vote_.SilentRegions(now);
+  HomeSummary summary{.as_of = now,
+                      .silent_regions = silent,
+                      .voted_at = vote_.LastVoteFor(now, silent),
+                      .stopped_at = std::max(stopped_at_, vote_.StartedAt(now))};
+  if (missing.empty()) return summary;
+  const Duration counts_for = lag_.SilenceMax() + VoteLease::kDriftMargin;
+  summary.Join(HomeSummary::OfMissing(now, vote_.LastAnswerTo(now, missing) + counts_for));
+  return summary;
+}
+
+HomeSummary Homes::RegionSummary(OpContext& context) {
+  HomeSummary summary = reports_.OfNeighbours(context.now.monotonic, context.peers, node_.view);
+  summary.Join(OwnSummary(context.now.monotonic, reports_.missing()));
+  return summary;
+}
+
 void Homes::Answer(OpContext& context, PeerIndex from, const wire::LagRequest& request,
                    wire::LagReply* reply) {
   const MonotonicTime now = context.now.monotonic;
   const ring::RegionId asker = node_.topology.RegionOf(from);
   const bool is_far = asker != node_.topology.region();
-  const bool gives_vote = is_far && request.wants_vote && vote_.speaks_for_region();
+  const bool gives_vote = is_far && request.wants_vote && vote_.SpeaksForRegion(now);
   if (gives_vote) vote_.GiveVote(now, asker);
-  HomeSummary summary{.as_of = now, .silent_regions = vote_.SilentRegions(now)};
+  if (!is_far) vote_.NoteAnswer(now, context.peers.IdOf(from));
+  HomeSummary summary{.as_of = now, .silent_regions = UINT8_MAX};
   for (auto& [name, home] : homes_) {
     if (home.runs && !HasLease(now, home)) Review(context, name, &home);
     if (const HomeUse use = OwnUseOf(now, home); use.roles != 0) {
@@ -105,8 +124,11 @@ void Homes::Answer(OpContext& context, PeerIndex from, const wire::LagRequest& r
     }
   }
   for (const auto& [name_hash, stop] : stops_) summary.buckets[name_hash].unsent = stop.unsent;
-  if (is_far) summary.Join(reports_.OfNeighbours(now, context.peers, node_.view));
-  if (is_far && !vote_.speaks_for_region()) summary.as_of = MonotonicTime::min();
+  summary.Join(is_far ? RegionSummary(context) : OwnSummary(now, request.missing));
+  if (is_far) {
+    if (!summary.is_complete() || !vote_.SpeaksForRegion(now)) summary.as_of = MonotonicTime::min();
+    summary.stopped_at = MonotonicTime::min();
+  }
   reply->replaced_homes |= replaced();
   reply->homes = summary.ToReport(now);
   reply->homes->gives_vote = gives_vote;
@@ -115,7 +137,7 @@ void Homes::Answer(OpContext& context, PeerIndex from, const wire::LagRequest& r
 
 void Homes::Receive(OpContext& context, MonotonicTime asked_at, PeerIndex from,
                     const wire::LagReply& reply) {
-  reports_.Receive(asked_at, from, reply);
+  reports_.Receive(context.now.monotonic, asked_at, from, reply);
   if (!reply.homes) return;
   const ring::RegionId region = node_.topology.RegionOf(from);
   if (reply.homes->gives_vote) vote_.TakeVote(context.now.monotonic, asked_at, region);
@@ -134,7 +156,7 @@ ring::RegionMask Homes::replaced() const {
 // --- Decisions
 
 bool Homes::Tick(OpContext& context) {
-  vote_.Tick(context.now.monotonic, lag_.HearsMostOfRegion(context.now.monotonic));
+  vote_.Tick(context.now.monotonic, lag_.HearsMostOfRegionUntil());
   if (context.now.monotonic >= review_at_) Review(context);
   return std::exchange(has_changed_, false);
 }
@@ -143,13 +165,14 @@ void Homes::Review(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   review_at_ = now + kHomeReviewPeriod;
   const size_t reporting = reports_.neighbour_count();
-  for (const uint64_t name_hash : reports_.ForgetLostNeighbours(now, context.peers)) {
+  for (const uint64_t name_hash : reports_.ForgetLostNeighbours(context.peers)) {
     stops_[name_hash] = {.ticket = context.router.leadership().next_ticket()};
   }
+  // The neighbour may have been removed, and then no request names it as missing.
   if (reports_.neighbour_count() < reporting) vote_.AssumeVotesUntil(now + lag_.SilenceMax());
   ReviewStops(context);
   awaits_reports_ = false;
-  neighbours_ = reports_.OfNeighbours(now, context.peers, node_.view);
+  neighbours_ = RegionSummary(context);
   for (auto each = homes_.begin(); each != homes_.end();) {
     Home& home = each->second;
     if (2 * homes_.size() > kHomesMax && now >= home.used_at + kHomeIdleAfter) {
@@ -215,6 +238,7 @@ bool Homes::ShouldYield(MonotonicTime now, ring::RegionId best, const Home& home
 void Homes::StopRunning(OpContext& context, Home* home) {
   home->claimed_at.reset();
   if (!std::exchange(home->runs, false)) return;
+  if (home->needs_vote) stopped_at_ = context.now.monotonic;
   stops_[home->name_hash] = {.ticket = context.router.leadership().next_ticket()};
 }
 
@@ -292,16 +316,21 @@ bool Homes::IsOutOfTheWay(MonotonicTime now, ring::RegionId other, const Home& h
 bool Homes::HasLostLease(MonotonicTime now, ring::RegionId other, MonotonicTime since) const {
   const Topology& topology = node_.topology;
   ring::RegionMask witnesses = 0;
+  MonotonicTime silent_from = MonotonicTime::min();
+  MonotonicTime silent_until = now;
   for (const ring::Layout::Region& region : topology.newest().regions()) {
     const bool is_own = region.id() == topology.region();
     const HomeSummary* const report = is_own ? &neighbours_ : reports_.OfRegion(now, region.id());
-    if (report != nullptr && report->as_of >= since &&
-        ring::HasRegion(report->silent_regions, other) &&
-        (!is_own || ring::HasRegion(vote_.SilentRegions(now), other))) {
+    if (report != nullptr && report->is_complete() && report->as_of >= since &&
+        ring::HasRegion(report->silent_regions, other)) {
       witnesses |= ring::RegionBit(region.id());
+      silent_from = std::max(silent_from, report->voted_at);
+      silent_until = std::min(silent_until, report->as_of);
     }
   }
-  return topology.newest().IsMajorityOfRegions(witnesses);
+  // Witnesses that were silent one after the other could have kept the lease alive in turn.
+  return topology.newest().IsMajorityOfRegions(witnesses) &&
+         silent_from + VoteLease::kLeaseTime + VoteLease::kDriftMargin <= silent_until;
 }
 
 }  // namespace eddy::node

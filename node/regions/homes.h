@@ -21,6 +21,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/regions/home_reports.h"
 #include "node/regions/region_lag.h"
@@ -68,6 +69,7 @@ class Homes {
   const VoteLease& vote() const { return vote_; }
   // Some bucket waits for the others' next reports.
   bool awaits_reports() const { return awaits_reports_; }
+  const std::vector<NodeId>& missing_neighbours() const { return reports_.missing(); }
   // The homes whose commands this node sends elsewhere.
   ring::RegionMask replaced() const;
 
@@ -97,6 +99,10 @@ class Homes {
   bool NeedsVote(const BucketProperties& bucket) const;
   bool HasLease(MonotonicTime now, const Home& home) const;
   HomeUse OwnUseOf(MonotonicTime now, const Home& home) const;
+  // This node's report without its buckets. It also answers for those neighbours.
+  HomeSummary OwnSummary(MonotonicTime now, const std::vector<NodeId>& missing) const;
+  // Of this node's region, without this node's buckets.
+  HomeSummary RegionSummary(OpContext& context);
   // Of the whole region, which may be this node's.
   HomeUse UseIn(MonotonicTime now, ring::RegionId region, const Home& home) const;
 
@@ -113,9 +119,10 @@ class Homes {
   const RegionLag& lag_;
   VoteLease vote_{&node_.topology};
   HomeReports reports_{&node_.topology};
-  HomeSummary neighbours_;                          // as of the last review
-  std::map<std::string, Home, std::less<>> homes_;  // of the buckets that were used here
-  std::map<uint64_t, Stop> stops_;                  // by the hash of the name
+  HomeSummary neighbours_;                           // RegionSummary at the last review
+  std::map<std::string, Home, std::less<>> homes_;   // of the buckets that were used here
+  std::map<uint64_t, Stop> stops_;                   // by the hash of the name
+  MonotonicTime stopped_at_ = MonotonicTime::min();  // as in HomeSummary
   MonotonicTime review_at_;
   bool awaits_reports_ = false;
   bool has_changed_ = false;

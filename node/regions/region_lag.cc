@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 #include <vector>
 
 namespace eddy::node {
@@ -49,19 +50,20 @@ void RegionLag::Follow() {
   for (const auto& [name, bucket] : node_.buckets.named()) consider(bucket);
 }
 
-void RegionLag::Ask(OpContext& context, PeerIndex peer, bool wants_vote) const {
-  context.Send(peer, wire::LagRequest{.op = MicrosecondsOf(context.now.monotonic) + *salt_,
-                                      .wants_vote = wants_vote});
+void RegionLag::Ask(OpContext& context, PeerIndex peer, wire::LagRequest request) const {
+  request.op = MicrosecondsOf(context.now.monotonic) + *salt_;
+  context.Send(peer, std::move(request));
 }
 
-void RegionLag::Tick(OpContext& context, bool is_awaited, bool wants_votes) {
+void RegionLag::Tick(OpContext& context, bool is_awaited, bool wants_votes,
+                     const std::vector<NodeId>& missing) {
   const MonotonicTime now = context.now.monotonic;
   const Topology& topology = node_.topology;
   if (now >= asked_neighbours_at_ + NeighbourPeriod() / (is_awaited ? 2 : 1)) {
     asked_neighbours_at_ = now;
     // Also those that gossip has given up, because their answer corrects that.
     for (const PeerIndex peer : topology.neighbours()) {
-      if (context.peers.Connected(peer)) Ask(context, peer, false);
+      if (context.peers.Connected(peer)) Ask(context, peer, {.missing = missing});
     }
   }
   if (now < asked_regions_at_ + (is_awaited ? kAwaitedRegionPeriod : kRegionPeriod)) return;
@@ -73,7 +75,7 @@ void RegionLag::Tick(OpContext& context, bool is_awaited, bool wants_votes) {
   }
   members[topology.region().value].clear();
   for (const std::vector<PeerIndex>& each : members) {
-    if (!each.empty()) Ask(context, each[far_turn_ % each.size()], wants_votes);
+    if (!each.empty()) Ask(context, each[far_turn_ % each.size()], {.wants_vote = wants_votes});
   }
 }
 
@@ -87,6 +89,7 @@ std::optional<MonotonicTime> RegionLag::Receive(MonotonicTime now, PeerIndex fro
   if (!is_neighbour && !regions_[region.value]) regions_[region.value] = Answer{};
   Answer& answer = is_neighbour ? neighbours_[from] : *regions_[region.value];
   answer.at = now;
+  answer.asked_at = asked_at;
   answer.replaced_homes = reply.replaced_homes;
   if (is_neighbour) answer.arrived_until = {};
   for (const wire::LagReply::To& to : reply.to) {
@@ -134,18 +137,23 @@ ring::RegionMask RegionLag::ReplacedByNeighbours(MonotonicTime now) const {
   return homes;
 }
 
-bool RegionLag::HearsMostOfRegion(MonotonicTime now) const {
+MonotonicTime RegionLag::HearsMostOfRegionUntil() const {
   const Topology& topology = node_.topology;
   std::vector<PeerIndex> members(topology.neighbours().begin(), topology.neighbours().end());
   members.push_back(kSelf);
   std::erase_if(members, [&](PeerIndex peer) { return !topology.IsMember(peer); });
   const size_t machines = topology.CountMachines(members);
-  std::erase_if(members, [&](PeerIndex peer) {
+  const auto counts_until = [&](PeerIndex peer) {
+    if (peer == kSelf) return MonotonicTime::max();
     const auto answer = neighbours_.find(peer);
-    const bool is_recent = answer != neighbours_.end() && now < answer->second.at + SilenceMax();
-    return peer != kSelf && !is_recent;
+    return answer != neighbours_.end() ? answer->second.asked_at + SilenceMax()
+                                       : MonotonicTime::min();
+  };
+  std::ranges::sort(members, std::ranges::greater(), counts_until);
+  const auto last_needed = std::ranges::partition_point(members, [&](const PeerIndex& last) {
+    return 2 * topology.CountMachines({std::as_const(members).data(), &last + 1}) <= machines;
   });
-  return 2 * topology.CountMachines(members) > machines;
+  return last_needed != members.end() ? counts_until(*last_needed) : MonotonicTime::min();
 }
 
 bool RegionLag::HasJustAnswered(MonotonicTime now, PeerIndex peer) const {

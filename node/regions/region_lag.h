@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "node/regions/region_queue.h"
 #include "node/services.h"
@@ -30,7 +31,8 @@ class RegionLag {
   // The topology or the buckets have changed.
   void Follow();
   // Asks the members that are due, and asks more often while a request waits for their answers.
-  void Tick(OpContext& context, bool is_awaited, bool wants_votes);
+  void Tick(OpContext& context, bool is_awaited, bool wants_votes,
+            const std::vector<NodeId>& missing);
   // Returns the time of the question; nullopt: it is no recent one of this process.
   std::optional<MonotonicTime> Receive(MonotonicTime now, PeerIndex from,
                                        const wire::LagReply& reply);
@@ -48,20 +50,21 @@ class RegionLag {
   ring::RegionMask ReplacedByNeighbours(MonotonicTime now) const;
   // Of a neighbour.
   bool HasJustAnswered(MonotonicTime now, PeerIndex peer) const;
-  // Whether this node and the neighbours that have answered within SilenceMax are most of the
-  // region's machines.
-  bool HearsMostOfRegion(MonotonicTime now) const;
+  // Until when this node and the neighbours that have answered are most of the region's machines.
+  // An answer counts for SilenceMax from its question, however late it arrives.
+  MonotonicTime HearsMostOfRegionUntil() const;
   Duration SilenceMax() const;
 
  private:
   // What a neighbour has said of itself, or a member of another region of that.
   struct Answer {
     MonotonicTime at;
+    MonotonicTime asked_at;
     ring::RegionMask replaced_homes = 0;
     std::array<std::optional<MonotonicTime>, ring::kRegionsMax> arrived_until = {};
   };
 
-  void Ask(OpContext& context, PeerIndex peer, bool wants_vote) const;
+  void Ask(OpContext& context, PeerIndex peer, wire::LagRequest request) const;
   Duration NeighbourPeriod() const;
 
   const Services& node_;

@@ -242,7 +242,8 @@ bool Regions::Tick(OpContext& context) {
   CloseGaps(context);
   const bool has_news = homes_.Tick(context);
   if (node_.topology.spans_regions() && node_.view.member) {
-    lag_.Tick(context, homes_.awaits_reports(), homes_.vote().speaks_for_region());
+    lag_.Tick(context, homes_.awaits_reports(),
+              homes_.vote().SpeaksForRegion(context.now.monotonic), homes_.missing_neighbours());
   }
   waits_.Review(context);
   return has_news;

@@ -1,7 +1,6 @@
 #include "node/regions/vote_lease.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace eddy::node {
 
@@ -11,7 +10,7 @@ bool VoteLease::HasVotes(MonotonicTime now) const {
     const std::optional<MonotonicTime>& asked_at = asked_at_[region.value];
     if (asked_at && now < *asked_at + kLeaseTime) voters |= ring::RegionBit(region);
   }
-  return speaks_for_region_ && now <= ticked_at_ + kStallMax &&
+  return SpeaksForRegion(now) && now <= ticked_at_ + kStallMax &&
          topology_.newest().IsMajorityOfRegions(voters);
 }
 
@@ -19,13 +18,35 @@ void VoteLease::Review(MonotonicTime now) {
   held_since_ = HasVotes(now) ? std::optional(held_since_.value_or(now)) : std::nullopt;
 }
 
-void VoteLease::Tick(MonotonicTime now, bool hears_most) {
+void VoteLease::Tick(MonotonicTime now, MonotonicTime hears_most_until) {
   if (!started_at_) started_at_ = now;
-  if (now > std::exchange(ticked_at_, now) + kStallMax) held_since_.reset();
-  speaks_for_region_ = hears_most && topology_.ReachesMostOf(topology_.region());
+  // New answers must not hide that the lease had ended before they came.
+  Review(now);
+  ticked_at_ = now;
+  speaks_until_ =
+      topology_.ReachesMostOf(topology_.region()) ? hears_most_until : MonotonicTime::min();
   Review(now);
   // Not at once, so that the buckets which run here go on under the new lease.
   if (is_promoted_ && IsHeldSince(now, now - kLeaseTime) && IsInReach()) is_promoted_ = false;
+}
+
+MonotonicTime VoteLease::LastAnswerTo(MonotonicTime now,
+                                      const std::vector<NodeId>& neighbours) const {
+  MonotonicTime last = StartedAt(now);
+  for (const NodeId neighbour : neighbours) {
+    const auto answered = answered_at_.find(neighbour);
+    if (answered != answered_at_.end()) last = std::max(last, answered->second);
+  }
+  return last;
+}
+
+MonotonicTime VoteLease::LastVoteFor(MonotonicTime now, ring::RegionMask regions) const {
+  MonotonicTime last = StartedAt(now);
+  for (ring::RegionId region; region.value < ring::kRegionsMax; ++region.value) {
+    if (ring::HasRegion(regions, region))
+      last = std::max(last, given_at_[region.value].value_or(last));
+  }
+  return last;
 }
 
 void VoteLease::GiveVote(MonotonicTime now, ring::RegionId to) {

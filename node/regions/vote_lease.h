@@ -9,7 +9,9 @@
 
 #include <array>
 #include <chrono>
+#include <map>
 #include <optional>
+#include <vector>
 
 #include "node/topology.h"
 
@@ -21,21 +23,30 @@ class VoteLease {
   static constexpr Duration kSilenceTime = std::chrono::seconds(3);
   // A longer stall ends the lease, because the node's own region may have given it up meanwhile.
   static constexpr Duration kStallMax = std::chrono::seconds(1);
+  // Added to a time that another node measures, because its clock may be slower.
+  static constexpr Duration kDriftMargin = std::chrono::milliseconds(100);
 
   // `topology` outlives it.
   explicit VoteLease(const Topology* topology) : topology_(*topology) {}
 
-  // `hears_most`: most machines of this region have answered lately. The failure detector is not
-  // enough, because the others may give this node up long before it gives them up.
-  void Tick(MonotonicTime now, bool hears_most);
-  // A node that hears too few of its neighbours neither asks for votes nor gives them.
-  bool speaks_for_region() const { return speaks_for_region_; }
+  // `hears_most_until`: as in RegionLag. The failure detector is not enough, because the others may
+  // give this node up long before it gives them up.
+  void Tick(MonotonicTime now, MonotonicTime hears_most_until);
+  // A node that hears too few of its neighbours neither holds the lease nor gives votes.
+  bool SpeaksForRegion(MonotonicTime now) const { return now < speaks_until_; }
+  // An earlier process may have voted, answered and run buckets until then.
+  MonotonicTime StartedAt(MonotonicTime now) const { return started_at_.value_or(now); }
+
+  // The answer helps that neighbour to speak for the region.
+  void NoteAnswer(MonotonicTime now, NodeId neighbour) { answered_at_[neighbour] = now; }
+  MonotonicTime LastAnswerTo(MonotonicTime now, const std::vector<NodeId>& neighbours) const;
 
   void GiveVote(MonotonicTime now, ring::RegionId to);
   // An unreachable neighbour may give votes to any region until that time.
   void AssumeVotesUntil(MonotonicTime until);
   // The regions that have had no vote from this node for kSilenceTime.
   ring::RegionMask SilentRegions(MonotonicTime now) const;
+  MonotonicTime LastVoteFor(MonotonicTime now, ring::RegionMask regions) const;
 
   void TakeVote(MonotonicTime now, MonotonicTime asked_at, ring::RegionId from);
   // Whether the lease has been held without a break since that time.
@@ -52,9 +63,9 @@ class VoteLease {
   void Review(MonotonicTime now);
 
   const Topology& topology_;
-  bool speaks_for_region_ = false;
+  MonotonicTime speaks_until_ = MonotonicTime::min();
+  std::map<NodeId, MonotonicTime> answered_at_;
   MonotonicTime ticked_at_;
-  // An earlier process may have given votes until this one started.
   std::optional<MonotonicTime> started_at_;
   std::array<std::optional<MonotonicTime>, ring::kRegionsMax> given_at_;
   std::array<std::optional<MonotonicTime>, ring::kRegionsMax> asked_at_;  // of the last vote

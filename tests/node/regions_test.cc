@@ -13,6 +13,7 @@
 #include "node/regions/home_reports.h"
 #include "node/regions/link_window.h"
 #include "node/regions/parcel.h"
+#include "node/regions/vote_lease.h"
 #include "ring/planner.h"
 #include "storage/key.h"
 #include "storage/outbox_rows.h"
@@ -48,44 +49,77 @@ TEST(Parcel, HoldsItsRecordsAndSurvivesDamage) {
   EXPECT_EQ(codec.Unpack(codec.Pack(records)), std::nullopt);
 }
 
-TEST(HomeReports, ANodeDoesNotSpeakForANeighbourThatHasRestartedOutOfItsReach) {
-  Peers peers(Bench::Self());
-  Topology topology(LayoutOf(1), &peers);
-  topology.Follow(ring::LayoutHistory(LayoutOf(2)), LayoutOf(2).version());
-  const PeerIndex neighbour = *peers.Find(Bench::Peer(2));
-  cluster::View view{.present = {Bench::Peer(2)}};
-  HomeReports reports(&topology);
-  MonotonicTime now(std::chrono::seconds(10));
-  const auto is_complete = [&] {
-    reports.ForgetLostNeighbours(now, peers);
-    return reports.OfNeighbours(now, peers, view).as_of != MonotonicTime::min();
-  };
-  peers.Up(neighbour, now);
-  reports.Receive(now, neighbour, {.homes = HomeSummary{.as_of = now}.ToReport(now)});
-  EXPECT_TRUE(is_complete());
+// This node and its neighbours 2 and 3, which have both reported.
+class NeighbourReports : public ::testing::Test {
+ protected:
+  NeighbourReports() {
+    topology_.Follow(ring::LayoutHistory(LayoutOf(3)), LayoutOf(3).version());
+    for (const PeerIndex peer : topology_.neighbours()) {
+      peers_.Up(peer, now_);
+      Report(peer, kLongAgo);
+    }
+  }
 
-  // A crash delays no takeover, before gossip has noticed it or afterwards.
-  peers.Down(neighbour, /*closed=*/true);
-  EXPECT_TRUE(is_complete());
-  now += HomeReports::kRestartSuspectedAfter;
-  view.doubted[Bench::Peer(2)] = gossip::Liveness::kSuspect;
-  EXPECT_TRUE(is_complete());
+  static constexpr MonotonicTime kLongAgo{std::chrono::seconds(1)};
+  PeerIndex second() const { return *peers_.Find(Bench::Peer(2)); }
+  PeerIndex third() const { return *peers_.Find(Bench::Peer(3)); }
+  void Report(PeerIndex from, MonotonicTime active_until) {
+    now_ += std::chrono::milliseconds(100);
+    reports_.Receive(now_, now_, from,
+                     {.homes = HomeSummary::OfMissing(now_, active_until).ToReport(now_)});
+  }
+  HomeSummary Summary() {
+    reports_.ForgetLostNeighbours(peers_);
+    return reports_.OfNeighbours(now_, peers_, view_);
+  }
 
-  view.doubted.clear();
-  EXPECT_FALSE(is_complete());
+  Peers peers_{Bench::Self()};
+  Topology topology_{LayoutOf(1), &peers_};
+  HomeReports reports_{&topology_};
+  cluster::View view_;  // gossip has given up all others
+  MonotonicTime now_{std::chrono::seconds(10)};
+};
 
-  // It goes on voting while probes that cross the cut fail.
-  view.doubted[Bench::Peer(2)] = gossip::Liveness::kSuspect;
-  EXPECT_FALSE(is_complete());
-  view.present.clear();
-  EXPECT_TRUE(is_complete());
+TEST_F(NeighbourReports, AMissingNodeCountsWhileAnotherOneAnswersIt) {
+  EXPECT_TRUE(Summary().is_complete());
+  peers_.Down(third(), /*closed=*/true);
+  EXPECT_FALSE(Summary().is_complete());
+  EXPECT_EQ(reports_.missing(), std::vector<NodeId>{Bench::Peer(3)});
 
-  // Its next crash delays nothing either.
-  view.present.insert(Bench::Peer(2));
-  peers.Up(neighbour, now);
-  reports.Receive(now, neighbour, {.homes = HomeSummary{.as_of = now}.ToReport(now)});
-  peers.Down(neighbour, /*closed=*/true);
-  EXPECT_TRUE(is_complete());
+  const MonotonicTime active_until = now_ + std::chrono::seconds(1);
+  Report(second(), active_until);
+  EXPECT_FALSE(Summary().is_complete());
+  now_ = active_until;
+  Report(second(), active_until);
+  EXPECT_TRUE(Summary().is_complete());
+  EXPECT_EQ(Summary().silent_regions, 0);
+  now_ += VoteLease::kSilenceTime;
+  Report(second(), active_until);
+  EXPECT_NE(Summary().silent_regions, 0);
+}
+
+TEST_F(NeighbourReports, AMissingMajorityNeedsNobodysAnswers) {
+  peers_.Down(second(), /*closed=*/true);
+  peers_.Down(third(), /*closed=*/true);
+  EXPECT_FALSE(Summary().is_complete());
+  now_ += std::chrono::hours(1);
+  EXPECT_FALSE(Summary().is_complete());
+}
+
+TEST_F(NeighbourReports, ANodeMayHaveJoinedARunThatEndedAfterItsReport) {
+  Report(third(), now_);
+  EXPECT_FALSE(Summary().is_complete());
+  Report(second(), kLongAgo);
+  EXPECT_TRUE(Summary().is_complete());
+}
+
+TEST_F(NeighbourReports, GossipDecidesBesideAnOlderVersion) {
+  peers_.Down(third());
+  EXPECT_FALSE(Summary().is_complete());
+  Report(second(), MonotonicTime::min());
+  EXPECT_TRUE(Summary().is_complete());
+  view_.present.insert(Bench::Peer(3));
+  EXPECT_FALSE(Summary().is_complete());
 }
 
 // A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.

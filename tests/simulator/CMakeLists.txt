@@ -24,7 +24,7 @@ eddy_library(eddy_sim
           checkers/range_judge.cc
           checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc
           leader_bugs.cc log_bugs.cc region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
-          checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc
+          checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc region_schedules.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           checkers/wait_checker.cc sim_admission.cc
           availability.cc availability_plan.cc tunnels.cc

@@ -25,6 +25,7 @@
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/minimize.h"
 #include "tests/simulator/mutants.h"
+#include "tests/simulator/region_schedules.h"
 #include "tests/simulator/scenario_run.h"
 
 namespace eddy::sim {
@@ -43,7 +44,10 @@ struct Options {
   std::optional<uint32_t> rate;
   std::string plant;
   std::vector<std::string> without;
+  std::vector<std::string> only;
   std::string focus;
+  std::string schedule;
+  bool restarts_behind_cut = false;
   bool linearizable = false;
   bool log = false;
   bool admission = false;
@@ -86,9 +90,12 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.length = std::chrono::seconds(options.seconds);
   for (size_t kind = 0; kind < kFaults; ++kind) {
     run.plan.without[kind] =
-        std::ranges::find(options.without, kFaultNames[kind]) != options.without.end();
+        std::ranges::find(options.without, kFaultNames[kind]) != options.without.end() ||
+        (!options.only.empty() && std::ranges::count(options.only, kFaultNames[kind]) == 0);
   }
   run.plan.focus = options.focus;
+  run.plan.schedule = options.schedule;
+  run.plan.restarts_behind_cut = options.restarts_behind_cut;
   run.plan.linearizable = options.linearizable;
   run.bug = PlantedOf(options);
   run.plan.regions = options.regions || IsOfRegions(run.bug);
@@ -177,6 +184,8 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.admission) command += " --admission";
   if (run.plan.availability) command += " --availability";
   if (run.plan.regions) command += " --regions";
+  if (run.plan.restarts_behind_cut) command += " --restarts-behind-cut";
+  if (!run.plan.schedule.empty()) command += " --schedule " + run.plan.schedule;
   if (run.plan.tables) command += " --tables";
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
@@ -406,6 +415,21 @@ void AddRedisOptions(CLI::App* app, Options* options) {
                 "Give every seed with an ordered network Redis clients of a linearizable database");
 }
 
+void AddFaultOptions(CLI::App* app, Options* options) {
+  app->add_option("--only", options->only, "Leave out all kinds of faults but these: A,B,..")
+      ->delimiter(',')
+      ->excludes("--availability")
+      ->check(CLI::IsMember(std::vector<std::string>(kFaultNames.begin(), kFaultNames.end())));
+  app->add_flag("--restarts-behind-cut", options->restarts_behind_cut,
+                "Restart the node that a split leaves with one neighbour")
+      ->needs("--regions");
+  app->add_option("--schedule", options->schedule, "Run this fixed sequence of faults")
+      ->needs("--regions")
+      ->excludes("--tables")
+      ->check(CLI::IsMember(
+          std::vector<std::string>(kRegionSchedules.begin(), kRegionSchedules.end())));
+}
+
 int Main(int argc, char** argv) {
   Options options;
   CLI::App app(
@@ -429,6 +453,7 @@ int Main(int argc, char** argv) {
       ->delimiter(',')
       ->check(CLI::IsMember(std::vector<std::string>(kFaultNames.begin(), kFaultNames.end())));
   AddRedisOptions(&app, &options);
+  AddFaultOptions(&app, &options);
   app.add_option("--scenario", options.scenarios,
                  "Run these files of tests/simulator/scenarios instead "
                  "(docs/internals/simulator.md); takes --seed, --plant and --trace")

@@ -324,6 +324,7 @@ struct PlanOptions {
   bool restarts_behind_cut = false;  // as in RegionPlan
   bool admission = false;            // implies `log` and a focus
   bool availability = false;         // tests/simulator/availability_plan.h
+  std::string schedule = {};         // with `regions`: tests/simulator/region_schedules.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;

@@ -465,7 +465,7 @@ inline constexpr std::array kBugsWithoutSeed = {
     PlantedBug::kBackfillUnfenced, PlantedBug::kPageHidesTombstones,
     PlantedBug::kPageListsOnce,    PlantedBug::kPageTrustsUnsettled};
 
-// These need a split that leaves one link inside a region, and no other fault for a long time.
+// These need a cut inside a region, as in tests/simulator/region_schedules.h.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,
                                               PlantedBug::kRestartUnnoticed,
                                               PlantedBug::kDroppedHintsForgotten};

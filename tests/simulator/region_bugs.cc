@@ -40,14 +40,10 @@ void RegionBugs::PlantInBuckets(node::BucketTable* buckets) const {
   }
 }
 
-void RegionBugs::PlantInView(cluster::View* view) const {
-  if (bug_ == PlantedBug::kNeighbourForgotten) view->present.clear();
-  for (const NodeId peer : closed_peers_) view->present.erase(peer);
-}
-
-bool RegionBugs::NoteConnection(NodeId peer, bool has_closed) {
-  if (bug_ != PlantedBug::kRestartUnnoticed) return false;
-  return has_closed ? closed_peers_.insert(peer).second : closed_peers_.erase(peer) > 0;
+void RegionBugs::NoteConnection(NodeId peer, bool has_closed) {
+  if (bug_ != PlantedBug::kRestartUnnoticed) return;
+  closed_peers_.erase(peer);
+  if (has_closed) closed_peers_.insert(peer);
 }
 
 bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results) {
@@ -82,6 +78,11 @@ void RegionBugs::PlantInSend(NodeId to, wire::PeerMessage* message) {
     if (bug_ == PlantedBug::kCoordinatorNotesAlone) write->outbox = {};
     // The note of the replica that gets a hint would make up for the dropped one.
     if (bug_ == PlantedBug::kNoteWithoutRecord && write->background) write->outbox = {};
+  }
+  if (auto* request = std::get_if<wire::LagRequest>(message)) {
+    std::erase_if(request->missing, [&](NodeId peer) {
+      return bug_ == PlantedBug::kNeighbourForgotten || closed_peers_.contains(peer);
+    });
   }
   if (auto* reply = std::get_if<wire::QuietReply>(message)) {
     if (bug_ == PlantedBug::kOutboxIsHints) reply->epoch += writes_noted_;

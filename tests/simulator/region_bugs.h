@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "node/bucket.h"
-#include "node/cluster/view.h"
 #include "node/regions/parcel.h"
 #include "storage/verb.h"
 #include "tests/simulator/plan.h"
@@ -27,9 +26,8 @@ class RegionBugs {
       : bug_(bug), plan_(*plan), node_(node) {}
 
   void PlantInBuckets(node::BucketTable* buckets) const;
-  void PlantInView(cluster::View* view) const;
-  // `has_closed`: the peer's process has ended. True: the node needs a new view.
-  bool NoteConnection(NodeId peer, bool has_closed);
+  // `has_closed`: the peer's process has ended.
+  void NoteConnection(NodeId peer, bool has_closed);
   // False: the verb is answered in `results`, and must not run.
   bool PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results);
   // The node that gets a message which is meant for `to`.

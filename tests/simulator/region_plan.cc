@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "tests/simulator/checkers/register_judge.h"
+#include "tests/simulator/region_schedules.h"
 #include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
@@ -111,6 +112,28 @@ void DrawQueues(Random* random, Plan* plan) {
   plan->buckets.push_back({.name = std::string(kVoteBucket), .properties = vote});
 }
 
+Plan PlanOfSchedule(const PlanOptions& options, Random* random) {
+  Plan plan;
+  plan.seed = options.seed;
+  SetRegionsOfSchedule(options.schedule, &plan);
+  plan.joining = Plan::Joining::kWaiting;
+  plan.buckets = DrawRegionBuckets(*plan.regions, random);
+  if (plan.regions->has_queues) {
+    plan.buckets.push_back(
+        {.name = std::string(kVoteBucket), .properties = {.failover = node::Failover::kVote}});
+  }
+  plan.partition_bits = plan.node.partition_bits = 3;
+  plan.node.reap_after = seconds(1);
+  plan.node.anti_entropy_period = seconds(0);
+  plan.network = {.delay = {microseconds(50), microseconds(500)},
+                  .stall_before_reset = {milliseconds(500), seconds(1)},
+                  .reconnect = {milliseconds(20), milliseconds(50)}};
+  plan.disk.sync = {microseconds(100), milliseconds(1)};
+  plan.workload.operations_per_second =
+      options.operations_per_second.value_or(plan.regions->has_queues ? 10U : 100U);
+  return plan;
+}
+
 }  // namespace
 
 std::string RegionName(uint32_t region) {
@@ -119,6 +142,7 @@ std::string RegionName(uint32_t region) {
 
 Plan DrawRegionPlan(const PlanOptions& options) {
   Random random(options.seed ^ 0x7265'6769'6f6e);
+  if (!options.schedule.empty()) return PlanOfSchedule(options, &random);
   Plan plan;
   plan.seed = options.seed;
   DrawRegions(&random, &plan);

@@ -23,6 +23,7 @@
 #include "tests/simulator/machines.h"
 #include "tests/simulator/region_plan.h"
 #include "tests/simulator/region_return.h"
+#include "tests/simulator/region_schedules.h"
 #include "tests/simulator/replica_changes.h"
 #include "tests/simulator/tables/table_clients.h"
 
@@ -47,6 +48,7 @@ class RegionWorld final : public Machines, public FaultTarget, public RegionClie
   explicit RegionWorld(const RunOptions& options)
       : Machines(DrawRegionPlan(options.plan), options.bug, options.listener),
         regions_(*plan_.regions),
+        schedule_(options.plan.schedule),
         heal_at_(VirtualTime(options.length)),
         change_at_(VirtualTime(seconds(3) + options.length * random_.Below(50) / 100)),
         judge_(&world_, &plan_, &nodes_),
@@ -122,6 +124,7 @@ class RegionWorld final : public Machines, public FaultTarget, public RegionClie
   std::string Unfinished();
 
   const RegionPlan& regions_;
+  const std::string schedule_;
   const VirtualTime heal_at_;
   const VirtualTime change_at_;
   RegionJudge judge_;
@@ -449,6 +452,7 @@ std::string RegionWorld::Unfinished() {
 }
 
 void RegionWorld::Review() {
+  if (!schedule_.empty()) FollowSchedule(schedule_, checks_ / kLagChecksInReview, this);
   if (phase_ == Phase::kReading && judge_.final_reads_open() == 0 && !homes_.is_reading_back() &&
       !renewals_.is_reading_back() && (!tables_ || tables_->Finish())) {
     phase_ = regions_.returns ? Phase::kReturning : Phase::kOver;

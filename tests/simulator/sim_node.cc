@@ -436,7 +436,7 @@ void SimNode::PeerUp(NodeId peer) {
   Now now = ProcessNow();
   if (setting_.bug == PlantedBug::kReconnectionTrusted) now.monotonic -= seconds(2);
   node_->PeerUp(now, peer);
-  if (region_bugs_.NoteConnection(peer, false)) view_ = 0;
+  region_bugs_.NoteConnection(peer, false);
   Perform();
 }
 
@@ -445,7 +445,7 @@ void SimNode::PeerDown(NodeId peer, bool closed) {
   cluster_->PeerDown(peer);
   if (SimAdmission* admission = server_->admission()) admission->PeerDown(peer);
   node_->PeerDown(ProcessNow(), peer, closed);
-  if (region_bugs_.NoteConnection(peer, closed)) view_ = 0;
+  region_bugs_.NoteConnection(peer, closed);
   Perform();
 }
 
@@ -503,7 +503,6 @@ void SimNode::ExchangeViews() {
     views_.back().view.doubts_time |= setting_.bug == PlantedBug::kReadKeepsExpired;
     uint32_t& format = views_.back().view.common_format;
     format = IsOld() ? 0 : std::min(format, setting_.plan->common_format_max);
-    region_bugs_.PlantInView(&views_.back().view);
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
   }

@@ -390,7 +390,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
     case 36:
       return ParcelReply{op, MakeBytes(random, 0, 100)};
     case 37:
-      return LagRequest{op, random->Chance(1, 2)};
+      return LagRequest{op, random->Chance(1, 2), std::vector<NodeId>(op % 3, NodeId{1, op})};
     case 38: {
       LagReply reply{.op = op,
                      .life = random->Next(),
@@ -407,6 +407,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                      .gives_vote = random->Chance(1, 2),
                      .is_promoted = random->Chance(1, 2)};
       if (random->Chance(1, 2)) reply.homes->age = MakeDuration(random);
+      if (op % 2 == 0) reply.homes->voted_ago = Duration(op % 1'000);
+      if (op % 3 == 0) reply.homes->stopped_ago = Duration(op % 777);
       for (uint64_t i = random->Below(4); i > 0; --i) {
         reply.homes->buckets.push_back({random->Next(), byte(), byte()});
       }

@@ -77,43 +77,45 @@ TEST(PlantedBugs, MostSeedsWithAdmissionFindAFollowerThatOvertakes) {
   EXPECT_GT(found, 5);
 }
 
-// Whether the bug breaks the rule with one of the seeds, which must all hold without it.
-bool IsFoundBySplits(PlantedBug bug, std::string_view rule, const std::vector<uint64_t>& seeds) {
-  const auto violation_of = [bug](PlantedBug planted, uint64_t seed) {
-    RunOptions options;
-    options.plan.seed = seed;
-    options.plan.regions = true;
-    options.plan.restarts_behind_cut = bug == PlantedBug::kRestartUnnoticed;
-    options.plan.without.fill(true);
-    options.plan.without[static_cast<size_t>(Fault::kSplit)] = false;
-    options.bug = planted;
-    return RunWorld(options).violation;
-  };
-  for (const uint64_t seed : seeds) EXPECT_EQ(violation_of(PlantedBug::kNone, seed), "") << seed;
-  return std::ranges::any_of(
-      seeds, [&](uint64_t seed) { return violation_of(bug, seed).starts_with(rule); });
+void ExpectScheduleFinds(const std::string& schedule, PlantedBug bug, std::string_view rule) {
+  RunOptions options;
+  options.plan.regions = true;
+  options.plan.schedule = schedule;
+  EXPECT_EQ(RunWorld(options).violation, "");
+  options.bug = bug;
+  const std::string violation = RunWorld(options).violation;
+  EXPECT_TRUE(violation.starts_with(rule)) << violation;
 }
 
 TEST(PlantedBugs, ASplitThatLeavesALinkInsideARegionFindsTwoHomes) {
-  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kNeighbourForgotten,
-                              "one-home: ", {5'000'810, 5'002'766, 5'003'330}));
-}
-
-// These seeds hold, but do not expose the bug, so the test needs others. The rule itself is tested
-// in tests/node/dropped_hints_test.cc.
-TEST(PlantedBugs, DISABLED_ASplitThatLeavesALinkInsideARegionFindsAFalseLag) {
-  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kDroppedHintsForgotten,
-                              "lag: ", {5'005'322, 5'006'074, 5'008'674}));
+  ExpectScheduleFinds("bridge", PlantedBug::kNeighbourForgotten, "one-home: ");
 }
 
 TEST(PlantedBugs, ARestartBehindASplitFindsTwoHomes) {
-  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kRestartUnnoticed, "one-home: ", {5'000'810, 5'003'330}));
+  ExpectScheduleFinds("bridge-restart", PlantedBug::kRestartUnnoticed, "one-home: ");
 }
 
-// A known fault of the product: this seed has two homes even without the bug. The likely cause is
-// that HomeReports::MayBeRunning misses a restarted neighbour that gossip goes on suspecting.
-TEST(PlantedBugs, DISABLED_ARestartBehindASplitNeverGivesTwoHomes) {
-  EXPECT_TRUE(IsFoundBySplits(PlantedBug::kRestartUnnoticed, "one-home: ", {5'002'766}));
+TEST(PlantedBugs, AnOverflowAtAFallbackNodeFindsAFalseLag) {
+  ExpectScheduleFinds("dropped-hints", PlantedBug::kDroppedHintsForgotten, "lag: ");
+}
+
+TEST(PlantedBugs, TheSplitsThatOnceGaveTwoHomesOrAFalseLagHold) {
+  const auto violation_of = [](uint64_t seed, bool restarts) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.regions = true;
+    options.plan.restarts_behind_cut = restarts;
+    options.plan.without.fill(true);
+    options.plan.without[static_cast<size_t>(Fault::kSplit)] = false;
+    return RunWorld(options).violation;
+  };
+  for (const uint32_t seed : {5'000'810U, 5'002'766U, 5'003'330U}) {
+    EXPECT_EQ(violation_of(seed, false), "") << seed;
+    EXPECT_EQ(violation_of(seed, true), "") << seed;
+  }
+  for (const uint32_t seed : {5'005'322U, 5'006'074U, 5'008'674U}) {
+    EXPECT_EQ(violation_of(seed, false), "") << seed;
+  }
 }
 
 TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
