@@ -209,6 +209,7 @@ enum class PlantedBug : uint8_t {
   kLogOrderLost,         // a leader does not know which commands share a connection
   kLogScriptEarly,       // a script runs although the one before it has to be sent again
   kLogReadTorn,          // MGET reads its keys one by one
+  kLogDroppedAtOnce,     // a database loses its log while replies still precede their records
   kSweepMissesRecords,   // a flush ends although its records are not deleted
   kGenerationLost,       // a page of records does not show which were written after a clearing
   kSummaryIgnoresClearing,  // a chunk index counts the chunks that a clearing has deleted
@@ -417,6 +418,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-order-lost",
                         "log-script-early",
                         "log-read-torn",
+                        "log-dropped-at-once",
                         "sweep-misses-records",
                         "generation-lost",
                         "summary-ignores-clearing",
@@ -457,7 +459,7 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kAckBeforeSync,       PlantedBug::kLeadsByOwnView,
     PlantedBug::kLogUnsynced,         PlantedBug::kLogReadUnconfirmed,
     PlantedBug::kLeaveUnheard,        PlantedBug::kGroupRepeats,
-    PlantedBug::kLogReadTorn};
+    PlantedBug::kLogReadTorn,         PlantedBug::kLogDroppedAtOnce};
 
 // Few seeds expose these, or none. Tests with a DirectedTable do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -18,6 +18,8 @@ constexpr std::string_view kPrefix = "n/";
 constexpr std::string_view kRegionsName = "regions/moving";
 constexpr std::string_view kHomeName = "home";
 constexpr std::string_view kClosedName = "closed";
+constexpr std::string_view kWritesThroughName = "writes-through";
+constexpr std::string_view kLogDroppedName = "log-dropped";
 
 node::RegionShares SharesOf(uint64_t bits) {
   node::RegionShares shares;
@@ -88,6 +90,11 @@ std::vector<cluster::SettingsChange> CloseOrOpenBucket(const cluster::Settings& 
                    closed != nullptr && closed->text == "1" ? "0" : "1")};
 }
 
+std::vector<cluster::SettingsChange> GiveUpLog(const cluster::Settings& known,
+                                               const std::string& database, bool drops) {
+  return {ChangeOf(known, std::string(drops ? kLogDroppedName : kWritesThroughName), database)};
+}
+
 node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settings& settings,
                             bool at_once) {
   node::BucketTable buckets = made;
@@ -110,6 +117,16 @@ node::BucketTable BucketsOf(const node::BucketTable& made, const cluster::Settin
   }
   if (const auto* const closed = settings.Find(kClosedName)) {
     change(kHomeBucket, [&](node::BucketProperties* of) { of->closed = closed->text == "1"; });
+  }
+  if (const auto* const database = settings.Find(kWritesThroughName)) {
+    change(database->text, [](node::BucketProperties* of) { of->gives_up_log = true; });
+  }
+  if (const auto* const database = settings.Find(kLogDroppedName)) {
+    change(database->text, [](node::BucketProperties* of) {
+      of->log = false;
+      of->consistency = node::Consistency::kEventual;
+      of->conflict = node::Conflict::kLastWriter;
+    });
   }
   const auto* const before = settings.Find(cluster::Settings::kReplicasBeforeName);
   if (before == nullptr) return buckets;

@@ -14,6 +14,7 @@
 // functions.
 #pragma once
 
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -38,6 +39,9 @@ std::vector<cluster::SettingsChange> DrawHomeChange(const Plan& plan,
                                                     const cluster::Settings& known, Random* random);
 // Of kHomeBucket.
 std::vector<cluster::SettingsChange> CloseOrOpenBucket(const cluster::Settings& known);
+// The first step of `eddyctl bucket set DATABASE log=false`, or with `drops` the second.
+std::vector<cluster::SettingsChange> GiveUpLog(const cluster::Settings& known,
+                                               const std::string& database, bool drops);
 
 // The buckets that follow from the settings. `at_once`: a planted bug, by which a number counts
 // before the layout that it comes with.

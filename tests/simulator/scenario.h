@@ -23,6 +23,7 @@
 //           | "forget" KEY "at" NODE | "copy" NODE "to" NAME | "restore" NODE "from" NAME
 //           | "join" NODE "at" NODE | "leave" NODE "at" NODE | "remove" NODE "at" NODE
 //           | "take-over" NODE "for" NODE "at" NODE | "replace" NODE "with" NODE "at" NODE
+//           | ("write-through" | "drop-log") "at" NODE    the first bucket gives up its log
 //           | "wait" TIME | "wait until" state ["within" TIME] | "expect" (reply | state)
 //           | "repeat" N, steps in which $ stands for 1 to N, "end"
 //   request = ("put" KEY VALUE | "get" KEY | "delete" KEY | "script" access..) "at" NODE
@@ -222,6 +223,10 @@ struct OrderStep {
   std::string newcomer;  // who comes; likewise
   std::string at;        // who is told
 };
+struct LogRemovalStep {
+  bool drops = false;  // the second of the two steps
+  std::string at;
+};
 struct WaitStep {
   Duration length{};
 };
@@ -230,9 +235,10 @@ struct CheckStep {
   std::optional<Duration> within;  // until it is so; none: it is so now
 };
 
-using Action = std::variant<RequestStep, RedisStep, AwaitStep, RetryStep, CutStep, PartitionStep,
-                            HealStep, MachineStep, PauseStep, ClockStep, LeapStep, FailStep,
-                            ForgetStep, RotStep, CopyStep, OrderStep, WaitStep, CheckStep>;
+using Action =
+    std::variant<RequestStep, RedisStep, AwaitStep, RetryStep, CutStep, PartitionStep, HealStep,
+                 MachineStep, PauseStep, ClockStep, LeapStep, FailStep, ForgetStep, RotStep,
+                 CopyStep, OrderStep, LogRemovalStep, WaitStep, CheckStep>;
 
 struct Step {
   uint32_t line = 0;

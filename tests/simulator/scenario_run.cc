@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "tests/simulator/replica_changes.h"
 #include "tests/simulator/scenario_world.h"
 
 namespace eddy::sim {
@@ -50,6 +51,9 @@ Plan PlanOf(const Scenario& scenario, uint64_t seed) {
   if (scenario.operations_max) plan.node.operations_max = *scenario.operations_max;
   plan.codec = true;  // no message is larger than a real one can be
   plan.buckets = scenario.buckets;
+  plan.replicas_change = std::ranges::any_of(scenario.steps, [](const Step& step) {
+    return std::holds_alternative<LogRemovalStep>(step.action);
+  });
   const auto exactly = [](Duration length) { return Span{length, length}; };
   plan.network.delay = exactly(std::chrono::microseconds(500));
   plan.network.stall_before_reset = exactly(seconds(1));
@@ -529,6 +533,21 @@ void ScenarioRun::Do(const OrderStep& step) {
   if (ordered) return;
   last_->kind = Class::kNotDone;
   last_->reply.error = ordered.error();
+}
+
+void ScenarioRun::Do(const LogRemovalStep& step) {
+  SimNode* const at = Running(step.at);
+  const bool is_hasty = bug_ == PlantedBug::kLogDroppedAtOnce;
+  if (at == nullptr || (is_hasty && !step.drops)) return;
+  const std::string& database = scenario_.buckets.front().name;
+  if (step.drops && !is_hasty && !at->MayLoseLog(database)) {
+    return Fail("the log has entries or deletes to apply");
+  }
+  cluster::SettingsOrder order{.id = fmt::format("step {}", report_.steps),
+                               .by = "the scenario",
+                               .at = kWallAtStart,
+                               .changes = GiveUpLog(at->settings(), database, step.drops)};
+  if (!at->Order(std::move(order))) Fail("the node refuses the change of the settings");
 }
 
 ScenarioReport RunScenario(const Scenario& scenario, const ScenarioOptions& options) {

@@ -103,6 +103,10 @@ Action ScenarioParser::ParseAction(Words& words) {
       verb == "replace") {
     return ParseOrder(words, verb);
   }
+  if (verb == "write-through" || verb == "drop-log") {
+    words.Need("at");
+    return LogRemovalStep{.drops = verb == "drop-log", .at = TakeNode(words)};
+  }
   if (verb == "expect") return ParseCheck(words, false);
   if (verb == "wait") {
     if (words.Accept("until")) return ParseCheck(words, true);

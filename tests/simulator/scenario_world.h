@@ -83,6 +83,7 @@ class ScenarioRun final : public Machines {
   void Do(const RotStep& step);
   void Do(const CopyStep& step);
   void Do(const OrderStep& step);
+  void Do(const LogRemovalStep& step);
   void Do(const WaitStep& step) { RunUntil(world_.now + step.length); }
   void Do(const CheckStep& step);
 

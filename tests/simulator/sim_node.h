@@ -185,6 +185,7 @@ class SimNode {
   node::RegionsReport ReportRegions() const { return node_->ReportRegions(ProcessNow()); }
   uint64_t LeftoverMark() const { return node_->LeftoverMark(); }
   bool HasLeftovers(uint64_t mark) const { return node_->HasLeftovers(mark); }
+  bool MayLoseLog(std::string_view database) const { return node_->MayLoseLog(database); }
   bool RunsHomeOf(std::string_view bucket) { return node_->RunsHomeOf(ProcessNow(), bucket); }
   // A Redis client has written to its socket, or has hung up.
   void NotifySockets();
