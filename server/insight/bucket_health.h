@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,12 @@ struct PartitionService {
 std::vector<PartitionService> ServiceOf(const BucketRules& rules, const BucketClass& buckets,
                                         const std::vector<NodeView>& views);
 
+// Of one copy of the live keys and items.
+struct CountedSize {
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+};
+
 struct BucketVerdict {
   BucketClass buckets;
   bool is_stored = true;   // false: none of its regions holds data
@@ -50,6 +57,8 @@ struct BucketVerdict {
   std::vector<ReplicaGroup::Share> shares = {};
   std::vector<std::string> replicas = {};         // the members that store a colocated database
   RegionLoss region_loss = RegionLoss::kAllKeys;  // of the region that it needs most
+  // Of all its buckets. Only on request, because counting reads every record.
+  std::optional<CountedSize> size = {};
 };
 
 std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,

@@ -293,6 +293,19 @@ const BucketVerdict* FindVerdict(const std::vector<BucketVerdict>& verdicts,
   return defaults;
 }
 
+void SetSizes(const std::map<std::string, CountedSize>& sizes,
+              std::vector<BucketVerdict>* verdicts) {
+  std::map<const BucketVerdict*, CountedSize> sums;
+  for (const auto& [name, size] : sizes) {
+    CountedSize& sum = sums[FindVerdict(*verdicts, name)];
+    sum.keys += size.keys;
+    sum.bytes += size.bytes;
+  }
+  for (BucketVerdict& verdict : *verdicts) {
+    if (!verdict.buckets.names.empty()) verdict.size = sums[&verdict];
+  }
+}
+
 nlohmann::ordered_json ToJson(const BucketVerdict& verdict) {
   const BucketClass& buckets = verdict.buckets;
   const std::string consistency = buckets.linearizable ? "linearizable" : "eventual";
@@ -323,6 +336,10 @@ nlohmann::ordered_json ToJson(const BucketVerdict& verdict) {
                                                            : fmt::format("{} node failure{}", nodes,
                                                                          nodes == 1 ? "" : "s")},
                   {"region_loss", SayRegionLoss(verdict.region_loss)}};
+  if (verdict.size) {
+    json["size"] = {{"keys", verdict.size->keys}, {"bytes", verdict.size->bytes}};
+    json["text"]["size"] = FormatBytes(verdict.size->bytes);
+  }
   return json;
 }
 

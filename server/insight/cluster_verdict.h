@@ -2,6 +2,7 @@
 // functions.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -42,6 +43,10 @@ std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts
 // Of the bucket, by its listed name. Null if the user may not see the names.
 const BucketVerdict* FindVerdict(const std::vector<BucketVerdict>& verdicts,
                                  const std::string& name);
+
+// Gives each verdict the sum of its buckets, by their listed names. Hidden names give no size.
+void SetSizes(const std::map<std::string, CountedSize>& sizes,
+              std::vector<BucketVerdict>* verdicts);
 
 // The description that every tool shows. `text` has the same in words.
 nlohmann::ordered_json ToJson(const BucketVerdict& verdict);

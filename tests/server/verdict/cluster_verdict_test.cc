@@ -277,6 +277,19 @@ TEST_F(BucketVerdictTest, NamesTheBucketsThatTolerateFewerFailures) {
             "'audit' refuses writes. All other buckets are readable and writable.");
 }
 
+TEST_F(BucketVerdictTest, HasTheSizeOfItsBucketsOnceTheyAreCounted) {
+  ASSERT_TRUE(table_.Set("audit", {.w = 3}) && table_.Set("thumbs", {.n = 1}));
+  std::vector<insight::BucketVerdict> verdicts = Judge(0).buckets;
+  const auto size_of = [&](const std::string& name) {
+    return insight::ToJson(*insight::FindVerdict(verdicts, name))["size"].dump();
+  };
+  EXPECT_EQ(size_of("audit"), "null");
+  insight::SetSizes({{"audit", {1, 10}}, {"carts", {2, 20}}, {"users", {4, 40}}}, &verdicts);
+  EXPECT_EQ(size_of("audit"), R"({"keys":1,"bytes":10})");
+  EXPECT_EQ(size_of("carts"), R"({"keys":6,"bytes":60})");
+  EXPECT_EQ(size_of("thumbs"), R"({"keys":0,"bytes":0})");
+}
+
 TEST_F(BucketVerdictTest, CountsBucketsWhoseNamesTheUserMayNotSee) {
   ASSERT_TRUE(table_.Set("audit", {.w = 3}));
   const insight::ClusterVerdict verdict = Judge(1, BucketNaming::kHidden);

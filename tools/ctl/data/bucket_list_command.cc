@@ -33,6 +33,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+using CountedSizes = std::map<std::string, insight::CountedSize>;
+
 struct BucketsWithData {
   std::set<std::string> names;
   bool complete = true;  // false: there may be more
@@ -120,7 +122,7 @@ ExitCode ListStaleness(const GlobalOptions& global) {
 
 // Of the `listed` buckets, of tables, and of the default database if it has a log.
 void PrintPlacements(const Output& output, const std::vector<insight::BucketVerdict>& verdicts,
-                     const std::map<std::string, Json>& listed, const UsageByBucket* usage) {
+                     const std::map<std::string, Json>& listed, const CountedSizes* sizes) {
   std::set<std::string> names;
   for (const auto& [name, properties] : listed) names.insert(name);
   for (const insight::BucketVerdict& verdict : verdicts) {
@@ -131,17 +133,19 @@ void PrintPlacements(const Output& output, const std::vector<insight::BucketVerd
   }
   std::vector<std::vector<std::string>> rows = {
       {"bucket", "consistency", "replicas", "leader", "survives", "if a region is lost"}};
-  if (usage != nullptr) rows[0].emplace_back("size");
+  if (sizes != nullptr) rows[0].emplace_back("size");
   for (const std::string& name : names) {
     const insight::BucketVerdict* const verdict = insight::FindVerdict(verdicts, name);
     if (verdict == nullptr) continue;
-    const Json described = insight::ToJson(*verdict);
+    insight::BucketVerdict own = *verdict;
+    if (sizes != nullptr)
+      own.size = sizes->contains(name) ? sizes->at(name) : insight::CountedSize();
+    const Json described = insight::ToJson(own);
     const Json& text = described.at("text");
     rows.push_back({IsUtf8(name) ? name : Quoted(name), text.value("consistency", ""),
                     text.value("replicas", ""), described.value("leader", "-"),
                     text.value("survives", ""), text.value("region_loss", "")});
-    if (usage == nullptr) continue;
-    rows.back().push_back(FormatBytes(usage->contains(name) ? usage->at(name).bytes : 0));
+    if (own.size) rows.back().push_back(text.value("size", ""));
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
 }
@@ -158,6 +162,14 @@ void AddUsageOfTables(const GlobalOptions& global, const Json& settings, UsageBy
     const std::string parent(ListedParent(table.parent));
     (*usage)[parent] = (*counted)[parent];
   }
+}
+
+CountedSizes SizesWithTables(const GlobalOptions& global, const Json& settings,
+                             UsageByBucket usage) {
+  AddUsageOfTables(global, settings, &usage);
+  CountedSizes sizes;
+  for (const auto& [name, of] : usage) sizes[name] = {.keys = of.keys, .bytes = of.bytes};
+  return sizes;
 }
 
 ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
@@ -216,13 +228,15 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
   if (output.json()) {
     Json answer = {{"defaults", defaults}, {"buckets", std::move(listed)}};
     if (!options.usage) answer["with_data"] = JsonOf(with_data);
-    answer["placement"] = insight::ToJson(AskBucketVerdicts(global));
+    std::vector<insight::BucketVerdict> verdicts = AskBucketVerdicts(global);
+    if (options.usage) insight::SetSizes(SizesWithTables(global, *settings, usage), &verdicts);
+    answer["placement"] = insight::ToJson(verdicts);
     output.Json(answer);
     return ExitCode::kOk;
   }
   if (options.placement) {
-    if (options.usage) AddUsageOfTables(global, *settings, &usage);
-    PrintPlacements(output, AskBucketVerdicts(global), buckets, options.usage ? &usage : nullptr);
+    const auto sizes = options.usage ? SizesWithTables(global, *settings, usage) : CountedSizes();
+    PrintPlacements(output, AskBucketVerdicts(global), buckets, options.usage ? &sizes : nullptr);
     return ExitCode::kOk;
   }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
