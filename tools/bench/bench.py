@@ -28,6 +28,7 @@ import bench_moves
 import bench_order
 import bench_redis_benchmark
 import bench_regions
+import bench_ring
 import bench_scaling
 import bench_tables
 from bench_console import (check_programs, count, folder_of, list_of, parser_of, positive, run, say, show, show_json)
@@ -35,7 +36,7 @@ from bench_load import load_without_errors
 from bench_servers import Eddy, Floor, Redis, settle
 
 # Measurements of another kind, each with options of its own.
-OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main,
+OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main, "--ring": bench_ring.main,
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
           "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main,
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
@@ -107,6 +108,7 @@ def parse_options(arguments):
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
 filled, --backup how fast import, backup and restore are, --large what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
+--ring what many members cost,
 --tables what DynamoDB tables cost, --redis-benchmark how Eddy compares with Redis and Kvrocks, and --cores what more cores give;
 each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")

@@ -26,6 +26,13 @@ class Moves(unittest.TestCase):
         self.assertGreater(shown["interrupted"]["records_before"], 0)
         self.assertLess(shown["interrupted"]["records_after"], shown["alone"]["records"], "only the rest comes then")
 
+    def test_the_ring_benchmark_measures_a_join_idle_traffic_and_a_death(self):
+        done = subprocess.run([sys.executable, BENCH, os.environ["EDDY_BIN"], "--ring", "--nodes", "4", "--quick", "--json"],
+                              capture_output=True, text=True, timeout=250)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        for figure in ("join_kilobytes", "idle_datagrams_per_node_second", "death_seconds"):
+            self.assertGreater(json.loads(done.stdout)[figure], 0, figure)
+
 
 if __name__ == "__main__":
     unittest.main()
