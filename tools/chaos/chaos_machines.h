@@ -16,6 +16,7 @@ namespace eddy::tools {
 
 inline constexpr size_t kChaosNodesMax = 9;
 inline constexpr const char* kChaosCluster = "chaos";
+inline constexpr uint16_t kChaosStandalonePort = 7378;  // 6379 may be taken by a local Redis
 inline constexpr uint16_t kChaosRedisPort = 7379;
 inline constexpr uint16_t kChaosNativePort = 7400;
 inline constexpr uint16_t kChaosPeerPort = 7401;
@@ -48,6 +49,8 @@ class ChaosMachines {
 
   // Where the node's doors are, whether it runs or not: a number.
   virtual std::string HostOf(size_t node) const = 0;
+  // Whether the nodes listen on kChaosStandalonePort.
+  virtual bool HasStandalonePort() const { return false; }
 
   // All of them at once; on the disk that each had, or an empty one.
   [[nodiscard]] virtual Status Start(const std::vector<ChaosStart>& starts) = 0;

@@ -69,9 +69,10 @@ Result<std::string> FindFreeNetwork(const std::function<bool(const std::string&)
                           kChaosNativePort, kChaosPeerPort));
 }
 
-ChaosProcesses::ChaosProcesses(std::string eddyd, std::string directory)
+ChaosProcesses::ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port)
     : eddyd_(std::move(eddyd)),
       directory_(std::move(directory)),
+      has_standalone_port_(has_standalone_port),
       network_(FindFreeNetwork(IsFree)) {}
 
 ChaosProcesses::~ChaosProcesses() { (void)Remove(); }
@@ -129,6 +130,9 @@ Status ChaosProcesses::StartOne(const ChaosStart& start) {
                                     "--log-format",
                                     "text",
                                     "--enable-fault-injection"};
+  if (has_standalone_port_) {
+    words.insert(words.end(), {"--standalone-port", std::to_string(kChaosStandalonePort)});
+  }
   if (start.replaces) words.insert(words.end(), {"--replace", ChaosNodeName(start.node)});
   if (!start.region.empty()) words.insert(words.end(), {"--region", std::string(start.region)});
   const ExecArguments arguments(std::move(words));

@@ -83,7 +83,9 @@ class QueueClient {
   Status Connect() {
     if (connection_ != nullptr && connection_->IsUsable()) return {};
     const client::Address& node = options_.nodes[random_.Below(options_.nodes.size())];
-    auto opened = OpenChaosRedis(node, linearizable_ ? 2 : 1);
+    // One client of each database.
+    const bool is_standalone = options_.has_standalone_port && number_ < 2;
+    auto opened = OpenChaosRedis(node, linearizable_ ? 2 : 1, is_standalone);
     if (!opened) return std::unexpected(opened.error());
     connection_ = *std::move(opened);
     return {};
@@ -124,9 +126,10 @@ class QueueClient {
 
 }  // namespace
 
-Result<std::shared_ptr<RedisClient>> OpenChaosRedis(const client::Address& node,
-                                                    uint64_t database) {
-  auto opened = RedisClient::Open({node.host, kChaosRedisPort}, {.wait = AwaitRedis});
+Result<std::shared_ptr<RedisClient>> OpenChaosRedis(const client::Address& node, uint64_t database,
+                                                    bool is_standalone) {
+  const uint16_t port = is_standalone ? kChaosStandalonePort : kChaosRedisPort;
+  auto opened = RedisClient::Open({node.host, port}, {.wait = AwaitRedis});
   if (!opened) return opened;
   if (Status selected = (*opened)->Select(database); !selected)
     return std::unexpected(selected.error());

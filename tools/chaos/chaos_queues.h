@@ -15,8 +15,9 @@
 
 namespace eddy::tools {
 
-// Connects to the Redis port of that node.
-Result<std::shared_ptr<RedisClient>> OpenChaosRedis(const client::Address& node, uint64_t database);
+// Connects to the Redis port of that node, or to its standalone port.
+Result<std::shared_ptr<RedisClient>> OpenChaosRedis(const client::Address& node, uint64_t database,
+                                                    bool is_standalone = false);
 
 class ChaosQueues {
  public:

@@ -55,7 +55,7 @@ class Director {
     of_network_.Add(kRegionCut);
   }
 
-  Result<ChaosOutcome> Run() {
+  Result<ChaosOutcome> Run(bool has_standalone_port) {
     progress_(fmt::format("starting {} nodes", options_.nodes));
     if (Status ok = cluster_.StartAll(); !ok) return std::unexpected(ok.error());
     const std::vector<ChaosLoad> loads = CreateLoads();
@@ -67,7 +67,8 @@ class Director {
                               .seed = options_.seed,
                               .clients = options_.clients,
                               .rate = options_.rate,
-                              .regions = options_.regions};
+                              .regions = options_.regions,
+                              .has_standalone_port = has_standalone_port};
     ChaosWorkload workload(load);
     workload.Start();
     std::optional<ChaosTransactions> transactions;
@@ -607,7 +608,7 @@ class Director {
 
 Result<ChaosOutcome> RunChaos(const ChaosOptions& options, ChaosMachines* machines,
                               const ChaosProgress& progress) {
-  return Director(options, machines, progress).Run();
+  return Director(options, machines, progress).Run(machines->HasStandalonePort());
 }
 
 }  // namespace eddy::tools

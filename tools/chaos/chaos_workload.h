@@ -30,6 +30,7 @@ struct ChaosWorkloadOptions {
   uint32_t regions = 1;  // as in ChaosRegionOf, by the order of `nodes`
   uint32_t hot_keys = 8;
   uint32_t cold_keys = 400;
+  bool has_standalone_port = false;  // as in ChaosMachines
 };
 
 client::ClientOptions ClientOptionsOf(const ChaosWorkloadOptions& options);

@@ -85,7 +85,8 @@ Result<std::unique_ptr<ChaosMachines>> MachinesOf(const ChaosFlags& flags,
     return Fail(Code::kInvalidArgument,
                 fmt::format("cannot find the program {}: pass its path with --eddyd", eddyd));
   }
-  return std::make_unique<ChaosProcesses>(std::move(eddyd), directory);
+  // Another eddyd may be too old for the standalone port.
+  return std::make_unique<ChaosProcesses>(std::move(eddyd), directory, flags.eddyd.empty());
 }
 
 // The report's files, and what is said of them.
