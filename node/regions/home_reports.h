@@ -2,7 +2,7 @@
 // travel with the lag (node/regions/region_lag.h): each neighbour speaks for itself, and one member
 // of each other region for that whole region.
 //
-// A neighbour without a report is *missing*. It may be dead, or run behind a cut, and neither gossip
+// A neighbour without a report is *missing*. It may be dead or run behind a cut, and neither gossip
 // nor a closed connection can tell which. But it votes and holds a lease only while most of the
 // region answers it (node/regions/vote_lease.h). So each request names the missing nodes, and each
 // neighbour reports as if it had itself voted and run buckets for as long as its answers to them

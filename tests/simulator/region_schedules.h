@@ -4,7 +4,7 @@
 //   bridge          the home region keeps its lease through one node of another region, which
 //                   reaches only one of its two neighbours
 //   bridge-restart  likewise, and the other neighbour has seen that node's process end
-//   dropped-hints   a fallback node has the only reachable copy of writes whose notes it has dropped
+//   dropped-hints   a fallback node has the only reachable copy of writes whose notes it dropped
 #pragma once
 
 #include <array>

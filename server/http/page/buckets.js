@@ -20,16 +20,19 @@ async function countPartitions(run, node, partitions) {
   const width = kSlots / ring.partitions;
   const slots = partitions.map((partition) => [partition * width, (partition + 1) * width - 1]);
   const usage = new Map();
+  const tables = [];
   let cursor;
   do {
     const page = await retried(() => ask('/admin/v1/buckets.page', {node, slots, cursor}));
     for (const each of page.buckets) addUsage(usage, bytesIn(each, 'bucket'), each);
+    tables.push(...(page.tables ?? []));
     run.records += page.records;
     showCountProgress(run);
     cursor = page.cursor;
   } while (cursor && !run.stopped);
   if (cursor) return;
   for (const [name, added] of usage) addUsage(run.usage, name, added);
+  for (const each of tables) addUsage(run.tables, bytesOf(each.parent), each);
   for (const partition of partitions) run.left.delete(partition);
 }
 
@@ -47,7 +50,8 @@ function assignPartitions(run) {
 }
 
 async function countBuckets() {
-  const run = {running: true, stopped: false, refusal: null, records: 0, usage: new Map(), left: new Set(Array(ring.partitions).keys()),
+  const run = {running: true, stopped: false, refusal: null, records: 0, usage: new Map(), tables: new Map(),
+    left: new Set(Array(ring.partitions).keys()),
     skipped: new Set(seen.status.nodes.filter((node) => stateOf(node) !== 'well').map((node) => node.name))};
   buckets.count = run;
   showCountProgress(run);
@@ -85,14 +89,28 @@ function showCountProgress(run) {
   say($('count-progress'), run.running ? `${plural(run.records, 'record')} read` : run.stopped ? '' : `Counted at ${clockTime(run.at)}.`);
 }
 
+// The bytes of keys and items for each of the described groups of buckets; null until all are counted.
+function sizesOfPlacements(placements) {
+  const run = buckets.count;
+  if (run?.left.size !== 0) return null;
+  const byName = new Map(placements.flatMap((each) => each.names.map((name) => [bytesOf(name), each])));
+  const sizes = new Map();
+  for (const [name, usage] of [...run.usage, ...run.tables]) {
+    const placement = byName.get(name) ?? byName.get('');
+    sizes.set(placement, (sizes.get(placement) ?? 0) + usage.bytes);
+  }
+  return sizes;
+}
+
 // One row for the buckets that follow the same rules. Their names need a login.
 function showPlacement(status) {
   const nameOf = (name) => (name === '' ? '(all others)' : visible(name));
+  const sizes = sizesOfPlacements(status.buckets);
   const rows = status.buckets.filter((each) => each.text).slice(0, kBucketRowsMax).map((each) => [
     each.names.map(nameOf).join(', ') || plural(each.count, 'bucket'), each.text.consistency, each.text.replicas, each.leader ?? '–',
-    each.text.survives, each.text.region_loss]);
+    each.text.survives, each.text.region_loss, sizes && each.names.length > 0 ? bytes(sizes.get(each) ?? 0) : '–']);
   render($('bucket-placement'), rows, () =>
-    table([['Bucket', 'name'], ['Consistency'], ['Replicas'], ['Leader'], ['Survives'], ['If a region is lost']], rows));
+    table([['Bucket', 'name'], ['Consistency'], ['Replicas'], ['Leader'], ['Survives'], ['If a region is lost'], ['Size', 'n']], rows));
 }
 
 function showBuckets() {
