@@ -138,6 +138,14 @@ groups:
           summary: "{{ $labels.instance }} is out of disk space and refuses writes"
           description: "Other nodes hold hints for it. Free disk space, or add nodes."
 
+      - alert: EddyRecoveryWindowShortened
+        expr: eddy_undo_shortened > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has shortened its recovery window for lack of disk space"
+          description: "Make a backup now. Then enlarge the disk, or lower undo_hours."
+
       - alert: EddyDiskRots
         expr: eddy_damaged_ranges > 0
         for: 1m

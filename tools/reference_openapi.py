@@ -27,6 +27,7 @@ ARGUMENT_SCHEMAS = {
     "buckets_base64": array(BYTES),
     "changes": array(reference("MembershipChange")),
     "settings.change changes": array(reference("SettingsChange")),
+    "leaving": array(STRING),
     "rules": array(reference("FaultRule")),
     "slots": array(array(INTEGER)),
     "unused": array(STRING),

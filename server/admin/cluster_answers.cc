@@ -22,6 +22,7 @@
 #include "server/insight/events.h"
 #include "server/insight/explain.h"
 #include "server/insight/health.h"
+#include "server/insight/recovery_window.h"
 #include "server/insight/regions.h"
 #include "server/insight/repair.h"
 #include "server/insight/safety.h"
@@ -222,6 +223,39 @@ AdminAnswer TasksOfAll(const ClusterSubject&, const Json&,
   return Json{{"tasks", std::move(tasks)}, {"transfers", insight::MergeTransfers(transfers)}};
 }
 
+// ---- cluster.recovery
+
+Questions RecoveryQuestions(const ClusterSubject&, const Json& arguments) {
+  const Json leaving = arguments.value("leaving", Json::array());
+  const auto is_name = [](const Json& name) { return name.is_string(); };
+  if (!leaving.is_array() || !std::all_of(leaving.begin(), leaving.end(), is_name)) {
+    return Fail(Code::kInvalidArgument, "leaving must be a list of member names");
+  }
+  return WithoutArguments({"undo.show", "cluster.history"});
+}
+
+AdminAnswer RecoveryOfAll(const ClusterSubject& subject, const Json& arguments,
+                          const std::vector<MemberAnswers>& answers) {
+  auto rules = RulesOfSubject(subject, Json::object());
+  if (!rules) {
+    return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
+  }
+  insight::RecoveryFacts facts;
+  facts.rules = *std::move(rules);
+  for (const Json& name : arguments.value("leaving", Json::array())) {
+    facts.leaving.insert(name.get<std::string>());
+  }
+  for (const MemberAnswers& member : answers) {
+    facts.members.push_back({member.member, KnownJson(member, 0)});
+    if (member.member.id != subject.status.node) continue;
+    if (const auto history = JsonOf(member, 1)) facts.changes = history->at("made");
+  }
+  if (!answers.empty()) facts.now = answers.front().asked;
+  Json described = insight::DescribeRecovery(facts);
+  if (BucketNamingOf(arguments) == BucketNaming::kHidden) described.erase("buckets");
+  return described;
+}
+
 // ---- cluster.repair
 
 Questions RepairQuestions(const ClusterSubject&, const Json&) {
@@ -331,6 +365,7 @@ const ClusterCall kClusterStatusCall{StatusQuestions, StatusOfAll};
 const ClusterCall kClusterDoctorCall{DoctorQuestions, FindingsOfAll};
 const ClusterCall kClusterEventsCall{EventsQuestions, EventsOfAll};
 const ClusterCall kClusterTasksCall{TasksQuestions, TasksOfAll};
+const ClusterCall kClusterRecoveryCall{RecoveryQuestions, RecoveryOfAll};
 const ClusterCall kClusterRepairCall{RepairQuestions, RepairOfAll};
 const ClusterCall kExplainKeyCall{ExplainQuestions, ExplainToAll};
 

@@ -7,6 +7,7 @@
 //   cluster.doctor   as 'eddyctl doctor --json'
 //   cluster.events   as the events of 'eddyctl history --json'
 //   cluster.tasks    as 'eddyctl tasks --json' and 'eddyctl transfers --json'
+//   cluster.recovery as 'eddyctl bucket list --recovery --json'
 //   cluster.repair   as 'eddyctl repair status --json'
 //   key.explain      as 'eddyctl explain --json'
 //
@@ -58,6 +59,7 @@ extern const ClusterCall kClusterStatusCall;
 extern const ClusterCall kClusterDoctorCall;
 extern const ClusterCall kClusterEventsCall;
 extern const ClusterCall kClusterTasksCall;
+extern const ClusterCall kClusterRecoveryCall;
 extern const ClusterCall kClusterRepairCall;
 extern const ClusterCall kExplainKeyCall;
 

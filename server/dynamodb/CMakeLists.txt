@@ -10,5 +10,5 @@ eddy_library(eddy_dynamodb_requests
 
 eddy_library(eddy_dynamodb
   SOURCES api.cc authenticator.cc capacity.cc item_operations.cc operations.cc page_operations.cc table_description.cc
-          table_operations.cc
+          table_operations.cc table_recovery.cc
   LINKS eddy_dynamodb_requests eddy_tables eddy_authority eddy_password ZLIB::ZLIB)

@@ -66,6 +66,7 @@ constexpr auto kOperations = std::to_array<OperationRow>({
     {"DescribeEndpoints", DescribeEndpoints, kDescribes | access::kConnection},
     {"DescribeContinuousBackups", DescribeContinuousBackups, kDescribes},
     {"UpdateContinuousBackups", UpdateContinuousBackups, kChangesTable},
+    {"RestoreTableToPointInTime", RestoreTableToPointInTime, kChangesTable},
     {"DescribeKinesisStreamingDestination", DescribeKinesisStreamingDestination, kDescribes},
     {"DescribeContributorInsights", DescribeContributorInsights, kDescribes},
     {"GetResourcePolicy", GetResourcePolicy, kDescribes},

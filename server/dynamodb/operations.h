@@ -73,6 +73,7 @@ Operation CreateTable, UpdateTable, DeleteTable, DescribeTable, ListTables, Rebu
 Operation UpdateTimeToLive, DescribeTimeToLive;
 Operation TagResource, UntagResource, ListTagsOfResource;
 Operation DescribeLimits, DescribeEndpoints, DescribeContinuousBackups, UpdateContinuousBackups;
+Operation RestoreTableToPointInTime;
 Operation DescribeKinesisStreamingDestination, DescribeContributorInsights, GetResourcePolicy;
 
 }  // namespace eddy::dynamodb

@@ -11,6 +11,7 @@
 #include "server/dynamodb/requests/table_details.h"
 #include "server/dynamodb/requests/table_requests.h"
 #include "server/dynamodb/table_description.h"
+#include "server/dynamodb/table_recovery.h"
 
 namespace eddy::dynamodb {
 
@@ -303,25 +304,21 @@ Task<Answer> DescribeEndpoints(Call call, Json /*request*/) {
 }
 
 Task<Answer> DescribeContinuousBackups(Call call, Json request) {
-  if (Checked<TableRef> table = NamedTable(call, request); !table) {
-    table.error().type = ErrorType::kTableNotFound;
-    table.error().message = "Table not found: " + TableNameOf(request);
-    co_return std::unexpected(table.error());
-  }
-  co_return R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
-            R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})";
+  return DescribeTableRecovery(call.service, TableNameOf(request));
 }
 
 Task<Answer> UpdateContinuousBackups(Call call, Json request) {
-  if (NamedTable(call, request) &&
-      request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"].is_true()) {
-    co_return Refusal(
-        ErrorType::kValidation,
-        "Eddy has no point-in-time recovery: turn it off, and use 'eddyctl backup'. If Terraform "
-        "has just created the table, run 'terraform untaint' to keep it");
-  }
-  auto describing = DescribeContinuousBackups(std::move(call), request);
+  const std::string name = TableNameOf(request);
+  auto changing = ChangeTable(&call, name, DecodeRecoveryChange(call.service, request));
+  const Checked<void> changed = co_await changing;
+  if (!changed && changed.error().missing_table.empty()) co_return std::unexpected(changed.error());
+  if (!changed) co_return std::unexpected(NoTableToRecover(name));
+  auto describing = DescribeTableRecovery(call.service, name);
   co_return co_await describing;
+}
+
+Task<Answer> RestoreTableToPointInTime(Call /*call*/, Json request) {
+  co_return Refusal(ErrorType::kValidation, SayHowToRestore(request));
 }
 
 Task<Answer> DescribeKinesisStreamingDestination(Call call, Json request) {

@@ -303,6 +303,18 @@ tests:
                       exp_annotations: {summary: "Requests to redis:0 fail on n1",
                                         description: "Run eddyctl status to see which of its replicas are missing."}}]
 
+  - name: n1 drops undo pages
+    interval: 1m
+    input_series:
+      - {series: 'eddy_undo_shortened{instance="n1"}', values: "1x10"}
+      - {series: 'eddy_undo_shortened{instance="n2"}', values: "0x10"}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: EddyRecoveryWindowShortened
+        exp_alerts: [{exp_labels: {severity: warning, instance: "n1"},
+                      exp_annotations: {summary: "n1 has shortened its recovery window for lack of disk space",
+                                        description: "Make a backup now. Then enlarge the disk, or lower undo_hours."}}]
+
   - name: Query fails on n1
     interval: 1m
     input_series:

@@ -2,6 +2,7 @@
 #include "tools/tables/table_commands.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <memory>
 #include <optional>
@@ -34,6 +35,7 @@ struct TableOptions {
   std::string table;
   std::vector<std::string> key;
   std::string index;
+  std::string property;
   std::optional<std::string> partition;
   std::optional<std::string> from;
   std::optional<std::string> to;
@@ -166,15 +168,48 @@ std::optional<Json> AskTablePlacement(const GlobalOptions& global, const std::st
   return std::make_optional(std::move(placement));
 }
 
+// `answer` is that of DescribeContinuousBackups or UpdateContinuousBackups.
+const Json& TableRecoveryIn(const Json& answer) {
+  return answer.at("ContinuousBackupsDescription").at("PointInTimeRecoveryDescription");
+}
+
+std::string SayTableRecovery(const Json& recovery) {
+  if (recovery.at("PointInTimeRecoveryStatus") != "ENABLED") return "off";
+  if (!recovery.contains("EarliestRestorableDateTime")) return "on, but no time is covered now";
+  const std::chrono::seconds since(recovery.at("EarliestRestorableDateTime").get<int64_t>());
+  return fmt::format("since {}; {} of history, uncompressed", FormatWallTime(WallTime(since)),
+                     FormatBytes(recovery.value("EddyHistoryBytes", uint64_t{0})));
+}
+
+ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& options) {
+  const Output& output = global.output;
+  auto api = TableApi::Open(global);
+  const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
+  if (!table) return output.Fail(table.error());
+  Json request = {{"TableName", options.table}};
+  request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"] =
+      options.property.ends_with("=true");
+  const auto answer = api->Call("UpdateContinuousBackups", request);
+  if (!answer) return output.Fail(answer.error());
+  if (output.json()) {
+    output.Json(TableRecoveryIn(*answer));
+  } else {
+    output.Line(fmt::format("Table {} has {}.", options.table, options.property));
+  }
+  return ExitCode::kOk;
+}
+
 ExitCode ShowTable(const GlobalOptions& global, const TableOptions& options) {
   const Output& output = global.output;
   auto api = TableApi::Open(global);
   const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
   const std::optional<Json> placement = AskTablePlacement(global, options.table);
+  const auto recovery = api->Call("DescribeContinuousBackups", {{"TableName", options.table}});
   if (output.json()) {
     Json shown = *table;
     if (placement) shown["EddyPlacement"] = *placement;
+    if (recovery) shown["EddyRecovery"] = TableRecoveryIn(*recovery);
     output.Json(shown);
     return ExitCode::kOk;
   }
@@ -188,6 +223,7 @@ ExitCode ShowTable(const GlobalOptions& global, const TableOptions& options) {
     output.Line("survives     " + text.value("survives", ""));
     output.Line("region loss  " + text.value("region_loss", ""));
   }
+  if (recovery) output.Line("recovery     " + SayTableRecovery(TableRecoveryIn(*recovery)));
   output.Line(fmt::format("items        about {}, {}",
                           FormatCount(table->value("ItemCount", uint64_t{0})),
                           FormatBytes(table->value("TableSizeBytes", uint64_t{0}))));
@@ -407,6 +443,10 @@ void AddTableCommands(Verb app) {
     return verb;
   };
   add("show", "Show a table's keys and indexes, and the progress of backfills", ShowTable);
+  add("set", "Turn a table's point-in-time recovery on or off", SetTableProperty)
+      .Take("PROPERTY", &options->property, "point_in_time=true or point_in_time=false")
+      .Required()
+      .OneOf({"point_in_time=true", "point_in_time=false"});
   const Verb get = add("get", "Print one item as JSON", PrintItem);
   get.Take("KEY", &options->key, "The partition key, and the sort key; binary keys in Base64")
       .Required();

@@ -259,8 +259,13 @@ constexpr Structure kListTables("ListTables",
 constexpr Structure kUpdateTimeToLive("UpdateTimeToLive",
                                       {kNamedTable,
                                        {"TimeToLiveSpecification", &kExpiry, kRequired}});
+constexpr Structure kRestoreToTime("", {{"SourceTableName", &kPlainName},
+                                        {"SourceTableArn", &kText},
+                                        {"TargetTableName", &kPlainName, kRequired}});
+constexpr Shape kRecoveryDays{kInteger, 1, 35};
 constexpr Structure kRecovery("PointInTimeRecoverySpecification",
-                              {{"PointInTimeRecoveryEnabled", &kFlag, kRequired}});
+                              {{"PointInTimeRecoveryEnabled", &kFlag, kRequired},
+                               {"RecoveryPeriodInDays", &kRecoveryDays}});
 constexpr Structure kUpdateContinuousBackups(
     "UpdateContinuousBackups",
     {kNamedTable, {"PointInTimeRecoverySpecification", &kRecovery, kRequired}});
@@ -296,6 +301,7 @@ constexpr auto kRequests = std::to_array<Field>({
     {"DescribeEndpoints", &kAboutNothing},
     {"DescribeContinuousBackups", &kAboutTable},
     {"UpdateContinuousBackups", &kUpdateContinuousBackups},
+    {"RestoreTableToPointInTime", &kRestoreToTime},
     {"DescribeKinesisStreamingDestination", &kAboutTable},
     {"DescribeContributorInsights", &kAboutIndex},
     {"GetResourcePolicy", &kAboutResource},

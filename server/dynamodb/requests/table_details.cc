@@ -18,6 +18,7 @@ void ForEachNumber(Self& details, Visit visit) {
   visit("increased_at_ms", details.increased_at_ms);
   visit("decreased_at_ms", details.decreased_at_ms);
   visit("decreases", details.decreases);
+  visit("recovery_days", details.recovery_days);
   visit("on_demand_since_ms", details.on_demand_since_ms);
 }
 

@@ -32,6 +32,7 @@ struct Details {
 
   // Of a table.
   int64_t on_demand_since_ms = 0;
+  int64_t recovery_days = 0;  // as the client has asked; 0: it has not
   bool is_protected = false;
   std::string table_class = {};
   std::string kms_key = {};  // empty: there is no SSEDescription

@@ -1,6 +1,6 @@
 // ---- The three answers, the nodes, and the doctor
 
-const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, silentSince: 0};
+const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, recovery: null, silentSince: 0};
 
 const stateOf = (node) => (node.error ? 'gone' : node.ready && !damageOf(node) ? 'well' : 'half');
 const damageOf = (node) => node.counters?.now_damaged_partitions ?? 0;
@@ -34,6 +34,7 @@ function showSafety(status) {
     ['Anti-entropy', status.sentences.proven],
     ['Hints', status.sentences.hints],
     ...(status.sentences.lag ? [['Region lag', 'From ' + status.sentences.lag]] : []),
+    ...(seen.recovery?.text ? [['Recovery', seen.recovery.text]] : []),
     ['Corruption', damaged.length ? damaged.map((node) => `${plural(damageOf(node), 'partition')} on ${node.name}`).join(', ') : 'none'],
   ];
   render($('safety'), facts, () => facts.map(([term, text]) => h('div', {}, h('dt', {}, term), h('dd', {}, sentence(text)))));

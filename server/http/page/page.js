@@ -66,6 +66,7 @@ const kept = (name, what, show) => async () => {
 every(() => (seen.tasks?.transfers?.moving ? 2 : 6), kept('tasks', 'cluster.tasks', showMoves));
 every(() => 20, kept('events', 'cluster.events', () => {}));
 every(() => 20, kept('doctor', 'cluster.doctor', showDoctor));
+every(() => 20, kept('recovery', 'cluster.recovery', showAll));
 every(() => 20, kept('repair', 'cluster.repair', () => {
   ring.never = new Set((seen.repair.partitions ?? []).filter((each) => each.equal_ms_ago === null).map((each) => each.partition));
   showProof();

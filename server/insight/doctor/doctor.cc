@@ -97,7 +97,10 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
   if (nodes.size() != 1 || !IsLoneAndNotReady({nodes.front().view}))
     ExamineCluster(&diagnosis, rules);
   diagnosis.Subject("clocks", "", [&](std::string& good) { ExamineClocks(&diagnosis, good); });
-  diagnosis.Subject("disk", "", [&](std::string& good) { ExamineDisks(&diagnosis, good); });
+  diagnosis.Subject("disk", "", [&](std::string& good) {
+    ExamineDisks(&diagnosis, good);
+    ExamineUndoSpace(&diagnosis);
+  });
   diagnosis.Subject("files", "open-file limits are high enough",
                     [&](std::string& good) { ExamineFiles(&diagnosis, good); });
   diagnosis.Subject("versions", "not checked: no node reported its version",

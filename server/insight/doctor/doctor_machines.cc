@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -144,6 +145,33 @@ void ExamineDisks(Diagnosis* diagnosis, std::string& good) {
   }
   good = known ? fmt::format("at least {}% free on every node", least_percent)
                : "no node reported a data disk";
+}
+
+void ExamineUndoSpace(Diagnosis* diagnosis) {
+  // The cores of a machine share its disk.
+  std::map<std::string_view, uint64_t> data_bytes;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (CounterOf(node.view, "now_undo_shortened").value_or(0) > 0) {
+      diagnosis->Warning(fmt::format("{} has shortened its recovery window for lack of disk space",
+                                     node.view.member.name),
+                         "make a backup now; then enlarge the disk, or lower undo_hours");
+    }
+    if (CounterOf(node.view, "now_undo_window_seconds").value_or(0) > 0) {
+      data_bytes[ring::MachineOf(node.view.member.name)] += node.view.status->data_bytes;
+    }
+  }
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    const auto held = data_bytes.find(node.view.member.name);
+    if (held == data_bytes.end() || !node.process) continue;
+    const auto free =
+        ReportedFigure(std::make_optional(node.process->value("disk", Json())), "bytes_free");
+    if (!free || *free >= held->second) continue;
+    diagnosis->Warning(
+        fmt::format("{} has {} free, and needs up to {} to keep the history of a mass delete",
+                    held->first, FormatBytes(*free), FormatBytes(held->second)),
+        "keep as much space free as the buckets with point_in_time take, or such a delete cannot "
+        "be undone");
+  }
 }
 
 void ExamineFiles(Diagnosis* diagnosis, std::string&) {

@@ -9,6 +9,7 @@ namespace eddy::insight {
 
 void ExamineClocks(Diagnosis* diagnosis, std::string& good);
 void ExamineDisks(Diagnosis* diagnosis, std::string& good);
+void ExamineUndoSpace(Diagnosis* diagnosis);
 void ExamineFiles(Diagnosis* diagnosis, std::string& good);
 
 }  // namespace eddy::insight

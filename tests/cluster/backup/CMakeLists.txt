@@ -6,6 +6,7 @@ eddy_python_test(lost_partitions_test SCRIPT lost_partitions_test.py COST 30)
 eddy_python_test(migrate_redis_test SCRIPT migrate_redis_test.py COST 15)
 eddy_python_test(migrate_test SCRIPT migrate_test.py COST 20)
 eddy_python_test(package_index_test SCRIPT package_index_test.py)
+eddy_python_test(recovery_window_test SCRIPT recovery_window_test.py)
 eddy_python_test(restore_test SCRIPT restore_test.py COST 30)
 eddy_python_test(round_trip_test SCRIPT round_trip_test.py COST 25)
 

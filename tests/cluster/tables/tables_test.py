@@ -312,12 +312,36 @@ class TablesTest(TablesCase):
         self.assertEqual(self.attempts("TransactWriteItems", {"TransactItems": [{"Update": add}]}, 2, 1, 3), [200, 500, 200])
         self.assertEqual(self.get(name, id="a")["n"], 2)
 
-    def test_a_table_claims_neither_encryption_nor_recovery(self):
+    def test_a_table_claims_no_encryption(self):
         name = self.table("id", SSESpecification={"Enabled": True})
         self.assertEqual(self.db.describe_table(TableName=name)["Table"]["SSEDescription"], {"Status": "DISABLED"})
-        for is_enabled, status in ((False, 200), (True, 400)):
-            request = {"TableName": name, "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": is_enabled}}
-            self.assertEqual(self.attempts("UpdateContinuousBackups", request, 1), [status])
+
+    def test_point_in_time_recovery_claims_only_the_window_that_the_nodes_keep(self):
+        name = self.table("id")
+        began = int(time.time())
+
+        def update(is_enabled, table=name, **more):
+            wanted = {"PointInTimeRecoveryEnabled": is_enabled, **more}
+            return support.post(self.node.address, "UpdateContinuousBackups",
+                                {"TableName": table, "PointInTimeRecoverySpecification": wanted})
+
+        def described():
+            reply = self.cluster.nodes[1].dynamodb("DescribeContinuousBackups", {"TableName": name})
+            return reply["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+
+        self.assertIn("TableNotFoundException", str(update(True, "unknown")))
+        self.assertIn("undo_hours=168", str(update(True, RecoveryPeriodInDays=7)))
+        self.assertEqual(described(), {"PointInTimeRecoveryStatus": "DISABLED"})
+        for more, days in (({}, 2), ({"RecoveryPeriodInDays": 1}, 1)):
+            self.assertEqual(update(True, **more)[0], 200)
+            self.assertEqual(described()["RecoveryPeriodInDays"], days)
+        harness.wait_until(lambda: "EarliestRestorableDateTime" in described(), "the window")
+        self.assertGreaterEqual(described()["EarliestRestorableDateTime"], began)
+        self.assertIn(b"recovery     since 2", self.node.ctl("table", "show", name).stdout)
+        refusal = error_of(self.db.restore_table_to_point_in_time, SourceTableName=name, TargetTableName="copy", RestoreDateTime=began)
+        self.assertIn(f"--table={name} --as=copy --at={began}", str(refusal))
+        self.assertEqual(self.node.ctl("table", "set", name, "point_in_time=false").returncode, harness.OK)
+        self.assertEqual(described(), {"PointInTimeRecoveryStatus": "DISABLED"})
 
     def test_a_missing_item_has_nothing_to_remove_and_fails_not_contains(self):
         item = {"TableName": self.table("id"), "Key": typed({"id": "a"})}

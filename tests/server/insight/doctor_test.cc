@@ -78,6 +78,19 @@ std::string Complaints(const std::vector<NodeFacts>& nodes, std::string_view sub
   return text;
 }
 
+TEST(Doctor, WarnsIfTheHistoryOfAMassDeleteWouldNotFit) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  wire::NodeStatus& status = *nodes[0].view.status;
+  status.data_bytes = 501;
+  EXPECT_THAT(Complaints(nodes, "disk"), IsEmpty());
+  status.counters.push_back({"now_undo_window_seconds", 60});
+  EXPECT_THAT(Complaints(nodes, "disk"), HasSubstr("history of a mass delete"));
+  status.data_bytes = 500;
+  EXPECT_THAT(Complaints(nodes, "disk"), IsEmpty());
+  status.counters.push_back({"now_undo_shortened", 1});
+  EXPECT_THAT(Complaints(nodes, "disk"), HasSubstr("n1 has shortened its recovery window"));
+}
+
 TEST(Doctor, NamesAnOutdatedDiskAndASecondCopy) {
   std::vector<NodeFacts> nodes = GoodNodes();
   nodes[1].view.status->counters = {{"now_outdated_disk", 1}};

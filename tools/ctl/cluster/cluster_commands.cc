@@ -18,6 +18,7 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
+#include "tools/ctl/data/recovery_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
 
@@ -78,7 +79,8 @@ Paint PaintOf(insight::Verdict verdict) {
 }
 
 void ShowCluster(const Output& output, const ClusterView& view,
-                 const insight::ClusterVerdict& verdict, size_t table_count) {
+                 const insight::ClusterVerdict& verdict, size_t table_count,
+                 const std::string& recovery) {
   const insight::Health& health = verdict.health;
   const insight::Safety& safety = verdict.safety;
   output.Paragraph(PaintOf(health.verdict), health.headline);
@@ -98,6 +100,7 @@ void ShowCluster(const Output& output, const ClusterView& view,
   if (const std::string leaders = insight::SayLeaders(view.members); !leaders.empty()) {
     output.Paragraph("leaders       " + leaders);
   }
+  if (!recovery.empty()) output.Paragraph("recovery      " + recovery);
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   output.Line("");
   const std::set<std::string> releases = insight::ReleasesIn(view.members);
@@ -142,6 +145,16 @@ bool HasCutLink(const std::vector<insight::NodeView>& members) {
       });
 }
 
+// An empty object if no member keeps history, or the user may not ask.
+Json RecoveryOf(const GlobalOptions& global, const ClusterView& view) {
+  const auto keeps_history = [](const insight::NodeView& member) {
+    return insight::CounterOf(member, "now_undo_window_seconds").value_or(0) > 0 ||
+           insight::CounterOf(member, "now_undo_shortened").value_or(0) > 0;
+  };
+  if (std::ranges::none_of(view.members, keeps_history)) return Json::object();
+  return AskRecovery(global, view.first).value_or(Json::object());
+}
+
 ExitCode ShowStatus(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto view = Look(global);
@@ -152,14 +165,16 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   const size_t table_count = output.quiet() && !output.json()
                                  ? 0
                                  : AskTables(global, view->first).value_or(TablesByName()).size();
+  const Json recovery = RecoveryOf(global, *view);
   if (output.json()) {
     Json shown = insight::ToJson(*view, verdict);
     if (table_count > 0) shown["tables"] = table_count;
+    if (!recovery.empty()) shown["recovery"] = recovery;
     output.Json(shown);
   } else if (output.quiet()) {
     output.Line(health.headline);
   } else {
-    ShowCluster(output, *view, verdict, table_count);
+    ShowCluster(output, *view, verdict, table_count, recovery.value("text", ""));
   }
   const bool healthy = std::ranges::all_of(view->members, &insight::NodeView::ready) &&
                        health.partitions_impaired == 0 && !HasCutLink(view->members);

@@ -24,6 +24,7 @@
 #include "tools/ctl/data/bucket_losses.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
+#include "tools/ctl/data/recovery_calls.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -88,6 +89,24 @@ void WarnOfFullDisks(const GlobalOptions& global, const wire::NodeStatus& status
   const SpaceShortage shortage = FindSpaceShortage(global, status, received);
   for (const std::string& warning : shortage.warnings) plan->at("warnings").push_back(warning);
   if (!shortage.full.empty()) (*plan)["full_nodes"] = shortage.full;
+}
+
+void WarnOfShorterRecovery(const GlobalOptions& global, const wire::NodeStatus& status,
+                           Json* plan) {
+  std::vector<std::string> leaving;
+  for (const Json& member : plan->at("members")) {
+    if (member.at("change") == "leaves" || member.at("change") == "removed") {
+      leaving.push_back(member.at("name").get<std::string>());
+    }
+  }
+  if (leaving.empty()) return;
+  const auto recovery = AskRecovery(global, status, leaving);
+  if (!recovery || !recovery->value("leaving_shortens", false)) return;
+  plan->at("warnings")
+      .push_back(fmt::format("This shortens the window of point-in-time recovery, because the "
+                             "history on {} does not move. "
+                             "Make a backup first, which keeps the present window.",
+                             Listed(leaving)));
 }
 
 // The plan as the node gives it, with what follows from it: shares in percent, and bytes where they
@@ -233,6 +252,7 @@ Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status
     FoldDatabasesIntoMoves(&*plan);
     Json estimated = WithEstimates(*std::move(plan), bytes_of_replica);
     WarnOfFullDisks(global, status, &estimated);
+    WarnOfShorterRecovery(global, status, &estimated);
     return estimated;
   } catch (const Json::exception&) {
     return std::unexpected(kUnreadable);

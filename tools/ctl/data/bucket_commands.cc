@@ -146,6 +146,10 @@ std::string SayNoSuchBucket(const GlobalOptions& global, BucketOptions options) 
         "bucket {} has no keys and no properties; to create it: eddyctl bucket create {}",
         Quoted(name), ArgumentsOf(options));
   }
+  if (options.properties.size() == 1 && options.properties.front().starts_with("point_in_time=")) {
+    return fmt::format("{} is a table; to change it: eddyctl table set {} {}", Quoted(name), name,
+                       ShellQuoted(options.properties.front()));
+  }
   options.bucket = std::string(ListedParent(defined.at(name).parent));
   return fmt::format(
       "{} is a table; to change its bucket, with all tables in it: eddyctl bucket set {}",

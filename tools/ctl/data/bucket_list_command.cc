@@ -21,6 +21,7 @@
 #include "tools/ctl/data/bucket_properties.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
+#include "tools/ctl/data/recovery_calls.h"
 #include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/interrupt.h"
@@ -90,6 +91,7 @@ struct ListOptions {
   bool usage = false;
   bool staleness = false;
   bool placement = false;
+  bool recovery = false;
 };
 
 // Of each bucket that clients use.
@@ -173,6 +175,7 @@ CountedSizes SizesWithTables(const GlobalOptions& global, const Json& settings,
 }
 
 ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
+  if (options.recovery) return ListRecoveryWindows(global);
   if (options.staleness) return ListStaleness(global);
   const Output& output = global.output;
   const auto settings = AskSettings(global);
@@ -265,6 +268,9 @@ void AddBucketListCommand(Verb bucket) {
       .Excludes(usage);
   list.Flag("--placement", &listed->placement,
             "Show each bucket's replicas and leader, and the failures that it survives");
+  list.Flag("--recovery", &listed->recovery,
+            "Show how far back each bucket and table with point_in_time can be restored")
+      .Excludes(usage);
   list.Does([listed](const GlobalOptions& global) { return ListBuckets(global, *listed); });
 }
 

@@ -1,0 +1,200 @@
+#include "server/insight/recovery_window.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/base64.h"
+#include "base/figures.h"
+#include "base/ordered_bucket.h"
+#include "ring/machine.h"
+
+namespace eddy::insight {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+WallTime ReportedTime(const Json& ms) {
+  return ms.is_null() ? WallTime::max() : WallTime(std::chrono::milliseconds(ms.get<int64_t>()));
+}
+
+// When nodes have joined and left, read from the sentences of ring::Describe.
+class MemberTenures {
+ public:
+  explicit MemberTenures(const RecoveryFacts& facts) {
+    for (const Json& note : facts.changes) {
+      for (const Json& change : note.at("changes")) {
+        Read(change.get<std::string>(), ReportedTime(note.at("at_ms")));
+      }
+    }
+    // It is still leaving, or the change was cancelled.
+    for (const MemberUndo& each : facts.members) left_.erase(each.member.name);
+    for (const auto& [name, at] : left_) former_.push_back({name, JoinedAt(name), at});
+  }
+
+  WallTime JoinedAt(const std::string& name) const {
+    return joined_.contains(name) ? joined_.at(name) : WallTime::min();
+  }
+  const std::vector<UndoGap>& former() const { return former_; }
+
+ private:
+  void Read(const std::string& change, WallTime at) {
+    const std::string name = change.substr(0, change.find(' '));
+    const std::string rest = change.substr(name.size());
+    if (rest == " leaves" || rest == " is removed") left_[name] = at;
+    if (rest == " joins") Admit(name, at);
+    for (const std::string_view verb : {" replaces ", " takes over from "}) {
+      if (!rest.starts_with(verb)) continue;
+      left_[rest.substr(0, rest.find(',')).substr(verb.size())] = at;
+      Admit(name, at);
+    }
+  }
+  void Admit(const std::string& name, WallTime at) {
+    if (const auto namesake = left_.extract(name)) {
+      former_.push_back({name, JoinedAt(name), namesake.mapped()});
+    }
+    joined_[name] = at;
+  }
+
+  std::map<std::string, WallTime> joined_;
+  std::map<std::string, WallTime> left_;
+  std::vector<UndoGap> former_;
+};
+
+struct BucketUndo {
+  std::string name;
+  std::string state;  // empty: no member has its history
+  uint64_t bytes = 0;
+  std::map<std::string, WallTime> since;  // by member
+};
+using UndoByBucket = std::map<std::string, BucketUndo>;
+
+UndoByBucket CollectUndo(const std::vector<MemberUndo>& members) {
+  UndoByBucket buckets;
+  for (const MemberUndo& each : members) {
+    if (!each.shown) continue;
+    for (const Json& row : each.shown->at("buckets")) {
+      const auto name = DecodeBase64(row.at("bucket_base64").get<std::string>(), Base64::kStandard);
+      if (!name) continue;
+      BucketUndo& bucket = buckets[*name];
+      bucket.name = name->empty() ? "(all others)" : row.at("name").get<std::string>();
+      if (row.at("state") != "none") bucket.state = row.at("state").get<std::string>();
+      bucket.bytes += row.at("bytes").get<uint64_t>();
+      bucket.since[each.member.name] = ReportedTime(row.at("since_ms"));
+    }
+  }
+  if (const auto others = buckets.find(""); others != buckets.end()) {
+    const std::map<std::string, WallTime> unlisted = others->second.since;
+    for (auto& [name, bucket] : buckets) {
+      if (!IsOrderedBucket(name)) bucket.since.insert(unlisted.begin(), unlisted.end());
+    }
+  }
+  std::erase_if(buckets, [](const auto& each) { return each.second.state.empty(); });
+  return buckets;
+}
+
+WallTime StartOfWindow(const RecoveryFacts& facts, const MemberTenures& tenures,
+                       const UndoByBucket::value_type& bucket,
+                       const std::set<std::string>& leaving) {
+  const auto table = OrderedBucket::Parse(bucket.first);
+  const BucketClass* const rules =
+      FindClass(facts.rules, table ? std::string(ListedParent(table->parent)) : bucket.first);
+  const std::map<std::string, WallTime>& since = bucket.second.since;
+  WallTime start = WallTime::max();
+  if (rules == nullptr) return start;
+  for (const auto& [member, time] : since) start = std::min(start, time);
+  for (const ReplicaGroup& group : rules->groups[facts.rules.reading]) {
+    // The regions of former members are not recorded, so they count in each.
+    std::vector<UndoGap> gaps = tenures.former();
+    std::set<std::string_view> machines;
+    for (const MemberUndo& each : facts.members) {
+      const std::string& name = each.member.name;
+      if (each.member.weight == 0 ||
+          std::ranges::count(group.shares, each.member.region, &ReplicaGroup::Share::region) == 0) {
+        continue;
+      }
+      machines.insert(ring::MachineOf(name));
+      const WallTime own = since.contains(name) ? since.at(name) : WallTime::max();
+      gaps.push_back({name, tenures.JoinedAt(name), leaving.contains(name) ? facts.now : own});
+    }
+    const size_t replicas = std::min(group.quorums.size(), machines.size());
+    if (replicas == 0) return WallTime::max();
+    const size_t quorum = table ? replicas / 2 + 1 : group.quorums[replicas - 1].w;
+    start = std::max(start, EndOfGaps(gaps, std::min(quorum, replicas)));
+  }
+  return start;
+}
+
+std::string SayRecoveryWindow(WallTime start, WallTime now) {
+  if (start == WallTime::max()) return "none, because too many nodes are down or lack the history";
+  const auto length = std::chrono::duration_cast<std::chrono::seconds>(now - std::min(start, now));
+  return fmt::format("{}, since {}", FormatSeconds(static_cast<uint64_t>(length.count())),
+                     FormatWallTime(start));
+}
+
+}  // namespace
+
+WallTime EndOfGaps(const std::vector<UndoGap>& gaps, size_t quorum) {
+  WallTime end = WallTime::min();
+  for (const UndoGap& ending : gaps) {
+    if (ending.until <= end) continue;
+    std::set<std::string_view> missing;  // just before it ends
+    for (const UndoGap& gap : gaps) {
+      if (gap.from < ending.until && ending.until <= gap.until)
+        missing.insert(ring::MachineOf(gap.member));
+    }
+    if (missing.size() >= quorum) end = ending.until;
+  }
+  return end;
+}
+
+Json DescribeRecovery(const RecoveryFacts& facts) {
+  const MemberTenures tenures(facts);
+  Json buckets = Json::array();
+  WallTime latest_start = WallTime::min();
+  bool leaving_shortens = false;
+  for (const auto& bucket : CollectUndo(facts.members)) {
+    const WallTime start = StartOfWindow(facts, tenures, bucket, {});
+    const bool has_window = start != WallTime::max();
+    if (!has_window && bucket.second.state != "on") continue;
+    latest_start = std::max(latest_start, start);
+    // The nodes' windows begin a moment apart, which is not worth a backup.
+    constexpr std::chrono::seconds kStartsApartMax{2};
+    leaving_shortens =
+        leaving_shortens ||
+        (!facts.leaving.empty() &&
+         StartOfWindow(facts, tenures, bucket, facts.leaving) - kStartsApartMax > start);
+    buckets.push_back({{"name", bucket.second.name},
+                       {"bucket_base64", EncodeBase64(bucket.first, Base64::kStandard)},
+                       {"state", bucket.second.state},
+                       {"since_ms", has_window ? Json(start.time_since_epoch().count()) : Json()},
+                       {"bytes", bucket.second.bytes},
+                       {"text", SayRecoveryWindow(start, facts.now)}});
+  }
+  uint64_t bytes = 0;
+  std::vector<std::string> shortened;
+  for (const MemberUndo& each : facts.members) {
+    if (!each.shown) continue;
+    bytes += each.shown->at("bytes").get<uint64_t>();
+    if (each.shown->at("shortened").get<bool>()) shortened.push_back(each.member.name);
+  }
+  std::string text;
+  if (!buckets.empty()) {
+    text = fmt::format("{}window: {}; {} on disk", buckets.size() > 1 ? "shortest " : "",
+                       SayRecoveryWindow(latest_start, facts.now), FormatBytes(bytes));
+    if (!shortened.empty()) text += "; shortened by a full disk on " + Listed(shortened);
+  }
+  return {{"text", text},
+          {"bytes", bytes},
+          {"shortened_on", shortened},
+          {"leaving_shortens", leaving_shortens},
+          {"buckets", std::move(buckets)}};
+}
+
+}  // namespace eddy::insight
