@@ -396,7 +396,8 @@ void BucketTable::SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t ne
 
 bool BucketTable::KeepsHistory(std::string_view bucket) const {
   const auto table = item_buckets_.find(bucket);
-  return (table != item_buckets_.end() && table->second) || Find(bucket).point_in_time;
+  return (table != item_buckets_.end() && table->second.point_in_time) ||
+         Find(bucket).point_in_time;
 }
 
 Status BucketTable::CheckTable(std::string_view bucket, uint64_t known_id) const {

@@ -221,10 +221,16 @@ class BucketTable {
   // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
   // that none has had (base/ordered_bucket.h).
   void SetTables(std::map<uint64_t, uint64_t> newest_ids, uint64_t next_id);
-  // The item buckets of all tables, each with its table's own `point_in_time`.
-  const std::map<std::string, bool, std::less<>>& item_buckets() const { return item_buckets_; }
-  void AddItemBucket(const std::string& bucket, bool point_in_time) {
-    item_buckets_[bucket] = point_in_time;
+  struct ItemBucket {
+    std::string table;
+    bool point_in_time;  // the table's own
+  };
+  // Of all tables, by the bucket's name.
+  const std::map<std::string, ItemBucket, std::less<>>& item_buckets() const {
+    return item_buckets_;
+  }
+  void AddItemBucket(const std::string& bucket, ItemBucket items) {
+    item_buckets_[bucket] = std::move(items);
   }
   // Whether the bucket has `point_in_time`. A table has it by itself, or from its parent.
   bool KeepsHistory(std::string_view bucket) const;
@@ -265,8 +271,8 @@ class BucketTable {
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};
   std::map<std::string, BucketProperties, std::less<>> tables_of_;  // by parent
   std::map<uint64_t, uint64_t> newest_table_ids_;
-  std::map<std::string, bool, std::less<>> item_buckets_;
-  std::chrono::hours undo_hours_{48};
+  std::map<std::string, ItemBucket, std::less<>> item_buckets_;
+  std::chrono::hours undo_hours_ = storage::kUndoHoursDefault;
   bool uses_built_in_parent_ = false;
   DroppedTables dropped_tables_;
   uint64_t replicas_since_ = 0;

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "server/admin/admin_process.h"
+#include "server/admin/admin_undo.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
@@ -257,6 +258,9 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                  self, cluster_->View(), BucketsOfCluster(context_, *cluster_, config_.buckets),
                  std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits,
                  random_.Fork());
+  shard_->undo().Load(std::move(claimed.undo));
+  UpdateUndoPolicy();
+  peers_->transport().SendTicksOf(&shard_->undo().state().clock);
   monitor_.emplace(context_,
                    MonitoredParts{.cluster = *cluster_,
                                   .shard = *shard_,
@@ -347,6 +351,7 @@ void Process::ExchangeViews() {
       settings_version_ != settings.version()) {
     settings_version_ = settings.version();
     shard_->Follow(BucketsOfCluster(context_, *cluster_, shard_->buckets()));
+    UpdateUndoPolicy();
     listeners_->Follow(settings);
     log_.Log(LogLevel::kInfo, fmt::format("version {} of the cluster's settings, by {}",
                                           settings_version_, settings.made().back().order.by));
@@ -359,11 +364,18 @@ void Process::ExchangeViews() {
     cluster::View view = cluster_->View();
     listeners_->Follow(view);
     shard_->Follow(std::move(view));
+    UpdateUndoPolicy();
   }
   if (loss_marker_.Record(now(), config_, shard_->buckets(), &monitor_->disk().lost_records(),
                           &*cluster_, &random_)) {
     cluster_->Follow(shard_->node().report());
   }
+}
+
+void Process::UpdateUndoPolicy() {
+  shard_->undo().Advance(now().wall);
+  if (cluster_->common_format() < storage::kFormatOfUndo) return;
+  shard_->undo().Follow(UndoPolicyOf(*cluster_, shard_->buckets()));
 }
 
 void Process::RunClusterEffects() {

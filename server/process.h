@@ -99,6 +99,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void OnPeerAnswers(NodeId from, wire::AdminReply reply) override {
     admin_->OnPeerAnswers(from, std::move(reply));
   }
+  void OnPeerTick(uint64_t tick) override { shard_->undo().Advance(now().wall, tick); }
   MonotonicTime clock() override { return now().monotonic; }
   // ShardHost
   Now now() override { return clock_.Read(); }
@@ -122,6 +123,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at);
   // Gives the shard the cluster's settings and view, and the cluster the node's report.
   void ExchangeViews();
+  void UpdateUndoPolicy();
   void RunClusterEffects();
   void Reload();
   void BeginStop(Shutdown::Then then);

@@ -124,6 +124,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
 // --- A turn
 
 void Shard::BeginTurn() {
+  undo().Advance(host_.now().wall);
   admission_.BeginWaiting(clock());
   AnswerRefused();
   if (node_.has_evictions()) Evict();

@@ -138,6 +138,8 @@ class Shard final : AdmissionStage::Host {
   const node::Node& node() const { return node_; }
   const MemoryPlan& plan() const { return plan_; }
   const StoreRunner& store() const { return store_; }
+  storage::UndoLog& undo() { return store_.undo(); }
+  const storage::UndoLog& undo() const { return store_.turns().undo(); }
   const storage::TreeKeeper& trees() const { return trees_; }
   // What the store has changed, for those who follow.
   storage::ChangeLog& changes() { return changes_; }

@@ -16,7 +16,7 @@ class Inspector {
   explicit Inspector(const InspectProgress& progress) : progress_(progress) {}
 
   Inspection Run(Engine* engine) {
-    for (const Space space : {Space::kMeta, Space::kHints, Space::kData}) {
+    for (const Space space : {Space::kMeta, Space::kHints, Space::kData, Space::kUndo}) {
       const Status scanned =
           engine->Scan(space, {}, {}, [&](std::string_view key, std::string_view row) {
             ++rows_;
@@ -43,7 +43,8 @@ class Inspector {
       ++found_.meta_rows;
       return UnsealRow(key, &stored);
     }
-    if (space == Space::kData && IsSummaryKey(key)) return UnsealRow(key, &stored);
+    if (space == Space::kUndo || (space == Space::kData && IsSummaryKey(key)))
+      return UnsealRow(key, &stored);
     std::string_view record_key = key;
     NodeId owner;
     if (space == Space::kHints) {

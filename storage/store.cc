@@ -153,6 +153,7 @@ bool Store::Execute(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* res
 bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   if (!meta->actor.IsNone()) actor_ = meta->actor;
   NeedFormat(meta->format);
+  if (undo_.active()) SaveMetaRow(call.verb->key);
   StageMeta(std::move(call.verb->key),
             meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));
   // Only the journal of a key leader and the outbox do without a sync.
@@ -160,6 +161,7 @@ bool Store::Execute(const Call& call, PutMetaVerb* meta) {
       call.verb->durability == Durability::kOs ? Durability::kOs : Durability::kSync;
   staged_.push_back(Waiting{call.verb->id, durability, {}, {}, {}, {}});
   if (meta->damages_all) {
+    undo_.DropAll();
     staged_.back().damage = damage_.FoundEverywhere();
     for (TokenRange range = 0; range < kTokenRanges; ++range) {
       StageMeta(DamageRowKey(range), DamageRowValue(range));
@@ -438,13 +440,13 @@ void Store::StageWrite(const Call& call, Found* found) {
   Await(
       verb, found->damage,
       removes ? std::optional(EndRemoval(verb, stored.record, &record)) : std::move(applied.held));
-  const Logging logging =
-      verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
+  Logging logging = verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
   // What is stored unchanged is covered by the next sync only if it is in the log.
   const bool covered = logging == Logging::kUnlogged || !wrote_unlogged_;
   if (record == stored.record && found->bad_hint_bytes == 0 && (covered || record.empty())) {
     return;
   }
+  if (undo_.active() && SaveRecord(verb, *found)) logging = Logging::kLogged;
   std::optional<Digest> digest;
   if (trees_ != nullptr && place.space == Space::kData) {
     digest = DigestOf(record);
@@ -515,7 +517,8 @@ Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetc
     ByteReader reader(cached.record);
     const Digest digest{.high = reader.U64(), .low = reader.U64()};
     const size_t bytes = reader.Varint();
-    if (verb != nullptr && ReplacesAll(*verb, *DecodeOutline(reader.rest()))) {
+    if (verb != nullptr && !undo_.Saves(place.key) &&
+        ReplacesAll(*verb, *DecodeOutline(reader.rest()))) {
       return Stored{reader.rest(), cached.remembered_since, digest, bytes};
     }
   }
@@ -629,6 +632,11 @@ void Store::ExpectWrites(size_t first) const {
 }
 
 Status Store::WriteTurn() {
+  const bool writes_undo = undo_.has_writes();
+  if (writes_undo) {
+    NeedFormat(kFormatOfUndo);
+    undo_.TakeWrites(&logged_batch_);
+  }
   StageSummaries();
   for (size_t i = 0; i < turn_.size(); ++i) {
     StagedWrite& staged = turn_[i];
@@ -648,6 +656,7 @@ Status Store::WriteTurn() {
   turn_.clear();
   Status status;
   if (!logged_batch_.empty()) status = engine_->Write(logged_batch_, Logging::kLogged);
+  if (writes_undo) undo_.Written(status.has_value());
   if (status.has_value()) Book(Logging::kLogged);
   if (status.has_value() && !unlogged_batch_.empty()) {
     status = engine_->Write(unlogged_batch_, Logging::kUnlogged);

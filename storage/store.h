@@ -45,6 +45,7 @@
 #include "storage/record_cache.h"
 #include "storage/record_sizes.h"
 #include "storage/trees/tree_keeper.h"
+#include "storage/undo/undo_log.h"
 #include "storage/verb.h"
 
 namespace eddy::storage {
@@ -142,6 +143,7 @@ class Store {
   void ShrinkCache(size_t bytes) { cache_.Shrink(bytes); }
   const RecordCache& cache() const { return cache_; }
   const HintLedger& hints() const { return hints_; }
+  UndoLog& undo() { return undo_; }
 
  private:
   // Where a verb's record lies.
@@ -274,6 +276,9 @@ class Store {
   // Tells the census of a write to Space::kData. Returns the time of death to store with it.
   std::optional<WallTime> CountWrite(const StoreVerb& verb, const Stored& before,
                                      std::string_view after);
+  // Before a row changes while the undo log is active. The first returns as UndoLog::NoteChange.
+  bool SaveRecord(const StoreVerb& verb, const Found& found);
+  void SaveMetaRow(const std::string& key);
   void StageMeta(std::string key, std::optional<std::string> value);
   // What this turn writes is of this format.
   void NeedFormat(uint32_t format);
@@ -315,6 +320,7 @@ class Store {
   Damage damage_;
   Census census_;
   ChunkSummaries summaries_{engine_};
+  UndoLog undo_;
   std::optional<Error> refuse_new_values_;
   bool spares_caches_ = false;
   bool stores_patches_ = false;

@@ -242,7 +242,7 @@ void Turns::NoteExecuted(const StoreVerb& verb, size_t bytes, size_t waiting, si
   awaited_ = awaited_ || (!verb.background && store_->waiting() > waiting);
   // A read waits too, where what it would show is not on disk yet; and may have found damage.
   uncommitted_ = uncommitted_ || store_->staged();
-  if (uncommitted_) uncommitted_bytes_ += bytes;
+  if (uncommitted_) uncommitted_bytes_ += bytes + undo().TakeNewBytes();
 }
 
 void Turns::Read(std::string key, Fetch fetch) {
@@ -359,7 +359,9 @@ void Turns::WriteExecuted(std::vector<StoreResult>* results) {
 }
 
 std::optional<SyncRequest> Turns::Commit(std::vector<StoreResult>* results) {
-  if (uncommitted_) WriteExecuted(results);
+  if (uncommitted_ || (undo().wants_commit() && !failure_ && !engine_->Health().refuses_writes)) {
+    WriteExecuted(results);
+  }
   const bool awaited = std::exchange(sync_awaited_, false);
   for (StoreVerb& glance : std::exchange(glances_, {}))
     GlanceWhenSynced(std::move(glance), results);

@@ -116,6 +116,8 @@ class Turns {
   }
 
   void UseFormat(uint32_t common_format) { store_->UseFormat(common_format); }
+  UndoLog& undo() { return store_->undo(); }
+  const UndoLog& undo() const { return store_->undo(); }
   void ShrinkCache(size_t bytes) { store_->ShrinkCache(bytes); }
 
   std::string Peek(std::string_view key, Tier tier) { return store_->Peek(key, tier); }

@@ -23,6 +23,7 @@
 #include "server/monitor/log_sink.h"
 #include "server/monitor/slow_operations.h"
 #include "storage/engine.h"
+#include "storage/undo/undo_log.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -59,6 +60,7 @@ struct ProcessSubject {
   const SkippedRows* skipped_rows = nullptr;  // null: it serves no tables
   // Only for a change of the bucket redis (server/admin/database_use.h).
   std::set<std::string> unwritten_databases = {};
+  storage::UndoLog* undo = nullptr;
 };
 
 // As people call it; its id where no layout knows it any more.

@@ -14,6 +14,7 @@
 #include "server/admin/admin_looks.h"
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_table.h"
+#include "server/admin/admin_undo.h"
 #include "server/admin/cluster_answers.h"
 #include "server/admin/database_use.h"
 #include "server/key_lister.h"
@@ -158,7 +159,8 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .history = &parts_.monitor.request_history(),
                       .reclaimer = parts_.monitor.reclaimer(),
                       .skipped_rows = &parts_.skipped_rows,
-                      .unwritten_databases = std::move(unwritten_databases)},
+                      .unwritten_databases = std::move(unwritten_databases),
+                      .undo = &shard.undo()},
                      request);
   if (!reply.error && WantsToWait(request)) {
     return settings_waits_.Add(std::move(reply), std::move(answered));
@@ -181,6 +183,9 @@ void AdminRouter::RunOnRows(wire::AdminRequest request, Front::Answered answered
 }
 
 void AdminRouter::RunOnBackup(wire::AdminRequest request, Front::Answered answered) {
+  storage::UndoLog* const undo = &parts_.shard.undo();
+  const auto prepared = PrepareBackupCall(request, context_.clock.Read().wall, undo);
+  if (!prepared) return answered(RefusedAdminCall(request.id, prepared.error()));
   std::optional<Error> no_room;
   if (const DiskMonitor& disk = parts_.monitor.disk(); disk.out_of_space()) {
     no_room = Error{Code::kUnavailable,
@@ -194,7 +199,11 @@ void AdminRouter::RunOnBackup(wire::AdminRequest request, Front::Answered answer
           storage::Engine*, const wire::AdminRequest& asked) {
         return backups_.Run(asked, now, no_room);
       },
-      std::move(answered));
+      [undo, cut = *prepared, answered = std::move(answered)](wire::AdminReply reply) mutable {
+        const Status ended = cut && !reply.error ? EndCheckpoint(*cut, undo) : Status();
+        if (!ended) reply = RefusedAdminCall(reply.id, ended.error());
+        answered(std::move(reply));
+      });
 }
 
 void AdminRouter::CheckBackup() {

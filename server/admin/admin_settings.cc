@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "server/admin/admin_undo.h"
 #include "server/admin/leader_checks.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/region_rename.h"
@@ -121,7 +122,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
                          change.name.starts_with(insight::kTableSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&
-      !of_regions && change.name != insight::kLeadersSetting) {
+      !of_regions && change.name != insight::kLeadersSetting && change.name != kUndoHoursName) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -498,6 +499,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
       layouts != nullptr && !renames) {
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());
+  }
+  if (Status ok = CheckUndoSettings(process, order, *buckets); !ok) {
+    return std::unexpected(ok.error());
   }
   if (Status ok = CheckLeaders(process, buckets->leaders()); !ok)
     return std::unexpected(ok.error());

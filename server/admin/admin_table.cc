@@ -11,6 +11,7 @@
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_settings.h"
 #include "server/admin/admin_slow.h"
+#include "server/admin/admin_undo.h"
 #include "server/admin/bucket_rules.h"
 #include "server/admin/cluster_answers.h"
 #include "server/store/backup_keeper.h"
@@ -46,7 +47,7 @@ constexpr std::array kTable = {
               &BackupKeeper::Begin,
               kChangesIt,
               "creates a checkpoint of the node's files",
-              {{{"id"}, {"supersede", ArgumentKind::kOther}}},
+              {{{"id"}, {"supersede", ArgumentKind::kOther}, {"tick", ArgumentKind::kNumber}}},
               Reveals::kAnyKey},
     AdminCall{"backup.digest",
               &BackupKeeper::Digest,
@@ -265,6 +266,14 @@ constexpr std::array kTable = {
               "cancels a repair that repair.start began",
               {{{"kind"}}}},
     AdminCall{"tasks.show", ShowTasks, kLooks, "lists long-running tasks on this node"},
+    AdminCall{"undo.save",
+              SaveForBackup,
+              kChangesIt,
+              "keeps undo pages for all buckets until the backup `id` has its checkpoint",
+              {{{"id"}}}},
+    AdminCall{
+        "undo.show", ShowUndo, kLooks,
+        "shows how far back each bucket can be restored, and the seconds with the most deletes"},
 };
 static_assert(std::ranges::is_sorted(kTable, {}, &AdminCall::name));
 

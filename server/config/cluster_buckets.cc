@@ -113,7 +113,7 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
         insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
     if (!table) return std::unexpected(table.error());
     if (table->parent.empty()) buckets->UseBuiltInParent();
-    buckets->AddItemBucket(table->Bucket(), table->point_in_time);
+    buckets->AddItemBucket(table->Bucket(), {table->name, table->point_in_time});
     for (const uint64_t id : table->Ids()) {
       if (table->newest_id < next && newest_ids.emplace(id, table->newest_id).second) continue;
       return Fail(Code::kInvalidArgument,

@@ -1,5 +1,6 @@
 #include "server/monitor/monitor.h"
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <string_view>
@@ -19,6 +20,8 @@ namespace {
 // A healthy machine comes nowhere near these.
 constexpr Duration kLoopHangs = std::chrono::seconds(2);
 constexpr Duration kSyncHangs = std::chrono::seconds(10);
+// A node that has just started does not know yet whether its clock is wrong.
+constexpr Duration kClocksComparedAfter = std::chrono::seconds(10);
 
 uint64_t WholeSecondsOf(Duration duration) {
   return static_cast<uint64_t>(duration / std::chrono::seconds(1));
@@ -99,6 +102,7 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
       started_at_(start.at),
       events_(context),
       disk_(context, &events_, start.reopened ? std::optional(start.at) : std::nullopt),
+      undo_keeper_(&parts.shard.undo(), &parts.engine, context.loop),
       readiness_(&context.log),
       refusals_(&context.limited_log) {
   events_.NoteStart(start.after_crash);
@@ -111,7 +115,12 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
         .releases_expired = [this] { return parts_.shard.node().releases_expired(); },
         .revision = [this] { return parts_.engine.Revision(); },
         .leftover_mark = [this] { return parts_.shard.node().LeftoverMark(); },
-        .has_leftovers = [this](uint64_t mark) { return parts_.shard.node().HasLeftovers(mark); }});
+        .has_leftovers = [this](uint64_t mark) { return parts_.shard.node().HasLeftovers(mark); },
+        .drop_undo_pages = [this] { parts_.shard.undo().DropAll(); },
+        .drops_undo_pages =
+            [this] {
+              return undo_keeper_.is_removing() && !parts_.engine.Health().refuses_writes;
+            }});
   }
   MeasureDisk();
   UpdateWriteRefusal();
@@ -140,7 +149,7 @@ void Monitor::Sample(MonotonicTime now) {
   refusals_.Look(now, wire::AddUp(parts_.shard.node().Counters(), parts_.cluster.Counters()));
   MeasureDisk();
   if (parts_.engine.Health().refuses_writes && !disk_.out_of_space()) ++engine_failures_;
-  if (reclaimer_ && parts_.shutdown.serving()) reclaimer_->Tick(now, disk_.refusal().has_value());
+  if (parts_.shutdown.serving()) ReclaimSpace(now);
   const uint64_t resident_bytes = ResidentBytes().value_or(0);
   if (resident_bytes > parts_.shard.plan().limit) {
     ++memory_returns_;
@@ -151,6 +160,25 @@ void Monitor::Sample(MonotonicTime now) {
   if (context_.config.engine != EngineKind::kMemory)
     resources.disk_free_percent = disk_.free_percent();
   request_history_.Tick(now, parts_.shard.latencies(), resources);
+}
+
+void Monitor::ReclaimSpace(MonotonicTime now) {
+  const uint64_t scarce_percent = context_.config.disk_reserve_percent + UndoKeeper::kMarginPercent;
+  const bool was_shortened = parts_.shard.undo().IsShortened();
+  undo_keeper_.Tick(
+      now, {.doubts_time =
+                parts_.cluster.clock().is_uncertain() || now - started_at_ < kClocksComparedAfter,
+            .lacks_space = disk_.out_of_space() || disk_.free_percent() < scarce_percent,
+            .refuses_writes = disk_.out_of_space(),
+            .compacts = parts_.compactor != nullptr && parts_.compactor->Progress().running});
+  if (!was_shortened && parts_.shard.undo().IsShortened()) {
+    context_.log.Log(
+        LogLevel::kWarning,
+        "the disk is nearly full, so this node drops the oldest history of the buckets "
+        "with point_in_time: free some disk space, or lower undo_hours");
+  }
+  if (reclaimer_)
+    reclaimer_->Tick(now, disk_.refusal().has_value() || undo_keeper_.wants_compaction());
 }
 
 void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped) {
@@ -304,6 +332,13 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_outdated_disk", shard.node().has_outdated_disk() ? 1 : 0);
   add("now_common_format", parts_.cluster.common_format());
   add("now_lost_buckets", shard.node().buckets().CountLost());
+  const storage::UndoLog& undo = shard.undo();
+  const storage::HistoryClock& history = undo.state().clock;
+  const Duration window =
+      history.EndOf(undo.tick()) - history.EndOf(undo.OldestSince().value_or(undo.tick()));
+  add("now_undo_bytes", parts_.engine.UndoBytes());
+  add("now_undo_window_seconds", WholeSecondsOf(std::max(window, Duration::zero())));
+  add("now_undo_shortened", undo.IsShortened() ? 1 : 0);
   add("now_damaged_ranges", shard.node().damaged_ranges());
   return counters;
 }

@@ -1,6 +1,6 @@
 // Watches a running node (disk, memory, readiness, hangs) and describes it: its status for eddyctl
 // and its metrics for Prometheus. While the disk cannot take writes, it has the shard refuse them
-// and has disk space reclaimed; it changes nothing else. Loop thread only.
+// and has disk space reclaimed. It also has old undo pages removed. Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@
 #include "server/monitor/space_reclaimer.h"
 #include "server/net/refusals.h"
 #include "server/process_context.h"
+#include "server/store/undo_keeper.h"
 #include "server/watchdog.h"
 #include "storage/damage.h"
 #include "wire/hello.h"
@@ -41,8 +42,11 @@ class Monitor {
   void Sample(MonotonicTime now);
   // All other checks.
   void Tick(MonotonicTime now);
-  // Ends the watchdog's thread.
-  void Close() { watchdog_.reset(); }
+  // Ends its threads. The loop must run once more after it.
+  void Close() {
+    watchdog_.reset();
+    undo_keeper_.Close();
+  }
 
   wire::NodeStatus Status() const;
   // nullopt: the node is ready.
@@ -64,6 +68,7 @@ class Monitor {
  private:
   void StartWatchdog();
   void MeasureDisk();
+  void ReclaimSpace(MonotonicTime now);
   // `dropped`: as for FindUnrepairable.
   void CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped);
   void CheckOutdatedDisk();
@@ -76,6 +81,7 @@ class Monitor {
 
   NodeEvents events_;
   DiskMonitor disk_;
+  UndoKeeper undo_keeper_;
   std::optional<SpaceReclaimer> reclaimer_;
   ReadinessLog readiness_;
   Refusals refusals_;

@@ -13,6 +13,7 @@ void SpaceReclaimer::Request() {
 
 void SpaceReclaimer::RequestPurge() {
   requested_ = purges_ = true;
+  has_dropped_undo_ = false;
   leftover_mark_ = parts_.leftover_mark();
   phase_ = Phase::kHandingOver;
   progress_ = {};
@@ -46,6 +47,10 @@ void SpaceReclaimer::ContinueRequest() {
       if (!parts_.releases_expired()) phase_ = Phase::kSettling;
       return;
     case Phase::kSettling:
+      if (purges_ && parts_.drop_undo_pages) {
+        if (!std::exchange(has_dropped_undo_, true)) parts_.drop_undo_pages();
+        if (parts_.drops_undo_pages()) return;
+      }
       purges_ ? parts_.compactor.StartPurge() : parts_.compactor.Start();
       phase_ = Phase::kCompacting;
       return;

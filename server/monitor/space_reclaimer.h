@@ -24,6 +24,8 @@ class SpaceReclaimer {
     std::function<uint64_t()> revision;                          // as Engine::Revision
     std::function<uint64_t()> leftover_mark = nullptr;           // as Node::LeftoverMark
     std::function<bool(uint64_t mark)> has_leftovers = nullptr;  // as Node::HasLeftovers
+    std::function<void()> drop_undo_pages = nullptr;             // as UndoLog::DropAll
+    std::function<bool()> drops_undo_pages = nullptr;            // as UndoKeeper::is_removing
   };
   // Of the compaction that an operator has requested.
   enum class Phase : uint8_t { kIdle, kExpiring, kSettling, kCompacting, kHandingOver };
@@ -59,6 +61,7 @@ class SpaceReclaimer {
 
   bool requested_ = false;
   bool purges_ = false;
+  bool has_dropped_undo_ = false;  // for this purge
   uint64_t leftover_mark_ = 0;
   Phase phase_ = Phase::kIdle;
   storage::CompactionProgress progress_;

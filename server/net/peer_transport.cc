@@ -21,6 +21,10 @@ constexpr size_t kConnectionsMax = 2 * ring::kMembersMax;
 // Of the largest message.
 constexpr size_t kBytesBesideRecord = wire::kPayloadBytesMax - kRecordBytesMax;
 
+// A tick travels as the sequence of an admin reply with this client. Older versions ignore a reply
+// that they have not asked for, whereas an unknown frame would end their connection.
+constexpr uint64_t kTickClient = UINT64_MAX - 2;
+
 TcpLimits PeerLimits() {
   TcpLimits limits;
   // Two nodes that each stopped reading until the other reads would wait for ever: what is too much
@@ -152,7 +156,9 @@ class PeerSession final : public Session {
     if (link_ != nullptr && frame.kind == wire::FrameKind::kAdminReply) {
       auto reply = wire::DecodeAdminReply(frame.payload);
       if (!reply) return std::unexpected(std::move(reply.error()));
-      if (reply->id.client != TunnelNotice::kClient) {
+      if (reply->id.client == kTickClient) {
+        transport_->handler_->OnPeerTick(reply->id.sequence);
+      } else if (reply->id.client != TunnelNotice::kClient) {
         transport_->handler_->OnPeerAnswers(link_->id, *std::move(reply));
       } else if (reply->id.sequence != 0) {
         transport_->OnPingAnswered(link_, MonotonicTime(Duration(reply->id.sequence)));
@@ -329,6 +335,7 @@ bool PeerTransport::SendShared(NodeId to, const wire::PeerMessage& message,
   for (const NodeId receiver : receivers) {
     Link* const link = LinkWithRoom(receiver);
     if (link == nullptr) continue;
+    TellTick(link);
     const size_t waiting = link->connection->unsent_bytes();
     link->connection->AppendShared(frame);
     NoteQueued(link, message, waiting, frame->bytes.size());
@@ -362,6 +369,7 @@ void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::str
 }
 
 void PeerTransport::SendNow(Link* link, const wire::PeerMessage& message, std::string_view* frame) {
+  TellTick(link);
   std::string* out = link->connection->out();
   const size_t waiting = link->connection->unsent_bytes();
   if (!frame->empty() && frame->size() <= link->payload_bytes_max) {
@@ -398,8 +406,17 @@ Status PeerTransport::Ask(NodeId to, const wire::AdminRequest& request) {
     return Fail(Code::kUnsupported,
                 "it runs an older version, which does not answer admin calls from other nodes");
   }
+  TellTick(link);
   QueueCall(*link, request);
   return {};
+}
+
+void PeerTransport::QueueTick(Link* link) {
+  link->told_tick = history_->tick();
+  if (!link->answers_nodes) return;
+  wire::AdminReply frame;
+  frame.id = {.client = kTickClient, .sequence = link->told_tick};
+  encoder_.AppendAdminReply(frame, link->connection->out());
 }
 
 void PeerTransport::QueueCall(const Link& link, const wire::AdminRequest& request) {
@@ -413,6 +430,7 @@ void PeerTransport::Answer(NodeId to, const wire::AdminReply& reply) {
   if (found == links_.end() || found->second.connection == nullptr) return;
   const Link& link = found->second;
   if (IsCut(link)) return;
+  TellTick(&found->second);
   encoder_.AppendAdminReply(reply, link.connection->out());
   link.connection->EndMessage();
   link.connection->QueueFlush();
@@ -553,6 +571,7 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
     handler_->OnPeerDown(theirs.node, false);
   }
   link.connection = connection;
+  link.told_tick = 0;
   link.processes.NoteConnected(theirs.started_ms);
   link.relay = relay;
   link.policy.SetRoute(relay != nullptr ? RoutePolicy::Route::kTunnel

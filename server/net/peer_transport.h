@@ -45,6 +45,7 @@
 #include "server/net/tcp_listener.h"
 #include "server/net/tunnel_notice.h"
 #include "server/net/tunnel_relay.h"
+#include "storage/undo/history_clock.h"
 #include "wire/admin.h"
 #include "wire/codec.h"
 #include "wire/hello.h"
@@ -63,6 +64,8 @@ class PeerHandler {
   // An admin call that a node asks for a client of its own, and the answer to one of ours.
   virtual void OnPeerAsks(NodeId /*from*/, wire::AdminRequest /*request*/) {}
   virtual void OnPeerAnswers(NodeId /*from*/, wire::AdminReply /*reply*/) {}
+  // The messages that follow were sent in this tick (storage/undo/history_clock.h).
+  virtual void OnPeerTick(uint64_t /*tick*/) {}
   virtual MonotonicTime clock() = 0;
 };
 
@@ -122,6 +125,8 @@ class PeerTransport {
   void SetStart(WallTime start) {
     options_.hello.started_ms = static_cast<uint64_t>(start.time_since_epoch().count());
   }
+  // From now on, each peer learns the current tick before any message. `clock` outlives all sends.
+  void SendTicksOf(const storage::HistoryClock* clock) { history_ = clock; }
   // The cluster that it belongs to from now on (ring/layout.h, origin), and its members, this node
   // included or not.
   void SetCluster(Digest origin, const std::vector<ring::Member>& members);
@@ -227,8 +232,9 @@ class PeerTransport {
     // Set once hellos are exchanged.
     const Link* relay = nullptr;  // of the connection, if that is a tunnel
     TcpConnection* connection = nullptr;
-    bool ours = false;     // we dialled it
-    bool ignored = false;  // one of its hellos was left unanswered since the last connection
+    bool ours = false;       // we dialled it
+    bool ignored = false;    // one of its hellos was left unanswered since the last connection
+    uint64_t told_tick = 0;  // on this connection
     LargestWaiting largest;
     MonotonicTime down_since;
     // Something that wants an answer was sent, and nothing heard since.
@@ -264,6 +270,10 @@ class PeerTransport {
   void NoteQueued(Link* link, const wire::PeerMessage& message, size_t waiting, size_t bytes);
   // `*frame`: the message as it lies encoded in the output of another connection; empty: in none.
   void SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame);
+  void TellTick(Link* link) {
+    if (history_ != nullptr && link->told_tick != history_->tick()) QueueTick(link);
+  }
+  void QueueTick(Link* link);
   void QueueCall(const Link& link, const wire::AdminRequest& request);
   // The part of SendTo and OnMessage that no fault keeps from its work.
   void SendNow(Link* link, const wire::PeerMessage& message, std::string_view* frame);
@@ -329,6 +339,7 @@ class PeerTransport {
   TcpListener listener_;
   TunnelRelay relay_;
 
+  const storage::HistoryClock* history_ = nullptr;
   std::map<NodeId, Link> links_;
   std::vector<Target> seeds_;           // never resized
   std::map<std::string, Apart> apart_;  // by name, kStrangersMax at the most

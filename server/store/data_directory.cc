@@ -78,11 +78,14 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
   auto identity =
       storage::OpenIdentity(engine(), {.cluster = config.cluster, .name = config.name}, random);
   if (!identity) return fail(identity.error());
+  auto undo = storage::ReadUndoState(engine());
+  if (!undo) return fail(undo.error());
   Claimed claimed{.identity = *std::move(identity),
                   .partition_bits = config.partition_bits,
                   .trees_are_kept = trees_are_kept,
                   .crashed = before && !before->clean,
-                  .expiries = TakeExpiries(engine())};
+                  .expiries = TakeExpiries(engine()),
+                  .undo = *std::move(undo)};
   RecordCacheLimits(engine(), config.buckets);
   if (claimed.identity.layouts.empty()) return claimed;
 

@@ -18,6 +18,7 @@
 #include "storage/compactor.h"
 #include "storage/engine.h"
 #include "storage/identity.h"
+#include "storage/undo/undo_state.h"
 
 namespace eddy::server {
 
@@ -29,6 +30,7 @@ class DataDirectory {
     bool trees_are_kept = false;  // the Merkle trees of the last stop are valid
     bool crashed = false;         // the last stop was not clean
     std::string expiries = {};    // as given to Release at the last stop
+    storage::UndoState undo = {};
   };
 
   explicit DataDirectory(const ProcessContext& context) : context_(context) {}

@@ -106,6 +106,16 @@ Result<LogRow> DecodeLogRow(std::string_view encoded) {
   return row;
 }
 
+std::string_view ClearingsOfLogRow(std::string_view encoded) {
+  const Result<Voted> voted = DecodeVoted(encoded);
+  if (!voted || voted->record.empty()) return {};
+  ByteReader reader(OnlyValueIn(voted->record).value_or(""));
+  reader.Varint();
+  reader.Bytes();
+  LogRow row;
+  return ReadLogSections(&reader, &row) ? row.clearings : std::string_view();
+}
+
 uint32_t FormatOfLogRow(std::string_view encoded) {
   const Result<Voted> voted = DecodeVoted(encoded);
   if (!voted || voted->record.empty()) return kFormatOfLogs;

@@ -55,6 +55,8 @@ bool IsLogKey(std::string_view encoded);
 std::string EncodeLogRow(const LogRow& row);
 // A row that is absent, or holds only a promise, has no ballot and no changes.
 [[nodiscard]] Result<LogRow> DecodeLogRow(std::string_view encoded);
+// LogRow::clearings, without decoding the changes. Empty if the row is malformed.
+std::string_view ClearingsOfLogRow(std::string_view encoded);
 // The oldest disk format that can hold this encoded row.
 uint32_t FormatOfLogRow(std::string_view encoded);
 // One encoded record for each key.

@@ -357,7 +357,11 @@ Status RocksEngine::BrowseEach(const BucketRows& wanted, const NextRange& next_r
 Status RocksEngine::DropUndoPages(uint64_t last_tick, bool exactly) {
   if (undo_remover_ == nullptr) return Fail(Code::kUnsupported, "the directory is read-only");
   if (Status synced = Sync(); !synced) return synced;
-  return undo_remover_->Drop(*families_, last_tick, exactly);
+  // A flush would wait until the engine has recovered.
+  const std::optional<Error> refusal = Health().refuses_writes;
+  Status dropped = undo_remover_->Drop(*families_, last_tick, exactly && !refusal);
+  if (exactly && refusal) return std::unexpected(*refusal);
+  return dropped;
 }
 
 uint64_t RocksEngine::UndoBytes() {

@@ -143,6 +143,8 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   // once, because files in level 0 cannot be deleted whole.
   undo.compression_per_level.clear();
   undo.level0_file_num_compaction_trigger = 1;
+  // The node never reads these files, so many of them are no reason to hold writes back.
+  undo.level0_slowdown_writes_trigger = undo.level0_stop_writes_trigger = 1 << 20;
   space(Space::kMeta) = MakeSpaceOptions(
       std::clamp(DataMemtableBytes(memory_limit_bytes, sizes) / 4, kMiB, kMetaMemtableBytesMax),
       sizes, cache);

@@ -16,7 +16,7 @@ uint64_t UnixSecondOf(WallTime time) {
 
 void HistoryClock::Advance(WallTime now, uint64_t least) {
   const uint64_t second = UnixSecondOf(now);
-  const uint64_t own = second + (offsets_.empty() ? 0 : offsets_.back().seconds);
+  const uint64_t own = second + offset_seconds();
   tick_ = std::max({tick_, own, least});
   if (tick_ <= own + 1) return;
   if (!offsets_.empty() && offsets_.back().tick == tick_) offsets_.pop_back();

@@ -39,6 +39,7 @@ class HistoryClock {
   WallTime EndOf(uint64_t tick) const;
 
   uint64_t tick() const { return tick_; }
+  uint64_t offset_seconds() const { return offsets_.empty() ? 0 : offsets_.back().seconds; }
   const std::vector<Offset>& offsets() const { return offsets_; }
 
  private:

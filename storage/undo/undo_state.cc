@@ -47,6 +47,10 @@ std::optional<UndoState> DecodeUndoState(std::string_view row, uint64_t tick) {
     read_list(
         [&] { usage.deletes.push_back({reader.Varint(), reader.Varint(), reader.U8() != 0}); });
   });
+  read_list([&] {
+    std::string& name = state.table_names[std::string(reader.Bytes())];
+    name = reader.Bytes();
+  });
   if (!reader.AtEnd()) return std::nullopt;
   return state;
 }
@@ -71,6 +75,38 @@ std::optional<uint64_t> UndoState::Since(std::string_view bucket) const {
   return std::max(window.since, floor);
 }
 
+UndoUsage& UndoState::UsageOf(std::string_view bucket) {
+  constexpr size_t kListedMax = 4096;
+  if (const auto found = usage.find(bucket); found != usage.end()) return found->second;
+  return usage[usage.size() < kListedMax ? std::string(bucket) : std::string()];
+}
+
+void UndoState::RemoveImpliedWindows() {
+  const UndoWindow of_unlisted = WindowOf("");
+  std::erase_if(windows, [&](const auto& entry) {
+    const bool inherits = !entry.first.empty() && !IsOrderedBucket(entry.first);
+    return entry.second == (inherits ? of_unlisted : UndoWindow());
+  });
+  std::erase_if(table_names, [this](const auto& entry) { return !windows.contains(entry.first); });
+}
+
+void UndoState::RaiseFloor(uint64_t tick) {
+  floor = std::max(floor, tick);
+  clock.ForgetBefore(floor);
+  for (auto& [bucket, window] : windows) {
+    if (!window.has_property() && window.retired_at <= floor) window = UndoWindow();
+  }
+  RemoveImpliedWindows();
+  if (floor == clock.tick()) usage.clear();
+  for (auto& [bucket, used] : usage) {
+    std::erase_if(used.periods, [this](const auto& period) { return period.last_tick <= floor; });
+    std::erase_if(used.deletes, [this](const auto& each) { return each.tick <= floor; });
+  }
+  std::erase_if(usage, [](const auto& entry) {
+    return entry.second.periods.empty() && entry.second.deletes.empty();
+  });
+}
+
 Write UndoState::StateRow() const {
   std::string row;
   const auto append = [&row](std::initializer_list<uint64_t> numbers) {
@@ -92,6 +128,11 @@ Write UndoState::StateRow() const {
     for (const UndoUsage::Deletes& each : used.deletes) {
       append({each.tick, each.keys, static_cast<uint64_t>(each.everything)});
     }
+  }
+  append({table_names.size()});
+  for (const auto& [bucket, name] : table_names) {
+    AppendBytes(&row, bucket);
+    AppendBytes(&row, name);
   }
   return SealedUndoRow(kUndoStateRow, std::move(row));
 }

@@ -2,10 +2,11 @@
 // first are varints, and each list follows its length.
 //
 //   undo-tick = tick(u64)                       no page has a later one
-//   undo      = floor shortened-at offset* window* usage*
+//   undo      = floor shortened-at offset* window* usage* table*
 //   offset    = tick seconds
 //   window    = bucket(bytes) mode since retired-at
 //   usage     = bucket(bytes) (last-tick bytes)* (tick keys everything)*
+//   table     = bucket(bytes) name(bytes)
 #pragma once
 
 #include <cstdint>
@@ -66,11 +67,19 @@ struct UndoState {
   std::map<std::string, UndoWindow, std::less<>> windows;
   // Here it stands for the buckets that were too many to list.
   std::map<std::string, UndoUsage, std::less<>> usage;
+  // By bucket, for those with a window, because the settings forget a deleted table.
+  std::map<std::string, std::string, std::less<>> table_names;
 
   UndoWindow WindowOf(std::string_view bucket) const;
   // The earliest tick to whose end the bucket can return, together with transaction records, log
   // rows, settings and layouts; nullopt: it has no history here.
   std::optional<uint64_t> Since(std::string_view bucket) const;
+
+  UndoUsage& UsageOf(std::string_view bucket);
+  // Removes the entries of `windows` without which WindowOf says the same.
+  void RemoveImpliedWindows();
+  // Also forgets what only concerns earlier ticks. Requires at most the current tick.
+  void RaiseFloor(uint64_t tick);
 
   Write StateRow() const;
   Write TickRow() const;

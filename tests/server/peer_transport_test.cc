@@ -55,6 +55,7 @@ class Peer final : public PeerHandler {
   void OnPeerMessage(NodeId from, wire::PeerMessage&& message) override {
     received.emplace_back(from, std::move(message));
   }
+  void OnPeerTick(uint64_t tick) override { ticks.emplace_back(tick, received.size()); }
   MonotonicTime clock() override { return *time_; }
 
   bool Connected(const Peer& other) { return up[other.id] > down[other.id]; }
@@ -66,6 +67,8 @@ class Peer final : public PeerHandler {
   std::map<NodeId, int> down;
   std::map<NodeId, int> ended;
   std::vector<std::pair<NodeId, wire::PeerMessage>> received;
+  std::vector<std::pair<uint64_t, size_t>> ticks;  // each with the number of earlier messages
+  storage::HistoryClock history{7, {}};
   std::unique_ptr<PeerTransport> transport;
 
  private:
@@ -138,6 +141,30 @@ TEST_F(PeerTransportTest, ConnectsEachPairOnceAndLearnsDoors) {
   EXPECT_EQ(b->transport->counters().connections_made, 1u);
   EXPECT_EQ(a->DoorsOf(*b).native, 1234);
   EXPECT_EQ(b->DoorsOf(*a).native, 1234);
+}
+
+TEST_F(PeerTransportTest, ANewTickPrecedesTheNextMessageOfEachConnection) {
+  Peer* a = Start(0);
+  Peer* b = Start(1);
+  a->transport->SendTicksOf(&a->history);
+  ASSERT_TRUE(Connect(a, b));
+  const auto send = [&] {
+    const size_t before = b->received.size();
+    wire::ReadReply reply;
+    reply.op = 1;
+    a->transport->Send(b->id, reply);
+    EXPECT_TRUE(loop_.Until([&] { return b->received.size() > before; }));
+  };
+  send();
+  send();
+  a->history.Advance(WallTime(std::chrono::seconds(8)));
+  send();
+  EXPECT_EQ(b->ticks, (std::vector<std::pair<uint64_t, size_t>>{{7, 0}, {8, 2}}));
+  Stop(b);
+  b = Start(1);
+  ASSERT_TRUE(loop_.Until([&] { return a->up[b->id] == 2 && b->Connected(*a); }));
+  send();
+  EXPECT_EQ(b->ticks.size(), 1u);
 }
 
 TEST_F(PeerTransportTest, OfTwoCopiesOfANodeTheLaterOneIsRefused) {

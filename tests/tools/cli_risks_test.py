@@ -15,7 +15,7 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
             "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
-            "cluster cancel, cluster accept-loss, region accept-loss, region promote",
+            "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
@@ -25,13 +25,14 @@ COMMANDS = {
     "harmless": "get, keys, watch, status, health, ring, members, cluster plan, cluster clear, cluster wait, region list, transfers, "
                 "doctor, top, slow, trace, bucket list, settings show, settings diff, settings history, history, user list, cert ca, "
                 "cert node, cert client, config, debug, config describe, config effective, config check, log-level, repair, "
-                "repair status, compact, compact status, hints, hints wait, wait, tasks, tasks list, tasks wait, tasks cancel, explain, "
+                "repair status, compact status, hints, hints wait, wait, tasks, tasks list, tasks wait, tasks cancel, explain, "
                 "siblings top, export, backup create, backup list, backup verify, backup keygen, inspect, faults show, shell, completion, "
                 "man, version, help, table list, table show, table get, table query, table reindex, user key list, "
                 "leader list, leader move, leader avoid, leader reset",
 }
 PROPERTIES = {
     "asks if stored keys are affected": "bytes_max, conflict, eviction, n, regions",
+    "asks before it is set to false": "point_in_time",
     "is refused while the bucket has keys": "consistency",
     "converts keys without changing them, and is otherwise refused while the bucket has keys": "log, log_databases",
     "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, sloppy, siblings_max, closed",
@@ -44,7 +45,8 @@ ADMIN_CALLS = {
     "is refused by a node that belongs to a cluster": "cluster.found",
     "changes no stored data, and is refused by a node that holds the vote": "region.promote",
     "needs a node that was started for tests": "fault.set",
-    "harmless": "backup.pause, cluster.clear, cluster.stage, compact.start, log.level, repair.start, tasks.cancel",
+    "deletes history only with purge, which undo.show previews": "compact.start",
+    "harmless": "backup.pause, cluster.clear, cluster.stage, log.level, repair.start, tasks.cancel, undo.save",
 }
 
 

@@ -34,7 +34,7 @@ endmacro()
 eddy_unit(og
   "^server/(admin|config|insight)/"
   "^server/(core_processes|fatal_signals|main|reload|run_node|service_manager|shutdown)[.]cc"
-  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector))[.]cc"
+  "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector|undo_keeper))[.]cc"
   "^server/dynamodb/(table_|requests/(table_|request_shapes))"
   "^tests/simulator/eddy_sim[.]cc"
   "^tools/(chaos|ctl|tables)/")

@@ -122,6 +122,10 @@ def write(cluster):
     moved = put(n1, "moved", "a value", bucket="pairs")
     if n2.ctl("bucket", "create", "pairs", "n=2", "--yes", "--wait").returncode == harness.OK:
         records += moved
+    # Undo pages, likewise. A restart begins a new tick, so the later change is saved.
+    keeps_history = n1.ctl("bucket", "create", "undone", "conflict=lww", "point_in_time=true").returncode == harness.OK
+    if keeps_history:
+        put(n1, "changed", "before", bucket="undone")
     records += put(n1, "large", "0123456789abcdef" * 5000)
     put(n1, "gone", "soon")
     n1.stop()
@@ -148,6 +152,8 @@ def write(cluster):
     n3.kill()
     harness.wait_until(lambda: b"unreachable" in n1.ctl("status").stdout and b"unreachable" in n2.ctl("status").stdout,
                        "n3 to be missed")
+    if keeps_history:
+        records += put(n1, "changed", "after", bucket="undone")
     records += put(n1, "for n3", "kept until it is back") + put(n2, "for n3, too", "likewise")
     n2.kill()
     assert n1.stop() == harness.STOPPED

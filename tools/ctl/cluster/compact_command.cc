@@ -15,6 +15,7 @@
 #include "base/figures.h"
 #include "base/text.h"
 #include "ring/region.h"
+#include "tools/ctl/confirm.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
@@ -30,6 +31,7 @@ struct CompactOptions {
   std::string region;  // empty: all
   bool no_wait = false;
   bool purge = false;
+  bool yes = false;
 };
 
 // What a member says about its latest requested compaction.
@@ -175,10 +177,29 @@ bool AwaitCompactions(const GlobalOptions& global, const std::vector<AskedMember
   return false;
 }
 
+std::vector<std::string> LossesOfPurge(const GlobalOptions& global,
+                                       const std::vector<AskedMember>& members) {
+  const auto counts = AskEach<size_t>(
+      global, members, "undo.show", Json::object(),
+      [](const Json& json, size_t /*member*/) { return json.at("buckets").size(); });
+  const auto keeping = std::ranges::count_if(
+      counts, [](const Result<size_t>& count) { return count && *count > 0; });
+  if (keeping == 0) return {};
+  return {
+      fmt::format("A purge deletes the history of all buckets with point_in_time on {} of the "
+                  "nodes, so later backups cannot be restored to a time before it.",
+                  keeping)};
+}
+
 ExitCode Compact(const GlobalOptions& global, const CompactOptions& options) {
   const Output& output = global.output;
   const auto members = MembersToCompact(global, options);
   if (!members) return output.Fail(members.error());
+  if (options.purge) {
+    const auto refused = ConfirmLosses(output, options.yes, LossesOfPurge(global, *members),
+                                       "first keep that history with 'eddyctl backup create'");
+    if (refused) return *refused;
+  }
   MemberCompactions states = AskCompactions(global, *members, "compact.start",
                                             options.purge ? Json{{"purge", true}} : Json::object());
   if (!options.no_wait && !AwaitCompactions(global, *members, &states))
@@ -224,6 +245,7 @@ void AddCompactCommands(Verb app) {
   compact.Flag(
       "--purge", &options->purge,
       "Rewrite all files, so that nothing of a moved bucket stays in them, not even key names");
+  compact.Flag("--yes", &options->yes, "Do not ask before a purge deletes history");
   compact.Flag("--no-wait", &options->no_wait, "Start the compaction and return at once");
   compact.Does([options](const GlobalOptions& global) { return Compact(global, *options); });
 

@@ -48,6 +48,14 @@ SettingSeen FindSetting(const Json& settings, const std::string& name) {
           .there = true};
 }
 
+bool AnyKeepsHistory(const Json& settings) {
+  for (const Json& setting : settings.value("values", Json::object())) {
+    const Json value = setting.value("value", Json());
+    if (value.is_object() && value.value("point_in_time", Json()) == true) return true;
+  }
+  return false;
+}
+
 Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& name,
                                const SettingSeen& seen, Json value,
                                const std::vector<std::string>& unused) {

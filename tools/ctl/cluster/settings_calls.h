@@ -27,6 +27,8 @@ struct SettingSeen {
   bool there = false;
 };
 SettingSeen FindSetting(const nlohmann::ordered_json& settings, const std::string& name);
+// Whether some bucket or table has point_in_time.
+bool AnyKeepsHistory(const nlohmann::ordered_json& settings);
 
 // Has the value made so, or taken away where it is null, and waits until a majority has agreed: the
 // new version of the settings. `unused`: buckets that are known to have no keys. kConflict:

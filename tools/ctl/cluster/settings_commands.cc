@@ -1,5 +1,6 @@
-// settings show, diff, history: what all members go by, and who has changed it.
+// settings show, diff, history, set: what all members go by, and who has changed it.
 #include <chrono>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -9,9 +10,11 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "storage/undo/undo_policy.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/confirm.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 
@@ -114,6 +117,42 @@ ExitCode ShowDifferences(const GlobalOptions& global) {
   return all ? ExitCode::kOk : ExitCode::kPartial;
 }
 
+struct SetSettingOptions {
+  std::string assignment;
+  bool yes = false;
+};
+
+ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions& options) {
+  const Output& output = global.output;
+  const std::string name = "undo_hours";
+  const Json hours = options.assignment.starts_with(name + "=")
+                         ? Json::parse(options.assignment.substr(name.size() + 1), nullptr, false)
+                         : Json();
+  if (!hours.is_number_unsigned()) {
+    return output.Fail({Code::kInvalidArgument,
+                        "give a number of hours, as in undo_hours=72. Buckets and users have their "
+                        "own commands: 'eddyctl bucket set' and 'eddyctl user set'"});
+  }
+  const auto settings = AskSettings(global);
+  if (!settings) return output.Fail(settings.error());
+  const SettingSeen seen = FindSetting(*settings, name);
+  std::vector<std::string> losses;
+  if (hours < (seen.there ? seen.value : Json(storage::kUndoHoursDefault.count())) &&
+      AnyKeepsHistory(*settings)) {
+    losses.push_back(
+        fmt::format("History older than {} h is deleted from the nodes.", hours.dump()));
+  }
+  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
+  const auto version = ChangeSetting(global, name, seen, hours);
+  if (!version) return output.Fail(version.error());
+  if (output.json()) {
+    output.Json({{name, hours}, {"version", *version}});
+  } else {
+    output.Line(fmt::format("{} = {}", name, hours.dump()));
+  }
+  return ExitCode::kOk;
+}
+
 }  // namespace
 
 void AddSettingsCommands(Verb app) {
@@ -125,6 +164,14 @@ void AddSettingsCommands(Verb app) {
   settings.Add("diff", "Show each node's own settings that the cluster-wide settings override")
       .Does(ShowDifferences);
   settings.Add("history", "Show who changed which setting, and when").Does(ShowHistory);
+  const auto options = std::make_shared<SetSettingOptions>();
+  const Verb set = settings.Add("set", "Change a cluster-wide setting");
+  set.Take("SETTING", &options->assignment,
+           "undo_hours=N: how long buckets with point_in_time keep their history [48]")
+      .Value(" ")
+      .Required();
+  set.Flag("--yes", &options->yes, "Do not ask before history is deleted");
+  set.Does([options](const GlobalOptions& global) { return SetClusterSetting(global, *options); });
 }
 
 }  // namespace eddy::tools

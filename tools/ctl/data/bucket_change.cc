@@ -184,6 +184,11 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     auto counted = CountLosses(global, settings, values, unused);
     if (!counted) return output.Fail(counted.error());
     losses = *std::move(counted);
+    if (seen.value.value("point_in_time", Json()) == true &&
+        properties.value("point_in_time", Json()) == false) {
+      losses.emplace_back(
+          "After the next write, new backups cannot be restored to an earlier time.");
+    }
   }
   bool moves = false;
   bool has_keys = true;
@@ -206,6 +211,12 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
                });
     // Deleted keys leave their names, so only a new bucket without keys needs no purge.
     if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
+    if (!regions_left.empty() && AnyKeepsHistory(settings)) {
+      losses.push_back(
+          fmt::format("All buckets with point_in_time lose their history in {}: keep it with "
+                      "'eddyctl backup create'.",
+                      fmt::join(regions_left, " and ")));
+    }
     if (options.plan && output.json()) {
       if (!losses.empty()) (*plan)["losses"] = losses;
       output.Json(*plan);

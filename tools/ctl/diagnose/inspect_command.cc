@@ -126,6 +126,7 @@ Json InspectionObject(const DirectoryIdentity& identity, const Names& names,
 
 std::string NameOfBad(const BadRow& row) {
   if (row.space == Space::kMeta) return fmt::format("meta row {}", Quoted(row.key));
+  if (row.space == Space::kUndo) return fmt::format("undo page {}", Quoted(row.key));
   std::string_view key = row.key;
   if (row.space == Space::kHints && key.size() > 16) key.remove_prefix(16);
   const std::string_view what = row.space == Space::kHints ? "hint of " : "";

@@ -1,0 +1,52 @@
+#include "server/store/undo_keeper.h"
+
+#include <memory>
+
+namespace eddy::server {
+
+namespace {
+
+// Giving up a smaller history would not help a full disk.
+constexpr uint64_t kUndoBytesWorthFreeing = uint64_t{1} << 20;
+// How long pages wait for a compaction: to begin, and to end while writes are still accepted.
+constexpr Duration kCompactionWaitMin = std::chrono::seconds(2);
+constexpr Duration kCompactionWaitMax = std::chrono::minutes(1);
+// On a quiet node, one file can hold the pages of weeks.
+constexpr Duration kExactRemovalEvery = std::chrono::hours(1);
+
+}  // namespace
+
+void UndoKeeper::Tick(MonotonicTime now, const Situation& situation) {
+  log_.Expire(now, situation.doubts_time);
+  if (!situation.lacks_space || engine_.UndoBytes() < kUndoBytesWorthFreeing) {
+    short_since_.reset();
+  } else {
+    if (!short_since_) short_since_ = now;
+    const Duration wait =
+        situation.compacts && !situation.refuses_writes ? kCompactionWaitMax : kCompactionWaitMin;
+    if (now - *short_since_ >= wait && removed_ == log_.state().floor) log_.Shorten();
+  }
+  RemoveFiles(now);
+}
+
+void UndoKeeper::RemoveFiles(MonotonicTime now) {
+  const uint64_t floor = log_.stored_floor();
+  const bool exactly = is_removing() || now >= exactly_at_;
+  if (is_busy_ || floor <= (exactly ? removed_exactly_ : removed_)) return;
+  const auto succeeded = std::make_shared<bool>(false);
+  if (!thread_) thread_.emplace(loop_, &engine_);
+  is_busy_ = thread_->Begin(
+      [succeeded, floor, exactly](storage::Engine* engine) {
+        *succeeded = engine->DropUndoPages(floor, exactly).has_value();
+      },
+      [this, succeeded, floor, exactly, now] {
+        is_busy_ = false;
+        // A full disk can prevent the rewrite of a file, but the whole files before it are gone.
+        removed_ = floor;
+        if (!*succeeded || !exactly) return;
+        removed_exactly_ = floor;
+        exactly_at_ = now + kExactRemovalEvery;
+      });
+}
+
+}  // namespace eddy::server

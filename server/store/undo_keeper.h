@@ -1,0 +1,60 @@
+// Removes a node's undo pages (storage/undo/undo_log.h) from its disk: when they expire, when the
+// disk fills up, and before a purge. Loop thread only; a thread of its own deletes the files.
+#pragma once
+
+#include <uv.h>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "base/time.h"
+#include "server/store/inspector.h"
+#include "storage/engine.h"
+#include "storage/undo/undo_log.h"
+
+namespace eddy::server {
+
+class UndoKeeper {
+ public:
+  // Pages go when the free space is this close to the reserve, so that writes need not be refused.
+  static constexpr uint64_t kMarginPercent = 2;
+
+  struct Situation {
+    bool doubts_time = false;
+    bool lacks_space = false;  // within the margin
+    bool refuses_writes = false;
+    bool compacts = false;
+  };
+
+  // The arguments outlive it.
+  UndoKeeper(storage::UndoLog* log, storage::Engine* engine, uv_loop_t* loop)
+      : log_(*log), engine_(*engine), loop_(loop) {}
+
+  // About once a second.
+  void Tick(MonotonicTime now, const Situation& situation);
+  // As Inspector::Close. No Tick may follow.
+  void Close() {
+    if (thread_) thread_->Close();
+  }
+  // Pages are at stake unless a compaction frees space.
+  bool wants_compaction() const { return short_since_.has_value(); }
+  // Some pages that must go at once are still on the disk.
+  bool is_removing() const { return removed_exactly_ < log_.urgent_floor(); }
+
+ private:
+  void RemoveFiles(MonotonicTime now);
+
+  storage::UndoLog& log_;
+  storage::Engine& engine_;
+  uv_loop_t* const loop_;
+  std::optional<Inspector> thread_;  // started for the first removal
+
+  std::optional<MonotonicTime> short_since_;
+  bool is_busy_ = false;
+  uint64_t removed_ = 0;  // ticks
+  uint64_t removed_exactly_ = 0;
+  MonotonicTime exactly_at_;
+};
+
+}  // namespace eddy::server

@@ -1,0 +1,34 @@
+// What a store tells its undo log (storage/undo/undo_log.h).
+#include <algorithm>
+
+#include "base/check.h"
+#include "storage/store.h"
+
+namespace eddy::storage {
+
+bool Store::SaveRecord(const StoreVerb& verb, const Found& found) {
+  // A rollback removes a write that was sent again elsewhere, and must not count twice.
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  const bool is_rollback = join != nullptr && join->replaces;
+  const bool is_saved = undo_.NoteChange(
+      {found.place.space, found.place.key, is_rollback ? std::string_view() : found.stored.record},
+      found.record);
+  CHECK(!is_saved || !found.stored.outlined);
+  return is_saved;
+}
+
+void Store::SaveMetaRow(const std::string& key) {
+  if (key != SettingsRowKey() && key != LayoutsRowKey()) return;
+  const auto staged = std::find_if(turn_.rbegin(), turn_.rend(), [&](const StagedWrite& each) {
+    return each.write.space == Space::kMeta && each.write.key == key;
+  });
+  std::string before;
+  if (staged != turn_.rend()) {
+    before = staged->write.value.value_or("");
+  } else if (!engine_->Get(Space::kMeta, key, Tier::kDisk, &before).has_value()) {
+    return undo_.DropAll();
+  }
+  undo_.NoteChange({Space::kMeta, key, before}, {});
+}
+
+}  // namespace eddy::storage

@@ -1,0 +1,69 @@
+#include "storage/undo/undo_policy.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "base/ordered_bucket.h"
+#include "storage/transaction_buckets.h"
+
+namespace eddy::storage {
+
+namespace {
+
+UndoWindow NextUndoWindow(const UndoPolicy& policy, const std::string& bucket,
+                          const UndoWindow& window, uint64_t tick) {
+  using Mode = UndoWindow::Mode;
+  auto found = policy.buckets.find(bucket);
+  const bool is_listed = found != policy.buckets.end();
+  if (!is_listed && !IsOrderedBucket(bucket)) found = policy.buckets.find(std::string_view());
+  const UndoPolicy::Bucket wanted =
+      found == policy.buckets.end() ? UndoPolicy::Bucket() : found->second;
+  if (wanted.point_in_time) {
+    return {.mode = wanted.closed ? Mode::kClosed : Mode::kOn,
+            .since = window.mode == Mode::kNone ? tick : window.since};
+  }
+  if (!window.has_property()) return window;
+  // A database is always listed, but `bucket drop` closes it first.
+  const bool is_dropped = !is_listed || (window.mode == Mode::kClosed && !wanted.closed);
+  return {.mode = is_dropped ? Mode::kDropped : Mode::kSwitchedOff,
+          .since = window.since,
+          .retired_at = tick};
+}
+
+}  // namespace
+
+void UndoPolicy::SetElsewhere(const std::string& bucket, bool is_elsewhere) {
+  elsewhere[bucket] = is_elsewhere;
+  elsewhere[std::string(kTransactionsBucket) + TransactionSuffixOf(bucket)] = is_elsewhere;
+}
+
+bool UndoPolicy::IsElsewhere(std::string_view bucket) const {
+  if (elsewhere.empty()) return false;
+  auto found = elsewhere.find(bucket);
+  if (found == elsewhere.end() && !HoldsTransactions(bucket)) {
+    const auto table = OrderedBucket::Parse(bucket);
+    found = elsewhere.find(table ? ListedParent(table->parent) : std::string_view());
+  }
+  return found != elsewhere.end() && found->second;
+}
+
+void UndoPolicy::ApplyTo(UndoState* state) {
+  auto windows = state->windows;
+  for (const auto& [bucket, wanted] : buckets) {
+    windows.emplace(bucket, state->WindowOf(bucket));
+    if (!wanted.table.empty()) state->table_names[bucket] = wanted.table;
+  }
+  for (auto& [bucket, window] : windows) {
+    window = NextUndoWindow(*this, bucket, window, state->clock.tick());
+    if (!IsElsewhere(bucket)) continue;
+    if (window.mode == UndoWindow::Mode::kDropped && !IsOrderedBucket(bucket)) {
+      SetElsewhere(bucket, false);
+    } else {
+      window = UndoWindow();
+    }
+  }
+  state->windows = std::move(windows);
+  state->RemoveImpliedWindows();
+}
+
+}  // namespace eddy::storage

@@ -1,0 +1,37 @@
+// What the cluster's settings ask of one node's undo log, and the windows that follow from it. Pure.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "storage/undo/undo_state.h"
+
+namespace eddy::storage {
+
+inline constexpr std::chrono::hours kUndoHoursDefault{48};
+
+struct UndoPolicy {
+  struct Bucket {
+    bool point_in_time = false;
+    bool closed = false;
+    std::string table = {};  // whose items it holds
+  };
+
+  // All buckets with properties, databases and tables. The empty name stands for the defaults.
+  std::map<std::string, Bucket, std::less<>> buckets = {};
+  // Whether only other regions store the bucket. Empty in a cluster without regions.
+  std::map<std::string, bool, std::less<>> elsewhere = {};
+  std::chrono::hours hours = kUndoHoursDefault;
+
+  // Also for the records of its transactions and its log.
+  void SetElsewhere(const std::string& bucket, bool is_elsewhere);
+  bool IsElsewhere(std::string_view bucket) const;
+  // Opens and retires windows in the state's current tick. A dropped bucket loses its `regions`
+  // too, so this amends `elsewhere` to keep its history where it is.
+  void ApplyTo(UndoState* state);
+};
+
+}  // namespace eddy::storage
