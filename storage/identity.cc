@@ -24,6 +24,7 @@ constexpr std::string_view kCleanRow = "clean";
 constexpr std::string_view kLayoutsRow = "layouts";
 constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
+constexpr std::string_view kMaskedRow = "masked";
 constexpr std::string_view kLayoutLogRow = "layout-log";
 constexpr std::string_view kCommonFormatRow = "common-format";
 constexpr std::string_view kRoundFloorRow = "round-floor";
@@ -181,6 +182,23 @@ Status ReadHints(Engine* engine, std::map<NodeId, HintUsage>* hints) {
     }
     return true;
   });
+}
+
+Status UnmaskIdentity(Engine* engine, DirectoryIdentity* identity) {
+  const Result<std::optional<std::string>> row = ReadRow(engine, kMaskedRow);
+  if (!row.has_value()) return std::unexpected(row.error());
+  if (!row->has_value()) return {};
+  ByteReader reader(**row);
+  identity->format = reader.U32();
+  identity->settings = reader.Bytes();
+  if (identity->format > kFormatVersion) {
+    return Fail(Code::kWrongCluster,
+                fmt::format("the checkpoint has format {}, and this program reads up to {}: use "
+                            "the eddyctl of a newer version",
+                            identity->format, kFormatVersion));
+  }
+  if (!reader.AtEnd()) return Damaged(kMaskedRow);
+  return {};
 }
 
 }  // namespace
@@ -341,7 +359,20 @@ Result<DirectoryIdentity> PeekIdentity(Engine* engine) {
   Result<std::vector<TokenRange>> damaged = ReadDamage(engine);
   if (!damaged.has_value()) return std::unexpected(damaged.error());
   identity.damaged = *std::move(damaged);
+  if (Status real = UnmaskIdentity(engine, &identity); !real) return std::unexpected(real.error());
   return identity;
+}
+
+WriteBatch MaskIdentity(uint32_t format, const std::string& settings) {
+  std::string real;
+  AppendU32(&real, format);
+  AppendBytes(&real, settings);
+  // No layouts, and the header of settings (node/cluster/settings.cc) in a format that is too new.
+  std::string too_new;
+  AppendBytes(&too_new, "");
+  AppendBytes(&too_new, std::string{'S', static_cast<char>(format)});
+  return {PutRow(kMaskedRow, std::move(real)), PutRow(kSettingsRow, std::move(too_new)),
+          Write{Space::kMeta, FormatRowKey(), FormatRowValue(kFormatOfMask)}};
 }
 
 Status CloseIdentity(Engine* engine, lattice::History history) {

@@ -172,6 +172,12 @@ struct DirectoryIdentity {
 };
 [[nodiscard]] Result<DirectoryIdentity> PeekIdentity(Engine* engine);
 
+// The rows that make a checkpoint of this format look like kFormatOfMask, with settings that no
+// version decodes. Only PeekIdentity sees the real format and settings. So an older eddyctl can
+// verify the checkpoint, but refuses to restore it.
+inline constexpr uint32_t kFormatOfMask = 15;
+WriteBatch MaskIdentity(uint32_t format, const std::string& settings);
+
 // Marks a clean stop, durably: nothing acknowledged or minted is missing from the store.
 [[nodiscard]] Status CloseIdentity(Engine* engine, lattice::History history);
 

@@ -138,6 +138,9 @@ BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
   if (!supersede.is_boolean()) {
     return Fail(Code::kInvalidArgument, "supersede must be true or false");
   }
+  if (call.arguments.value("existing", Json(false)) == Json(true)) {
+    if (Status held = Ask(call.arguments, call.now); !held) return std::unexpected(held.error());
+  }
   if (held_ && held_->id != *id) {
     const Duration unasked = call.now - held_->asked_at;
     if (unasked < kTakenFor && !supersede.get<bool>()) {
@@ -157,7 +160,7 @@ BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
       return Fail(Code::kIo, fmt::format("cannot make {}: {}", directory_, error.message()));
     }
     Held held{.id = *id, .made_at = call.now, .asked_at = call.now, .files = {}};
-    Status made = make_(DirectoryOf(*id));
+    Status made = make_(DirectoryOf(*id), /*for_old_tool=*/!call.arguments.contains("tick"));
     if (made) made = ListFiles(&held);
     if (!made) {
       (void)Remove();

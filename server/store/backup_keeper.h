@@ -2,7 +2,8 @@
 // takes it away file by file:
 //
 //   backup.begin    id, supersede (false if it is missing): makes the checkpoint, and gives its
-//                   files (name, bytes); again with the same id: gives them again
+//                   files (name, bytes); again with the same id: gives them again. With `existing`,
+//                   it makes none. Without `tick`, see storage/rocks/rocks_old_checkpoint.h
 //   backup.digest   id, file: the XXH3-128 of the file
 //   backup.read     id, file, offset: the bytes from there on as the reply's data, as many as it
 //                   holds; fewer at the file's end
@@ -53,7 +54,7 @@ class BackupKeeper {
   static bool IsId(std::string_view id);
 
   // Makes a checkpoint in a directory that does not exist; see RocksEngine::Checkpoint.
-  using Make = std::function<Status(const std::string& directory)>;
+  using Make = std::function<Status(const std::string& directory, bool for_old_tool)>;
   // `make`: null where the node has nothing on disk.
   BackupKeeper(const std::string& data_dir, Make make);
   BackupKeeper(const BackupKeeper&) = delete;

@@ -13,6 +13,7 @@
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_old_checkpoint.h"
 #include "storage/trees/kept_trees.h"
 
 namespace eddy::server {
@@ -59,8 +60,9 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
   if (!(*engine)->news().empty()) {
     context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
   }
-  checkpoint_ = [rocks = engine->get()](const std::string& directory) {
-    return rocks->Checkpoint(directory);
+  checkpoint_ = [rocks = engine->get()](const std::string& directory, bool for_old_tool) {
+    return for_old_tool ? storage::CheckpointForOldTool(rocks, directory)
+                        : rocks->Checkpoint(directory);
   };
   compactor_ = (*engine)->compactor();
   shrink_cache_ = std::bind_front(&storage::RocksEngine::ShrinkCache, &*(*engine));

@@ -7,7 +7,7 @@ eddy_test(tools_test IN tools_test
           load_schedule_test.cc load_tally_test.cc migrate/redis_cluster_test.cc migrate/riak_answer_test.cc migrate/url_test.cc
           permutation_test.cc progress_test.cc rates_test.cc rdb/file_test.cc rdb/value_test.cc rdb/writer.cc
           restore_settings_test.cc restore_test.cc round_trip_test.cc run_program_test.cc s3_config_test.cc shell_test.cc
-          json_parts_test.cc migrate/http_client_test.cc terminal_text_test.cc wrap_test.cc zipfian_test.cc
+          backup_rewind_test.cc json_parts_test.cc migrate/http_client_test.cc terminal_text_test.cc wrap_test.cc zipfian_test.cc
   LINKS eddy_tools eddy_rdb)
 eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py COST 10)
 eddy_python_test(cert_test SCRIPT cert_test.py)

@@ -115,7 +115,7 @@ TEST(BackupManifest, CutShortOrSomethingElseIsDamaged) {
 }
 
 TEST(BackupManifest, ANewerFormatIsRefusedWithTheWayOut) {
-  const Error error = ErrorOf(DecodeManifest(R"({"eddy_backup":2,"anything":"else"})"));
+  const Error error = ErrorOf(DecodeManifest(R"({"eddy_backup":3,"anything":"else"})"));
   EXPECT_EQ(error.code, Code::kWrongCluster);
   EXPECT_THAT(error.text, HasSubstr("newer version"));
 }

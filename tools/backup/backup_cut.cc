@@ -1,12 +1,14 @@
 #include "tools/backup/backup_cut.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "tools/backup/history_summary.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/interrupt.h"
 
@@ -14,81 +16,69 @@ namespace eddy::tools {
 
 namespace {
 
-// What the nodes together say to backup.pause.
-struct PauseReport {
-  bool paused = true;
-  uint64_t running = 0;
-  std::vector<std::string> activity;  // by node
-};
-
-Result<PauseReport> AskPause(const GlobalOptions& global, const BackupCut& cut,
-                             const nlohmann::ordered_json& arguments) {
-  PauseReport report;
-  for (const auto& answer : AskEachJson(global, cut.nodes, "backup.pause", arguments)) {
+Result<std::vector<ShownHistory>> AskMembersOfCut(const GlobalOptions& global, const BackupCut& cut,
+                                                  const std::string& call,
+                                                  const nlohmann::ordered_json& arguments) {
+  std::vector<ShownHistory> answers;
+  for (auto& answer : AskEachJson(global, cut.Addresses(), call, arguments)) {
+    const wire::MemberStatus& member = cut.members[answers.size()];
     if (!answer) {
-      const bool is_old = answer.error().code == Code::kUnsupported;
-      return Fail(answer.error().code,
-                  is_old ? "a node is too old to pause them" : answer.error().text);
+      const Code code = answer.error().code;
+      const bool is_lost = code == Code::kUnknownOutcome || code == Code::kTimeout;
+      return Fail(is_lost ? Code::kUnavailable : code,
+                  fmt::format("node {}: {}", member.name, answer.error().text));
     }
-    try {
-      report.paused = report.paused && answer->at("paused").get<bool>();
-      report.running += answer->at("running").get<uint64_t>();
-      report.activity.push_back(answer->at("activity").get<std::string>());
-    } catch (const nlohmann::json::exception&) {
-      return std::unexpected(kUnreadable);
-    }
+    answers.push_back({.name = member.name, .region = member.region, .answer = std::move(*answer)});
   }
-  return report;
+  return answers;
 }
 
-Status BeginOnAll(GlobalOptions global, const BackupCut& cut) {
+Result<std::optional<BackupHistory>> AttemptCut(GlobalOptions global, const BackupCut& cut,
+                                                const BucketSettings& settings) {
+  const auto saving = AskMembersOfCut(global, cut, "undo.save", {{"id", cut.id}});
+  if (!saving && saving.error().code == Code::kUnsupported) return std::nullopt;
+  if (!saving) return std::unexpected(saving.error());
+  uint64_t tick = 0;
+  for (const ShownHistory& member : *saving) {
+    const auto own = member.answer.find("tick");
+    if (own == member.answer.end() || !own->is_number_unsigned())
+      return std::unexpected(kUnreadable);
+    tick = std::max(tick, own->get<uint64_t>());
+  }
   // A node writes all its memory to disk first.
   global.timeout = global.member_timeout = std::chrono::minutes(10);
-  const nlohmann::ordered_json arguments = {{"id", cut.id}, {"supersede", cut.supersede}};
-  for (const auto& answer : AskEachJson(global, cut.nodes, "backup.begin", arguments)) {
-    if (!answer) return std::unexpected(answer.error());
-  }
-  return {};
-}
-
-// Takes the checkpoints anew during one pause. False: a transaction ran between them.
-Result<bool> BeginWhilePaused(const GlobalOptions& global, const BackupCut& cut) {
-  constexpr int kPauseMs = 1000;
-  constexpr auto kAskEvery = std::chrono::milliseconds(5);
-  AskEachJson(global, cut.nodes, "backup.release", {{"id", cut.id}});
-  auto before = AskPause(global, cut, {{"ms", kPauseMs}});
-  while (before && before->paused && before->running > 0) {
-    std::this_thread::sleep_for(kAskEvery);
-    before = AskPause(global, cut, nlohmann::ordered_json::object());
-  }
-  const Status begun = before && before->running == 0 ? BeginOnAll(global, cut) : Status();
-  const auto after = AskPause(global, cut, {{"ms", 0}});
-  if (!before) return std::unexpected(before.error());
+  const auto begun = AskMembersOfCut(
+      global, cut, "backup.begin", {{"id", cut.id}, {"supersede", cut.supersede}, {"tick", tick}});
   if (!begun) return std::unexpected(begun.error());
-  if (!after) return std::unexpected(after.error());
-  return before->running == 0 && after->activity == before->activity;
+  auto shown = AskMembersOfCut(global, cut, "undo.show", nlohmann::ordered_json::object());
+  if (!shown) return std::unexpected(shown.error());
+  for (const wire::MemberStatus& member : cut.left_out) {
+    shown->push_back({.name = member.name, .region = member.region, .answer = nullptr});
+  }
+  auto history = SummarizeHistory(tick, *shown, settings);
+  if (!history) return std::unexpected(history.error());
+  return std::optional(std::move(*history));
 }
 
 }  // namespace
 
-Status TakeCheckpoints(const GlobalOptions& global, const BackupCut& cut) {
-  constexpr int kAttemptsMax = 5;
-  // A single checkpoint is one instant.
-  if (cut.nodes.size() == 1) return {};
-  if (const auto known = AskPause(global, cut, nlohmann::ordered_json::object()); !known) {
-    return std::unexpected(known.error());
-  }
-  // The first checkpoint is slow, and leaves little to write for the one that counts.
-  if (Status begun = BeginOnAll(global, cut); !begun) return begun;
-  for (int attempt = 0; attempt < kAttemptsMax && !Interrupted(); ++attempt) {
-    const auto covered = BeginWhilePaused(global, cut);
-    if (!covered) return std::unexpected(covered.error());
-    if (*covered) return {};
-  }
-  return Fail(Code::kTimeout,
-              fmt::format("in {} attempts, the nodes did not take their checkpoints within a pause "
-                          "of one second; make another backup when they are less busy",
-                          kAttemptsMax));
+std::vector<client::Address> BackupCut::Addresses() const {
+  std::vector<client::Address> addresses;
+  addresses.reserve(members.size());
+  for (const wire::MemberStatus& member : members) addresses.push_back(AddressOf(member));
+  return addresses;
+}
+
+Result<std::optional<BackupHistory>> TakeCheckpoints(const GlobalOptions& global,
+                                                     const BackupCut& cut,
+                                                     const BucketSettings& settings) {
+  auto taken = AttemptCut(global, cut, settings);
+  // A node that has restarted meanwhile asks for that call again.
+  const bool stopped_saving =
+      !taken && taken.error().code == Code::kConflict && taken.error().text.contains("undo.save");
+  if (!stopped_saving || Interrupted()) return taken;
+  AskEachJson(global, cut.Addresses(), "backup.release", {{"id", cut.id}});
+  return AttemptCut(global, cut, settings);
 }
 
 }  // namespace eddy::tools

@@ -1,26 +1,33 @@
-// Has all nodes take the checkpoints of a backup while no transaction or script is running, so that
-// the backup has each of them whole or not at all (node/commands/transactions/transaction_pause.h).
-// One thread.
+// Has all nodes take checkpoints that can be rewound to one tick, so that a backup shows a single
+// moment without pausing anything. One thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/status.h"
 #include "client/address.h"
+#include "tools/backup/backup_history.h"
+#include "tools/backup/bucket_settings.h"
 #include "tools/ctl/command.h"
+#include "wire/hello.h"
 
 namespace eddy::tools {
 
 struct BackupCut {
   std::string id;
   bool supersede = false;
-  std::vector<client::Address> nodes;
+  std::vector<wire::MemberStatus> members;
+  std::vector<wire::MemberStatus> left_out;
+
+  std::vector<client::Address> Addresses() const;
 };
 
-// Afterwards backup.begin with the same id gives those checkpoints, or takes one where none is.
-// The error says why a
-// transaction may be in them only in part; the backup can be made nevertheless.
-[[nodiscard]] Status TakeCheckpoints(const GlobalOptions& global, const BackupCut& cut);
+// Afterwards backup.begin with the same id lists those checkpoints. nullopt: a member is too old,
+// and none was taken. An error names its node, and the caller must release the backup.
+[[nodiscard]] Result<std::optional<BackupHistory>> TakeCheckpoints(const GlobalOptions& global,
+                                                                   const BackupCut& cut,
+                                                                   const BucketSettings& settings);
 
 }  // namespace eddy::tools

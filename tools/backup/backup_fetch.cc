@@ -35,6 +35,7 @@ std::optional<wire::AdminRequest> BackupFetch::Next() {
     under_way_.push_back({.call = Call::kBegin});
     request.call = "backup.begin";
     if (options_.supersede) arguments["supersede"] = true;
+    if (requires_existing_) arguments["existing"] = true;
   } else if (!listed_ || waits_digest_ || next_file_ == files_.size()) {
     return std::nullopt;
   } else {

@@ -44,6 +44,9 @@ class BackupFetch {
   BackupFetch(const BackupFetch&) = delete;
   BackupFetch& operator=(const BackupFetch&) = delete;
 
+  // Call it first if the checkpoint has been taken. If the node has lost that one, the fetch fails,
+  // because a new one could not be rewound to the backup's tick.
+  void RequireExisting() { requires_existing_ = true; }
   // The next call to make; nothing while enough are under way. The caller gives it an id.
   std::optional<wire::AdminRequest> Next();
   // The answer to the oldest call under way. An error ends the fetch.
@@ -85,6 +88,7 @@ class BackupFetch {
   const std::unique_ptr<BackupSink> sink_;
   bool sink_failed_ = false;
   std::deque<UnderWay> under_way_;
+  bool requires_existing_ = false;
   bool begun_ = false;
   bool listed_ = false;
   std::vector<BackupFile> files_;

@@ -134,9 +134,12 @@ BackupNode NodeOf(const Json& object, std::string* wrong) {
 
 BackupManifest ManifestOf(const Json& object, std::string* wrong) {
   Members members(object, "it", wrong);
-  members.Number("eddy_backup");
   members.Text("checksum");
   BackupManifest manifest;
+  if (members.Number("eddy_backup") > 1) {
+    manifest.history = BackupHistory::FromJson(members.Take("history"));
+    if (!manifest.history) members.Note("\"history\"");
+  }
   manifest.id = members.Name("id");
   manifest.created_at = WallTime(
       std::chrono::milliseconds(static_cast<int64_t>(members.Number("created_ms") & INT64_MAX)));
@@ -224,7 +227,7 @@ std::string EncodeManifest(const BackupManifest& manifest) {
   Json nodes = Json::array();
   for (const BackupNode& node : manifest.nodes) nodes.push_back(NodeObject(node));
   Json object = {
-      {"eddy_backup", kBackupFormat},
+      {"eddy_backup", manifest.history ? kBackupFormat : uint64_t{1}},
       {"id", manifest.id},
       {"created_ms", static_cast<uint64_t>(manifest.created_at.time_since_epoch().count())},
       {"software", manifest.software},
@@ -235,6 +238,7 @@ std::string EncodeManifest(const BackupManifest& manifest) {
         {"partitions", manifest.partitions}}},
       {"nodes", std::move(nodes)},
       {"without", manifest.without}};
+  if (manifest.history) object["history"] = manifest.history->ToJson();
   object["checksum"] = HexOf(Hash128(Canonical(object)));
   return object.dump(1, ' ', false, Json::error_handler_t::replace) + "\n";
 }

@@ -16,11 +16,13 @@
 #include "base/ids.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "tools/backup/backup_history.h"
 
 namespace eddy::tools {
 
 inline constexpr const char* kManifestName = "backup.json";
-inline constexpr uint64_t kBackupFormat = 1;
+// A manifest without a history keeps format 1, which older versions read.
+inline constexpr uint64_t kBackupFormat = 2;
 inline constexpr size_t kManifestBytesMax = size_t{256} << 20;
 
 struct BackupFile {
@@ -62,6 +64,8 @@ struct BackupManifest {
   uint32_t partitions = 0;
   std::vector<BackupNode> nodes;
   std::vector<std::string> without;  // members that were left out on purpose
+  // If present, the checkpoints agree only after they are rewound to its tick.
+  std::optional<BackupHistory> history = {};
 
   uint64_t bytes() const;
   // By the identities, or if one is not known, by whether they have a node in common.

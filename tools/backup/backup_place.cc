@@ -10,6 +10,8 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "tools/backup/covered_times.h"
+
 namespace eddy::tools {
 
 namespace {
@@ -50,6 +52,7 @@ PruneReport PrunePlan::Report() const {
   PruneReport report;
   for (const FoundBackup& backup : kept.backups) report.kept.push_back(backup.path);
   report.spared = spared;
+  report.uncovered = DescribeLostCoverage(removed, kept.backups);
   report.removed = removed.partials;
   for (const FoundBackup& backup : removed.backups) report.removed.push_back(backup.path);
   std::ranges::sort(report.removed);

@@ -80,6 +80,7 @@ struct PruneReport {
   std::vector<FoundBackup> spared;   // kept only because they are the last of their cluster
   uint64_t freed_bytes = 0;
   std::vector<std::string> warnings;
+  std::vector<std::string> uncovered;  // times that can no longer be restored, in sentences
 };
 
 class BackupPlace {

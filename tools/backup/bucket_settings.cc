@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/ids.h"
 #include "base/ordered_bucket.h"
+#include "ring/region.h"
 #include "tools/backup/backup_manifest.h"
 #include "tools/json_input.h"
 
@@ -199,6 +200,22 @@ BucketSettings::Own BucketSettings::OwnProperties() const {
     }
   }
   return own;
+}
+
+size_t BucketSettings::ReplicasIn(std::string_view bucket, const std::string& region) const {
+  if (const auto table = OrderedBucket::Parse(bucket)) bucket = ListedParent(table->parent);
+  const std::vector<RegionShare> shares = RegionsOf(bucket);
+  if (shares.empty()) return known() ? NumberOf(bucket, "n") : 3;
+  const auto share = std::ranges::find(shares, ring::ShownRegionName(region), &RegionShare::region);
+  return share == shares.end() ? 0 : share->n;
+}
+
+size_t BucketSettings::WriteQuorum(std::string_view bucket, size_t replicas) const {
+  if (const auto table = OrderedBucket::Parse(bucket)) bucket = ListedParent(table->parent);
+  const size_t majority = std::min(replicas, replicas / 2 + 1);
+  if (Linearizable(bucket) || HasLog(bucket)) return majority;
+  const size_t w = NumberOf(bucket, "w");
+  return std::min(replicas, std::max<size_t>(w == 0 ? majority : w, NumberOf(bucket, "pw")));
 }
 
 size_t BucketSettings::WriteQuorumMin(size_t machines) const {

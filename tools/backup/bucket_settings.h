@@ -66,6 +66,10 @@ class BucketSettings {
 
   // The fewest properties that give these settings.
   Own OwnProperties() const;
+  // These two also accept the bucket of a table. `region` is as layouts store it.
+  size_t ReplicasIn(std::string_view bucket, const std::string& region) const;
+  // How many of a region's replicas acknowledge a write; 0 if it has none.
+  size_t WriteQuorum(std::string_view bucket, size_t replicas) const;
   // The fewest replicas that acknowledge a write to any bucket, in a cluster of so many machines.
   size_t WriteQuorumMin(size_t machines) const;
 

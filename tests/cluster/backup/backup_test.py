@@ -183,7 +183,7 @@ class BackupTest(unittest.TestCase):
             manifest = os.path.join(made["path"], "backup.json")
             with open(manifest, encoding="utf-8") as file:
                 text = file.read()
-            for wrong, code in ((text[:-30], harness._), (text.replace('"eddy_backup": 1', '"eddy_backup": 9'),
+            for wrong, code in ((text[:-30], harness._), (text.replace('"eddy_backup": ', '"eddy_backup": 9'),
                                                          harness.REFUSED)):
                 with open(manifest, "w", encoding="utf-8") as file:
                     file.write(wrong)

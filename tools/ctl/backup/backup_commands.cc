@@ -25,8 +25,10 @@
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_location.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/backup_pause.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/backup_transfer.h"
+#include "tools/backup/covered_times.h"
 #include "tools/backup/store/encryption.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster_terms.h"
@@ -90,14 +92,16 @@ class Creation {
       return global_.output.FailOutsideCluster(begun.error(),
                                                ExitCodeAfterInterrupt(begun.error()));
     }
-    BackupCut cut{.id = manifest_.id, .supersede = run_.supersede, .nodes = {}};
-    for (const BackupSource& source : sources_) cut.nodes.push_back(source.address);
-    const Status whole = TakeCheckpoints(global_, cut);
     Status made = Fetch();
-    if (made && !whole) {
+    if (made && is_history_denied_) {
+      global_.output.Aside(
+          "WARNING: this backup covers no earlier points in time: allow its user the admin calls "
+          "undo.save and undo.show.");
+    }
+    if (made && !paused_) {
       global_.output.Aside(
           "WARNING: transactions that ran during the backup may be in it only in part: " +
-          whole.error().text);
+          paused_.error().text);
     }
     if (made) made = ReadRows();
     if (made) made = Finish();
@@ -164,6 +168,9 @@ class Creation {
 
   Status ChooseNodes(const wire::NodeStatus& status) {
     members_ = MembersByName(status);
+    for (const wire::MemberStatus& member : members_) {
+      if (std::ranges::count(run_.without, member.name) > 0) left_out_.push_back(member);
+    }
     for (const std::string& name : run_.without) {
       const size_t left = std::erase_if(
           members_, [&](const wire::MemberStatus& member) { return member.name == name; });
@@ -177,15 +184,10 @@ class Creation {
     if (members_.empty()) {
       return Fail(Code::kInvalidArgument, "no node is left to back up");
     }
-    const bool changing = status.layout_newest != status.layout_version ||
-                          std::ranges::any_of(members_, [](const wire::MemberStatus& member) {
-                            return member.standing != wire::Standing::kMember;
-                          });
-    if (changing) {
-      global_.output.Note(
-          "The cluster is rebalancing, so the backup may miss keys of buckets with n = 1. Make "
-          "another backup after `eddyctl cluster wait` returns.");
-    }
+    is_rebalancing_ = status.layout_newest != status.layout_version ||
+                      std::ranges::any_of(members_, [](const wire::MemberStatus& member) {
+                        return member.standing != wire::Standing::kMember;
+                      });
     return {};
   }
 
@@ -209,23 +211,45 @@ class Creation {
     return {};
   }
 
+  Status Cut() {
+    const BackupCut cut{.id = manifest_.id,
+                        .supersede = run_.supersede,
+                        .members = members_,
+                        .left_out = left_out_};
+    auto history = TakeCheckpoints(global_, cut, buckets_);
+    // The rules of a backup user may list only the calls of an earlier version.
+    is_history_denied_ = !history && history.error().code == Code::kDenied;
+    if (!history && !is_history_denied_) return std::unexpected(history.error());
+    if (history) manifest_.history = std::move(*history);
+    if (manifest_.history) {
+      for (const BackupSource& source : sources_) source.fetch->RequireExisting();
+      return {};
+    }
+    if (is_rebalancing_) {
+      global_.output.Note(
+          "The cluster is rebalancing, so the backup may miss keys of buckets with n = 1. Make "
+          "another backup after `eddyctl cluster wait` returns.");
+    }
+    paused_ = TakeCheckpointsInPause(global_, cut);
+    return {};
+  }
+
   Status Fetch() {
     Progress progress("MiB", ShowsProgress(global_.output));
     Status alive;
-    const Status fetched = TransferBackup(
-        global_, run_.rate_mib * kMiB,
-        [&]() -> Status {
-          uint64_t done = 0;
-          uint64_t total = 0;
-          for (const BackupSource& source : sources_) {
-            done += source.fetch->bytes_fetched() + source.fetch->bytes_kept();
-            total += source.fetch->bytes_total();
-          }
-          progress.Update(done, total, done / kMiB);
-          if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
-          return alive = writer_->KeepAlive();
-        },
-        &sources_);
+    const auto report = [&]() -> Status {
+      uint64_t done = 0;
+      uint64_t total = 0;
+      for (const BackupSource& source : sources_) {
+        done += source.fetch->bytes_fetched() + source.fetch->bytes_kept();
+        total += source.fetch->bytes_total();
+      }
+      progress.Update(done, total, done / kMiB);
+      if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
+      return alive = writer_->KeepAlive();
+    };
+    Status fetched = Cut();
+    if (fetched) fetched = TransferBackup(global_, run_.rate_mib * kMiB, report, &sources_);
     progress.Hide();
     ReleaseBackup(global_, manifest_.id, sources_);
     const bool place_failed = !alive || std::ranges::any_of(sources_, [](const auto& source) {
@@ -355,6 +379,10 @@ class Creation {
   BackupManifest manifest_;
   BucketSettings buckets_;
   std::vector<wire::MemberStatus> members_;
+  std::vector<wire::MemberStatus> left_out_;
+  bool is_rebalancing_ = false;
+  bool is_history_denied_ = false;
+  Status paused_;  // an error if transactions had to be paused, and could not be
   BackupList earlier_;
   bool node_failed_ = false;  // rather than the place
   std::string path_;
@@ -388,7 +416,8 @@ Json ListObject(const BackupList& list) {
                        {"layout_version", manifest.layout_version},
                        {"bytes", manifest.bytes()},
                        {"nodes", std::move(nodes)},
-                       {"without", manifest.without}});
+                       {"without", manifest.without},
+                       {"history", CoverageObject(manifest)}});
   }
   return {{"backups", std::move(backups)}, {"partial", list.partials}};
 }
@@ -419,6 +448,7 @@ ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
     }
     if (rows.size() > 1) {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
+      for (const std::string& line : DescribeCoverage(list->backups)) output.Line(line);
     }
     for (const FoundBackup& backup : list->backups) {
       if (!backup.manifest) output.Line("BAD: " + backup.manifest.error().text);
@@ -611,6 +641,7 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   if (output.json()) {
     output.Json({{"kept", report->kept},
                  {"removed", report->removed},
+                 {"uncovered", report->uncovered},
                  {"freed_bytes", report->freed_bytes},
                  {"dry_run", run.dry_run}});
   } else if (found_none) {
@@ -619,6 +650,7 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
     for (const std::string& path : report->removed) {
       output.Line(fmt::format("{} {}", run.dry_run ? "would remove" : "removed", path));
     }
+    for (const std::string& line : report->uncovered) output.Line(line);
     output.Line(fmt::format("{} kept, {} {}", Plural(report->kept.size(), "backup"),
                             FormatBytes(report->freed_bytes),
                             run.dry_run ? "would be freed" : "freed"));
@@ -704,7 +736,8 @@ void AddBackupCommands(Verb app) {
   create.Does(
       [creation](const GlobalOptions& global) { return Creation(global, *creation).Run(); });
 
-  const Verb list = backup.Add("list", "List the backups in a directory or on S3");
+  const Verb list =
+      backup.Add("list", "List the backups in a directory or on S3, and the times that they cover");
   const auto listed = std::make_shared<BackupLocation>();
   AddLocationOptions(list, "Backup directory or s3://BUCKET/PREFIX", listed.get());
   AddDeletedObjectsOption(list, listed.get());

@@ -14,6 +14,7 @@
 #include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "storage/identity.h"
+#include "tools/backup/typed_time.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/backup/restore_pass.h"
@@ -100,7 +101,9 @@ class RestoreWork {
     flags_.options.has_old_members = MayHaveOldMembers(*status);
     CatchInterrupt();
     if (const auto ended = source_.Verify()) return ended;
-    if (Status opened = source_.Open(); !opened) return output_.Fail(opened.error());
+    const Status opened = source_.Open();
+    if (Interrupted()) return FailInterruptedRestore(output_);
+    if (!opened) return output_.Fail(opened.error());
     const Status planned = plan_.emplace(global_, flags_, &source_).Make(*status);
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!planned) return output_.Fail(planned.error());
@@ -183,6 +186,22 @@ class RestoreWork {
   std::optional<RestorePlan> plan_;
 };
 
+void AddMomentOptions(Verb restore, RestoreFlags* flags) {
+  restore.Take("--backup", &flags->id, "Backup to use [the newest, or the first that covers --at]")
+      .Value("ID");
+  const auto read_time = [flags](const std::string& text) -> Status {
+    const auto second = ParseTypedTime(text, WallTimeNow());
+    if (!second) return std::unexpected(second.error());
+    flags->at = *second;
+    return {};
+  };
+  restore
+      .Read("--at", read_time,
+            "Restore a bucket or table that has point_in_time=true as it was at this time: "
+            "2026-03-01T10:41:55Z or with another offset, Unix seconds, or '10m ago'")
+      .Value("TIME");
+}
+
 }  // namespace
 
 void AddRestoreCommand(Verb backup) {
@@ -200,7 +219,7 @@ void AddRestoreCommand(Verb backup) {
                      &run->location);
   AddDeletedObjectsOption(restore, &run->location);
   AddWorkDirectoryOption(restore, &run->location);
-  restore.Take("--backup", &run->id, "Backup to use [the newest]").Value("ID");
+  AddMomentOptions(restore, run.get());
   const Option bucket =
       restore.Take("--bucket", &run->bucket, "Only the keys and tables of this bucket")
           .Value("NAME");

@@ -18,9 +18,10 @@ inline constexpr uint64_t kRestoreShownMax = 100;
 struct RestoreFlags {
   BackupLocation location;
   std::string id;
-  std::string bucket;  // empty: all
-  std::string table;   // not empty: nothing else
-  std::string as;      // not empty: the name of that bucket or table in the cluster
+  std::optional<uint64_t> at;  // in Unix seconds
+  std::string bucket;          // empty: all
+  std::string table;           // not empty: nothing else
+  std::string as;              // not empty: the name of that bucket or table in the cluster
   std::optional<std::string> continue_from;
   uint64_t rate = 0;  // records a second; 0: as fast as can be
   bool another_cluster = false;

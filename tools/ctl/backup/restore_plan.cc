@@ -9,6 +9,7 @@
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
 #include "base/text.h"
+#include "tools/backup/typed_time.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
@@ -276,12 +277,14 @@ ExitCode RestorePlan::ShowPlan(const std::vector<std::string>& losses) const {
   for (const std::string& loss : losses) output_.Aside(loss);
   const SettingsPlan& plan = cluster_.plan();
   if (output_.json()) {
-    output_.Json({{"path", source_.path()},
-                  {"settings_restored", plan.added},
-                  {"settings_differ", plan.differences},
-                  {"tables", tables_->Names()},
-                  {"warnings", tables_->warnings()},
-                  {"overwrites", losses}});
+    nlohmann::ordered_json object = {{"path", source_.path()},
+                                     {"settings_restored", plan.added},
+                                     {"settings_differ", plan.differences},
+                                     {"tables", tables_->Names()},
+                                     {"warnings", tables_->warnings()},
+                                     {"overwrites", losses}};
+    if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
+    output_.Json(object);
   } else {
     output_.Line(fmt::format("{} would be restored; nothing was changed", source_.path()));
   }

@@ -14,6 +14,7 @@
 #include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "server/insight/cluster_verdict.h"
+#include "tools/backup/typed_time.h"
 #include "tools/ctl/interrupt.h"
 
 namespace eddy::tools {
@@ -90,6 +91,7 @@ void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) 
   for (const auto& [bucket, keys] : keys_.unfilled) {
     object["may_lack_data"].push_back(keys.Examples(KeyOutcome::kNewer));
   }
+  if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
   if (token_) object["continue_from"] = *token_;
   if (!completion_.settings) object["settings_error"] = completion_.settings.error().text;
   if (!completion_.indexes) object["indexes_error"] = completion_.indexes.error().text;
@@ -149,7 +151,10 @@ void RestoreReport::PrintLosses(const Output& output) const {
   }
   if (!source_.last_before_loss().empty()) {
     output.Aside("To restore the last backup from before the loss: " +
-                 CommandAgain(flags_.verb).With("--backup", source_.last_before_loss()).Text());
+                 CommandAgain(flags_.verb)
+                     .Without("--at")
+                     .With("--backup", source_.last_before_loss())
+                     .Text());
   }
   output.Aside("'eddyctl doctor' says how to continue without the lost keys.");
 }

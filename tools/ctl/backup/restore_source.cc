@@ -19,6 +19,7 @@
 #include "storage/rocks/wal/rocks_log_check.h"
 #include "tools/backup/backup_check.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/typed_time.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
@@ -43,10 +44,10 @@ Status RestoreSource::Find() {
   place_ = std::move(*place);
   const auto list = place_->List();
   if (!list) return std::unexpected(list.error());
-  auto found = ChooseBackup(flags_.location, *list, flags_.id);
+  auto found = time_.Choose(*list);
   if (!found) {
     // The files of a backup that is damaged or was interrupted are no copies.
-    if (!list->backups.empty() || !list->partials.empty()) {
+    if (flags_.at || !list->backups.empty() || !list->partials.empty()) {
       return std::unexpected(found.error());
     }
     const auto copies = FindCopies(flags_.location.path);
@@ -61,7 +62,8 @@ Status RestoreSource::Find() {
   path_ = found->path;
   manifest_ = std::move(*found->manifest);
   cluster_ = manifest_->cluster;
-  if (flags_.id.empty()) others_ = LastBackupsOfOtherClusters(*list, found->cluster_id);
+  if (flags_.id.empty() && !flags_.at)
+    others_ = LastBackupsOfOtherClusters(*list, found->cluster_id);
   missing_ = manifest_->without;
   if (std::erase(missing_, kLostReplicas) > 0) {
     for (const FoundBackup& other : list->backups) {
@@ -163,22 +165,40 @@ Status RestoreSource::ReadSettings(const std::string& name, storage::Engine* eng
   return {};
 }
 
-Status RestoreSource::Open() {
+Result<std::vector<BackupReader::Directory>> RestoreSource::OpenAtBackup() {
   std::vector<BackupReader::Directory> directories;
   for (const CopiedDirectory& node : directories_) {
-    auto engine = storage::RocksEngine::OpenToRead(node.path);
-    if (engine) {
-      if (Status read = ReadSettings(node.name, engine->get()); !read) return read;
-      directories.push_back({.name = node.name, .engine = std::move(*engine)});
-    } else if (flags_.despite_damage) {
+    auto engine = time_.OpenAtBackup(node.path);
+    if (!engine) {
+      if (!flags_.despite_damage || Interrupted()) {
+        return Fail(engine.error().code, "nothing was restored: " + engine.error().text);
+      }
       output_.Aside(fmt::format("BAD: {}: {}", node.name, engine.error().text));
       ++damaged_parts_;
-    } else {
-      return Fail(engine.error().code,
-                  fmt::format("nothing was restored: {}", engine.error().text));
+      // If only its undo pages are damaged, a slightly later copy is better than none.
+      auto later = storage::RocksEngine::OpenToRead(node.path);
+      if (!later) continue;
+      engine = std::unique_ptr<storage::Engine>(std::move(*later));
     }
+    const Status read = ReadSettings(node.name, engine->get());
+    if (!read) return std::unexpected(read.error());
+    directories.push_back({.name = node.name, .engine = std::move(*engine)});
   }
-  auto reader = BackupReader::Open(std::move(directories), storage::FirstKeyOf(0));
+  return directories;
+}
+
+Result<std::vector<BackupReader::Directory>> RestoreSource::OpenPast() {
+  auto past = time_.OpenPast(local_->directory(), buckets_);
+  if (!past) return std::unexpected(past.error());
+  stored_ = std::move(past->settings);
+  missing_ = std::move(past->missing);
+  return std::move(past->directories);
+}
+
+Status RestoreSource::Open() {
+  auto directories = flags_.at ? OpenPast() : OpenAtBackup();
+  if (!directories) return std::unexpected(directories.error());
+  auto reader = BackupReader::Open(std::move(*directories), storage::FirstKeyOf(0));
   if (!reader) return std::unexpected(reader.error());
   reader_.emplace(std::move(*reader));
   return CheckOtherClusters();
@@ -272,6 +292,8 @@ bool RestoreSource::IsOf(const GlobalOptions& global, const wire::NodeStatus& st
 }
 
 bool RestoreSource::LacksMachines(const BucketSettings& buckets) const {
+  // Open has refused a time for which too many are.
+  if (flags_.at) return false;
   std::set<std::string_view> machines;
   for (const std::string& name : missing_) machines.insert(ring::MachineOf(name));
   const size_t missing = machines.size();
@@ -282,6 +304,7 @@ bool RestoreSource::LacksMachines(const BucketSettings& buckets) const {
 CommandAgain RestoreSource::Again() const {
   CommandAgain again(flags_.verb);
   if (manifest_) again.With("--backup", manifest_->id);
+  if (flags_.at) again.With("--at", FormatUnixSecond(*flags_.at));
   return again;
 }
 

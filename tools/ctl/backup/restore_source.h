@@ -14,6 +14,7 @@
 #include "tools/backup/copied_directories.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/backup/restore_flags.h"
+#include "tools/ctl/backup/restore_time.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_again.h"
 #include "wire/hello.h"
@@ -23,7 +24,8 @@ namespace eddy::tools {
 class RestoreSource {
  public:
   // Borrows both.
-  RestoreSource(const Output& output, const RestoreFlags& flags) : output_(output), flags_(flags) {}
+  RestoreSource(const Output& output, const RestoreFlags& flags)
+      : output_(output), flags_(flags), time_(output, flags) {}
 
   [[nodiscard]] Status Find();
   // Fetches and checks the files. Returns an exit code if the restore must end.
@@ -43,7 +45,7 @@ class RestoreSource {
   bool IsOf(const GlobalOptions& global, const wire::NodeStatus& status) const;
   // Whether so many machines are missing that all copies of an acknowledged write may be.
   bool LacksMachines(const BucketSettings& buckets) const;
-  // The command line for the same backup, even when there is a newer one.
+  // The command line for the same backup and time, even when it is typed later.
   CommandAgain Again() const;
   std::optional<uint64_t> RowCount() const;
 
@@ -60,10 +62,13 @@ class RestoreSource {
   Status TakeCopies(const CopiedCluster& copies);
   // Keeps the newest.
   Status ReadSettings(const std::string& name, storage::Engine* engine);
+  Result<std::vector<BackupReader::Directory>> OpenAtBackup();
+  Result<std::vector<BackupReader::Directory>> OpenPast();
   Status CheckOtherClusters();
 
   const Output& output_;
   const RestoreFlags& flags_;
+  RestoreTime time_;
   std::string path_;
   std::unique_ptr<BackupPlace> place_;
   std::unique_ptr<LocalBackup> local_;      // none for copied directories

@@ -1,0 +1,231 @@
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
+
+#include "base/random.h"
+#include "storage/identity.h"
+#include "storage/memory_engine.h"
+#include "storage/record_codec.h"
+#include "storage/rocks/rocks_old_checkpoint.h"
+#include "storage/undo/coverage.h"
+#include "storage/undo/rewound_engine.h"
+#include "tests/storage/temp_dir.h"
+#include "tools/backup/covered_times.h"
+#include "tools/backup/history_summary.h"
+#include "tools/backup/rewound_nodes.h"
+#include "tools/backup/typed_time.h"
+
+namespace eddy::tools::rewind_test {
+namespace {
+
+using storage::Space;
+using Rows = std::map<std::string, std::string>;
+
+void Commit(storage::Engine* engine, const storage::WriteBatch& batch) {
+  ASSERT_TRUE(engine->Write(batch, storage::Logging::kLogged));
+}
+
+storage::Write PageWith(const std::string& key, const storage::UndoImage& image) {
+  std::string page;
+  storage::BeginUndoPage(WallTime(), &page);
+  storage::AppendUndoImage(image, &page);
+  storage::SealRow(key, &page);
+  return {Space::kUndo, key, page};
+}
+
+// In scans of a few rows, as a restore reads them.
+Rows RowsIn(storage::Engine* engine, Space space) {
+  Rows rows;
+  for (int left = 0; left == 0;) {
+    left = 30;
+    const std::string from = rows.empty() ? "" : rows.rbegin()->first + '\0';
+    const auto visit = [&](std::string_view key, std::string_view row) {
+      EXPECT_TRUE(left > 0 && (rows.empty() || rows.rbegin()->first < key));
+      rows.emplace(key, row);
+      return --left > 0;
+    };
+    EXPECT_TRUE(engine->Scan(space, from, {}, visit));
+  }
+  return rows;
+}
+
+TEST(Rewind, ReturnsToEveryTickInMemoryAndOnDisk) {
+  for (uint64_t target = 1; target <= 5; ++target) {
+    Random random(target);
+    const TempDir directory;
+    auto engine = std::make_unique<storage::MemoryEngine>();
+    Rows records;
+    Rows then;
+    for (uint64_t tick = 1; tick <= 5; ++tick) {
+      for (uint32_t number = 0; number < 100; ++number) {
+        const std::string key = "some key " + std::to_string(random.Below(80));
+        std::string& record = records[key];
+        const auto page = PageWith(storage::UndoPageKey(tick, number), {Space::kData, key, record});
+        record = random.Chance(1, 3) ? "" : std::string(900, 'x') + std::to_string(random.Next());
+        const storage::UndoImage after{Space::kData, key, record};
+        Commit(engine.get(), {page, {Space::kData, key, after.Row()}});
+      }
+      if (tick == target) then = RowsIn(engine.get(), Space::kData);
+    }
+    storage::RewindOptions options{.tick = target, .segment_bytes = 20'000};
+    if (target == 2) {
+      options.make_scratch = [&]() -> Result<std::unique_ptr<storage::Engine>> {
+        return storage::RocksEngine::Open({.path = directory.path().string()}).value();
+      };
+    }
+    const auto rewound = storage::Rewind(std::move(engine), options).value();
+    EXPECT_TRUE(RowsIn(rewound.get(), Space::kData) == then) << target;
+    for (const auto& [key, record] : records) {
+      std::string row;
+      const auto found = rewound->Get(Space::kData, key, storage::Tier::kDisk, &row).value();
+      EXPECT_EQ(found == storage::Presence::kFound, then.contains(key));
+      EXPECT_EQ(row, then[key]);
+    }
+  }
+}
+
+TEST(Rewind, FailsOnlyForACorruptPageAfterTheTick) {
+  for (const uint64_t tick : {6U, 7U}) {
+    auto engine = std::make_unique<storage::MemoryEngine>();
+    Commit(engine.get(), {{Space::kUndo, storage::UndoPageKey(7, 0), "this is not a page"}});
+    const auto rewound = storage::Rewind(std::move(engine), {.tick = tick});
+    EXPECT_EQ(rewound.has_value(), tick == 7);
+  }
+}
+
+TEST(RewindCoverage, CountsMachinesInEachRegionOfTheBucket) {
+  const auto two = [](const std::string& region, size_t) { return region == "us" ? 0U : 2U; };
+  std::vector<storage::MemberHistory> members = {
+      {"a", "eu", 10U}, {"b", "eu", 20U}, {"c", "eu"}, {"c", "eu"}, {"d", "us"}};
+  EXPECT_EQ(storage::EarliestCoveredTick(members, two), 20U);
+  members.push_back({"e", "asia", 30U});
+  EXPECT_EQ(storage::EarliestCoveredTick(members, two), 30U);
+  members.push_back({"a", "eu"});
+  EXPECT_FALSE(storage::EarliestCoveredTick(members, two));
+}
+
+// Three nodes, whose histories of `carts` begin at the ticks 10, 20 and 30.
+RewoundNodes ThreeNodesAt(uint64_t tick) {
+  std::vector<ring::Member> members(3);
+  for (uint64_t i = 0; i < members.size(); ++i) {
+    members[i].id = {.high = 1, .low = i + 1};
+    members[i].name = "n" + std::to_string(i + 1);
+  }
+  RewoundNodes nodes({.tick = tick}, members);
+  Random random(1);
+  for (const ring::Member& member : members) {
+    auto engine = std::make_unique<storage::MemoryEngine>();
+    EXPECT_TRUE(storage::OpenIdentity(engine.get(), {"eddy", member.name, member.id}, &random));
+    storage::UndoState state;
+    state.clock = storage::HistoryClock(40, {});
+    state.windows["carts"] = {.mode = storage::UndoWindow::Mode::kOn, .since = 10 * member.id.low};
+    Commit(engine.get(), {state.StateRow(), state.TickRow()});
+    const Status added = nodes.Add({.name = member.name, .engine = std::move(engine)});
+    EXPECT_TRUE(added);
+  }
+  return nodes;
+}
+
+TEST(RewindCoverage, LeavesOutANodeWhoseHistoryIsTooShort) {
+  const std::vector<std::string> carts = {"carts"};
+  BucketSettings::Own own;
+  EXPECT_EQ(ThreeNodesAt(15).FirstCoveredTick(carts, BucketSettings(own)), 20U);
+  EXPECT_EQ(ThreeNodesAt(25).FirstCoveredTick(carts, BucketSettings(own)), 25U);
+  EXPECT_THAT(ThreeNodesAt(25).Missing(carts, BucketSettings(own)), ::testing::ElementsAre("n3"));
+  EXPECT_EQ(ThreeNodesAt(25).TakeReadable(carts).size(), 2U);
+  own["carts"]["w"] = "1";
+  EXPECT_EQ(ThreeNodesAt(25).FirstCoveredTick(carts, BucketSettings(own)), 30U);
+}
+
+// Covers `carts` between these seconds. One of its three clocks is 50 seconds behind.
+FoundBackup BackupCovering(uint64_t from, uint64_t to) {
+  auto answer = nlohmann::ordered_json::parse(R"({"offsets": [], "buckets": [{
+      "bucket_base64": "Y2FydHM=", "deletes": [{"tick": 150, "keys": 7, "everything": false}]}]})");
+  answer["buckets"].front()["since"] = from - 1;
+  std::vector<ShownHistory> members;
+  for (const char* name : {"n1", "n2", "n3"}) members.push_back({name, "", answer});
+  members.front().answer["offsets"].push_back({{"tick", 60}, {"seconds", 50}});
+  BackupManifest manifest;
+  manifest.id = "b";
+  manifest.history = SummarizeHistory(to - 1, members, BucketSettings()).value();
+  return {.path = "b", .manifest = DecodeManifest(EncodeManifest(manifest))};
+}
+
+TEST(CoveredTimes, ChooseTheEarliestBackupOrTheNearestTime) {
+  const std::vector backups = {BackupCovering(100, 200), BackupCovering(160, 300),
+                               BackupCovering(400, 500)};
+  const RewindTarget carts{.bucket = "carts"};
+  EXPECT_EQ(ChooseBackupAt(backups, carts, 99), nullptr);
+  EXPECT_EQ(ChooseBackupAt(backups, carts, 100), &backups.front());
+  EXPECT_EQ(ChooseBackupAt(backups, carts, 200), &backups.front());
+  EXPECT_EQ(ChooseBackupAt(backups, carts, 201), &backups[1]);
+  EXPECT_EQ(ChooseBackupAt(backups, carts, 301), nullptr);
+  EXPECT_EQ(NearestCoveredTime(backups, carts, 340), 300U);
+  EXPECT_EQ(NearestCoveredTime(backups, carts, 360), 400U);
+  EXPECT_FALSE(NearestCoveredTime(backups, {.table = "carts"}, 100));
+}
+
+TEST(CoveredTimes, AreListedWithTheirDeletesAndNamedWhenPruned) {
+  const std::vector backups = {BackupCovering(100, 200), BackupCovering(160, 300)};
+  EXPECT_THAT(DescribeCoverage(backups),
+              ::testing::ElementsAre(
+                  "bucket 'carts': any time from 1970-01-01T00:01:40Z to 1970-01-01T00:05:00Z",
+                  "  1970-01-01T00:02:30Z  deleted keys: about 7"));
+  const BackupList removed{.backups = {backups.front()}, .partials = {}};
+  EXPECT_THAT(DescribeLostCoverage(removed, std::span(backups).subspan(1)),
+              ::testing::ElementsAre(::testing::EndsWith("00:01:40Z to 1970-01-01T00:02:39Z")));
+  EXPECT_TRUE(DescribeLostCoverage(removed, backups).empty());
+}
+
+TEST(TypedTime, AcceptsTheUsualFormsAndGuessesNothing) {
+  constexpr uint64_t kSecond = 1'772'361'660;
+  const WallTime now{std::chrono::seconds(kSecond + 5400)};
+  EXPECT_EQ(FormatUnixSecond(kSecond), "2026-03-01T10:41:00Z");
+  for (const char* text :
+       {"2026-03-01T10:41:00Z", "2026-03-01 16:11+05:30", "2026-02-28T23:41:00,9-11",
+        "2026-03-01 11:41:00 +0100", "20260301T104100.123Z", "2026-03-01 10:41 UTC", "1772361660",
+        "@1772361660.5", "1772361660999", "90m ago", "1h30m ago", "1 hour 30 minutes ago"}) {
+    EXPECT_EQ(ParseTypedTime(text, now).value_or(0), kSecond) << text;
+  }
+  for (const char* text :
+       {"", "10m", "ago", "10 ago", "5ms ago", "1 month ago", "999999999d ago", "20260301", "10:41",
+        "2026-03-01T10:41:00", "2026-02-30T10:41Z", "2026-03-01T24:00Z", "2026-03-01T10:41Z+1"}) {
+    EXPECT_FALSE(ParseTypedTime(text, now)) << text;
+  }
+}
+
+TEST(CheckpointForOldTool, CanBeVerifiedByItButRestoredOnlyByTheNewOne) {
+  const TempDir directory;
+  const auto engine = storage::RocksEngine::Open({.path = directory / "data"}).value();
+  Random random(1);
+  ASSERT_TRUE(storage::OpenIdentity(engine.get(), {.cluster = "eddy"}, &random));
+  Commit(engine.get(),
+         {{Space::kData, "some key", "value"},
+          {Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(storage::kFormatVersion)},
+          {Space::kMeta, storage::SettingsRowKey(), storage::SettingsRowValue("real")},
+          PageWith(storage::UndoPageKey(1, 0), {Space::kData, "some key", ""})});
+  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "copy"));
+  EXPECT_EQ(RowsIn(engine.get(), Space::kUndo).size(), 1U);
+
+  const auto copy = storage::RocksEngine::OpenToRead(directory / "copy").value();
+  EXPECT_EQ(RowsIn(copy.get(), Space::kData), RowsIn(engine.get(), Space::kData));
+  EXPECT_TRUE(RowsIn(copy.get(), Space::kUndo).empty());
+  EXPECT_EQ(storage::FormatOf(copy.get()).value(), 15U);
+  std::string seen = RowsIn(copy.get(), Space::kMeta).at(storage::SettingsRowKey());
+  ASSERT_TRUE(storage::UnsealRow(storage::SettingsRowKey(), &seen));
+  EXPECT_FALSE(DecodeSettingsRow(seen));
+  const auto identity = storage::PeekIdentity(copy.get()).value();
+  EXPECT_EQ(identity.format, storage::kFormatVersion);
+  EXPECT_EQ(identity.settings, "real");
+}
+
+}  // namespace
+}  // namespace eddy::tools::rewind_test

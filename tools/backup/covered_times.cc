@@ -1,0 +1,184 @@
+#include "tools/backup/covered_times.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/figures.h"
+#include "base/ordered_bucket.h"
+#include "base/text.h"
+#include "tools/backup/typed_time.h"
+
+namespace eddy::tools {
+
+namespace {
+
+// The first and the last second of each.
+using CoveredPeriods = std::vector<std::pair<uint64_t, uint64_t>>;
+
+const BackupHistory* HistoryOfBackup(const FoundBackup& backup) {
+  return backup.manifest && backup.manifest->history ? &*backup.manifest->history : nullptr;
+}
+
+// A table may have been deleted and created again, and a deleted one may have lost its name.
+std::vector<const BucketHistory*> HistoriesOfTarget(const BackupHistory* history,
+                                                    const RewindTarget& target) {
+  std::vector<const BucketHistory*> found;
+  if (history == nullptr) return found;
+  const BucketHistory* const bucket = history->Find(target.bucket);
+  for (const BucketHistory& each : history->buckets) {
+    const bool may_be_table =
+        IsOrderedBucket(each.bucket) && (each.table.empty() || each.table == target.table);
+    if (target.table.empty() ? &each == bucket : may_be_table) found.push_back(&each);
+  }
+  return found;
+}
+
+// Ascending, with a gap between any two.
+CoveredPeriods PeriodsOfBucket(std::span<const FoundBackup> backups, const std::string& cluster_id,
+                               const std::string& bucket) {
+  CoveredPeriods all;
+  for (const FoundBackup& backup : backups) {
+    const BackupHistory* const history = HistoryOfBackup(backup);
+    if (history == nullptr || backup.cluster_id != cluster_id) continue;
+    const BucketHistory* const own = history->Find(bucket);
+    if (own != nullptr && own->since)
+      all.emplace_back(history->EndOf(*own->since), history->until());
+  }
+  std::ranges::sort(all);
+  CoveredPeriods merged;
+  for (const auto& [from, to] : all) {
+    if (merged.empty() || from > merged.back().second + 1) merged.emplace_back(from, to);
+    merged.back().second = std::max(merged.back().second, to);
+  }
+  return merged;
+}
+
+struct CoveredBucket {
+  std::string label;
+  std::map<uint64_t, BucketHistory::Deletes> deletes;  // by second
+};
+
+// By cluster id and bucket.
+std::map<std::pair<std::string, std::string>, CoveredBucket> CoveredBuckets(
+    std::span<const FoundBackup> backups) {
+  std::map<std::pair<std::string, std::string>, CoveredBucket> buckets;
+  for (const FoundBackup& backup : backups) {
+    const BackupHistory* const history = HistoryOfBackup(backup);
+    if (history == nullptr) continue;
+    for (const BucketHistory& each : history->buckets) {
+      if (!each.since) continue;
+      CoveredBucket& bucket = buckets[{backup.cluster_id, each.bucket}];
+      if (bucket.label.empty()) bucket.label = each.Label();
+      // Those of the newest backup, because the mistake is usually recent.
+      if (!each.deletes.empty()) bucket.deletes.clear();
+      for (const BucketHistory::Deletes& deletes : each.deletes) {
+        bucket.deletes[history->EndOf(deletes.tick - 1)] = deletes;
+      }
+    }
+  }
+  return buckets;
+}
+
+std::string PeriodInWords(uint64_t from, uint64_t to) {
+  return fmt::format("from {} to {}", FormatUnixSecond(from), FormatUnixSecond(to));
+}
+
+}  // namespace
+
+std::string RewindTarget::Label() const {
+  return table.empty() ? "bucket " + Quoted(bucket) : "table " + Quoted(table);
+}
+
+const FoundBackup* ChooseBackupAt(std::span<const FoundBackup> backups, const RewindTarget& target,
+                                  uint64_t second) {
+  const FoundBackup* possible = nullptr;
+  for (const FoundBackup& backup : backups) {
+    const BackupHistory* const history = HistoryOfBackup(backup);
+    if (history == nullptr || second > history->until()) continue;
+    const uint64_t tick = history->TickEndedBy(second);
+    for (const BucketHistory* each : HistoriesOfTarget(history, target)) {
+      if (each->since.value_or(UINT64_MAX) <= tick) return &backup;
+      if (possible == nullptr && each->reach.value_or(UINT64_MAX) <= tick) possible = &backup;
+    }
+  }
+  return possible;
+}
+
+std::optional<uint64_t> NearestCoveredTime(std::span<const FoundBackup> backups,
+                                           const RewindTarget& target, uint64_t second) {
+  const auto distance = [&](uint64_t time) {
+    return std::max(time, second) - std::min(time, second);
+  };
+  std::optional<uint64_t> nearest;
+  for (const FoundBackup& backup : backups) {
+    const BackupHistory* const history = HistoryOfBackup(backup);
+    if (history == nullptr) continue;
+    for (const BucketHistory* each : HistoriesOfTarget(history, target)) {
+      if (!each->since) continue;
+      const uint64_t time =
+          std::min(std::max(second, history->EndOf(*each->since)), history->until());
+      if (!nearest || distance(time) < distance(*nearest)) nearest = time;
+    }
+  }
+  return nearest;
+}
+
+std::vector<std::string> DescribeCoverage(std::span<const FoundBackup> backups) {
+  std::vector<std::string> lines;
+  for (const auto& [name, bucket] : CoveredBuckets(backups)) {
+    for (const auto& [from, to] : PeriodsOfBucket(backups, name.first, name.second)) {
+      lines.push_back(fmt::format("{}: any time {}", bucket.label, PeriodInWords(from, to)));
+    }
+    for (const auto& [second, deletes] : bucket.deletes) {
+      lines.push_back(
+          fmt::format("  {}  deleted keys: {}", FormatUnixSecond(second),
+                      deletes.everything ? "all" : "about " + FormatCount(deletes.keys)));
+    }
+  }
+  return lines;
+}
+
+nlohmann::ordered_json CoverageObject(const BackupManifest& manifest) {
+  auto list = nlohmann::ordered_json::array();
+  if (!manifest.history) return list;
+  const BackupHistory& history = *manifest.history;
+  for (const BucketHistory& bucket : history.buckets) {
+    if (!bucket.since) continue;
+    auto deletes = nlohmann::ordered_json::array();
+    for (const BucketHistory::Deletes& each : bucket.deletes) {
+      deletes.push_back({{"at", FormatUnixSecond(history.EndOf(each.tick - 1))},
+                         {"keys", each.keys},
+                         {"everything", each.everything}});
+    }
+    const bool is_table = IsOrderedBucket(bucket.bucket);
+    list.push_back({{is_table ? "table" : "bucket", is_table ? bucket.table : bucket.bucket},
+                    {"from", FormatUnixSecond(history.EndOf(*bucket.since))},
+                    {"to", FormatUnixSecond(history.until())},
+                    {"deletes", std::move(deletes)}});
+  }
+  return list;
+}
+
+std::vector<std::string> DescribeLostCoverage(const BackupList& removed,
+                                              std::span<const FoundBackup> kept) {
+  std::vector<std::string> lines;
+  for (const auto& [name, bucket] : CoveredBuckets(removed.backups)) {
+    const CoveredPeriods staying = PeriodsOfBucket(kept, name.first, name.second);
+    const std::string start = fmt::format("no remaining backup covers {} ", bucket.label);
+    for (auto [from, to] : PeriodsOfBucket(removed.backups, name.first, name.second)) {
+      for (const auto& [first, last] : staying) {
+        if (last < from || first > to) continue;
+        if (first > from) lines.push_back(start + PeriodInWords(from, first - 1));
+        from = last + 1;
+      }
+      if (from <= to) lines.push_back(start + PeriodInWords(from, to));
+    }
+  }
+  return lines;
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,39 @@
+// The times that a list of backups covers, according to their manifests. Times are Unix seconds.
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "tools/backup/backup_folder.h"
+
+namespace eddy::tools {
+
+// Exactly one of the names is given.
+struct RewindTarget {
+  std::string bucket = {};
+  std::string table = {};
+
+  std::string Label() const;
+};
+
+// The earliest backup that covers the time. Failing that, the earliest in which some node reaches
+// it, because the others may have joined later. Null if there is neither.
+const FoundBackup* ChooseBackupAt(std::span<const FoundBackup> backups, const RewindTarget& target,
+                                  uint64_t second);
+std::optional<uint64_t> NearestCoveredTime(std::span<const FoundBackup> backups,
+                                           const RewindTarget& target, uint64_t second);
+
+// For `backup list`: each bucket's periods in all backups, and the seconds with the most deletes.
+std::vector<std::string> DescribeCoverage(std::span<const FoundBackup> backups);
+nlohmann::ordered_json CoverageObject(const BackupManifest& manifest);
+// One sentence for each period that only `removed` covers.
+std::vector<std::string> DescribeLostCoverage(const BackupList& removed,
+                                              std::span<const FoundBackup> kept);
+
+}  // namespace eddy::tools

@@ -1,0 +1,184 @@
+#include "tools/ctl/backup/restore_time.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/figures.h"
+#include "storage/rocks/rocks_engine.h"
+#include "tools/backup/rewound_nodes.h"
+#include "tools/backup/typed_time.h"
+#include "tools/ctl/command_again.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/interrupt.h"
+#include "tools/tables/table_settings.h"
+
+namespace eddy::tools {
+
+namespace {
+
+std::vector<ring::Member> MembersOfBackup(const BackupManifest& manifest) {
+  std::vector<ring::Member> members;
+  for (const BackupNode& node : manifest.nodes) {
+    members.emplace_back().name = node.name;
+    members.back().id = node.id;
+  }
+  for (const std::string& name : manifest.without) {
+    if (name != kLostReplicas) members.emplace_back().name = name;
+  }
+  return members;
+}
+
+}  // namespace
+
+Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
+  if (flags_.at && flags_.bucket.empty() && flags_.table.empty()) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("--at needs --bucket or --table; to see which have a history: eddyctl "
+                            "backup list {}",
+                            flags_.location.Words()));
+  }
+  auto named = ChooseBackup(flags_.location, list, flags_.id);
+  if (!flags_.at) {
+    if (named) chosen_ = *named->manifest;
+    return named;
+  }
+  if (!named && (!flags_.id.empty() || list.backups.empty())) return named;
+  at_ = *flags_.at;
+  others_ = list.backups;
+  const std::vector<FoundBackup> allowed =
+      flags_.id.empty() ? list.backups : std::vector<FoundBackup>(1, *named);
+  const FoundBackup* const found = ChooseBackupAt(allowed, target(), at_);
+  if (found == nullptr) return Refuse("", std::nullopt);
+  chosen_ = *found->manifest;
+  std::erase_if(others_, [&](const FoundBackup& each) { return each.path == found->path; });
+  return *found;
+}
+
+std::unexpected<Error> RestoreTime::Refuse(const std::string& why,
+                                           std::optional<uint64_t> later) const {
+  std::optional<uint64_t> nearest = NearestCoveredTime(others_, target(), at_);
+  // The manifest of a later backup knows no more about departed members than the chosen one's.
+  const bool prefers_later = later && (!nearest || *nearest >= at_ || *later + *nearest < 2 * at_);
+  if (prefers_later) nearest = later;
+  const std::string& id = chosen_.id.empty() ? flags_.id : chosen_.id;
+  std::string text =
+      fmt::format("nothing was restored: {} {} at {}{}.",
+                  id.empty() ? "no backup covers" : "backup " + id + " does not cover",
+                  target().Label(), FormatUnixSecond(at_), why);
+  CommandAgain again(flags_.verb);
+  if (!nearest) {
+    text += fmt::format(
+        " That takes point_in_time=true from before that time, and a backup from after it. To "
+        "restore the time of a backup: {}",
+        again.Without("--at").Text());
+    return Fail(Code::kConflict, text);
+  }
+  if (at_ > UnixSecondOf(WallTimeNow())) {
+    text += " That time is in the future.";
+  } else if (why.empty() && NearestCoveredTime(others_, target(), UINT64_MAX).value_or(0) < at_) {
+    text += " A backup covers only earlier times, so make a new one first.";
+  }
+  const FoundBackup* const other = ChooseBackupAt(others_, target(), *nearest);
+  if (!id.empty() && !prefers_later && other != nullptr)
+    again.With("--backup", other->manifest->id);
+  const std::string time = FormatUnixSecond(*nearest);
+  return Fail(Code::kConflict, fmt::format("{} The nearest covered time is {}: {}", text, time,
+                                           again.With("--at", time).Text()));
+}
+
+Result<std::unique_ptr<storage::Engine>> RestoreTime::MakeScratch() {
+  auto folder = WorkFolder::Create(flags_.location.WorkDirectory());
+  if (!folder) return std::unexpected(folder.error());
+  scratch_.push_back(std::move(*folder));
+  auto engine = storage::RocksEngine::Open(
+      {.path = scratch_.back()->path(),
+       .memory_limit_bytes = 2 * storage::RocksEngine::kMemoryLimitBytesMin});
+  if (!engine) return Fail(Code::kIo, engine.error().text);
+  return std::unique_ptr<storage::Engine>(std::move(*engine));
+}
+
+storage::RewindOptions RestoreTime::OptionsFor(uint64_t tick, Progress* progress) {
+  return {.tick = tick,
+          .make_scratch = [this] { return MakeScratch(); },
+          .progress =
+              [progress, done = uint64_t{0}](uint64_t bytes) mutable {
+                done += bytes;
+                progress->Update(done, std::nullopt, done >> 20);
+                return !Interrupted();
+              }};
+}
+
+Result<std::unique_ptr<storage::Engine>> RestoreTime::OpenAtBackup(const std::string& path) {
+  auto engine = storage::RocksEngine::OpenToRead(path);
+  if (!engine) return std::unexpected(engine.error());
+  if (!chosen_.history) return std::unique_ptr<storage::Engine>(std::move(*engine));
+  Progress progress("MiB of history read", RestoreShowsProgress(output_));
+  return storage::Rewind(std::move(*engine), OptionsFor(chosen_.history->tick, &progress));
+}
+
+Result<std::vector<std::string>> RestoreTime::ChosenBuckets(const SettingValues& settings) const {
+  std::vector<std::string> buckets;
+  if (flags_.table.empty()) buckets.push_back(flags_.bucket);
+  if (flags_.copies_bucket()) return buckets;
+  for (const auto& [name, table] : TablesIn(settings)) {
+    if (flags_.table.empty() ? table.parent == flags_.bucket : name == flags_.table) {
+      buckets.push_back(table.Bucket());
+    }
+  }
+  if (!buckets.empty()) return buckets;
+  return Fail(Code::kConflict,
+              fmt::format("nothing was restored: there was no {} at {}. To see when tables were "
+                          "deleted: eddyctl backup list {}",
+                          target().Label(), FormatUnixSecond(at_), flags_.location.Words()));
+}
+
+Result<RestoreTime::Past> RestoreTime::OpenPast(const std::string& directory,
+                                                const BucketSettings& configured) {
+  const BackupHistory history = chosen_.history.value_or(BackupHistory());
+  const uint64_t tick = history.TickEndedBy(at_);
+  Progress progress("MiB of history read", RestoreShowsProgress(output_));
+  RewoundNodes nodes(OptionsFor(tick, &progress), MembersOfBackup(chosen_));
+  for (const BackupNode& node : chosen_.nodes) {
+    auto engine = storage::RocksEngine::OpenToRead(directory + "/" + node.name);
+    const Status added = engine ? nodes.Add({.name = node.name, .engine = std::move(*engine)})
+                                : Status(std::unexpected(engine.error()));
+    progress.Hide();
+    if (added) continue;
+    const Error& error = added.error();
+    if (error.code != Code::kCorruption && (engine || !flags_.despite_damage)) {
+      return Fail(
+          error.code,
+          fmt::format("nothing was restored: cannot rewind {}: {}. Temporary files go to {} "
+                      "(--work-dir)",
+                      node.name, error.text, flags_.location.WorkDirectory()));
+    }
+    output_.Aside(fmt::format("BAD: {}: {}", node.name, error.text));
+  }
+  const auto buckets = ChosenBuckets(nodes.settings().values);
+  if (!buckets) return std::unexpected(buckets.error());
+  const BucketSettings properties =
+      nodes.settings().version > 0 ? BucketSettings(BucketPropertiesIn(nodes.settings().values))
+                                   : configured;
+  Past past{.directories = {},
+            .settings = nodes.settings(),
+            .missing = nodes.Missing(*buckets, properties)};
+  const uint64_t first = nodes.FirstCoveredTick(*buckets, properties).value_or(UINT64_MAX);
+  if (first != tick) {
+    return Refuse(", because it lacks the history of " + Listed(past.missing),
+                  first <= history.tick ? std::optional(history.EndOf(first)) : std::nullopt);
+  }
+  const uint64_t age = std::max(UnixSecondOf(WallTimeNow()), at_) - at_;
+  output_.Aside(fmt::format("Restoring {} as it was at {} ({} ago), from backup {}.",
+                            target().Label(), FormatUnixSecond(at_), FormatSeconds(age),
+                            chosen_.id));
+  if (!past.missing.empty()) {
+    output_.Note(fmt::format("The backup lacks the history of {}; the other replicas suffice.",
+                             Listed(past.missing)));
+  }
+  past.directories = std::move(nodes).TakeReadable(*buckets);
+  return past;
+}
+
+}  // namespace eddy::tools

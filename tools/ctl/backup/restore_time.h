@@ -1,0 +1,60 @@
+// The moment to which a restore returns: the time of --at, or else the backup's own tick. Owns the
+// temporary files of rewound checkpoints, so it must outlive their engines. One thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "storage/undo/rewound_engine.h"
+#include "tools/backup/backup_reader.h"
+#include "tools/backup/covered_times.h"
+#include "tools/backup/restore_settings.h"
+#include "tools/backup/work_folder.h"
+#include "tools/ctl/backup/restore_flags.h"
+#include "tools/ctl/progress.h"
+
+namespace eddy::tools {
+
+class RestoreTime {
+ public:
+  // Borrows both.
+  RestoreTime(const Output& output, const RestoreFlags& flags) : output_(output), flags_(flags) {}
+
+  // With --at, kConflict if no backup covers the time.
+  [[nodiscard]] Result<FoundBackup> Choose(const BackupList& list);
+
+  // Opens a node's directory at the chosen backup's own tick, if it has one.
+  [[nodiscard]] Result<std::unique_ptr<storage::Engine>> OpenAtBackup(const std::string& path);
+
+  struct Past {
+    std::vector<BackupReader::Directory> directories;
+    StoredSettings settings;
+    std::vector<std::string> missing;
+  };
+  // Opens the chosen backup, which is in `directory`, at the time of --at. `configured` applies if
+  // no settings were stored then. kConflict if too few nodes reach the time.
+  [[nodiscard]] Result<Past> OpenPast(const std::string& directory,
+                                      const BucketSettings& configured);
+
+ private:
+  RewindTarget target() const { return {.bucket = flags_.bucket, .table = flags_.table}; }
+  storage::RewindOptions OptionsFor(uint64_t tick, Progress* progress);
+  Result<std::unique_ptr<storage::Engine>> MakeScratch();
+  // The stored buckets that the flags choose.
+  Result<std::vector<std::string>> ChosenBuckets(const SettingValues& settings) const;
+  // `later` is the next time that the chosen backup covers.
+  std::unexpected<Error> Refuse(const std::string& why, std::optional<uint64_t> later) const;
+
+  const Output& output_;
+  const RestoreFlags& flags_;
+  uint64_t at_ = 0;
+  BackupManifest chosen_;
+  std::vector<FoundBackup> others_;  // with --at: all but the chosen one
+  std::vector<std::unique_ptr<WorkFolder>> scratch_;
+};
+
+}  // namespace eddy::tools
