@@ -172,7 +172,8 @@ Result<std::unique_ptr<Engine>> Rewind(std::unique_ptr<Engine> checkpoint,
   if (!segments) return std::unexpected(segments.error());
   if (segments->empty()) return checkpoint;
   std::unique_ptr<Engine> images = std::make_unique<MemoryEngine>();
-  if (segments->size() > 1 && options.make_scratch) {
+  const bool uses_scratch = segments->size() > 1 && options.make_scratch;
+  if (uses_scratch) {
     auto scratch = options.make_scratch();
     if (!scratch) return std::unexpected(scratch.error());
     images = std::move(*scratch);
@@ -183,6 +184,10 @@ Result<std::unique_ptr<Engine>> Rewind(std::unique_ptr<Engine> checkpoint,
     if (!batch) return std::unexpected(batch.error());
     const Status written = images->Write(*batch, Logging::kUnlogged);
     if (!written) return Fail(Code::kIo, written.error().text);
+  }
+  // This frees its memory, because a restore keeps the engines of all nodes open.
+  if (const Status flushed = uses_scratch ? images->Flush() : Status(); !flushed) {
+    return Fail(Code::kIo, flushed.error().text);
   }
   return std::make_unique<RewoundEngine>(std::move(checkpoint), std::move(images));
 }

@@ -1,5 +1,5 @@
 // Backups that are taken while transactions run (tests/simulator/checkers/transaction_judge.h), as
-// eddyctl takes them (tools/backup/backup_pause.h): all nodes pause transactions, and each takes its
+// eddyctl takes them (tools/backup/backup_pause.h): all nodes pause transactions; each takes its
 // checkpoint at another time. If no node reports a transaction meanwhile, a restore must find each
 // transaction in all the keys that it writes, or in none.
 #pragma once
