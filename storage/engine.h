@@ -126,7 +126,7 @@ class Engine {
     return {};
   }
 
-  // Removes the rows of Space::kUndo up to this tick (storage/undo/undo_page.h), after a Sync. Unless
+  // Removes the undo pages up to this tick (storage/undo/undo_page.h), after a Sync. Unless
   // `exactly`, those may stay that share a file with later ones. Slow. Any thread.
   [[nodiscard]] virtual Status DropUndoPages(uint64_t /*last_tick*/, bool /*exactly*/) {
     return {};

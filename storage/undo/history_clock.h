@@ -1,4 +1,4 @@
-// A node's tick: the second of its clock plus an offset. The tick never falls, and never lags behind
+// A node's tick: the second of its clock plus an offset. It never falls, and never lags behind
 // that of a message which the node has received. So no effect has an earlier tick than its cause,
 // and the end of each tick is a consistent cut through the cluster. Pure.
 //

@@ -1,6 +1,6 @@
-// A store's undo log (docs/internals/decisions/undo-log.md). It decides which rows are saved, builds
+// A store's undo log (docs/internals/decisions/undo-log.md). It chooses the rows to save, builds
 // their pages, and keeps the state that says how far back each bucket can go. Its invariant: for
-// every tick from UndoState::Since on, each row of the bucket that changes later has an image in the
+// every tick from UndoState::Since on, each row of the bucket that changes later is saved in the
 // batch of its first change in each tick.
 //
 // It saves nothing until its owner drives it:

@@ -1,4 +1,4 @@
-// What the cluster's settings ask of one node's undo log, and the windows that follow from it. Pure.
+// What the cluster's settings ask of one node's undo log, and the windows that result. Pure.
 #pragma once
 
 #include <chrono>

@@ -127,9 +127,12 @@ def creation_steps(value):
 class DataSet:
     """write() stores it in an empty cluster. Whoever changes the cluster afterwards changes this object too."""
 
-    def __init__(self, standalone=True):
+    def __init__(self, standalone=True, point_in_time=True):
         self.defaults = dict(BUCKET_DEFAULTS)
         self.buckets = copy.deepcopy(BUCKETS)
+        if not point_in_time:
+            for properties in self.buckets.values():
+                properties.pop("point_in_time", None)
         if not standalone:
             # Version 0.1 has none of these.
             del self.buckets["redis:0"]

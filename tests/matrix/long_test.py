@@ -18,7 +18,7 @@ OLDEST_PROGRAMS = os.environ.get("EDDY_OLDEST_BIN")
 class MatrixCase(unittest.TestCase):
     def deploy(self, programs=harness.BIN):
         deployment = self.enterContext(Deployment(programs))
-        data = DataSet(deployment.has_standalone_port())
+        data = DataSet(deployment.has_standalone_port(), point_in_time=programs == harness.BIN)
         data.write(deployment)
         return deployment, data
 

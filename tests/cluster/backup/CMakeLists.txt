@@ -14,3 +14,4 @@ eddy_python_test(backup_s3_server_test SCRIPT backup_s3_server_test.py COST 40 L
 eddy_python_test(backup_slow_store_test SCRIPT backup_slow_store_test.py COST 40 LONG)
 eddy_python_test(migrate_versions_test SCRIPT migrate_versions_test.py TIMEOUT 900 COST 60 LONG)
 eddy_python_test(package_index_long_test SCRIPT package_index_test.py COST 25 PROCESSORS 2 LONG)
+eddy_python_test(undo_pages_test SCRIPT undo_pages_test.py)
