@@ -13,7 +13,7 @@
 #include "base/ordered_bucket.h"
 #include "server/dynamodb/requests/shape.h"
 #include "server/dynamodb/requests/table_details.h"
-#include "wire/admin.h"
+#include "server/front.h"
 
 namespace eddy::dynamodb {
 

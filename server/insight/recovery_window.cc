@@ -121,7 +121,11 @@ WallTime StartOfWindow(const RecoveryFacts& facts, const MemberTenures& tenures,
       }
       machines.insert(ring::MachineOf(name));
       const WallTime own = since.contains(name) ? since.at(name) : WallTime::max();
-      gaps.push_back({name, tenures.JoinedAt(name), leaving.contains(name) ? facts.now : own});
+      const WallTime joined = tenures.JoinedAt(name);
+      // A node that has asked to join holds nothing until it has the settings, and then saves.
+      constexpr std::chrono::seconds kJoinDelayMax{10};
+      if (own <= joined + kJoinDelayMax && !leaving.contains(name)) continue;
+      gaps.push_back({name, joined, leaving.contains(name) ? facts.now : own});
     }
     const size_t replicas = std::min(group.quorums.size(), machines.size());
     if (replicas == 0) return WallTime::max();
