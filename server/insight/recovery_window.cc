@@ -41,6 +41,12 @@ class MemberTenures {
   WallTime JoinedAt(const std::string& name) const {
     return joined_.contains(name) ? joined_.at(name) : WallTime::min();
   }
+  UndoGap GapOf(const std::string& name, WallTime since) const {
+    // A node that has asked to join holds nothing until it has the settings, and then saves.
+    constexpr std::chrono::seconds kJoinDelayMax{10};
+    const WallTime joined = JoinedAt(name);
+    return {name, joined, since <= joined + kJoinDelayMax ? joined : since};
+  }
   const std::vector<UndoGap>& former() const { return former_; }
 
  private:
@@ -110,27 +116,28 @@ WallTime StartOfWindow(const RecoveryFacts& facts, const MemberTenures& tenures,
   if (rules == nullptr) return start;
   for (const auto& [member, time] : since) start = std::min(start, time);
   for (const ReplicaGroup& group : rules->groups[facts.rules.reading]) {
-    // The regions of former members are not recorded, so they count in each.
-    std::vector<UndoGap> gaps = tenures.former();
-    std::set<std::string_view> machines;
-    for (const MemberUndo& each : facts.members) {
-      const std::string& name = each.member.name;
-      if (each.member.weight == 0 ||
-          std::ranges::count(group.shares, each.member.region, &ReplicaGroup::Share::region) == 0) {
-        continue;
+    for (const ReplicaGroup::Share& share : group.shares) {
+      // The regions of former members are not recorded, so they count in each.
+      std::vector<UndoGap> gaps = tenures.former();
+      std::set<std::string_view> machines;
+      // The rules no longer say where a dropped bucket was stored.
+      bool is_stored = bucket.second.state != "dropped";
+      for (const MemberUndo& each : facts.members) {
+        const std::string& name = each.member.name;
+        if (each.member.weight == 0 || each.member.region != share.region) continue;
+        machines.insert(ring::MachineOf(name));
+        const WallTime own = since.contains(name) ? since.at(name) : WallTime::max();
+        is_stored = is_stored || own != WallTime::max() || !each.shown;
+        gaps.push_back(leaving.contains(name) ? UndoGap{name, tenures.JoinedAt(name), facts.now}
+                                              : tenures.GapOf(name, own));
       }
-      machines.insert(ring::MachineOf(name));
-      const WallTime own = since.contains(name) ? since.at(name) : WallTime::max();
-      const WallTime joined = tenures.JoinedAt(name);
-      // A node that has asked to join holds nothing until it has the settings, and then saves.
-      constexpr std::chrono::seconds kJoinDelayMax{10};
-      if (own <= joined + kJoinDelayMax && !leaving.contains(name)) continue;
-      gaps.push_back({name, joined, leaving.contains(name) ? facts.now : own});
+      if (!is_stored) continue;
+      const size_t replicas = std::min(share.replicas, machines.size());
+      if (replicas == 0) return WallTime::max();
+      const size_t quorum =
+          table || rules->linearizable ? replicas / 2 + 1 : group.quorums[replicas - 1].w;
+      start = std::max(start, EndOfGaps(gaps, std::min(quorum, replicas)));
     }
-    const size_t replicas = std::min(group.quorums.size(), machines.size());
-    if (replicas == 0) return WallTime::max();
-    const size_t quorum = table ? replicas / 2 + 1 : group.quorums[replicas - 1].w;
-    start = std::max(start, EndOfGaps(gaps, std::min(quorum, replicas)));
   }
   return start;
 }

@@ -1,6 +1,7 @@
 // How far back a backup made now could restore each bucket with point_in_time. A time is covered
 // if the machines that were members then, and lack their undo pages since, are fewer than a write
-// quorum. Pure functions.
+// quorum in each region. That is the rule of storage/undo/coverage.h, for a membership that changes.
+// Pure functions.
 #pragma once
 
 #include <cstddef>

@@ -211,9 +211,9 @@ size_t BucketSettings::ReplicasIn(std::string_view bucket, const std::string& re
 }
 
 size_t BucketSettings::WriteQuorum(std::string_view bucket, size_t replicas) const {
-  if (const auto table = OrderedBucket::Parse(bucket)) bucket = ListedParent(table->parent);
   const size_t majority = std::min(replicas, replicas / 2 + 1);
-  if (Linearizable(bucket) || HasLog(bucket)) return majority;
+  // A table does not inherit its parent's w.
+  if (IsOrderedBucket(bucket) || Linearizable(bucket) || HasLog(bucket)) return majority;
   const size_t w = NumberOf(bucket, "w");
   return std::min(replicas, std::max<size_t>(w == 0 ? majority : w, NumberOf(bucket, "pw")));
 }
