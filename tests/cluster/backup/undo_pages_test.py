@@ -47,9 +47,8 @@ class UndoPagesTest(unittest.TestCase):
         node.kill()
         node.restart()
         self.assertEqual(window(node)["since"], since)
-        self.assertIn(b"point_in_time", node.ctl("compact", "--purge").stderr)
-        self.assertEqual(window(node)["since"], since)
-        self.ctl(node, "compact", "--purge", "--yes")
+        purged = node.ctl("compact", "--purge")
+        self.assertEqual((purged.returncode, b"point_in_time" in purged.stderr), (0, True), purged)
         self.assertGreater(window(node)["since"], since)
         node.stop()
         files = [path for path in pathlib.Path(node.directory).rglob("*") if path.is_file()]

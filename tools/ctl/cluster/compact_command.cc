@@ -196,9 +196,8 @@ ExitCode Compact(const GlobalOptions& global, const CompactOptions& options) {
   const auto members = MembersToCompact(global, options);
   if (!members) return output.Fail(members.error());
   if (options.purge) {
-    const auto refused = ConfirmLosses(output, options.yes, LossesOfPurge(global, *members),
-                                       "first keep that history with 'eddyctl backup create'");
-    if (refused) return *refused;
+    const Status confirmed = WarnOfLosses(output, options.yes, LossesOfPurge(global, *members));
+    if (!confirmed) return output.Fail(confirmed.error());
   }
   MemberCompactions states = AskCompactions(global, *members, "compact.start",
                                             options.purge ? Json{{"purge", true}} : Json::object());
