@@ -412,7 +412,7 @@ EngineUsage RocksEngine::Usage() {
 bool RocksEngine::NearsStall() {
   using Properties = rocksdb::DB::Properties;
   // RocksDB slows writes down from 20 tables in level 0, or 3 full memtables.
-  constexpr uint64_t kFirstLevelTablesMax = 10;
+  constexpr uint64_t kFirstLevelTablesMax = kFirstLevelTablesUsualMax + 3;
   constexpr uint64_t kFullMemtablesMax = 1;
   std::string tables = "0";
   uint64_t memtables = 0;

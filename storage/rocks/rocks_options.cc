@@ -32,6 +32,16 @@ size_t DataMemtableBytes(size_t memory_limit_bytes, const FileSizes& sizes) {
   return std::min({memory_limit_bytes / 8, kDataMemtableBytesMax, 4 * sizes.table_bytes});
 }
 
+// By default RocksDB compacts level 0 at four tables, however small. But a flush drops the old rows
+// of a replicated log, which are at least half of a memtable. So the bytes of four full memtables
+// start a compaction, and the number of tables only bounds the cost of reads.
+void CompactFirstLevelBySize(size_t memtable_bytes, rocksdb::ColumnFamilyOptions* options) {
+  constexpr uint64_t kMemtablesPerCompaction = 4;
+  options->max_bytes_for_level_base = std::min<uint64_t>(options->max_bytes_for_level_base,
+                                                         kMemtablesPerCompaction * memtable_bytes);
+  options->level0_file_num_compaction_trigger = kFirstLevelTablesUsualMax;
+}
+
 constexpr double kBloomBitsPerKey = 10;
 
 rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSizes& sizes,
@@ -132,6 +142,7 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   const size_t memtable_bytes = DataMemtableBytes(memory_limit_bytes, sizes) / kSizes *
                                 (kSizes - draw % (kSizes * 3 / 8 + 1));
   space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache, /*holds_tables=*/true);
+  CompactFirstLevelBySize(DataMemtableBytes(memory_limit_bytes, sizes), &space(Space::kData));
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
   space(Space::kData).merge_operator = MakePatchOperator();

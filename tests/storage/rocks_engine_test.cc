@@ -315,6 +315,15 @@ TEST(RocksOptions, BoundMemoryByOneCache) {
   }
 }
 
+TEST(RocksOptions, FlushesThatDropHalfOfAMemtableAreCompactedByTheirBytes) {
+  const RocksOptions options = MakeRocksOptions(100 << 20);
+  const rocksdb::ColumnFamilyOptions& data = options.spaces[static_cast<size_t>(Space::kData)];
+  EXPECT_EQ(data.max_bytes_for_level_base, 4 * data.write_buffer_size);
+  const auto tables = static_cast<size_t>(data.level0_file_num_compaction_trigger);
+  EXPECT_GE(tables * data.write_buffer_size / 2, data.max_bytes_for_level_base);
+  EXPECT_LE(2 * data.level0_file_num_compaction_trigger, data.level0_slowdown_writes_trigger);
+}
+
 TEST(RocksOptions, NodesFillMemtablesOfDifferentSizes) {
   constexpr size_t kLimit = size_t{256} << 20;
   const auto memtable = [](uint64_t draw) {
