@@ -65,6 +65,11 @@ class Commands(unittest.TestCase):
         with tempfile.TemporaryDirectory() as empty:
             self.assertIn("there is no eddyd in " + empty, commands(empty, kind="--against").stderr)
 
+    def test_large_values_are_compared_with_another_build(self):
+        done = commands(os.environ["EDDY_BIN"], "--json", "--quick", "--large-values", kind="--against")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual([row["command"] for row in json.loads(done.stdout)["rows"] if row["ratio"] > 0], ["SET of 1 MB", "SET of 10 MB"])
+
     def test_usage(self):
         done = commands("--command", "GETX")
         self.assertEqual(done.returncode, 2)
