@@ -8,7 +8,7 @@ eddy_library(eddy_node
           commands/transactions/ask.cc commands/blocking/blocked_clients.cc commands/blocking/blocking.cc commands/chunks/chunk_books.cc commands/chunks/chunk_reader.cc
           commands/blocking/blocking_runs.cc commands/chunks/collection_runs.cc commands/lock_waits.cc
           commands/commit/commit.cc commands/commit/log_commit.cc commands/commit/quorum_commit.cc commands/commit/vote_commit.cc
-          commands/chunks/large_request.cc commands/long_scripts.cc commands/program_evaluator.cc commands/program_queues.cc commands/paced_reads.cc
+          commands/chunks/large_request.cc commands/long_scripts.cc commands/program_evaluator.cc commands/program_queues.cc commands/paced_reads.cc commands/sliced_runs.cc
           commands/commands.cc commands/edit_queue.cc commands/executor.cc commands/transactions/finish_op.cc commands/key_reader.cc
           commands/key_writer.cc commands/chunks/large_command.cc commands/request_kind.cc commands/run.cc commands/transactions/transaction_op.cc
           commands/transactions/transactions.cc commands/transactions/unsettled_keys.cc commands/blocking/waiting_room.cc

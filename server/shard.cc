@@ -54,6 +54,9 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   options.value_bytes_max = config.value_bytes_max;
   options.chunks.order_bytes = plan.score_orders();
   options.chunks.reach_bytes = plan.command_chunks();
+  // A slice takes about as long as a tick.
+  constexpr size_t kSliceElements = 2048;
+  options.chunks.slice_elements = kSliceElements;
   options.program_record_bytes_max = plan.program_records();
   options.script_growth_bytes_max = plan.script_growth();
   options.lingering_bytes_max = plan.peers;

@@ -2,6 +2,8 @@
 // EDDY.LOAD makes one of what that has shown. EDDY.REVISION tells whether it has changed. So do
 // EDDY.FINGERPRINT and EDDY.STATE, less exactly, which versions 0.2 and 0.1 use. Not for clients:
 // doors make RENAME, COPY, WATCH and the like of them.
+#include "model/types/whole.h"
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -23,36 +25,10 @@ int64_t ExpiryMs(WallTime expires_at) {
   return expires_at == lattice::Sibling::kNever ? kForEver : expires_at.time_since_epoch().count();
 }
 
-WallTime ExpiryAt(int64_t ms) {
-  return ms == kForEver ? lattice::Sibling::kNever : WallTime(std::chrono::milliseconds(ms));
-}
-
-// How many words an element takes: one of a sorted set has its score, one of a stream its value, a
-// field of a hash that and its own expiry.
-size_t WordsOfElement(Type type) {
-  if (type == Type::kHash) return 3;
-  return type == Type::kSortedSet || type == Type::kStream ? 2 : 1;
-}
-
-// type expires-ms element*
 void WriteDump(Elements& key, ReplyWriter* reply) {
   const auto all = key.All();
-  const bool pairs =
-      key.type() == Type::kHash || key.type() == Type::kSortedSet || key.type() == Type::kStream;
-  reply->Array(2 + all.size() * WordsOfElement(key.type()));
-  reply->Status(NameOf(key.type()));
-  reply->Integer(ExpiryMs(key.expires_at()));
-  for (const Elements::Element* element : all) {
-    if (pairs || key.type() == Type::kSet) reply->Bulk(element->name);
-    if (key.type() == Type::kSortedSet) {
-      reply->Bulk(FormatScore(element->score));
-    } else if (key.type() != Type::kSet) {
-      reply->Bulk(element->value);
-    }
-    if (key.type() == Type::kHash) {
-      reply->Bulk(std::to_string(ExpiryMs(element->expires_at)));
-    }
-  }
+  WriteDumpHead(key.type(), key.expires_at(), all.size(), reply);
+  for (const Elements::Element* element : all) WriteDumpedElement(key.type(), *element, reply);
 }
 
 void RunDump(const Call& call) { WriteDump(call.key, &call.reply); }
@@ -61,37 +37,17 @@ void RunDump(const Call& call) { WriteDump(call.key, &call.reply); }
 void RunLoad(const Call& call) {
   const auto expires_ms = call.Integer(call.words[2]);
   if (!expires_ms) return;
-  const WallTime expires_at = ExpiryAt(*expires_ms);
-  const std::string_view type = call.words[1];
-  const auto elements = call.words.subspan(3);
+  const WallTime expires_at = ExpiryOfLoad(*expires_ms);
+  const Type type = TypeNamed(call.words[1]);
+  const auto elements = call.words.subspan(kLoadHeadWords);
   call.reply.Status("OK");
   call.key.Overwrite();
   if (call.key.type() != Type::kNone) call.key.Clear();
-  std::string position = FirstPosition();
-  for (size_t at = 0; at < elements.size(); ++at) {
-    const std::string_view element = elements[at];
-    const bool has_more = at + 1 < elements.size();
-    if (type == NameOf(Type::kString)) {
-      return call.key.SetString(std::string(element), expires_at);
-    }
-    if (type == NameOf(Type::kSet)) {
-      call.key.Set(Type::kSet, element, {});
-    } else if (type == NameOf(Type::kList)) {
-      call.key.Set(Type::kList, position, std::string(element));
-      position = PositionAfter(position);
-    } else if (type == NameOf(Type::kHyperLogLog)) {
-      call.key.Set(Type::kHyperLogLog, {}, std::string(element));
-    } else if (type == NameOf(Type::kHash) && at + 2 < elements.size()) {
-      const int64_t until = ParseInteger(elements[at + 2]).value_or(kForEver);
-      call.key.Set(Type::kHash, element, std::string(elements[at + 1]), ExpiryAt(until));
-      at += 2;
-    } else if (type == NameOf(Type::kStream) && has_more) {
-      call.key.Set(Type::kStream, element, std::string(elements[++at]));
-    } else if (type == NameOf(Type::kSortedSet) && has_more) {
-      const double score = ParseScore(elements[++at]).value_or(0);
-      call.key.Set(Type::kSortedSet, element, EncodeScore(score));
-    }
+  if (type == Type::kString && !elements.empty()) {
+    return call.key.SetString(std::string(elements.front()), expires_at);
   }
+  std::string position = FirstPosition();
+  LoadElements(type, elements, &position, &call.key);
   if (call.key.size() > 0) call.key.Expire(expires_at);
 }
 
@@ -138,6 +94,54 @@ void RunRevision(const Call& call) {
 }
 
 }  // namespace
+
+size_t WordsOfElement(Type type) {
+  if (type == Type::kHash) return 3;
+  return type == Type::kSortedSet || type == Type::kStream ? 2 : 1;
+}
+
+void WriteDumpHead(Type type, WallTime expires_at, size_t elements, ReplyWriter* reply) {
+  reply->Array(2 + elements * WordsOfElement(type));
+  reply->Status(NameOf(type));
+  reply->Integer(ExpiryMs(expires_at));
+}
+
+void WriteDumpedElement(Type type, const Elements::Element& element, ReplyWriter* reply) {
+  if (WordsOfElement(type) > 1 || type == Type::kSet) reply->Bulk(element.name);
+  if (type == Type::kSortedSet) {
+    reply->Bulk(FormatScore(element.score));
+  } else if (type != Type::kSet) {
+    reply->Bulk(element.value);
+  }
+  if (type == Type::kHash) reply->Bulk(std::to_string(ExpiryMs(element.expires_at)));
+}
+
+WallTime ExpiryOfLoad(int64_t expires_ms) {
+  return expires_ms == kForEver ? lattice::Sibling::kNever
+                                : WallTime(std::chrono::milliseconds(expires_ms));
+}
+
+void LoadElements(Type type, std::span<const std::string_view> words, std::string* position,
+                  Elements* key) {
+  for (const size_t width = WordsOfElement(type); words.size() >= width;
+       words = words.subspan(width)) {
+    if (type == Type::kSet) {
+      key->Set(type, words[0], {});
+    } else if (type == Type::kList) {
+      key->Set(type, *position, std::string(words[0]));
+      *position = PositionAfter(*position);
+    } else if (type == Type::kHyperLogLog) {
+      key->Set(type, {}, std::string(words[0]));
+    } else if (type == Type::kHash) {
+      const int64_t until = ParseInteger(words[2]).value_or(kForEver);
+      key->Set(type, words[0], std::string(words[1]), ExpiryOfLoad(until));
+    } else if (type == Type::kStream) {
+      key->Set(type, words[0], std::string(words[1]));
+    } else if (type == Type::kSortedSet) {
+      key->Set(type, words[0], EncodeScore(ParseScore(words[1]).value_or(0)));
+    }
+  }
+}
 
 std::span<const Command> WholeCommands() {
   using enum Command::Flag;

@@ -244,6 +244,7 @@ void Executor::Proceed(OpContext& context, Run& run) {
   // A program has its keys and its chunks confirmed side by side.
   if (is_program && (run.keys_awaited() > 0 || run.reads.awaited > 0)) return;
   if (run.reads.error) return Refuse(context, run, *run.reads.error);
+  if (sliced_.PauseAfterReads(context, run)) return;
   if (run.stage == Run::Stage::kClearing) return Write(context, run);
   if (chunks_.Fetch(context, run)) return;
   if (!is_program) return RunCommands(context, run);
@@ -375,6 +376,7 @@ void Executor::RunCommands(OpContext& context, Run& run) {
 // --- Write, release and answer
 
 void Executor::Write(OpContext& context, Run& run) {
+  if (sliced_.PauseAfterSlice(context, run)) return;
   switch (run.commit().Write(context, run)) {
     case Commit::Next::kHoldKeys:
       return;
@@ -464,6 +466,10 @@ void Executor::Erase(const Run& run) {
 
 void Executor::Tick(OpContext& context) {
   hot_.ReleaseDue(context);
+  for (const SlicedRuns::Paused& paused : sliced_.TakeDue()) {
+    Run& run = *runs_.Find(paused.run);
+    paused.step == SlicedRuns::Step::kRead ? Proceed(context, run) : Write(context, run);
+  }
   for (const LongScripts::Paused& paused : long_scripts_.TakeDue(context.now.monotonic)) {
     Run& run = *runs_.Find(paused.run);
     paused.keys.empty() ? RunPrograms(context, run) : AddKeys(context, run, paused.keys);

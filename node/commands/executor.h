@@ -36,6 +36,7 @@
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
 #include "node/commands/run.h"
+#include "node/commands/sliced_runs.h"
 #include "node/log/connection_order.h"
 #include "node/log/hot_collections.h"
 #include "node/operation_table.h"
@@ -163,6 +164,7 @@ class Executor {
   ProgramQueues program_queues_;
   ProgramEvaluator programs_;
   LongScripts long_scripts_{node_};
+  SlicedRuns sliced_;
   std::vector<Run::Request> ungrouped_;  // until BeginUngrouped
   std::vector<Spread> spread_;
 };

@@ -35,6 +35,12 @@ bool Run::OnlyLooks() const {
                              [](const Request& request) { return request.edit.look.has_value(); });
 }
 
+bool Run::IsSliced() const {
+  return std::ranges::any_of(keys_, [](const Key& key) {
+    return key.large && key.large->chunked && key.large->chunked->is_sliced();
+  });
+}
+
 std::vector<CommandReply> Run::RepliesToRecord() const {
   std::vector<CommandReply> replies;
   const bool is_whole = stage == Stage::kWriting;

@@ -81,6 +81,7 @@ struct ChunkReads {
   bool clears = false;                      // they are read to be emptied
   size_t cleared_bytes = 0;                 // that the tombstones replace
   types::ChunkedKey::Reached reached = {};
+  size_t bytes_since_pause = 0;  // node/commands/sliced_runs.h
 };
 
 class Run {
@@ -141,6 +142,8 @@ class Run {
   uint64_t term() const;
   // Whether all its requests are reads.
   bool OnlyLooks() const;
+  // Whether it works on very many elements (node/commands/sliced_runs.h).
+  bool IsSliced() const;
   // Of its requests that have run and may be resent. Borrows from them.
   std::vector<CommandReply> RepliesToRecord() const;
 

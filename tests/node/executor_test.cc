@@ -1,6 +1,7 @@
 // What the executor promises of programs: their stored result is the one that they answered, it
 // reaches each replica whole, and a leader takes nothing for a client that has not just asked.
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -22,7 +23,7 @@ class ExecutorTest : public ::testing::Test {
  protected:
   using Words = std::vector<std::string_view>;
 
-  ExecutorTest() {
+  explicit ExecutorTest(const NodeOptions& options = {}) : bench_(3, options) {
     bench_.GrantLeases();
     tag_ = NextTag();
     bench_.node().SetProgramRunner([this](const ProgramInput& input) {
@@ -596,6 +597,35 @@ TEST_F(UndeclaredKeysTest, AProgramRunsAgainWhereItHasGuessedWrong) {
   EXPECT_EQ(bench_.Reply(ticket)->result, "100");
   EXPECT_EQ(ValuesOf("doing"), Values{"100"});
   EXPECT_EQ(runs_, 2u);
+}
+
+class SlicedRunTest : public ExecutorTest {
+ protected:
+  static NodeOptions WithSlices() {
+    NodeOptions options;
+    options.chunks.slice_elements = 50;
+    return options;
+  }
+  SlicedRunTest() : ExecutorTest(WithSlices()) {}
+};
+
+TEST_F(SlicedRunTest, OtherKeysAreServedWhileALargeKeyIsLoadedAndNobodySeesAPartOfIt) {
+  Words load = {"EDDY.LOAD", "list", "-1"};
+  load.insert(load.end(), 300, "job");
+  const uint64_t loading = bench_.Submit(Command("large", load));
+  const uint64_t behind = bench_.Submit(Command("large", {"RPUSH", "last"}));
+  Settle();
+  Do("other", {"INCR"});
+  EXPECT_EQ(bench_.Reply(loading), nullptr);
+  EXPECT_TRUE(Stored("large").empty());
+  for (int tick = 0; tick < 10; ++tick) {
+    bench_.Advance(Node::kTickPeriod);
+    Settle();
+  }
+  ASSERT_NE(bench_.Reply(loading), nullptr);
+  ASSERT_NE(bench_.Reply(behind), nullptr);
+  ASSERT_FALSE(bench_.Reply(behind)->error);
+  EXPECT_EQ(types::ReplyReader(bench_.Reply(behind)->result).Next()->number, 301);
 }
 
 }  // namespace

@@ -13,7 +13,8 @@ from bench_apps import PROPERTIES, start_eddy
 from bench_clients import Script, costs_in_turns, packed, play
 from bench_commands import Cell, load_of
 from bench_console import check_programs, folder_of, list_of, parser_of, positive, say, show, show_json
-from bench_servers import REDIS_PORT, Eddy, cpu_seconds, settle
+from bench_servers import REDIS_PORT, Eddy, settle
+from local_cluster import cpu_seconds
 
 # The bytes of a value, and the number of SETs. They fill several memtables, so flushes are part of the cost.
 LARGE_SETS = {Cell("SET of 1 MB", "one node", 1): (1_000_000, 40), Cell("SET of 10 MB", "one node", 1): (10_000_000, 6)}

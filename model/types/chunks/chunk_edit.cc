@@ -162,12 +162,13 @@ void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
     return std::ranges::binary_search(siblings, mark.seen, {}, &Sibling::dot);
   });
   std::vector<Sibling> added;
-  for (const ChunkEdit::Added& each : edit->added) {
+  added.reserve(edit->added.size());
+  for (ChunkEdit::Added& each : edit->added) {
     Sibling& sibling = added.emplace_back();
     sibling.dot = {terms.author.actor, terms.first_counter + added.size() - 1};
     sibling.timestamp = terms.timestamp;
     sibling.expires_at = each.expires_at;
-    sibling.value = each.value;
+    sibling.value = each.adds ? each.value : std::exchange(each.value, {});
     sibling.field = each.field;
     if (!each.adds) {
       if (each.field.empty()) sibling.timestamp = TimestampAfterStrings(*record, terms.timestamp);

@@ -98,6 +98,13 @@ void ChunkedKey::ClearAll() {
 void ChunkedKey::ClearChunks() {
   // First, or the members of the chunks that were read would leave the order one by one.
   if (book_->ordered()) book_->order().RemoveAll();
+  if (limits_.trims_unread && ExceedsSlice(book_->totals().siblings)) {
+    // Like unread chunks, these then go by a clearing, which need not name their elements.
+    const std::set<std::string> edited = EditedChunks();
+    for (const auto& [chunk, contents] : book_->chunks()) {
+      if (!edited.contains(chunk)) rows_.erase(chunk);
+    }
+  }
   for (auto& row : rows_) {
     if (row.first.empty() || row.second.excerpt.ReadAll().siblings().empty()) continue;
     Change(&row, {.dropped = DotsOf(row.second.record())});
@@ -276,6 +283,7 @@ std::set<std::string> ChunkedKey::EditedChunks() const {
 }
 
 std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
+  FinishSlices();
   Mark();
   std::vector<Edit> edits;
   for (const auto& [chunk, row] : rows_) {

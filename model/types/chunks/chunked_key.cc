@@ -168,6 +168,7 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
   Rows::value_type* const row = RowOf(chunk);
   lattice::Excerpt& excerpt = row->second.excerpt = std::move(record);
   if (book_ == nullptr) return;
+  if (awaits_dump_) PrepareDump(chunk, excerpt);
   // Mostly it is as this node has left it.
   const auto known = book_->chunks().find(chunk);
   if (book_->whole() && book_->foreign() != nullptr && !IsAsIndexed(chunk, excerpt)) {
@@ -175,6 +176,7 @@ void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
   }
   if (!book_->whole() || known == book_->chunks().end() ||
       !known->second.AreOf(excerpt, terms_.now) || !excerpt.record().marks().empty()) {
+    dump_.may_have_duplicates |= book_->whole() && !IsAsIndexed(chunk, excerpt);
     return Recount(row);
   }
   row->second.contents = known->second;
@@ -203,6 +205,7 @@ void ChunkedKey::Suspect() {
 }
 
 void ChunkedKey::Foresee(std::span<const std::string_view> words) {
+  FinishSlices();
   if (levels_ == 0) return;
   const Reach reach = ReachOf(words, 0);
   if (!MayRunUncounted(reach) && !HasCounts()) return;
@@ -231,6 +234,7 @@ bool ChunkedKey::Tend() {
 
 std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> words,
                                            uint64_t random) {
+  FinishSlices();
   trimmed_.clear();
   if (words.front() == kTend) return Tend() ? std::optional<std::string>("") : std::nullopt;
   if (book_ != nullptr && !book_->whole() && levels_ > 0 && !discards_chunks_) {
@@ -256,6 +260,12 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
     if (!MoveElements()) return std::nullopt;
   }
   const Contents total = Total();
+  if (words.size() == 1 && words.front() == "EDDY.DUMP" && MayDumpByChunks(total)) {
+    return DumpByChunks();
+  }
+  if (words.front() == "EDDY.LOAD") {
+    if (auto loaded = LoadInSlices(words)) return loaded;
+  }
   Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
   if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;
   if (reach.search && !NarrowSearch(&reach)) return std::nullopt;
@@ -335,11 +345,14 @@ std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_vi
   if (ordered.removed.empty()) return reply;
   std::vector<std::string_view> removal = {"ZREM"};
   removal.insert(removal.end(), ordered.removed.begin(), ordered.removed.end());
-  if (!Run(removal, random)) return std::nullopt;
+  const bool is_removed = ExceedsSlice(ordered.removed.size()) ? RemoveInSlices(removal)
+                                                               : Run(removal, random).has_value();
+  if (!is_removed) return std::nullopt;
   return reply;
 }
 
 std::optional<Result<Record>> ChunkedKey::Whole() {
+  FinishSlices();
   if (!HasCounts()) return std::nullopt;
   const Contents total = Total();
   if (total.bytes > kWholeBytesMax) return Fail(Code::kTooLarge, TooLargeText(total));
@@ -350,6 +363,7 @@ std::optional<Result<Record>> ChunkedKey::Whole() {
 }
 
 std::optional<ChunkedKey::Outline> ChunkedKey::Show() {
+  FinishSlices();
   if (!HasCounts()) return std::nullopt;
   View({});
   const Elements key(view_, terms_, beyond_);

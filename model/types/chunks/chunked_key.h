@@ -106,8 +106,30 @@ class ChunkedKey {
   void Count(const std::string& chunk, const ChunkSummary& summary);
   void Counted();
 
-  // Of the elements that commands have added so far.
-  size_t bytes_added() const { return bytes_added_; }
+  // Whether a command has needed more than ChunkLimits::slice_elements.
+  bool is_sliced() const { return is_sliced_; }
+  // Whether the last command has changes left to make. They need no further chunk. The next command
+  // and Edits make them first; `cleared`, `changed` and EditedChunks know only those made so far.
+  bool has_slices() const { return !slices_.empty(); }
+  // Requires has_slices.
+  void RunSlice();
+
+  // The elements of one chunk in the reply of EDDY.DUMP.
+  struct DumpPart {
+    Type type = Type::kNone;
+    size_t elements = 0;
+    std::string values;
+    WallTime until = lattice::Sibling::kNever;  // the first of them expires
+  };
+  struct PreparedDump {
+    std::map<std::string, DumpPart> parts;  // by chunk, as it has arrived
+    bool may_have_duplicates = false;       // a chunk has differed from the index
+  };
+  // May be moved to a ChunkedKey that starts again with the same records.
+  PreparedDump& prepared_dump() { return dump_; }
+
+  // Of the elements that commands have added so far, and of the slices that are left.
+  size_t bytes_added() const;
   // Chunks with what was removed that was never read.
   const std::set<std::string>& cleared() const { return cleared_; }
   // The chunks that get an edit.
@@ -258,6 +280,25 @@ class ChunkedKey {
   std::vector<std::string> SkipListEnds(std::span<const std::string_view> words, Reach* reach);
   void ClearTrimmed();
 
+  // --- Commands on very many elements (chunked_slices.cc).
+
+  bool ExceedsSlice(size_t elements) const;
+  bool MayDumpByChunks(const Contents& total);
+  void PrepareDump(const std::string& chunk, lattice::Excerpt record);
+  // `seen`: the elements of the key's own record that belong among those of the chunk.
+  DumpPart TakeDumpPart(const std::string& chunk, std::vector<Seen> seen);
+  // As Run.
+  std::optional<std::string> DumpByChunks();
+  // The reply of an EDDY.LOAD; nullopt: it has to run at once.
+  std::optional<std::string> LoadInSlices(std::span<const std::string_view> words);
+  void LoadSlice(std::span<const std::string_view> words);
+  // Of a ZREM of distinct members that exist. False: something is lacking.
+  bool RemoveInSlices(std::span<const std::string_view> removal);
+  void RemoveSlice(std::span<const std::string_view> words);
+  void FinishSlices() {
+    while (has_slices()) RunSlice();
+  }
+
   // --- What they change (chunked_changes.cc).
 
   // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.
@@ -296,6 +337,12 @@ class ChunkedKey {
   bool moved_elements_ = false;
   bool is_moving_ = false;
   bool changed_ = false;
+
+  bool is_sliced_ = false;
+  bool awaits_dump_ = false;
+  PreparedDump dump_;
+  std::vector<std::string> slices_;  // packed commands, the next one last
+  std::string load_position_;        // empty before the first slice of a load
 
   lattice::Record view_;
   std::vector<std::pair<lattice::Dot, Rows::value_type*>> origins_;  // of its siblings

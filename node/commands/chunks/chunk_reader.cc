@@ -25,6 +25,8 @@ namespace {
 constexpr size_t kChunksAtOnce = 1024;
 // Fewer of those that are to be emptied, since no limit on a run's bytes bounds them.
 constexpr size_t kClearedAtOnce = 256;
+// And for a run that pauses between its reads.
+constexpr size_t kSlicedAtOnce = 128;
 // A read that needs more chunks that lie close together gets them a page at a time.
 constexpr size_t kChunksByName = 8;
 // No element takes less in a record.
@@ -142,7 +144,10 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   // A restore goes on sending chunks after a flush has deleted their key, and may never end.
   const bool has_orphans = run.coordination().logged && root->siblings().empty() &&
                            wire::RestoreLeaseEnd(root->context()).has_value();
+  types::ChunkedKey::PreparedDump dump;
+  if (large.chunked) dump = std::move(large.chunked->prepared_dump());
   large.chunked.emplace(*std::move(root), large.book, limits, terms);
+  large.chunked->prepared_dump() = std::move(dump);
   if (has_orphans) large.chunked->DiscardChunks();
   large.guessed.clear();
   large.guesses = true;
@@ -158,7 +163,7 @@ bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local) const {
   LargeKey& large = *key->large;
   types::ChunkedKey& chunked = *large.chunked;
   large.guesses &= !chunked.lacking().count && !chunked.lacking().chunks.empty() &&
-                   !WhyTooFar(chunked.reached());
+                   !chunked.is_sliced() && !WhyTooFar(chunked.reached());
   while (large.guesses && chunked.lacking().any()) {
     const std::string chunk = *chunked.lacking().chunks.begin();
     // An excerpt borrows its bytes, so they go to their final place first.
@@ -177,7 +182,7 @@ bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local) const {
 }
 
 bool ChunkReader::Fetch(OpContext& context, Run& run) {
-  const size_t most = ChunksAtOnce();
+  const size_t most = std::min(ChunksAtOnce(), run.IsSliced() ? kSlicedAtOnce : kChunksAtOnce);
   std::vector<std::string> reads;
   bool lacks = false;
   for (const Run::Key& key : run.keys()) {
@@ -219,7 +224,7 @@ void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
   const std::set<std::string> edited = large.chunked->EditedChunks();
   // A write must replace the deleted values in its chunk, or they get its generation.
   for (const std::string& chunk : edited) {
-    if (!large.records.contains(chunk)) to_read.insert(chunk);
+    if (!large.records.contains(chunk) || cleared.contains(chunk)) to_read.insert(chunk);
   }
   if (run.outcome.flushes || cleared.empty()) return;
   const types::ChunkBook::Chunks& live = large.book->chunks();
@@ -304,6 +309,7 @@ bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
     return false;
   }
   ChunkReads& reads = run.reads;
+  reads.bytes_since_pause += chunk.key.size() + chunk.record.size();
   const std::string name = chunk.key.substr(key.key.size());
   node_.fences.Succeed(chunk.op, run.id());
   if (auto logged = key.large->log.Apply(name, std::move(chunk.record))) {

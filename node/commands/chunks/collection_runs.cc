@@ -77,6 +77,8 @@ bool CollectionRuns::Advance(OpContext& context, Run& run) {
   types::ChunkedKey& chunked = *key.large->chunked;
   for (Run::Request& request : run.requests) {
     if (!request.reply) {
+      // It takes the next run, because it would make all those changes at once.
+      if (chunked.has_slices()) break;
       const size_t reached = chunked.reached().bytes;
       request.reply = RunOnLargeKey(run.time, key, request);
       const bool lacks = !request.reply;

@@ -14,7 +14,8 @@ bool LosesReceipts(Run& group) {
     return static_cast<bool>(request.edit.coordination.origin.command);
   };
   const auto is_edited = [](Run::Key& key) {
-    return key.large != nullptr && !key.large->chunked->Edits().empty();
+    return key.large != nullptr &&
+           (key.large->chunked->has_slices() || !key.large->chunked->Edits().empty());
   };
   return group.outcome.grows && group.outcome.changes.empty() &&
          std::ranges::any_of(group.requests, may_be_resent) &&

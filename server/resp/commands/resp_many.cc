@@ -49,8 +49,7 @@ RespSteps Rename(Way way, std::string from, std::string to, RenameOptions option
   looks.push_back(way.Command(to, {look}));
   const auto found = co_await way.Ask(std::move(looks));
   if (way.Failed(found)) co_return;
-  const WholeKey whole = WholeKeyIn(found[0]);
-  if (whole.type == "none") {
+  if (IsDumpOfNoKey(found[0])) {
     way.Error(kNoSuchKey);
     co_return;
   }
@@ -60,7 +59,7 @@ RespSteps Rename(Way way, std::string from, std::string to, RenameOptions option
   }
   if (from != to && std::ranges::none_of(found, IsPlaceholderReply)) {
     // First there, then no more here: whoever is interrupted has it twice, and not lost.
-    wire::ClientRequest load = LoadWhole(way.database(), to, whole);
+    wire::ClientRequest load = LoadDumped(way.database(), to, found[0]);
     const auto loaded = co_await way.Ask(std::move(load));
     if (way.Failed(loaded)) co_return;
     wire::ClientRequest remove = way.Command(from, {"DEL"});
@@ -80,12 +79,11 @@ RespSteps Copy(Way way, std::string from, std::string to, CopyOptions options) {
   looks.push_back(Way::Command(options.database, to, {"EXISTS"}));
   const auto found = co_await way.Ask(std::move(looks));
   if (way.Failed(found)) co_return;
-  const WholeKey whole = WholeKeyIn(found[0]);
-  if (whole.type == "none" || (NumberIn(found[1]) != 0 && !options.replace)) {
+  if (IsDumpOfNoKey(found[0]) || (NumberIn(found[1]) != 0 && !options.replace)) {
     way.Integer(0);
     co_return;
   }
-  wire::ClientRequest load = LoadWhole(options.database, to, whole);
+  wire::ClientRequest load = LoadDumped(options.database, to, found[0]);
   const auto loaded = co_await way.Ask(std::move(load));
   if (!way.Failed(loaded)) way.Integer(1);
 }

@@ -18,13 +18,12 @@ RespSteps MoveKey(RespSteps::Way way, std::string key, uint32_t database) {
   looks.push_back(RespSteps::Way::Command(database, key, {"EXISTS"}));
   const auto found = co_await way.Ask(std::move(looks));
   if (way.Failed(found)) co_return;
-  const WholeKey whole = WholeKeyIn(found[0]);
-  if (whole.type == "none" || NumberIn(found[1]) != 0) {
+  if (IsDumpOfNoKey(found[0]) || NumberIn(found[1]) != 0) {
     way.Integer(0);
     co_return;
   }
   // First there, then no more here: whoever is interrupted has it twice, and not lost.
-  wire::ClientRequest load = LoadWhole(database, key, whole);
+  wire::ClientRequest load = LoadDumped(database, key, found[0]);
   const auto loaded = co_await way.Ask(std::move(load));
   if (way.Failed(loaded)) co_return;
   wire::ClientRequest remove = way.Command(key, {"DEL"});

@@ -135,4 +135,23 @@ wire::ClientRequest LoadWhole(uint32_t database, std::string_view key, const Who
   return RespSteps::Way::Command(database, key, words);
 }
 
+bool IsDumpOfNoKey(const wire::ClientReply& dump) {
+  types::ReplyReader reader(dump.result);
+  reader.Next();
+  const auto type = reader.Next();
+  return type && type->text == "none";
+}
+
+wire::ClientRequest LoadDumped(uint32_t database, std::string_view key,
+                               const wire::ClientReply& dump) {
+  types::ReplyReader reader(dump.result);
+  reader.Next();
+  const auto type = reader.Next();
+  const auto expiry = reader.Next();
+  const std::string expires_ms = std::to_string(expiry ? expiry->number : -1);
+  std::vector<std::string_view> words = {"EDDY.LOAD", type ? type->text : "", expires_ms};
+  while (const auto element = reader.Next()) words.push_back(element->text);
+  return RespSteps::Way::Command(database, key, words);
+}
+
 }  // namespace eddy::server

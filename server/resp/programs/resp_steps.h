@@ -122,5 +122,9 @@ struct WholeKey {
 };
 WholeKey WholeKeyIn(const wire::ClientReply& reply);
 wire::ClientRequest LoadWhole(uint32_t database, std::string_view key, const WholeKey& whole);
+// For a key that is copied unchanged, so that its elements need no strings of their own.
+bool IsDumpOfNoKey(const wire::ClientReply& dump);
+wire::ClientRequest LoadDumped(uint32_t database, std::string_view key,
+                               const wire::ClientReply& dump);
 
 }  // namespace eddy::server

@@ -71,6 +71,23 @@ class NewClusterTest(unittest.TestCase):
         self.assertEqual(client.delete(*keys), len(keys))
         self.assertGreaterEqual(sum(node.counter("log_votes") for node in self.cluster.nodes), before + 2 * entries)
 
+    def test_collections_of_several_slices_are_renamed_copied_and_trimmed(self):
+        leader = leader_of(self.cluster, "redis:0")
+        client = connect(next(node for node in self.cluster.nodes if node is not leader))
+        names = [f"player{number}" for number in range(5000)]
+        # The second round writes into the cleared chunks of the source, and replaces a large key.
+        for members in (names, names[500:]):
+            client.zadd("sliced:next", {name: score for score, name in enumerate(members)})
+            client.rename("sliced:next", "sliced:ranking")
+            self.assertEqual(client.zremrangebyscore("sliced:ranking", 100, 3099), 3000)
+            self.assertEqual(client.zrange("sliced:ranking", 0, -1), members[:100] + members[3100:])
+        client.rpush("sliced:next", *names)
+        client.copy("sliced:next", "sliced:copy")
+        client.pipeline().rename("sliced:next", "sliced:ranking").rpush("sliced:next", *names[:-301:-1]).execute()
+        lists = {"sliced:copy": names, "sliced:ranking": names, "sliced:next": names[:-301:-1]}
+        self.assertEqual({key: client.lrange(key, 0, -1) for key in lists}, lists)
+        self.assertEqual(client.delete(*lists), 3)
+
     def refused(self, *words):
         ended = self.cluster.nodes[0].ctl(*words)
         self.assertNotEqual(ended.returncode, OK, ended)

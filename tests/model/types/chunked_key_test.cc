@@ -68,6 +68,7 @@ class ChunkedReplica {
       book_->TakeBack();
       return replies;
     }
+    for (; key.has_slices(); ++slices) key.RunSlice();
     for (const std::string& chunk : key.cleared()) {
       Record& record = rows[chunk];
       record.Delete(Record(record).context());
@@ -113,6 +114,7 @@ class ChunkedReplica {
   size_t bytes = 0;  // of the records that were read or written
   size_t counts = 0;
   size_t full_scans = 0;
+  size_t slices = 0;  // that were left after the last reply of a turn
 
  private:
   EditTerms Terms(uint64_t dots) {
@@ -1197,6 +1199,53 @@ TEST(ChunkedKey, AProgramLoadsAnUnchangedKeyStraightIntoChunks) {
     EXPECT_EQ(overlay.Outgrown(kFew).empty(), !is_changed);
     EXPECT_EQ(large.EditedChunks().empty(), is_changed);
   }
+}
+
+constexpr ChunkLimits kSlicedLimits{.elements = 4, .trims_unread = true, .slice_elements = 50};
+
+TEST(ChunkedKey, ACopyInSlicesEqualsOneThatIsMadeAtOnce) {
+  for (const std::string_view group : {"hash", "list", "set", "sorted-set"}) {
+    SCOPED_TRACE(std::string(group));
+    const bool is_list = group == "list";
+    ChunkedReplica source = CollectionOfNumbers(group, 300, kSlicedLimits);
+    // The elements of the key's own record are then in the middle.
+    if (is_list) source.Run({"LPUSH", "a", "b"});
+    source.Run({"PEXPIRE", "5000"});
+    ChunkedReplica copy = CollectionOfNumbers("set", 400, kSlicedLimits);
+    copy.Run(LoadOf(&source));
+    EXPECT_GE(copy.slices, 5U);
+    source.limits = copy.limits = kFew;
+    copy.ForgetBook();
+    EXPECT_EQ(ValuesOf(copy.Run({"EDDY.DUMP"}), is_list),
+              ValuesOf(source.Run({"EDDY.DUMP"}), is_list));
+  }
+}
+
+TEST(ChunkedKey, ARangeIsRemovedInSlicesThatNoCommandSees) {
+  ChunkedReplica sliced = CollectionOfNumbers("sorted-set", 600, kSlicedLimits);
+  ChunkedReplica whole = CollectionOfNumbers("sorted-set", 600, {.elements = 0});
+  const Words by_score = {"ZREMRANGEBYSCORE", "101", "300"};
+  const Words by_rank = {"ZREMRANGEBYRANK", "10", "209"};
+  const Words all = {"ZRANGE", "0", "-1", "WITHSCORES"};
+  EXPECT_EQ(sliced.Run(by_score), whole.Run(by_score));
+  EXPECT_EQ(sliced.slices, 4U);
+  sliced.RunTurn({by_rank, all}, /*is_written=*/false);
+  EXPECT_EQ(sliced.RunTurn({by_rank, all}), whole.RunTurn({by_rank, all}));
+  sliced.ForgetBook();
+  EXPECT_EQ(sliced.Run(all), whole.Run(all));
+
+  sliced.edits = 0;
+  EXPECT_EQ(IntegerIn(sliced.Run({"ZREMRANGEBYRANK", "0", "-1"})), 200);
+  EXPECT_EQ(sliced.edits, 1U) << "a clearing deletes the chunks";
+  EXPECT_EQ(IntegerIn(sliced.Run({"ZCARD"})), 0);
+}
+
+TEST(ChunkedKey, AClearingAlsoDeletesTheChunksThatADumpHasRead) {
+  ChunkedReplica set = CollectionOfNumbers("set", 300, kSlicedLimits);
+  set.edits = 0;
+  set.RunTurn({Words{"EDDY.DUMP"}, Words{"DEL"}});
+  EXPECT_EQ(set.edits, 1U);
+  for (const auto& [chunk, record] : set.rows) EXPECT_TRUE(record.siblings().empty());
 }
 
 TEST(ChunkedKey, OnlyTakingTheLastFieldPublishesDel) {

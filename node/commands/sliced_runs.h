@@ -1,0 +1,38 @@
+// Keeps a command on very many elements, such as RENAME or ZREMRANGEBYSCORE, from stopping the
+// node's other clients. Its run reads or changes one slice at each tick. It holds its keys
+// throughout and writes once, so nobody sees a part of it. Part of the node, on its thread.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "node/commands/run.h"
+#include "node/operation.h"
+
+namespace eddy::node {
+
+class SlicedRuns {
+ public:
+  enum class Step : uint8_t { kRead, kChange };
+  struct Paused {
+    uint64_t run = 0;
+    Step step = Step::kRead;
+  };
+
+  // True from both: the run comes back from TakeDue, and then repeats that call.
+  // Requires that the run waits for no read.
+  bool PauseAfterReads(OpContext& context, Run& run);
+  // Makes the next slice of its changes. False: all are made, and it can be written.
+  bool PauseAfterSlice(OpContext& context, Run& run);
+
+  // Call it at every tick.
+  std::vector<Paused> TakeDue() { return std::exchange(paused_, {}); }
+
+ private:
+  void Pause(OpContext& context, Run& run, Step step);
+
+  std::vector<Paused> paused_;
+};
+
+}  // namespace eddy::node
