@@ -87,14 +87,23 @@ bool PatchesLogRow(const StoreVerb& verb) {
 }
 
 // If this replica holds another row, the patches stay, and the batch is refused for them.
-void TakeRecordsFromLogRow(std::string_view row, std::span<StoreVerb> vote) {
-  const Digest digest = RecordDigest(row);
+// True: the vote repeats `last`, so the patch for the row stays too, and needs no write.
+bool TakeRecordsFromLogRow(std::string_view row, const LastLogRow& last,
+                           std::span<StoreVerb> vote) {
+  const Digest digest = last.Is(row) ? last.facts().digest : RecordDigest(row);
+  bool repeats = false;
   for (StoreVerb& verb : vote) {
     auto* const join = std::get_if<JoinVerb>(&verb.action);
     if (join == nullptr) continue;
-    if (const auto part = PartNamedBy(join->record, row, digest))
+    const auto part = PartNamedBy(join->record, row, digest);
+    if (!part) continue;
+    if (last.Is(*part) && last.Has(verb.key)) {
+      repeats = true;
+    } else {
       join->record = CopyForStore(*part);
+    }
   }
+  return repeats;
 }
 
 }  // namespace
@@ -291,7 +300,7 @@ bool Store::ExecuteWrite(const Call& call) {
 Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
   const Step step = FindPlace(call, found);
   std::string_view& record = found->stored.record;
-  const bool is_own = record.data() == found->row.data() ||
+  const bool is_own = record.data() == found->row.data() || last_row_.Is(record) ||
                       std::ranges::any_of(call.fetch->rows, [&](const FetchedRow& fetched) {
                         return fetched.record.data() == record.data();
                       });
@@ -316,10 +325,13 @@ bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
   std::vector<Found> found(verbs.size());
   // The log's row comes first, because a whole record can replace a stored one without reading it.
   const auto log = static_cast<size_t>(std::ranges::find_if(verbs, PatchesLogRow) - verbs.begin());
+  bool repeats_row = false;
   if (log < verbs.size()) {
     const Step step = FindPlaceInBatch(call(log), &found[log]);
     if (step != Step::kReady) return step == Step::kRefused;
-    TakeRecordsFromLogRow(found[log].stored.record, verbs);
+    repeats_row = TakeRecordsFromLogRow(found[log].stored.record, last_row_, verbs);
+    // With no record before or after, StageWrite only waits for the sync.
+    if (repeats_row) found[log].stored = Stored();
   }
   bool lacks_rows = false;
   for (size_t i = 0; i < verbs.size(); ++i) {
@@ -333,6 +345,7 @@ bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
     return false;
   }
   for (size_t i = 0; i < verbs.size(); ++i) {
+    if (repeats_row && i == log) continue;
     if (PrepareWrite(call(i), &found[i]) == Step::kRefused) return true;
   }
   for (size_t i = 0; i < verbs.size(); ++i) StageWrite(call(i), &found[i]);
@@ -450,8 +463,9 @@ void Store::StageWrite(const Call& call, Found* found) {
   std::optional<Digest> digest;
   if (trees_ != nullptr && place.space == Space::kData) {
     digest = DigestOf(record);
-    const std::optional<Digest> known =
+    std::optional<Digest> known =
         applied.patch.empty() ? stored.outlined : BaseOfPatch(applied.patch);
+    if (last_row_.Is(stored.record)) known = last_row_.facts().digest;
     trees_->Change(place.key, known ? known : DigestOf(stored.record), digest);
   }
   // A reader who asks from now on waits until it is as durable as it is to be. A promise is no
@@ -509,6 +523,10 @@ Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetc
     const StagedWrite& staged = turn_[*found];
     const auto& value = staged.write.value;
     return Stored{value ? *value : std::string_view(), staged.remembered_since};
+  }
+  if (last_row_.Has(place.key) && place.space == Space::kData && verb != nullptr &&
+      std::holds_alternative<JoinVerb>(verb->action)) {
+    return Stored{last_row_.record(), last_row_.facts().remembered_since};
   }
   RecordCache::Found cached;
   const bool known = place.space == Space::kData && cache_.Find(place.key, &cached);
@@ -667,8 +685,10 @@ Status Store::WriteTurn() {
   if (!status.has_value()) {
     format_ = 0;
     cache_.Clear();
+    last_row_.Clear();
     damage_.BatchLost();
   }
+  last_row_.TakeFrom(&logged_batch_);
   logged_batch_.clear();
   unlogged_batch_.clear();
   return status;
@@ -686,8 +706,16 @@ void Store::FinishWrite(StagedWrite* staged) {
   const std::optional<uint8_t> left =
       staged->patch.empty() ? std::nullopt : PatchesLeftAfter(*staged);
   CacheWrite(*staged, left.value_or(staged->logging == Logging::kLogged ? kPatchesPerRowMax : 0));
+  last_row_.Erase(write.key);
   if (!write.value.has_value()) return;
   const size_t record_bytes = write.value->size();
+  if (LastLogRow::Takes(record_bytes) && write.space == Space::kData && !left &&
+      staged->logging == Logging::kLogged && IsLogKey(write.key)) {
+    last_row_.Expect(write.key,
+                     {.bytes = record_bytes,
+                      .remembered_since = staged->remembered_since,
+                      .digest = staged->digest ? *staged->digest : RecordDigest(*write.value)});
+  }
   SealRecord(write.key, staged->remembered_since, &*write.value, staged->died_at);
   if (!left) return;
   write.value = StoredPatchOf(staged->patch, std::string_view(*write.value).substr(record_bytes));

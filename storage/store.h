@@ -42,6 +42,7 @@
 #include "storage/hint_ledger.h"
 #include "storage/identity.h"
 #include "storage/key.h"
+#include "storage/log/last_log_row.h"
 #include "storage/record_cache.h"
 #include "storage/record_sizes.h"
 #include "storage/trees/tree_keeper.h"
@@ -315,6 +316,7 @@ class Store {
   ChangeLog* const changes_;
   // Of Space::kData, as of the last commit.
   RecordCache cache_;
+  LastLogRow last_row_;
   // Of Space::kHints, likewise.
   HintLedger hints_;
   Damage damage_;

@@ -217,6 +217,7 @@ void Store::DropIfBad(const std::string& key) {
 std::optional<FoundDamage> Store::NoteBad(std::string_view key) {
   // The outline of what cannot be read any more is of no record, and trees leave that out.
   cache_.Erase(key);
+  last_row_.Erase(key);
   if (trees_ != nullptr) {
     trees_->FoundRotten(key);
     if (trees_->ReplicasOf(key) <= 1) return std::nullopt;

@@ -7,6 +7,7 @@
 
 #include "node/requests/batch_write.h"
 #include "node/requests/inbox.h"
+#include "storage/log/last_log_row.h"
 #include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 
@@ -48,9 +49,11 @@ bool AppendOp::Begin(OpContext& context) {
 void AppendOp::StoreHere(OpContext& context, bool with_patches) {
   awaited_[placement().PlaceOf(kSelf)] = rows_.size();
   for (const Row& row : rows_) {
-    const bool is_patched = with_patches && !row.patch.empty();
+    const bool is_in_store = row.is_last_row && storage::LastLogRow::Takes(row.record.size());
+    const std::string& patch = is_in_store ? row.from_last_row : row.patch;
+    const bool is_patched = with_patches && !patch.empty();
     if (is_patched) patched_ |= Self();
-    std::string record = storage::CopyForStore(is_patched ? row.patch : row.record);
+    std::string record = storage::CopyForStore(is_patched ? patch : row.record);
     context.effects.verbs.push_back(
         {.id = terms_.op,
          .key = row.key,

@@ -26,6 +26,7 @@ class AppendOp {
     std::string record;
     std::string patch = {};          // empty: none (storage/record_patch.h)
     std::string from_last_row = {};  // likewise, but its base is the log's row of the last vote
+    bool is_last_row = false;        // so `from_last_row` names all of its base
   };
   struct Terms {
     uint64_t op = 0;

@@ -25,6 +25,7 @@ void PatchVote(std::string_view last_row, size_t decided, std::span<AppendOp::Ro
   const Digest digest = storage::RecordDigest(last_row);
   if (next_row == last_row) {
     rows.back().from_last_row = storage::PatchToPart(last_row, digest, last_row);
+    rows.back().is_last_row = true;
   } else {
     const auto next = storage::DecodeLogRow(next_row);
     if (decided == 0 || !next || next->changes.size() < decided) return;

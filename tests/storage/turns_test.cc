@@ -167,6 +167,38 @@ TEST_F(TurnsTest, ABatchWhosePatchesGrowWhileItWaitsReleasesWhatItWasCharged) {
   EXPECT_TRUE(turns_->idle());
 }
 
+TEST_F(TurnsTest, AVoteRepeatsALargeRowWithoutReadingItUntilTheRowChanges) {
+  Open();
+  const auto [bucket, name] = NameOfLog("redis:1");
+  const std::string log = EncodeKey({.token = 1, .bucket = bucket, .key = name});
+  const auto write_row = [&](uint64_t id, size_t bytes) {
+    StoreVerb put = Put(id, "log", std::string(bytes, 'v'));
+    put.key = log;
+    Execute({put});
+    ReadAll();
+    CommitAndSync();
+  };
+  write_row(1, 300'000);
+  const std::string row = turns_->Peek(log, Tier::kDisk);
+  const JoinVerb join{PatchToPart(row, RecordDigest(row), row)};
+  const auto vote_on = [&](uint64_t id, std::string_view key) {
+    std::vector<StoreVerb> vote = {{.id = id, .key = Key(key), .action = join},
+                                   {.id = id, .key = log, .action = join}};
+    vote[0].continues_batch = true;
+    Execute(vote);
+    ReadAll();
+    Commit();
+    return turns_->Peek(Key(key), Tier::kDisk);
+  };
+  engine_.memory.Evict(Space::kData, log);
+  const uint64_t reads = turns_->counters().disk_reads;
+  EXPECT_TRUE(vote_on(2, "a") == row);
+  EXPECT_EQ(turns_->counters().disk_reads, reads);
+  EXPECT_TRUE(turns_->Peek(log, Tier::kDisk) == row);
+  write_row(3, 10);
+  EXPECT_TRUE(vote_on(4, "b").empty());
+}
+
 // Batches and single verbs share keys, whose rows are evicted and come back in any order.
 TEST_F(TurnsTest, BatchesKeepTheOrderOfEachKeyAndCommitTogether) {
   const std::array<std::string_view, 4> names = {"a", "b", "c", "d"};
