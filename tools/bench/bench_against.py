@@ -71,14 +71,14 @@ def rows_of(samples: Samples) -> list[dict]:
 def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --against", __doc__)
     parser.add_argument("other", metavar="OTHER")
-    parser.add_argument("--rounds", type=positive, help="[16; with --large-values 3]")
+    parser.add_argument("--rounds", type=positive, help="[16; with --large-values 4]")
     parser.add_argument("--large-values", action="store_true", help="measure SETs of 1 MB and 10 MB in a database with a replicated log")
     parser.add_argument("--depth", type=list_of(positive), default=[1, 16], help="commands in each batch of a connection [1,16]")
     parser.add_argument("--connections", type=positive, default=50, help="[50]")
     parser.add_argument("--keys", type=positive, default=5000, help="[5000]")
     parser.add_argument("--requests", type=positive, default=60_000, help="per measurement; a quarter of that at depth 1 [60000]")
     options = parser.parse_args(arguments)
-    quick_rounds, rounds = (1, 3) if options.large_values else (2, 16)
+    quick_rounds, rounds = (1, 4) if options.large_values else (2, 16)
     options.rounds = options.rounds or (quick_rounds if options.quick else rounds)
     other = argparse.Namespace(**{**vars(options), "bin": options.other})
     for build in (options, other):
