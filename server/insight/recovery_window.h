@@ -1,6 +1,6 @@
 // How far back a backup made now could restore each bucket with point_in_time. A time is covered
 // if the machines that were members then, and lack their undo pages since, are fewer than a write
-// quorum in each region. That is the rule of storage/undo/coverage.h, for a membership that changes.
+// quorum in each region. That is the rule of storage/undo/coverage.h, for changing members.
 // Pure functions.
 #pragma once
 
