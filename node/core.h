@@ -141,6 +141,8 @@ class Node::Core final : public Router {
     return closing_ && RefuseIfAboutToLeave(now, origin);
   }
   void Expect(uint64_t op) const { operations_.table().Fetch(op); }
+  void ExpectReply(uint64_t op) const { operations_.table().FetchWhole(op); }
+  void ExpectRequest() const { operations_.table().FetchWhole(operations_.NextId()); }
   size_t operations() const {
     return operations_.size() + commands_.size() + logs_.size() + parked_.size() +
            regions_.requests() + background.caches().waiting() + router.parked() +

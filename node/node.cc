@@ -70,6 +70,8 @@ void Node::Complete(Now now, storage::StoreResult&& result) {
 }
 
 void Node::Expect(const storage::StoreResult& result) const { core_->Expect(result.id); }
+void Node::ExpectReply(uint64_t op) const { core_->ExpectReply(op); }
+void Node::ExpectRequest() const { core_->ExpectRequest(); }
 
 void Node::StoreFailed(const Error& error) { core_->StoreFailed(error); }
 

@@ -196,6 +196,9 @@ class Node {
   void Complete(Now now, storage::StoreResult&& result);
   // Such a result comes soon: the memory of its operation is fetched meanwhile. Changes nothing.
   void Expect(const storage::StoreResult& result) const;
+  // Likewise before a peer's reply, for which any id will do, and before a client's request.
+  void ExpectReply(uint64_t op) const;
+  void ExpectRequest() const;
   // Whether every key is read by messages of its own from now on, so that a trace can follow them.
   void ReadSingly(bool singly);
   // A verb of somebody else has failed: the store may have forgotten what it took from this node.

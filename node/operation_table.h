@@ -59,6 +59,12 @@ class OperationTable {
     for (const char* line : {slot, last - kCacheLineBytes, last}) __builtin_prefetch(line);
   }
 
+  // Likewise for a large operation.
+  void FetchWhole(uint64_t id) const {
+    const uint64_t index = (id & 0xffffffff) - base_ - 1;
+    if (index < slots_.size()) PrefetchObject(slots_[index]);
+  }
+
   void Erase(uint64_t id) {
     const auto index = static_cast<uint32_t>((id & 0xffffffff) - base_ - 1);
     slots_[index].reset();

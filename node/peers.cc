@@ -8,7 +8,11 @@ Peers::Peers(NodeId self) {
 }
 
 std::optional<PeerIndex> Peers::Meet(NodeId id) {
-  if (const auto known = Find(id)) return known;
+  if (!peers_.empty() && IdOf(last_met_) == id) return last_met_;
+  if (const auto known = Find(id)) {
+    last_met_ = *known;
+    return known;
+  }
   if (peers_.size() == kPeersMax) return std::nullopt;
   const PeerIndex fresh{static_cast<uint16_t>(peers_.size())};
   peers_.push_back(Peer{.id = id});

@@ -149,6 +149,7 @@ class Peers {
 
   std::vector<Peer> peers_;
   std::unordered_map<NodeId, PeerIndex, IdHash> by_id_;  // lookup only
+  PeerIndex last_met_ = kSelf;                           // messages come in runs from one peer
 };
 
 }  // namespace eddy::node

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -91,7 +92,7 @@ class Listeners {
   ShardInterest& shard_interest() { return resp_clients_.channels().interest(); }
   SubscriberCounts& subscriber_counts() { return resp_clients_.channels().counts(); }
 
-  void ReadInput() { batch_.Read(); }
+  void ReadInput(const std::function<void()>& after_each) { batch_.Read(after_each); }
   // A turn lets the sessions continue that have woken, and ends with one write per connection.
   void RunWoken();
   void Flush() { tcp_.Flush(); }

@@ -312,6 +312,29 @@ ExitCode Process::Run() {
   return clean ? ExitCode::kOk : ExitCode::kFailed;
 }
 
+void Process::ReadInput() {
+  listeners_->ReadInput([this] { RunEffectsIfMany(); });
+}
+
+void Process::RunEffects() {
+  do {
+    ExchangeViews();
+    RunClusterEffects();
+  } while (shard_->RunEffects());
+}
+
+// The hundreds of requests of a busy turn do not fit in the processor's cache, so each stage would
+// fetch them again. The commit and the socket writes still wait for the end of the turn.
+void Process::RunEffectsIfMany() {
+  constexpr size_t kManyEffects = 16;
+  const node::Effects& waiting = shard_->node().effects();
+  if (waiting.verbs.size() + waiting.answers.size() < kManyEffects) return;
+  // A request that an answer causes must not inherit the age of delayed input.
+  if (!shutdown_.serving() || input_age_.Waited() != Duration::zero()) return;
+  shard_->undo().Advance(now().wall);
+  RunEffects();
+}
+
 void Process::RunTurn() {
   // Its threads have ended: what comes in the turn that closed everything is not begun.
   if (shutdown_.stage() == Shutdown::Stage::kClosed) return;
@@ -325,10 +348,7 @@ void Process::RunTurn() {
     return shard_->CompleteResults();
   };
   do {
-    do {
-      ExchangeViews();
-      RunClusterEffects();
-    } while (shard_->RunEffects());
+    RunEffects();
     peers_->transport().Flush();
   } while (commit());
   peers_->FollowLayouts();
@@ -466,6 +486,7 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
     ExchangeViews();
   } else {
     shard_->Receive(from, std::move(message));
+    RunEffectsIfMany();
   }
 }
 

@@ -85,7 +85,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
 
  private:
   // EventLoop::Handler
-  void ReadInput() override { listeners_->ReadInput(); }
+  void ReadInput() override;
   void RunTurn() override;
   void Tick() override;
   void OnSignal(int signal) override;
@@ -93,6 +93,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void OnPeerUp(NodeId peer) override;
   void OnPeerDown(NodeId peer, bool closed) override;
   void OnPeerMessage(NodeId from, wire::PeerMessage&& message) override;
+  void ExpectReply(uint64_t op) override { shard_->node().ExpectReply(op); }
   void OnPeerAsks(NodeId from, wire::AdminRequest request) override {
     admin_->OnPeerAsks(from, std::move(request));
   }
@@ -125,6 +126,10 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void ExchangeViews();
   void UpdateUndoPolicy();
   void RunClusterEffects();
+  // Of the cluster and the node, until neither has any left.
+  void RunEffects();
+  // Between two inputs of a turn.
+  void RunEffectsIfMany();
   void Reload();
   void BeginStop(Shutdown::Then then);
   void AdvanceStop();

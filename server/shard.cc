@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/prefetch.h"
 #include "node/cluster/cluster.h"
 #include "node/operation.h"
 #include "node/requests/lost_data.h"
@@ -161,10 +162,20 @@ bool Shard::RunEffects() {
   }
   for (const node::Crowded& crowded : effects_.crowded) ShowCrowded(crowded);
   for (wire::Publication& published : effects_.published) host_.Tell(std::move(published));
-  for (node::ClientAnswer& answer : effects_.answers) Answer(std::move(answer));
+  std::vector<node::ClientAnswer>& answers = effects_.answers;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    if (i + 1 < answers.size()) ExpectTicket(answers[i + 1].ticket);
+    Answer(std::move(answers[i]));
+  }
   RefuseVerbsWithoutRoom();
   Execute(&effects_.verbs);
   return true;
+}
+
+void Shard::ExpectTicket(uint64_t ticket) const {
+  if (ticket >= tickets_.size()) return;
+  PrefetchObject(tickets_[ticket]);
+  admission_.Expect(ticket);
 }
 
 void Shard::Execute(std::vector<storage::StoreVerb>* verbs) {
@@ -398,6 +409,9 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
   if (!patient) request.deadline -= waited;
   const bool has_log = buckets_.Find(request.bucket).log;
   admission_.Submit(clock(), std::move(request), std::move(done), door, has_log);
+  // For the next request, which is parsed meanwhile.
+  ExpectTicket(admission_.next_ticket());
+  node_.ExpectRequest();
 }
 
 void Shard::RefuseUnadmitted(PendingRequest&& waited) {

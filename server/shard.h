@@ -199,6 +199,7 @@ class Shard final : AdmissionStage::Host {
   void BeginGroups();
   Error NoteNoMemory();
   bool NeedsSpace(const wire::ClientRequest& request) const;
+  void ExpectTicket(uint64_t ticket) const;  // prefetches its state
   void Answer(node::ClientAnswer&& answer);
   // Notes what took long.
   void LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,

@@ -206,6 +206,15 @@ bool AppendInFixedLayout(const WriteReply& reply, std::string* out) {
   return true;
 }
 
+uint64_t GuessRepliedOp(std::string_view input) {
+  constexpr size_t kReplyFrameBytes = kFrameHeaderBytes + sizeof(FixedMessage<FixedReply>);
+  uint64_t op = 0;
+  if (input.size() >= kReplyFrameBytes && FrameBytes(input) == kReplyFrameBytes) {
+    std::memcpy(&op, input.data() + kFrameHeaderBytes + sizeof(FixedHead), sizeof(op));
+  }
+  return op;
+}
+
 bool HasFixedLayout(std::string_view payload) {
   if (payload.size() < sizeof(FixedHead) || payload.size() > kPeerPayloadBytesMax ||
       reinterpret_cast<uintptr_t>(payload.data()) % kFrameAlignment != 0) {

@@ -1,8 +1,9 @@
 // Writes the four messages of a plain quorum read or write without a FlatBufferBuilder. They are
 // ordinary FlatBuffers of wire/eddy.fbs, which every version reads, but their fields are at fixed
-// offsets. So writing one is a copy, and verifying it is a few comparisons. Internal to wire/.
+// offsets. So writing one is a copy, and verifying it is a few comparisons.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -23,5 +24,9 @@ bool AppendInFixedLayout(const Other& /*body*/, std::string* /*out*/) {
 
 // True only for an aligned payload that FlatBuffers' Verifier would accept as a PeerMessage.
 bool HasFixedLayout(std::string_view payload);
+
+// The operation that the frame at the front of `input` seems to answer, or 0. Nothing is verified,
+// so it is only good for prefetching.
+uint64_t GuessRepliedOp(std::string_view input);
 
 }  // namespace eddy::wire

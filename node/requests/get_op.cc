@@ -89,6 +89,13 @@ void GetOp::GiveUpOversized(OpContext& context, size_t bytes) {
 }
 
 bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
+  // The answer is made of these, which other requests have pushed out of the processor's cache.
+  __builtin_prefetch(replicas_.data());
+  __builtin_prefetch(encoded_.data());
+  if (join_) {
+    __builtin_prefetch(join_->siblings().data());
+    __builtin_prefetch(join_->context().intervals().data());
+  }
   const size_t place = PlaceOf(from);
   if (place == candidates_.size()) return false;
   Replica& replica = replicas_[place];

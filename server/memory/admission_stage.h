@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/prefetch.h"
 #include "base/time.h"
 #include "node/effects.h"
 #include "node/time_limit.h"
@@ -112,6 +113,14 @@ class AdmissionStage {
     return clients_.waiting() + forwarded_.waiting() + large_reads_.waiting() + replies_.waiting();
   }
   size_t tickets_in_use() const { return tickets_.size() - free_tickets_.size(); }
+
+  // For prefetching: the ticket that the next request gets, and the state of any ticket.
+  size_t next_ticket() const {
+    return free_tickets_.empty() ? tickets_.size() : free_tickets_.back();
+  }
+  void Expect(size_t ticket) const {
+    if (ticket < tickets_.size()) PrefetchObject(tickets_[ticket]);
+  }
 
  private:
   struct Ticket {

@@ -18,19 +18,19 @@ void ConnectionBatch::Add(TcpConnection* connection, std::span<char> bytes) {
   ++size_;
 }
 
-void ConnectionBatch::Read() {
+void ConnectionBatch::Read(const std::function<void()>& after_each) {
   if (readable_.empty()) return;
-  readable_.Drain([this](TcpConnection* connection) {
+  readable_.Drain([&](TcpConnection* connection) {
     connection->in_readable_ = false;
     if (!connection->reading_) return;
     char* const buffer = reinterpret_cast<char*>(buffers_.get() + size_ * kBufferWords);
     Add(connection, std::span<char>(buffer, TcpShared::kScratchBytes));
-    if (size_ == SocketBatch::kSocketsMax) FinishReads();
+    if (size_ == SocketBatch::kSocketsMax) FinishReads(after_each);
   });
-  FinishReads();
+  FinishReads(after_each);
 }
 
-void ConnectionBatch::FinishReads() {
+void ConnectionBatch::FinishReads(const std::function<void()>& after_each) {
   const size_t count = std::exchange(size_, 0);
   sockets_.Receive(std::span(transfers_).first(count));
   for (size_t i = 0; i < count; ++i) {
@@ -41,6 +41,7 @@ void ConnectionBatch::FinishReads() {
     const ssize_t result = transfers_[i].result;
     if (result == UV_EAGAIN) continue;
     connections_[i]->OnRead(result == 0 ? ssize_t{UV_EOF} : result, transfers_[i].bytes.data());
+    after_each();
   }
 }
 

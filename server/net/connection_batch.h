@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 
@@ -20,7 +21,8 @@ class ConnectionBatch {
   // Before the connection is destroyed.
   void Forget(TcpConnection* connection);
   // Gives these connections their input, in order. Call it after each wait for sockets.
-  void Read();
+  // `after_each` is called between connections, and must not flush them.
+  void Read(const std::function<void()>& after_each);
 
   // The connection's output must not change before FinishWrites, which must precede the next Read.
   void Write(TcpConnection* connection);
@@ -30,7 +32,7 @@ class ConnectionBatch {
   static constexpr size_t kBufferWords = TcpShared::kScratchBytes / sizeof(uint64_t);
 
   void Add(TcpConnection* connection, std::span<char> bytes);
-  void FinishReads();
+  void FinishReads(const std::function<void()>& after_each);
 
   SocketBatch sockets_;
   ConnectionQueue readable_;

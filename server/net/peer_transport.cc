@@ -9,6 +9,7 @@
 #include "ring/layout.h"
 #include "server/config/cores.h"
 #include "server/net/handshake.h"
+#include "wire/fixed_layout.h"
 #include "wire/frame.h"
 #include "wire/tls/node_identity.h"
 
@@ -89,6 +90,10 @@ class PeerSession final : public Session {
         break;
       } else {
         used += (*frame)->size;
+        if (const uint64_t op = wire::GuessRepliedOp(input.substr(used));
+            op != 0 && link_ != nullptr) {
+          transport_->handler_->ExpectReply(op);
+        }
         ok = OnFrame(**frame);
       }
       if (ok) continue;

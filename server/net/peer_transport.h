@@ -66,6 +66,8 @@ class PeerHandler {
   virtual void OnPeerAnswers(NodeId /*from*/, wire::AdminReply /*reply*/) {}
   // The messages that follow were sent in this tick (storage/undo/history_clock.h).
   virtual void OnPeerTick(uint64_t /*tick*/) {}
+  // A hint for prefetching: the reply to this operation probably comes soon.
+  virtual void ExpectReply(uint64_t /*op*/) {}
   virtual MonotonicTime clock() = 0;
 };
 

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "base/text.h"
 #include "model/types/reply.h"
 #include "server/resp/resp_clients.h"
@@ -96,6 +97,9 @@ RespPipeline::Place& RespPipeline::PushPlace() {
     places_ = std::move(larger);
   }
   Place& place = PlaceAt(end_place_++);
+  // With many connections, a pipeline's memory has left the processor's cache since its last use.
+  __builtin_prefetch(place.sketch.data());
+  PrefetchObject(PlaceAt(end_place_));
   place.version = version_;
   place.silent = silent_;
   place.reply_of = command_;
@@ -329,6 +333,8 @@ void RespPipeline::BeginOperation(uint64_t place, uint32_t part, Access access,
   added.place = place;
   added.part = part;
   added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
+  if (lanes_ != nullptr) __builtin_prefetch(&(*lanes_)[added.lane]);
+  if (free_ != kNone) PrefetchObject(operations_[free_]);
   added.access = access;
   added.request = std::move(request);
   added.request.connection = client_ == nullptr ? 0 : client_->id;
@@ -395,6 +401,8 @@ void RespPipeline::Submit(uint32_t index) {
 }
 
 void RespPipeline::OnReply(uint32_t index, wire::ClientReply&& reply) {
+  PrefetchObject(PlaceAt(operations_[index].place));
+  __builtin_prefetch(&(*lanes_)[operations_[index].lane]);
   --operations_submitted_;
   if (operations_[index].access == Access::kRead) {
     --reads_submitted_;

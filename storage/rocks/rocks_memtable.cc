@@ -361,11 +361,28 @@ void TokenMemtable::Get(const rocksdb::LookupKey& key, void* arguments,
 void TokenMemtable::Expect(std::span<const rocksdb::Slice> keys) const {
   constexpr size_t kAtOnce = 64;
   std::array<const Row*, kAtOnce> next;
+  std::array<uint64_t, kAtOnce> tokens;
+  // Each step is taken for all keys before the next, so that their waits for memory overlap.
   for (; !keys.empty(); keys = keys.subspan(std::min(kAtOnce, keys.size()))) {
     const size_t count = std::min(kAtOnce, keys.size());
     for (size_t i = 0; i < count; ++i) {
-      next[i] = Find(TokenOfUserKey(keys[i].data(), keys[i].size())).first;
-      __builtin_prefetch(next[i]);
+      tokens[i] = TokenOfUserKey(keys[i].data(), keys[i].size());
+      __builtin_prefetch(root_ + IndexAt(0, tokens[i]));
+    }
+    for (size_t i = 0; i < count; ++i) {
+      const Way way = root_[IndexAt(0, tokens[i])].load(std::memory_order_relaxed);
+      if (way.table() != nullptr) __builtin_prefetch(way.table() + IndexAt(1, tokens[i]));
+    }
+    for (size_t i = 0; i < count; ++i) {
+      next[i] = Find(tokens[i]).first;
+      Prefetch(next[i], 2 * kCacheLineBytes);
+    }
+    for (int step = 0; step < kStepsMax; ++step) {
+      for (size_t i = 0; i < count; ++i) {
+        if (next[i] == &ends_ || next[i]->token >= tokens[i]) continue;
+        next[i] = next[i]->next.load(std::memory_order_relaxed);
+        Prefetch(next[i], 2 * kCacheLineBytes);
+      }
     }
     for (size_t i = 0; i < count; ++i) {
       __builtin_prefetch(next[i]->previous.load(std::memory_order_relaxed));

@@ -99,7 +99,7 @@ class TcpTest : public testing::Test {
         [this] { return time_; });
     ASSERT_TRUE(listener_->Listen().has_value());
     loop_.turn = [this] {
-      batch_.Read();
+      batch_.Read([] {});
       shared_.RunWoken();
       shared_.Flush();
     };

@@ -48,6 +48,14 @@ TEST(FixedLayout, IsAFlatBufferOfTheSameMessage) {
   }
 }
 
+TEST(FixedLayout, ShowsTheOperationOfAWholeReply) {
+  std::string frame;
+  ASSERT_TRUE(Encoder().AppendPeerMessage(WriteReply{.op = 7}, &frame).has_value());
+  EXPECT_EQ(GuessRepliedOp(frame), 7U);
+  frame.pop_back();
+  EXPECT_EQ(GuessRepliedOp(frame), 0U);
+}
+
 TEST(FixedLayout, AcceptsNoDamageThatTheVerifierRefuses) {
   for (const PeerMessage& message : MessagesOfFixedLayout()) {
     std::string frame;
