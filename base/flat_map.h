@@ -9,6 +9,8 @@
 #include <functional>
 #include <vector>
 
+#include "base/prefetch.h"
+
 namespace eddy {
 
 template <class Key, class Value, class Hash = std::identity>
@@ -16,6 +18,11 @@ class FlatMap {
  public:
   bool empty() const { return size_ == 0; }
   bool contains(const Key& key) const { return !empty() && slots_[Seek(key, TagOf(key))].tag != 0; }
+
+  // Prefetches the slot at which a search for the key begins.
+  void Expect(const Key& key) const {
+    if (!slots_.empty()) Prefetch(&slots_[Wrap(TagOf(key))], sizeof(Slot));
+  }
 
   // Null: the key is absent.
   Value* Find(const Key& key) {

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/prefetch.h"
 #include "base/words.h"
 #include "model/types/chunks/chunks.h"
 #include "storage/apply.h"
@@ -131,7 +132,9 @@ void Store::Expect(std::span<const StoreVerb> verbs) const {
   for (const StoreVerb& verb : verbs.first(std::min(verbs.size(), kExpectedMax))) {
     if (verb.hint_owner || verb.key.size() <= sizeof(uint64_t)) continue;
     keys[count++] = verb.key;
-    if (!std::holds_alternative<ReadVerb>(verb.action)) written[writes++] = verb.key;
+    if (std::holds_alternative<ReadVerb>(verb.action)) continue;
+    written[writes++] = verb.key;
+    turn_records_[static_cast<size_t>(Space::kData)].Expect(verb.key);
   }
   cache_.Fetch(std::span(keys).first(count));
   if (trees_ != nullptr) trees_->Fetch(std::span(written).first(writes));
@@ -490,6 +493,7 @@ void Store::StageWrite(const Call& call, Found* found) {
 void Store::Await(const StoreVerb& verb, const std::optional<FoundDamage>& damage,
                   std::optional<std::string> left) {
   Waiting& waiting = staged_.emplace_back();
+  Prefetch(&waiting + 1, sizeof(Waiting));
   waiting.id = verb.id;
   waiting.durability = verb.durability;
   waiting.hint_owner = verb.hint_owner;
@@ -814,6 +818,7 @@ void Store::Synced(uint64_t commit, const Status& status, std::vector<StoreResul
 
 void Store::Finish(Waiting* waiting, const Status& status, std::vector<StoreResult>* results) {
   StoreResult& result = results->emplace_back();
+  Prefetch(&result + 1, sizeof(StoreResult));
   result.id = waiting->id;
   result.stage = Stage::kDurable;
   if (waiting->read.has_value()) {

@@ -47,6 +47,8 @@ struct GetAction {
   // record as well, encoded (storage/record_codec.h), unless `values` is false. A collection then
   // shows as one sibling without its value, and is an error otherwise.
   bool record = false;
+  // False: the reply may leave out the context. This stays on the client's node.
+  bool wants_context = true;
 
   friend bool operator==(const GetAction&, const GetAction&) = default;
 };

@@ -133,6 +133,7 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   request.connection = 0;
   request.age = {};
   request.is_background = false;
+  if (auto* const get = std::get_if<wire::GetAction>(&request.action)) get->wants_context = true;
   request.deadline = context.Left(deadline_);
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
   if (origin_.waits_since) forward.waited = context.now.monotonic - *origin_.waits_since;

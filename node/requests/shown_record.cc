@@ -19,6 +19,7 @@ namespace {
 // the condition of a write.
 void ShowContext(const RecordRead& read, const lattice::CausalContext& seen,
                  wire::ClientReply* reply) {
+  if (!read.action.wants_context) return;
   const auto token = [&](const lattice::CausalContext& of) {
     return wire::EncodeContextToken(of, read.coordination.bucket, read.coordination.client_key);
   };

@@ -76,7 +76,9 @@ void RespRunOnKey(const RespCall& call) {
 }
 
 static void RespRunGet(const RespCall& call) {
-  call.pipeline.Run(call.Request(call.arguments[1]), RenderValue);
+  wire::ClientRequest request = call.Request(call.arguments[1]);
+  std::get<wire::GetAction>(request.action).wants_context = false;
+  call.pipeline.Run(std::move(request), RenderValue);
 }
 
 static void RespRunSet(const RespCall& call) {
