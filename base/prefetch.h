@@ -10,7 +10,7 @@ inline constexpr size_t kCacheLineBytes = 64;
 
 inline void Prefetch(const void* begin, size_t bytes) {
   // Without a side effect, g++ may drop the calls of a function that only prefetches.
-  __asm__ volatile("");
+  __asm__("");
   for (size_t at = 0; at < bytes; at += kCacheLineBytes) {
     __builtin_prefetch(static_cast<const char*>(begin) + at);
   }

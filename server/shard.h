@@ -103,6 +103,7 @@ class Shard final : AdmissionStage::Host {
   // A turn of the loop: what has waited or arrived goes on; effects are performed until there are
   // none (false); what was written is committed, and results of that come (true); at its end all
   // replies have left.
+  // Effects may also run before BeginTurn, so input and ticks can find writes staged.
   void BeginTurn();
   bool RunEffects();
   void Commit();  // may block on a frozen disk; CompleteResults follows it
