@@ -8,10 +8,13 @@ pkg_check_modules(EDIT REQUIRED IMPORTED_TARGET libedit)
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
 
+# The simulator restores with it too.
+eddy_library(eddy_backup_reader SOURCES backup/backup_reader.cc LINKS eddy_storage eddy_ring eddy_base fmt::fmt nlohmann_json::nlohmann_json)
+
 eddy_library(eddy_tools
   SOURCES report_page.cc run_program.cc
           backup/backup_check.cc backup/backup_fetch.cc backup/backup_folder.cc backup/backup_manifest.cc
-          backup/backup_reader.cc backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
+          backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
           backup/export/export.cc backup/export/import.cc backup/export/json_lines.cc backup/export/json_reader.cc
           backup/export/key_source.cc backup/export/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
           backup/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore_settings.cc
@@ -41,7 +44,7 @@ eddy_library(eddy_tools
           backup/store/s3_signature.cc
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
           backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/restore_lease.cc backup/value_summary.cc
-  LINKS eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
+  LINKS eddy_backup_reader eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
 target_link_libraries(eddy_tools PUBLIC eddy_access eddy_settings)

@@ -30,8 +30,9 @@ eddy_library(eddy_sim
           availability.cc availability_plan.cc tunnels.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
+          rewind/ledger.cc rewind/page_bugs.cc rewind/rewind_judge.cc rewind/rewind_plan.cc rewind/row_history.cc rewind/sim_undo.cc
           workload.cc ${generated}
-  LINKS eddy_admission eddy_route_policy eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
+  LINKS eddy_admission eddy_backup_reader eddy_route_policy eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
 
 find_package(CLI11 CONFIG REQUIRED)
 find_package(nlohmann_json REQUIRED)

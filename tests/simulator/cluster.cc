@@ -108,6 +108,15 @@ Cluster::Cluster(const RunOptions& options)
                                                 .send = send,
                                                 .fail = fail});
   }
+  if (plan_.rewinds) {
+    rewinds_ = std::make_unique<RewindJudge>(RewindJudge::Setting{.world = &world_,
+                                                                  .plan = &plan_,
+                                                                  .nodes = &nodes_,
+                                                                  .transactions = &transactions_,
+                                                                  .bug = bug_,
+                                                                  .fail = fail});
+    checker_.ReportWritesTo(std::bind_front(&RewindJudge::Acknowledged, rewinds_.get()));
+  }
   if (!plan_.redis) return;
   redis_ = std::make_unique<RedisWorkload>(
       RedisWorkload::Setting{.world = &world_, .plan = &plan_, .nodes = &nodes_, .fail = fail},
@@ -153,11 +162,14 @@ Report Cluster::Run() {
   report.faults = faults_->counts();
   if (redis_) report.counters = redis_->Counters();
   if (tables_) report.counters = tables_->Counters();
+  if (rewinds_) report.counters.merge(rewinds_->Counters());
   if (availability_) report.counters.merge(availability_->Counters());
   for (const auto& node : nodes_) {
     for (const wire::Counter& counter : node->Counters()) {
       report.counters[counter.name] += counter.value;
     }
+    // Requests are still running, and must end before their clients do.
+    if (rewinds_ && node->running()) node->Kill();
   }
   return report;
 }
@@ -200,6 +212,7 @@ void Cluster::PeerDown(NodeIndex at, NodeIndex peer, bool closed) {
 
 void Cluster::Answered(NodeIndex at, uint64_t ticket, wire::ClientReply reply) {
   world_.trace.Mix(reply);
+  if (rewinds_ && Ledger::IsMine(ticket)) return rewinds_->Answered(at, ticket, reply);
   if (TransactionJudge::IsMine(ticket)) {
     std::string wrong = transactions_.Answered(ticket, reply, world_.now);
     if (!wrong.empty()) checker_.Fail(std::move(wrong));
@@ -241,6 +254,7 @@ void Cluster::Applied(NodeIndex at, const AppliedWrite& write) {
   // The others' chunks are emptied by deletes.
   if (edits_.Names(storage::KeyWithoutChunk(write.key))) return;
   if (locks_.Names(write.key) || IsOfAnotherBucket(write.key)) return;
+  if (rewinds_) rewinds_->Applied(at, write);
   checker_.Applied(at, nodes_[at.value]->life(), write);
 }
 
@@ -253,6 +267,7 @@ void Cluster::Reaped(NodeIndex at, std::string_view key, std::string_view tombst
   const bool judged = edits_.Names(own) || locks_.Names(key) || registers_.Names(key) ||
                       ClaimJudge::Names(key) || transactions_.Names(key) || IsOfAnotherBucket(key);
   if (!judged) {
+    if (rewinds_) rewinds_->Reaped(key, tombstone);
     checker_.Reaped(key, tombstone);
   }
 }
@@ -315,6 +330,8 @@ void Cluster::ChangeReplicas() {
 }
 
 void Cluster::CancelChange() {
+  // A node whose join is cancelled loses its disk, and its history with it.
+  if (plan_.rewinds) return;
   SimNode& asked = *nodes_[cancel_random_.Below(plan_.nodes)];
   if (!asked.ready() || asked.stopping() || asked.layouts() == nullptr) return;
   if (plan_.replicas_change && asked.MayCancelMove() && cancel_random_.Chance(1, 8)) {

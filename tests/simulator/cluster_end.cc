@@ -114,10 +114,12 @@ void Cluster::OnPhase() {
       AskRegisters();
       AskSessions();
       AskTransactions();
+      if (rewinds_) rewinds_->Step();
       if (world_.now < VirtualTime(length_)) {
         return world_.Schedule(kWatchPeriod,
                                Event{.kind = Event::Kind::kPhase, .node = {}, .peer = {}});
       }
+      if (rewinds_) return EnterPhase(Phase::kOver, Duration{});
       world_.trace.Tell(world_.now, "faults stop");
       faults_->Heal();
       if (availability_) availability_->Heal();

@@ -27,6 +27,7 @@
 #include "tests/simulator/faults.h"
 #include "tests/simulator/machines.h"
 #include "tests/simulator/redis_workload.h"
+#include "tests/simulator/rewind/rewind_judge.h"
 #include "tests/simulator/tables/table_clients.h"
 #include "tests/simulator/workload.h"
 
@@ -203,6 +204,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   std::unique_ptr<TableClients> tables_;  // likewise
   std::unique_ptr<Faults> faults_;
   std::optional<Availability> availability_;
+  std::unique_ptr<RewindJudge> rewinds_;  // null: the plan does not rewind
 
   Phase phase_ = Phase::kBreaking;
   VirtualTime phase_ends_by_;

@@ -26,6 +26,7 @@
 #include "tests/simulator/minimize.h"
 #include "tests/simulator/mutants.h"
 #include "tests/simulator/region_schedules.h"
+#include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/scenario_run.h"
 
 namespace eddy::sim {
@@ -53,6 +54,7 @@ struct Options {
   bool admission = false;
   bool availability = false;
   bool regions = false;
+  bool rewind = false;
   bool tables = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
@@ -103,6 +105,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.log = options.log || IsOfLogs(run.bug);
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
+  run.plan.rewind = options.rewind;
   run.listener = ListenerOf(options);
   return run;
 }
@@ -183,6 +186,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.log) command += " --log";
   if (run.plan.admission) command += " --admission";
   if (run.plan.availability) command += " --availability";
+  if (run.plan.rewind) command += " --rewind";
   if (run.plan.regions) command += " --regions";
   if (run.plan.restarts_behind_cut) command += " --restarts-behind-cut";
   if (!run.plan.schedule.empty()) command += " --schedule " + run.plan.schedule;
@@ -413,6 +417,10 @@ void AddRedisOptions(CLI::App* app, Options* options) {
       ->excludes("--regions", "--admission", "--focus", "--without");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
+  app->add_flag("--rewind", options->rewind,
+                "Restore backups to random ticks, in runs of 5 seconds")
+      ->excludes("--regions", "--tables", "--log", "--admission", "--availability",
+                 "--linearizable", "--focus");
 }
 
 void AddFaultOptions(CLI::App* app, Options* options) {
@@ -497,6 +505,10 @@ int Main(int argc, char** argv) {
   if (!options.seeds.empty() && !ParseSeeds(options.seeds, &options)) {
     fmt::print(stderr, "--seeds takes a range such as 1..1000, not '{}'\n", options.seeds);
     return kUsage;
+  }
+  options.rewind |= IsOfRewinds(PlantedOf(options));
+  if (options.rewind && app.count("--seconds") == 0) {
+    options.seconds = static_cast<uint64_t>(kRewindLength.count());
   }
   if (options.mutants) return RunMutants(options);
   if (!options.scenarios.empty()) return RunScenarios(options);

@@ -13,6 +13,7 @@
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/checkers/session_judge.h"
 #include "tests/simulator/region_plan.h"
+#include "tests/simulator/rewind/rewind_plan.h"
 
 namespace eddy::sim {
 
@@ -58,6 +59,10 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     CHECK(
         buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
                     {.consistency = node::Consistency::kLinearizable, .log = plan.redis->has_log}));
+  }
+  if (plan.has_ledger) {
+    CHECK(buckets.Set(node::BucketTable::RedisBucket(kLedgerDatabase),
+                      {.consistency = node::Consistency::kLinearizable, .log = true}));
   }
   if (plan.FlushesDatabase()) {
     CHECK(buckets.Set(node::BucketTable::RedisBucket(RedisPlan::kFlushedDatabase),

@@ -31,6 +31,10 @@ class Machines : public NetworkListener, public SimNodeListener {
   void PeerUp(NodeIndex at, NodeIndex peer) override;
   void PeerDown(NodeIndex at, NodeIndex peer, bool closed) override;
   uint64_t IdentityOf(NodeIndex node) const override { return nodes_[node.value]->births(); }
+  uint64_t TickOf(NodeIndex node) const override { return nodes_[node.value]->history_tick(); }
+  void DeliverTick(NodeIndex to, uint64_t tick) override {
+    At(to).ReachTick(bug_ == PlantedBug::kCutByOwnClock ? 0 : tick);
+  }
 
   // SimNodeListener, in part.
   void Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) override;

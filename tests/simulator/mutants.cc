@@ -9,6 +9,7 @@
 
 #include "model/types/number.h"
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/rewind/rewind_plan.h"
 
 namespace eddy::sim {
 
@@ -67,6 +68,8 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.log = IsOfLogs(bug);
   options.plan.admission = IsOfAdmission(bug);
   options.plan.availability = IsOfAvailability(bug);
+  options.plan.rewind = IsOfRewinds(bug);
+  if (options.plan.rewind) options.length = kRewindLength;
   NarrowHunt(bug, &options);
   return options;
 }

@@ -95,6 +95,7 @@ void Network::Send(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
   }
   ++under_way_;
   DirectionOf(from, to).queue.push_back(std::move(message));
+  DirectionOf(from, to).ticks.push_back(listener_->TickOf(from));
   ScheduleArrival(from, to);
 }
 
@@ -145,6 +146,8 @@ void Network::Arrive(NodeIndex from, NodeIndex to, uint64_t connection) {
   }
   wire::PeerMessage message = std::move(direction.queue.front());
   direction.queue.pop_front();
+  listener_->DeliverTick(to, direction.ticks.front());
+  direction.ticks.pop_front();
   --under_way_;
   // A process hears of a connection before it hears anything over it.
   TellUp(to, from, connection);
@@ -154,6 +157,7 @@ void Network::Arrive(NodeIndex from, NodeIndex to, uint64_t connection) {
 void Network::SendPacket(Packet packet, uint32_t lost_per_10000) {
   const NodeIndex from = packet.from;
   const NodeIndex to = packet.to;
+  packet.tick = listener_->TickOf(from);
   const uint32_t lost = lost_per_10000 + storm_lost_;
   const uint32_t repeated = plan_.repeated_per_10000 + storm_repeated_;
   const std::optional<NodeIndex> relay = RelayOf(packet);
@@ -194,6 +198,7 @@ void Network::ArrivePacket(uint64_t number) {
     ++lost_;
     return;
   }
+  listener_->DeliverTick(packet.to, packet.tick);
   if (auto* admin = std::get_if<AdminMessage>(&packet.content)) {
     return listener_->DeliverAdmin(packet.to, packet.from, std::move(*admin));
   }
@@ -273,6 +278,7 @@ void Network::Break(NodeIndex a, NodeIndex b, Duration notice_most) {
       lost_ += direction.queue.size();
       under_way_ -= direction.queue.size();
       direction.queue.clear();
+      direction.ticks.clear();
       direction.owed = 0;
     }
     if (!Runs(at)) continue;

@@ -45,6 +45,9 @@ class NetworkListener {
   virtual void PeerDown(NodeIndex at, NodeIndex peer, bool closed) = 0;
   // Who this machine is now: a message is for who the machine was when it was sent.
   virtual uint64_t IdentityOf(NodeIndex) const { return 0; }
+  // A receiver first learns the tick of a message's sender (storage/undo/history_clock.h).
+  virtual uint64_t TickOf(NodeIndex) const { return 0; }
+  virtual void DeliverTick(NodeIndex /*to*/, uint64_t /*tick*/) {}
 };
 
 class Network {
@@ -105,6 +108,7 @@ class Network {
     VirtualTime last_arrival;
     // Sent over the present connection, in order. Arrivals that found the direction cut are owed.
     std::deque<wire::PeerMessage> queue;
+    std::deque<uint64_t> ticks;  // of those
     uint32_t owed = 0;
     // The connection over which the receiver believes to reach this sender; 0: none.
     uint64_t told = 0;
@@ -122,6 +126,7 @@ class Network {
     NodeIndex to;
     uint64_t identities = 0;  // of both, when it was sent; of a message
     std::variant<wire::PeerMessage, std::string, AdminMessage> content;
+    uint64_t tick = 0;
   };
 
   Direction& DirectionOf(NodeIndex from, NodeIndex to) {

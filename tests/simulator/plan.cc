@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "tests/simulator/availability_plan.h"
 #include "tests/simulator/checkers/session_judge.h"
+#include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
@@ -378,6 +379,7 @@ std::string Plan::NameOf(uint32_t index) const {
 }
 
 Plan DrawPlan(const PlanOptions& options) {
+  if (options.rewind) return DrawRewindPlan(options);
   if (options.availability) return DrawAvailabilityPlan(options);
   if (options.admission) return DrawPlanWithAdmission(options);
   Random random(options.seed);
@@ -529,6 +531,8 @@ std::string DescribePlan(const Plan& plan) {
   if (plan.claims) text += "clients race for keys that come and go\n";
   if (plan.sessions) text += "clients have sessions\n";
   if (plan.transactions) text += "clients use transactions\n";
+  if (plan.rewinds) text += "backups are rewound\n";
+  if (plan.has_ledger) text += "a client keeps a ledger in a logged database\n";
   if (plan.backups) text += "backups are taken\n";
   if (plan.redis) {
     text += fmt::format("Redis clients use database {}{}\n", plan.redis->database,

@@ -269,6 +269,8 @@ struct Plan {
       false;  // are taken while transactions run (tests/simulator/checkers/backup_judge.h)
   bool transactions =
       false;  // and several of its keys at once (tests/simulator/checkers/transaction_judge.h)
+  bool rewinds = false;     // tests/simulator/rewind/rewind_judge.h
+  bool has_ledger = false;  // tests/simulator/rewind/ledger.h
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
   std::optional<TablePlan> tables;
@@ -325,6 +327,7 @@ struct PlanOptions {
   bool admission = false;            // implies `log` and a focus
   bool availability = false;         // tests/simulator/availability_plan.h
   std::string schedule = {};         // with `regions`: tests/simulator/region_schedules.h
+  bool rewind = false;               // tests/simulator/rewind/rewind_plan.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;

@@ -127,6 +127,24 @@ enum class PlantedBug : uint8_t {
   kReturnsAtOnce,         // a start into a running cluster brings no penalty
   kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
   kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
+  // Of point-in-time recovery (tests/simulator/rewind/rewind_judge.h).
+  kCutByOwnClock,         // messages carry no tick
+  kTickFollowsClockBack,  // a tick falls to the clock's second
+  kTickNotStored,         // a node that restarts takes its tick from its clock
+  kCheckpointBeforeTick,  // a node takes its checkpoint before it passes the backup's tick
+  kBatchSpansTicks,       // all images of a batch get the tick of its first write
+  kImageInLaterBatch,     // a checkpoint lacks the images of its last batch
+  kSavedOutlivesTick,     // a saved row is not saved again in later ticks
+  kNewestImageWins,       // pages are applied from the oldest to the newest
+  kAbsenceNotSaved,       // a new row has no image
+  kRemovalNotSaved,       // a row that is reaped or handed over has no image
+  kHintsNotSaved,         // hints have no images
+  kOwnRowsNotSaved,       // transaction records and log rows have no images
+  kRollbackSavesRow,      // a rollback saves the revoked row
+  kOutlineSavedAsImage,   // the image of a large record lacks its values
+  kDropStopsSaving,       // dropping a bucket switches its history off
+  kShortHistoryUsed,      // a node is rewound although it has dropped the pages
+  kTwoMembersMissing,     // a restore accepts as many missing members as a write quorum has
   // From here on they need a world with regions.
   kCoordinatorNotesAlone,  // only the coordinator notes a write in its outbox
   kConfirmsEarlierLife,    // a restarted coordinator's word clears the notes of its earlier life
@@ -340,6 +358,23 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "returns-at-once",
                         "beacon-vouches-for-disk",
                         "leave-awaited",
+                        "cut-by-own-clock",
+                        "tick-follows-clock-back",
+                        "tick-not-stored",
+                        "checkpoint-before-tick",
+                        "batch-spans-ticks",
+                        "image-in-later-batch",
+                        "saved-outlives-tick",
+                        "newest-image-wins",
+                        "absence-not-saved",
+                        "removal-not-saved",
+                        "hints-not-saved",
+                        "own-rows-not-saved",
+                        "rollback-saves-row",
+                        "outline-saved-as-image",
+                        "drop-stops-saving",
+                        "short-history-used",
+                        "two-members-missing",
                         "coordinator-notes-alone",
                         "confirms-earlier-life",
                         "parcel-acked-early",
@@ -439,6 +474,9 @@ constexpr bool IsOfAvailability(PlantedBug bug) {
 constexpr bool IsOfTables(PlantedBug bug) {
   return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);
 }
+constexpr bool IsOfRewinds(PlantedBug bug) {
+  return bug >= PlantedBug::kCutByOwnClock && bug <= PlantedBug::kTwoMembersMissing;
+}
 constexpr bool IsOfRegions(PlantedBug bug) {
   return bug == PlantedBug::kInheritEventual ||
          (bug >= PlantedBug::kCoordinatorNotesAlone && bug <= PlantedBug::kDrainUnsent);
@@ -461,11 +499,12 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLeaveUnheard,        PlantedBug::kGroupRepeats,
     PlantedBug::kLogReadTorn,         PlantedBug::kLogDroppedAtOnce};
 
-// Few seeds expose these, or none. Tests with a DirectedTable do.
+// Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {
     PlantedBug::kArchiveUnwritten, PlantedBug::kBackfillSkipsDeleted,
     PlantedBug::kBackfillUnfenced, PlantedBug::kPageHidesTombstones,
-    PlantedBug::kPageListsOnce,    PlantedBug::kPageTrustsUnsettled};
+    PlantedBug::kPageListsOnce,    PlantedBug::kPageTrustsUnsettled,
+    PlantedBug::kRollbackSavesRow};
 
 // These need a cut inside a region, as in tests/simulator/region_schedules.h.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

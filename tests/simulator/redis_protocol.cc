@@ -64,8 +64,9 @@ std::string Describe(const RedisValue& value) {
 }
 
 wire::EditAction ExecAction(const std::vector<RedisCommand>& commands,
-                            const std::vector<std::string>& keys) {
+                            const std::vector<std::string>& keys, uint32_t database) {
   server::RespProgram program;
+  program.database = database;
   program.is_transaction = true;
   for (const RedisCommand& command : commands) {
     program.commands.push_back(

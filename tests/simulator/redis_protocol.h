@@ -34,6 +34,6 @@ std::string Describe(const RedisValue& value);
 // The request that EXEC sends for these commands, so that a native client can run it in any bucket,
 // with a request id. The request's key must be the first of `keys`, and its result is EXEC's reply.
 wire::EditAction ExecAction(const std::vector<RedisCommand>& commands,
-                            const std::vector<std::string>& keys);
+                            const std::vector<std::string>& keys, uint32_t database = 0);
 
 }  // namespace eddy::sim

@@ -12,6 +12,7 @@
 #include "storage/identity.h"
 #include "storage/trees/kept_trees.h"
 #include "tests/simulator/replica_changes.h"
+#include "tests/simulator/rewind/sim_undo.h"
 #include "tests/simulator/sim_server.h"
 #include "tests/simulator/tables/sim_tables.h"
 
@@ -38,7 +39,12 @@ SimNode::SimNode(const Setting& setting, Random random)
       disk_(setting.plan->disk),
       random_(random),
       member_(setting.member),
-      waits_(setting.founding == nullptr && setting.plan->joining != Plan::Joining::kFreely) {}
+      waits_(setting.founding == nullptr && setting.plan->joining != Plan::Joining::kFreely) {
+  if (!setting.plan->rewinds) return;
+  undo_ = std::make_unique<SimUndo>(&engine_, setting.bug, [this](const std::string& what) {
+    setting_.listener->CheckerFailed(setting_.index, what);
+  });
+}
 
 SimNode::~SimNode() = default;
 
@@ -76,6 +82,7 @@ void SimNode::ScheduleMine(Duration after, Event::Kind kind) {
 bool SimNode::Start() {
   CHECK(!running());
   ++life_;
+  if (undo_) undo_->history().ForgetLostWrites();
   const bool trees_are_kept =
       storage::TreesAreKept(&engine_) || setting_.bug == PlantedBug::kTreesOutlive;
   auto identity = storage::OpenIdentity(
@@ -119,6 +126,7 @@ bool SimNode::Start() {
     if (tables_) tables_->service().RowChanged(key, record);
   });
   turns_.emplace(this, std::move(store));
+  if (undo_) undo_->Start(&*turns_, ProcessNow().wall);
   turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);
   turns_->UseFormat(cluster_->View().common_format);
   node::NodeOptions options = setting_.plan->node;
@@ -218,6 +226,7 @@ void SimNode::FollowTables() {
   if (!tables_) return;
   SetTablesOf(settings(), setting_.bug, &buckets_);
   node_->Follow(ProcessNow(), buckets_);
+  if (undo_) undo_->FollowTables(ItemBucketsOf(settings()));
   tables_->service().Follow(settings());
 }
 
@@ -386,6 +395,12 @@ std::optional<VirtualTime> SimNode::EqualSince() const {
 
 // --- The process
 
+void SimNode::ReachTick(uint64_t least) {
+  if (undo_ && running()) undo_->Advance(ProcessNow().wall, least);
+}
+
+uint64_t SimNode::history_tick() const { return undo_ ? undo_->tick() : 0; }
+
 void SimNode::PauseTransactions(Duration length) {
   if (setting_.bug != PlantedBug::kPauseIgnored) node_->PauseTransactions(ProcessNow(), length);
 }
@@ -450,6 +465,7 @@ void SimNode::PeerDown(NodeId peer, bool closed) {
 }
 
 void SimNode::OnEvent(const Event& event) {
+  ReachTick(0);
   // Reads are numbered over all lives, and those of an earlier one are forgotten.
   if (event.kind == Event::Kind::kFetched) return ReadDone(event.argument);
   if (!running() || event.argument != life_) return;

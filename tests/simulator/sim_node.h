@@ -41,6 +41,7 @@ namespace eddy::sim {
 
 class SimServer;
 class SimTables;
+class SimUndo;
 
 // A write as the store of its coordinating replica applied it.
 struct AppliedWrite {
@@ -180,6 +181,10 @@ class SimNode {
 
   // The process. All require running(); Submit also that the process is not stopping.
   void Submit(uint64_t ticket, wire::ClientRequest request);
+  // Without Plan::rewinds the tick stays 0, and undo() must not be called.
+  void ReachTick(uint64_t least);
+  uint64_t history_tick() const;
+  SimUndo& undo() { return *undo_; }
   void PauseTransactions(Duration length);
   node::PauseState pause_state() const;
   node::RegionsReport ReportRegions() const { return node_->ReportRegions(ProcessNow()); }
@@ -338,6 +343,7 @@ class SimNode {
   bool replaces_ = false;
   bool waits_;
   storage::MemoryEngine engine_;
+  std::unique_ptr<SimUndo> undo_;  // null: the plan does not rewind
   bool has_restored_disk_ = false;
   bool has_misjudged_disk_ = false;
   Clock clock_;

@@ -9,6 +9,7 @@
 #include "node/operation.h"
 #include "storage/record_codec.h"
 #include "tests/simulator/log_bugs.h"
+#include "tests/simulator/rewind/sim_undo.h"
 #include "tests/simulator/sim_node.h"
 
 namespace eddy::sim {
@@ -116,7 +117,9 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   const bool stands_in = verb->hint_owner.has_value();
   const std::string key = verb->key;
   const size_t results_before = results->size();
+  if (node_->undo_) node_->undo_->history().BeforeVerb(this, *verb);
   if (!Turns::Run(verb, fetch, results)) return false;
+  if (node_->undo_) node_->undo_->history().AfterVerb(this, node_->history_tick());
   if (results->size() == results_before) return true;
   storage::StoreResult& result = results->back();
   const Setting& setting = node_->setting_;
@@ -143,6 +146,9 @@ bool SimNode::WatchedTurns::RunBatch(std::span<storage::StoreVerb> verbs,
                                      std::vector<storage::StoreResult>* results) {
   // Only a promise is ever answered by its planted bug, and no batch has one.
   for (storage::StoreVerb& verb : verbs) CHECK(node_->PlantInVerb(&verb));
+  if (node_->undo_) {
+    for (const storage::StoreVerb& verb : verbs) node_->undo_->history().BeforeVerb(this, verb);
+  }
   return Turns::RunBatch(verbs, fetches, results);
 }
 
@@ -200,6 +206,7 @@ void SimNode::StoreCommit() {
   commit_scheduled_ = false;
   const std::map<NodeId, storage::HintUsage> hints = turns_->hints().usage();
   const auto sync = turns_->Commit(&results_);
+  if (undo_) undo_->history().ForgetLostWrites();
   CheckHints(hints);
   if (sync) {
     sync_wanted_ = sync->commit;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/figures.h"
+#include "base/text.h"
 #include "ring/token.h"
 #include "storage/hint_key.h"
 #include "storage/key.h"
@@ -19,12 +20,6 @@
 #include "storage/voted/voted.h"
 
 namespace eddy::tools {
-
-namespace {
-
-// As node/bucket.h names it.
-
-}  // namespace
 
 Result<BackupReader> BackupReader::Open(std::vector<Directory> directories,
                                         const std::string& from) {

@@ -132,6 +132,11 @@ class Checker {
   };
   using CopiesNow = std::function<Copies(KeyIndex key, std::span<const lattice::Dot> dots)>;
   void SetCopiesNow(CopiesNow copies_now) { copies_now_ = std::move(copies_now); }
+  // Hears of each acknowledged write or delete, which has replaced all of `context` but `own`.
+  using WriteObserver =
+      std::function<void(const std::string& key, const lattice::CausalContext& context,
+                         const std::vector<lattice::Dot>& own)>;
+  void ReportWritesTo(WriteObserver observer) { write_observer_ = std::move(observer); }
 
   void Fail(std::string what);
   // The first broken promise; empty while all are kept.
@@ -267,6 +272,7 @@ class Checker {
   const Plan& plan_;
   RottenNow rotten_now_;  // empty: none ever is
   CopiesNow copies_now_;  // empty: they are not counted
+  WriteObserver write_observer_;
   const std::vector<SimKey>& sim_keys_;
   std::unordered_map<std::string_view, uint32_t> key_by_encoded_;  // lookup only
 

@@ -292,6 +292,9 @@ uint64_t Checker::StrengthOf(KeyIndex key, const Fact& fact) const {
 
 // One fact makes another superfluous if whoever heeds it heeds both.
 void Checker::AddFact(KeyIndex key_index, Fact fact) {
+  if (write_observer_ && operations_[fact.operation].kind != Kind::kGet) {
+    write_observer_(sim_keys_[key_index.value].encoded, fact.context, fact.shown);
+  }
   Key& key = keys_[key_index.value];
   const auto says_all_of = [](const Fact& a, const Fact& b) {
     if (a.n != b.n || a.owners + a.losses < b.owners + b.losses ||

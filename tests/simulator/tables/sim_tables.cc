@@ -25,6 +25,17 @@ void SetTablesOf(const cluster::Settings& settings, PlantedBug bug, node::Bucket
   buckets->SetTables(std::move(newest_ids), next_id);
 }
 
+std::vector<std::string> ItemBucketsOf(const cluster::Settings& settings) {
+  std::vector<std::string> buckets;
+  for (const auto& [name, value] : settings.values()) {
+    if (!name.starts_with(insight::kTableSettingPrefix)) continue;
+    buckets.push_back(
+        insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text)
+            ->Bucket());
+  }
+  return buckets;
+}
+
 SimTables::SimTables(const Setting& setting, Random random)
     : setting_(setting), random_(random), service_(this, setting.deadline, random_.Fork()) {}
 

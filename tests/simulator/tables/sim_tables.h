@@ -24,6 +24,7 @@ inline constexpr std::string_view kTableOrderPrefix = "tables ";
 
 // Tells the buckets of the tables that these settings have.
 void SetTablesOf(const cluster::Settings& settings, PlantedBug bug, node::BucketTable* buckets);
+std::vector<std::string> ItemBucketsOf(const cluster::Settings& settings);
 
 class SimTables final : private server::TableHost {
  public:

@@ -2,7 +2,7 @@ eddy_test(simulator_test IN simulator_test
   SOURCES ../../wire/messages.cc checker_test.cc clock_test.cc determinism_test.cc item_history_test.cc large_siblings_test.cc
           minimize_test.cc network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc large_ring_test.cc page_races_test.cc sequence_history_test.cc table_snapshot_test.cc
-          table_writer_test.cc
+          rewind_test.cc table_writer_test.cc
   LINKS eddy_sim eddy_wire
   APART Seeds ChosenSeeds LogSeeds TableSeeds SeedsBySize PlantedBugs All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
@@ -21,6 +21,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   foreach(mode admission regions tables)  # their seeds take twice as long
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
   endforeach()
+  eddy_python_test(sim_compilers_rewind_test SCRIPT compilers_test.py ARGS 1..20 --rewind TIMEOUT 900 COST 20 PROCESSORS 2)
   # g++ 12 destroys some temporaries of a co_await twice (server/task.h), which clang's sanitizers cannot see.
   foreach(mode log tables)
     eddy_add_test(sim_asan_${mode}_test long ${PROJECT_SOURCE_DIR}/build/asan/bin/eddy-sim --${mode} --seeds 1..20)

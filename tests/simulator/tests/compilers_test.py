@@ -22,7 +22,8 @@ def compare(seeds, *modes):
     # "operations" counts only native clients, and in these modes other clients do most of the work.
     own_counter = {("--tables",): "table_writes_done", ("--admission",): "redis_done"}.get(modes)
     operations = ours["operations"] + (ours["counters"][own_counter] if own_counter else 0)
-    assert ours["runs"] == last - first + 1 and operations > 170 * ours["runs"], ours
+    operations_min = 30 if modes == ("--rewind",) else 170  # its runs are short
+    assert ours["runs"] == last - first + 1 and operations > operations_min * ours["runs"], ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (
         f"{[(name, ours[name], theirs.get(name)) for name in different]} differ."

@@ -1,0 +1,14 @@
+// The injected bugs that save the wrong images.
+#pragma once
+
+#include "storage/memory_engine.h"
+#include "tests/simulator/planted_bug.h"
+#include "tests/simulator/rewind/row_history.h"
+
+namespace eddy::sim {
+
+// The engine's undo pages, as a store with this bug would have written them.
+storage::WriteBatch UndoPagesWith(PlantedBug bug, storage::MemoryEngine* engine,
+                                  const RowHistory& history);
+
+}  // namespace eddy::sim
