@@ -17,6 +17,10 @@
 
 namespace eddy::storage {
 
+struct UndoImage;
+// Chooses among the images in the undo pages of a tick (storage/undo/undo_page.h).
+using UndoImageFilter = std::function<bool(uint64_t tick, const UndoImage&)>;
+
 // Column families.
 enum class Space : uint8_t { kData = 0, kHints = 1, kMeta = 2, kUndo = 3 };
 inline constexpr int kSpaces = 4;
@@ -131,6 +135,8 @@ class Engine {
   [[nodiscard]] virtual Status DropUndoPages(uint64_t /*last_tick*/, bool /*exactly*/) {
     return {};
   }
+  // Rewrites the files of undo pages without these images, after a Sync. Slow. Any one thread.
+  [[nodiscard]] virtual Status EraseUndoImages(const UndoImageFilter& /*erases*/) { return {}; }
   // The disk space that Space::kUndo takes.
   virtual uint64_t UndoBytes() { return 0; }
 

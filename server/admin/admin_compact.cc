@@ -10,8 +10,9 @@ namespace eddy::server {
 AdminAnswer StartCompaction(const ProcessSubject& process,
                             const nlohmann::ordered_json& arguments) {
   if (process.reclaimer != nullptr) {
-    arguments.value("purge", false) ? process.reclaimer->RequestPurge()
-                                    : process.reclaimer->Request();
+    arguments.value("purge", false)
+        ? process.reclaimer->RequestPurge(arguments.value("keep_history", false))
+        : process.reclaimer->Request();
   }
   return ShowCompaction(process, arguments);
 }

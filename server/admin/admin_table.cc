@@ -170,7 +170,7 @@ constexpr std::array kTable = {
               StartCompaction,
               kChangesIt,
               "starts to free the disk space of deleted and expired keys on this node",
-              {{{"purge", ArgumentKind::kOther}}}},
+              {{{"purge", ArgumentKind::kOther}, {"keep_history", ArgumentKind::kOther}}}},
     AdminCall{"compact.status", ShowCompaction, kLooks,
               "shows the progress or result of the last compact.start"},
     AdminCall{"config.show", ShowSettings, kLooks, "returns the effective configuration"},

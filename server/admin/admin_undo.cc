@@ -96,6 +96,18 @@ bool IsOnlyInOtherRegions(const cluster::Cluster& cluster, const node::BucketTab
   return is_member;
 }
 
+bool IsLeavingSomeRegion(const cluster::Cluster& cluster, const node::BucketTable& buckets,
+                         const node::BucketProperties& bucket) {
+  for (const ring::Layout& layout : cluster.layouts()->live()) {
+    const node::BucketProperties former = PropertiesIn(layout, buckets, bucket);
+    for (const ring::Layout::Region& region : layout.regions()) {
+      if (ReplicasIn(layout, region, former) > 0 && ReplicasIn(layout, region, bucket) == 0)
+        return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 AdminAnswer SaveForBackup(const ProcessSubject& process, const Json& arguments) {
@@ -191,6 +203,10 @@ storage::UndoPolicy UndoPolicyOf(const cluster::Cluster& cluster,
   for (const std::string& name : DistinctBuckets(buckets)) {
     policy.SetElsewhere(name,
                         IsOnlyInOtherRegions(cluster, buckets, PropertiesNamed(buckets, name)));
+  }
+  for (auto& [name, wanted] : policy.buckets) {
+    wanted.leaves_a_region =
+        wanted.point_in_time && IsLeavingSomeRegion(cluster, buckets, buckets.Find(name));
   }
   return policy;
 }

@@ -116,7 +116,7 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
         .revision = [this] { return parts_.engine.Revision(); },
         .leftover_mark = [this] { return parts_.shard.node().LeftoverMark(); },
         .has_leftovers = [this](uint64_t mark) { return parts_.shard.node().HasLeftovers(mark); },
-        .drop_undo_pages = [this] { parts_.shard.undo().DropAll(); },
+        .drop_undo_pages = [this](bool keeps_history) { undo_keeper_.Purge(keeps_history); },
         .drops_undo_pages =
             [this] {
               return undo_keeper_.is_removing() && !parts_.engine.Health().refuses_writes;

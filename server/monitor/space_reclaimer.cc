@@ -11,7 +11,9 @@ void SpaceReclaimer::Request() {
   progress_ = {};
 }
 
-void SpaceReclaimer::RequestPurge() {
+void SpaceReclaimer::RequestPurge(bool keeps_history) {
+  const bool must_drop_history = purges_ && !keeps_history_ && !has_dropped_undo_;
+  keeps_history_ = keeps_history && !must_drop_history;
   requested_ = purges_ = true;
   has_dropped_undo_ = false;
   leftover_mark_ = parts_.leftover_mark();
@@ -48,7 +50,7 @@ void SpaceReclaimer::ContinueRequest() {
       return;
     case Phase::kSettling:
       if (purges_ && parts_.drop_undo_pages) {
-        if (!std::exchange(has_dropped_undo_, true)) parts_.drop_undo_pages();
+        if (!std::exchange(has_dropped_undo_, true)) parts_.drop_undo_pages(keeps_history_);
         if (parts_.drops_undo_pages()) return;
       }
       purges_ ? parts_.compactor.StartPurge() : parts_.compactor.Start();

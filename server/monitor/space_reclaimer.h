@@ -24,7 +24,7 @@ class SpaceReclaimer {
     std::function<uint64_t()> revision;                          // as Engine::Revision
     std::function<uint64_t()> leftover_mark = nullptr;           // as Node::LeftoverMark
     std::function<bool(uint64_t mark)> has_leftovers = nullptr;  // as Node::HasLeftovers
-    std::function<void()> drop_undo_pages = nullptr;             // as UndoLog::DropAll
+    std::function<void(bool)> drop_undo_pages = nullptr;         // as UndoKeeper::Purge
     std::function<bool()> drops_undo_pages = nullptr;            // as UndoKeeper::is_removing
   };
   // Of the compaction that an operator has requested.
@@ -44,7 +44,7 @@ class SpaceReclaimer {
   // Does both parts once, in order, for everything that has been deleted or has expired by now.
   void Request();
   // The same with Compactor::StartPurge, once the node holds nothing for others any more.
-  void RequestPurge();
+  void RequestPurge(bool keeps_history = false);
   // About once a second.
   void Tick(MonotonicTime now, bool refuses_writes);
 
@@ -61,6 +61,7 @@ class SpaceReclaimer {
 
   bool requested_ = false;
   bool purges_ = false;
+  bool keeps_history_ = false;
   bool has_dropped_undo_ = false;  // for this purge
   uint64_t leftover_mark_ = 0;
   Phase phase_ = Phase::kIdle;

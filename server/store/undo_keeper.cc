@@ -27,6 +27,29 @@ void UndoKeeper::Tick(MonotonicTime now, const Situation& situation) {
     if (now - *short_since_ >= wait && removed_ == log_.state().floor) log_.Shorten();
   }
   RemoveFiles(now);
+  EraseImages();
+}
+
+void UndoKeeper::Purge(bool keeps_history) {
+  if (keeps_history && log_.OldestSince()) {
+    ++erasures_wanted_;
+  } else {
+    log_.DropAll();
+  }
+}
+
+void UndoKeeper::EraseImages() {
+  if (is_busy_ || erasures_done_ == erasures_wanted_) return;
+  const auto succeeded = std::make_shared<bool>(false);
+  if (!thread_) thread_.emplace(loop_, &engine_);
+  is_busy_ = thread_->Begin(
+      [succeeded, erases = log_.ImagesOfOtherRegions()](storage::Engine* engine) {
+        *succeeded = engine->EraseUndoImages(erases).has_value();
+      },
+      [this, succeeded, wanted = erasures_wanted_] {
+        is_busy_ = false;
+        if (*succeeded) erasures_done_ = wanted;
+      });
 }
 
 void UndoKeeper::RemoveFiles(MonotonicTime now) {

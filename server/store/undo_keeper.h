@@ -33,6 +33,8 @@ class UndoKeeper {
 
   // About once a second.
   void Tick(MonotonicTime now, const Situation& situation);
+  // Removes all pages, or only the images of the buckets that have left this region.
+  void Purge(bool keeps_history);
   // As Inspector::Close. No Tick may follow.
   void Close() {
     if (thread_) thread_->Close();
@@ -40,10 +42,13 @@ class UndoKeeper {
   // Pages are at stake unless a compaction frees space.
   bool wants_compaction() const { return short_since_.has_value(); }
   // Some pages that must go at once are still on the disk.
-  bool is_removing() const { return removed_exactly_ < log_.urgent_floor(); }
+  bool is_removing() const {
+    return removed_exactly_ < log_.urgent_floor() || erasures_done_ < erasures_wanted_;
+  }
 
  private:
   void RemoveFiles(MonotonicTime now);
+  void EraseImages();
 
   storage::UndoLog& log_;
   storage::Engine& engine_;
@@ -55,6 +60,8 @@ class UndoKeeper {
   uint64_t removed_ = 0;  // ticks
   uint64_t removed_exactly_ = 0;
   MonotonicTime exactly_at_;
+  uint64_t erasures_wanted_ = 0;
+  uint64_t erasures_done_ = 0;
 };
 
 }  // namespace eddy::server

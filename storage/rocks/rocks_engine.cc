@@ -364,6 +364,14 @@ Status RocksEngine::DropUndoPages(uint64_t last_tick, bool exactly) {
   return dropped;
 }
 
+Status RocksEngine::EraseUndoImages(const UndoImageFilter& erases) {
+  if (undo_remover_ == nullptr) return Fail(Code::kUnsupported, "the directory is read-only");
+  if (Status synced = Sync(); !synced) return synced;
+  if (const std::optional<Error> refusal = Health().refuses_writes)
+    return std::unexpected(*refusal);
+  return undo_remover_->Erase(*families_, erases);
+}
+
 uint64_t RocksEngine::UndoBytes() {
   using Properties = rocksdb::DB::Properties;
   rocksdb::ColumnFamilyHandle* const family = HandleOf(Space::kUndo);

@@ -68,6 +68,7 @@ class RocksEngine final : public Engine {
   Status Browse(std::string_view from, std::string_view to, Direction direction,
                 const Visitor& visit) override;
   Status DropUndoPages(uint64_t last_tick, bool exactly) override;
+  Status EraseUndoImages(const UndoImageFilter& erases) override;
   uint64_t UndoBytes() override;
   EngineEstimate Estimate() override;
   uint64_t Revision() override { return db_->GetLatestSequenceNumber(); }

@@ -7,6 +7,23 @@
 
 namespace eddy::storage {
 
+namespace {
+
+// Null: all of them.
+Status RewriteUndoFiles(const Families& families, const rocksdb::Slice* last) {
+  rocksdb::ColumnFamilyHandle* const family = families.Of(Space::kUndo);
+  rocksdb::FlushOptions flush;
+  flush.allow_write_stall = true;
+  if (Status flushed = ToStatus(families.db()->Flush(flush, family)); !flushed) return flushed;
+  rocksdb::CompactRangeOptions options;
+  options.exclusive_manual_compaction = false;
+  options.allow_write_stall = true;
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+  return ToStatus(families.db()->CompactRange(options, family, nullptr, last));
+}
+
+}  // namespace
+
 Status UndoPageRemover::Drop(const Families& families, uint64_t last_tick, bool exactly) {
   rocksdb::ColumnFamilyHandle* const family = families.Of(Space::kUndo);
   if (family == nullptr) return {};
@@ -16,20 +33,28 @@ Status UndoPageRemover::Drop(const Families& families, uint64_t last_tick, bool 
   const rocksdb::Status deleted =
       rocksdb::DeleteFilesInRange(families.db(), family, nullptr, &last);
   if (!deleted.ok() || !exactly) return ToStatus(deleted);
-  rocksdb::FlushOptions flush;
-  flush.allow_write_stall = true;
-  if (Status flushed = ToStatus(families.db()->Flush(flush, family)); !flushed) return flushed;
-  rocksdb::CompactRangeOptions options;
-  options.exclusive_manual_compaction = false;
-  options.allow_write_stall = true;
-  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
-  return ToStatus(families.db()->CompactRange(options, family, nullptr, &last));
+  return RewriteUndoFiles(families, &last);
 }
 
-bool UndoPageRemover::Filter(int /*level*/, const rocksdb::Slice& key,
-                             const rocksdb::Slice& /*value*/, std::string* /*new_value*/,
-                             bool* /*value_changed*/) const {
-  return TickOfUndoKey(key.ToStringView()) <= last_tick_;
+Status UndoPageRemover::Erase(const Families& families, const UndoImageFilter& erases) {
+  if (families.Of(Space::kUndo) == nullptr) return {};
+  std::unique_lock lock(mutex_);
+  erases_ = &erases;
+  lock.unlock();
+  Status rewritten = RewriteUndoFiles(families, nullptr);
+  lock.lock();
+  erases_ = nullptr;
+  return rewritten;
+}
+
+bool UndoPageRemover::Filter(int /*level*/, const rocksdb::Slice& key, const rocksdb::Slice& value,
+                             std::string* new_value, bool* value_changed) const {
+  if (TickOfUndoKey(key.ToStringView()) <= last_tick_) return true;
+  const std::lock_guard lock(mutex_);
+  if (erases_ == nullptr) return false;
+  *new_value = UndoPageWithout(key.ToStringView(), value.ToString(), *erases_);
+  *value_changed = true;
+  return false;
 }
 
 Status ForgetUndoWindows(const Families& families) {

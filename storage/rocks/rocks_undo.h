@@ -4,11 +4,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 #include <string>
 
 #include <rocksdb/compaction_filter.h>
 
 #include "base/status.h"
+#include "storage/engine.h"
 #include "storage/rocks/rocks_families.h"
 
 namespace eddy::storage {
@@ -18,6 +20,8 @@ class UndoPageRemover final : public rocksdb::CompactionFilter {
  public:
   // As Engine::DropUndoPages.
   [[nodiscard]] Status Drop(const Families& families, uint64_t last_tick, bool exactly);
+  // As Engine::EraseUndoImages.
+  [[nodiscard]] Status Erase(const Families& families, const UndoImageFilter& erases);
 
   bool Filter(int level, const rocksdb::Slice& key, const rocksdb::Slice& value,
               std::string* new_value, bool* value_changed) const override;
@@ -25,6 +29,8 @@ class UndoPageRemover final : public rocksdb::CompactionFilter {
 
  private:
   std::atomic<uint64_t> last_tick_ = 0;
+  mutable std::mutex mutex_;
+  const UndoImageFilter* erases_ = nullptr;  // during Erase; under mutex_
 };
 
 // Durably ends the history of all buckets, because rows or pages have been lost.

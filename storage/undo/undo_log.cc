@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/ordered_bucket.h"
-#include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/transaction_buckets.h"
+#include "storage/voted/intent.h"
 
 namespace eddy::storage {
 
@@ -53,13 +53,22 @@ void UndoLog::Follow(UndoPolicy policy) {
   const auto has_left = [&](const auto& entry) {
     return policy.IsElsewhere(entry.first) && !policy_.IsElsewhere(entry.first);
   };
-  const bool has_unlisted = state_.usage.contains(std::string_view()) && !policy_.buckets.empty();
-  // Pages mix buckets, so all go when one of them leaves the region.
-  if (std::ranges::any_of(state_.usage, has_left) ||
-      (has_unlisted && std::ranges::any_of(policy.elsewhere, has_left))) {
-    DropAll();
-  }
+  // The removal of its rows is not saved, so these backups must begin again.
+  if (std::ranges::any_of(policy.elsewhere, has_left)) backups_.clear();
+  UpdateActive();
   policy_ = std::move(policy);
+}
+
+UndoImageFilter UndoLog::ImagesOfOtherRegions() const {
+  // A bucket that returns needs its later pages.
+  return [policy = policy_, last = tick()](uint64_t page_tick, const UndoImage& image) {
+    if (page_tick > last || image.space == Space::kMeta) return false;
+    if (image.Bucket() != kTransactionsBucket) return policy.IsElsewhere(image.Bucket());
+    // From before their bucket had `regions`, these records name its keys.
+    const std::vector<std::string> keys = CommittedKeysIn(image.before);
+    const auto has_left = [&](const std::string& key) { return policy.IsElsewhere(BucketIn(key)); };
+    return !keys.empty() && std::ranges::all_of(keys, has_left);
+  };
 }
 
 void UndoLog::Expire(MonotonicTime now, bool doubts_time) {
@@ -158,8 +167,7 @@ bool UndoLog::NoteChange(const UndoImage& image, std::string_view after) {
     if (is_needed && MarkSaved(image.key)) Append(image);
     return true;
   }
-  const std::string_view bucket =
-      BucketIn(image.key.substr(image.space == Space::kHints ? kHintOwnerBytes : 0));
+  const std::string_view bucket = image.Bucket();
   if (!SavesBucket(bucket)) {
     EndWindowIfSwitchedOff(bucket);
     return false;
@@ -207,7 +215,6 @@ void UndoLog::CountBytes(std::string_view bucket, size_t bytes) {
   std::vector<UndoUsage::Period>& periods = state_.UsageOf(bucket).periods;
   if (periods.empty() || periods.back().last_tick < tick()) {
     periods.push_back({.last_tick = tick() + kUsagePeriodTicks});
-    // Follow must know every bucket in the pages, also after a crash.
     StateChanged();
   }
   periods.back().bytes += bytes;

@@ -52,6 +52,8 @@ class UndoLog {
   void Shorten();
   // Gives up all pages. Each window begins again.
   void DropAll();
+  // For Engine::EraseUndoImages: those of the buckets that have left this region. Owns its state.
+  UndoImageFilter ImagesOfOtherRegions() const;
 
   // Saves every bucket from now on, until EndBackup or for kBackupTimeMax. kBusy: too many do.
   [[nodiscard]] Status BeginBackup(const std::string& id, MonotonicTime now);

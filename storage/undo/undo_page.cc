@@ -3,6 +3,8 @@
 #include <chrono>
 
 #include "base/bytes.h"
+#include "storage/hint_key.h"
+#include "storage/key.h"
 #include "storage/record_codec.h"
 
 namespace eddy::storage {
@@ -12,6 +14,10 @@ std::optional<std::string> UndoImage::Row() const {
   std::string row(before);
   if (space != Space::kMeta) SealRecord(key, /*remembered_since=*/1, &row);
   return row;
+}
+
+std::string_view UndoImage::Bucket() const {
+  return BucketIn(key.substr(space == Space::kHints ? kHintOwnerBytes : 0));
 }
 
 std::string UndoPageKey(uint64_t tick, uint32_t number) {
@@ -51,6 +57,19 @@ Result<UndoPage> DecodeUndoPage(std::string_view key, std::string* value) {
     page.images.push_back(image);
   }
   return page;
+}
+
+std::string UndoPageWithout(std::string_view key, std::string value,
+                            const UndoImageFilter& erases) {
+  const Result<UndoPage> page = DecodeUndoPage(key, &value);
+  if (!page) return "corrupt";
+  std::string rest;
+  BeginUndoPage(page->written_at, &rest);
+  for (const UndoImage& image : page->images) {
+    if (!erases(page->tick, image)) AppendUndoImage(image, &rest);
+  }
+  SealRow(key, &rest);
+  return rest;
 }
 
 }  // namespace eddy::storage

@@ -28,6 +28,8 @@ struct UndoImage {
 
   // The value as an engine holds it; nullopt: there was no row.
   std::optional<std::string> Row() const;
+  // Not for Space::kMeta.
+  std::string_view Bucket() const;
 };
 
 struct UndoPage {
@@ -46,5 +48,7 @@ void AppendUndoImage(const UndoImage& image, std::string* page);
 
 // Removes the checksum from `*value`, and borrows from the rest. Fails with kCorruption.
 [[nodiscard]] Result<UndoPage> DecodeUndoPage(std::string_view key, std::string* value);
+// A corrupt page loses its bytes and stays corrupt, so that no rewind passes it.
+std::string UndoPageWithout(std::string_view key, std::string value, const UndoImageFilter& erases);
 
 }  // namespace eddy::storage

@@ -19,6 +19,7 @@ UndoWindow NextUndoWindow(const UndoPolicy& policy, const std::string& bucket,
   const UndoPolicy::Bucket wanted =
       found == policy.buckets.end() ? UndoPolicy::Bucket() : found->second;
   if (wanted.point_in_time) {
+    if (wanted.leaves_a_region) return {};
     return {.mode = wanted.closed ? Mode::kClosed : Mode::kOn,
             .since = window.mode == Mode::kNone ? tick : window.since};
   }

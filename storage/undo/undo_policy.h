@@ -18,6 +18,8 @@ struct UndoPolicy {
     bool point_in_time = false;
     bool closed = false;
     std::string table = {};  // whose items it holds
+    // The nodes there give up its history, and that of the others does not suffice.
+    bool leaves_a_region = false;
   };
 
   // All buckets with properties, databases and tables. The empty name stands for the defaults.

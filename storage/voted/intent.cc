@@ -119,4 +119,15 @@ bool SaysCommitted(std::string_view encoded) {
   return record && types::VerdictIn(types::Elements(*record, WallTime::min()).text()).committed();
 }
 
+std::vector<std::string> CommittedKeysIn(std::string_view encoded) {
+  std::vector<std::string> keys;
+  const auto record = DecodeRecord(encoded);
+  if (!record) return keys;
+  const std::string text(types::Elements(*record, WallTime::min()).text());
+  if (const auto words = UnpackWords(types::VerdictIn(text).keys)) {
+    for (const std::string_view word : *words) keys.emplace_back(word);
+  }
+  return keys;
+}
+
 }  // namespace eddy::storage

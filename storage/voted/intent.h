@@ -83,5 +83,7 @@ std::string_view HolderIn(std::string_view encoded);
 
 // Whether the encoded record of a transaction says "committed", even if that has expired.
 bool SaysCommitted(std::string_view encoded);
+// The encoded keys that such a record names; none unless it says "committed".
+std::vector<std::string> CommittedKeysIn(std::string_view encoded);
 
 }  // namespace eddy::storage

@@ -11,6 +11,7 @@ import tempfile
 
 from data_set import log_in, run_steps, wait_for_settings
 from deployment import ONE_REGION, Deployment, RespError, harness, quoted, wait_until
+from past import mark_moment
 from tables import TableError, call
 from values import Hash, List, Set, SortedSet, Step, Stream, String
 from verifier import require_none, verify, verify_reads
@@ -84,6 +85,20 @@ def undelete(deployment, data):
         client.ask("FLUSHALL")
         assert client.ask("DBSIZE") == 0
     deployment.ctl("backup", "restore", folder, "--over-deletes")
+    verify(deployment, data)
+
+
+@operation
+def restore_to_a_point_in_time(deployment, data):
+    buckets = [name for name, properties in data.buckets.items() if properties.get("point_in_time")]
+    moment = mark_moment()
+    with deployment.resp() as client:
+        for bucket in buckets:
+            client.ask("SELECT", bucket.removeprefix("redis:"))
+            client.ask("FLUSHDB")
+    folder = create_backup(deployment)
+    for bucket in buckets:
+        deployment.ctl("backup", "restore", folder, "--bucket", bucket, "--at", str(moment), "--over-deletes")
     verify(deployment, data)
 
 

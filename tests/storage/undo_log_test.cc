@@ -284,7 +284,11 @@ TEST_F(UndoLogTest, AFullDiskTakesTheOldestPagesAndIsReported) {
   EXPECT_FALSE(undo().IsShortened());
 }
 
-TEST_F(UndoLogTest, ABucketThatLeavesTheRegionLeavesNoPage) {
+TEST_F(UndoLogTest, ABucketThatLeavesTheRegionLeavesNoImageAndHarmsNoOther) {
+  policy_.buckets["stays"].point_in_time = true;
+  undo().Follow(policy_);
+  Pass(1);
+  Set("other", KeyIn("stays"));
   Set("one");
   policy_.SetElsewhere("never here", true);
   undo().Follow(policy_);
@@ -295,8 +299,17 @@ TEST_F(UndoLogTest, ABucketThatLeavesTheRegionLeavesNoPage) {
   ASSERT_TRUE(undo().BeginBackup("id", {}).has_value());
   Remove(kKey);
   EXPECT_EQ(Since(), 0u);
-  ASSERT_TRUE(engine_.DropUndoPages(undo().urgent_floor(), true).has_value());
-  EXPECT_TRUE(ImagesAfter(0).empty());
+  WriteBatch pages;
+  const auto rewrite = [&](std::string_view key, std::string_view page) {
+    pages.push_back({Space::kUndo, std::string(key),
+                     UndoPageWithout(key, std::string(page), undo().ImagesOfOtherRegions())});
+    return true;
+  };
+  ASSERT_TRUE(engine_.Scan(Space::kUndo, "", "", rewrite).has_value());
+  ASSERT_TRUE(engine_.Write(pages, Logging::kLogged).has_value());
+  EXPECT_EQ(ImagesAfter(0).size(), 1u);
+  EXPECT_EQ(RecordAt(kFirstTick + 1, KeyIn("stays")), "");
+  EXPECT_EQ(Since("stays"), kFirstTick + 1);
 }
 
 TEST_F(UndoLogTest, ABackupSavesAllBucketsUntilATimeoutARestartOrAPurge) {

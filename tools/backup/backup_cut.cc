@@ -57,6 +57,12 @@ Result<std::optional<BackupHistory>> AttemptCut(GlobalOptions global, const Back
   }
   auto history = SummarizeHistory(tick, *shown, settings);
   if (!history) return std::unexpected(history.error());
+  if (!history->buckets.empty()) {
+    // A restore checks the files anyway, so the backup does not depend on this answer.
+    const auto live = AskJson(global, AddressOf(cut.members.front()), "cluster.recovery",
+                              nlohmann::ordered_json::object());
+    if (live) ApplyLiveWindows(*live, cut.left_out.empty(), &*history);
+  }
   return std::optional(std::move(*history));
 }
 

@@ -1,6 +1,6 @@
 // The part of a manifest that says to which times its backup can be rewound. It lets `list`,
-// `prune` and the choice of a backup work without reading any node's files. It assumes the members
-// and quorums of the backup's own time, so a restore checks again (tools/backup/rewound_nodes.h).
+// `prune` and the choice of a backup work without reading any node's files. It assumes the
+// quorums of the backup's own time, so a restore checks again (tools/backup/rewound_nodes.h).
 // Times are Unix seconds. Pure.
 #pragma once
 

@@ -50,7 +50,7 @@ std::vector<BucketHistory::Deletes> LargestDeletes(const BucketHistory& bucket, 
   constexpr size_t kShownMax = 5;
   std::map<uint64_t, std::vector<BucketHistory::Deletes>> by_tick;
   for (const BucketHistory::Deletes& each : bucket.deletes) {
-    if (each.tick > bucket.since.value_or(UINT64_MAX)) by_tick[each.tick].push_back(each);
+    if (each.tick > bucket.reach.value_or(UINT64_MAX)) by_tick[each.tick].push_back(each);
   }
   std::vector<BucketHistory::Deletes> sums;
   for (const auto& [tick, counts] : by_tick) {
@@ -129,6 +129,24 @@ Result<BackupHistory> SummarizeHistory(uint64_t tick, const std::vector<ShownHis
     sum.buckets.push_back(SummarizeBucket(name, members, histories, settings));
   }
   return sum;
+}
+
+void ApplyLiveWindows(const nlohmann::ordered_json& answer, bool has_all_members,
+                      BackupHistory* history) {
+  if (!answer.contains("buckets")) return;
+  std::map<std::string, uint64_t> seconds;
+  for (const auto& row : answer.at("buckets")) {
+    const auto name = row.find("bucket_base64");
+    const auto ms = row.find("since_ms");
+    if (name == row.end() || ms == row.end() || !name->is_string() || !ms->is_number()) continue;
+    seconds[name->get<std::string>()] = (ms->get<uint64_t>() + 999) / 1000;
+  }
+  for (BucketHistory& bucket : history->buckets) {
+    const auto live = seconds.find(EncodeBase64(bucket.bucket, Base64::kStandard));
+    const std::optional<uint64_t> least = has_all_members ? bucket.reach : bucket.since;
+    if (live == seconds.end() || !least) continue;
+    bucket.since = std::max(*least, history->TickEndedBy(live->second));
+  }
 }
 
 }  // namespace eddy::tools

@@ -23,5 +23,9 @@ struct ShownHistory {
 [[nodiscard]] Result<BackupHistory> SummarizeHistory(uint64_t tick,
                                                      const std::vector<ShownHistory>& members,
                                                      const BucketSettings& settings);
+// Corrects the windows by the answer to cluster.recovery, which knows when members joined and left.
+// It counts on all running members, so it can only shorten those of a backup that lacks some.
+void ApplyLiveWindows(const nlohmann::ordered_json& answer, bool has_all_members,
+                      BackupHistory* history);
 
 }  // namespace eddy::tools

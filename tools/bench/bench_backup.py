@@ -13,6 +13,7 @@ import tempfile
 import time
 from typing import TypedDict
 
+import bench_history
 from bench_console import check_programs, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json
 from bench_servers import Eddy
 
@@ -67,8 +68,14 @@ def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --backup", __doc__)
     parser.add_argument("--keys", type=list_of(positive), help="the sizes to compare [50000,500000]")
     parser.add_argument("--value-bytes", type=positive, default=1024, help="[1024]")
+    parser.add_argument("--history", action="store_true", help="measure what point_in_time costs instead")
+    parser.add_argument("--other", metavar="DIR", help="with --history: the programs of another build, to compare with the property off")
+    parser.add_argument("--rounds", type=positive, help="with --history: how many clusters measure SET [3]")
     options = parser.parse_args(arguments)
     check_programs(options, "eddyd", "eddyctl")
+    if options.history:
+        bench_history.report(options)
+        return
     sizes = options.keys or ([5_000, 50_000] if options.quick else [50_000, 500_000])
     rows = sorted((row for keys in sizes for row in measure(options, keys)), key=lambda row: row["operation"])
     if options.json:

@@ -20,6 +20,12 @@ class Backup(unittest.TestCase):
         self.assertEqual([(row["operation"], row["keys"]) for row in json.loads(done.stdout)["rows"]],
                          [(operation, keys) for operation in ("backup create", "backup restore", "import") for keys in (20, 200)])
 
+    def test_the_history_is_measured_alone(self):
+        done = subprocess.run([sys.executable, BENCH, os.environ["EDDY_BIN"], "--backup", "--history", "--quick", "--json", "--quiet"],
+                              capture_output=True, text=True, timeout=250)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(list(json.loads(done.stdout)["ratios"]), ["SET, on / off", "rewind, ten times the history"])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -31,6 +31,7 @@ struct CompactOptions {
   std::string region;  // empty: all
   bool no_wait = false;
   bool purge = false;
+  bool keep_history = false;
   bool yes = false;
 };
 
@@ -64,6 +65,18 @@ MemberCompactions AskCompactions(const GlobalOptions& global,
                             .error = error.is_null() ? "" : error.get<std::string>()};
   };
   return AskEach<MemberCompaction>(global, members, call, arguments, read);
+}
+
+MemberCompactions StartPurges(const GlobalOptions& global, const std::vector<AskedMember>& members,
+                              bool keeps_history) {
+  MemberCompactions states = AskCompactions(global, members, "compact.start",
+                                            {{"purge", true}, {"keep_history", keeps_history}});
+  for (size_t i = 0; i < members.size(); ++i) {
+    // An older node has no history, and does not know the argument.
+    if (states[i] || states[i].error().code != Code::kInvalidArgument) continue;
+    states[i] = AskCompactions(global, {members[i]}, "compact.start", {{"purge", true}}).front();
+  }
+  return states;
 }
 
 std::vector<AskedMember> MembersIn(wire::NodeStatus status, const std::set<std::string>& regions) {
@@ -195,12 +208,12 @@ ExitCode Compact(const GlobalOptions& global, const CompactOptions& options) {
   const Output& output = global.output;
   const auto members = MembersToCompact(global, options);
   if (!members) return output.Fail(members.error());
-  if (options.purge) {
+  if (options.purge && !options.keep_history) {
     const Status confirmed = WarnOfLosses(output, options.yes, LossesOfPurge(global, *members));
     if (!confirmed) return output.Fail(confirmed.error());
   }
-  MemberCompactions states = AskCompactions(global, *members, "compact.start",
-                                            options.purge ? Json{{"purge", true}} : Json::object());
+  MemberCompactions states = options.purge ? StartPurges(global, *members, options.keep_history)
+                                           : AskCompactions(global, *members, "compact.start");
   if (!options.no_wait && !AwaitCompactions(global, *members, &states))
     return ExitCode::kInterrupted;
   return ReportCompactions(output, *members, states);
@@ -220,7 +233,7 @@ ExitCode PurgeRegions(const GlobalOptions& global, const std::set<std::string>& 
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   const std::vector<AskedMember> members = MembersIn(*status, regions);
-  MemberCompactions states = AskCompactions(global, members, "compact.start", {{"purge", true}});
+  MemberCompactions states = StartPurges(global, members, /*keeps_history=*/true);
   if (!AwaitCompactions(global, members, &states)) return ExitCode::kInterrupted;
   for (size_t i = 0; i < members.size(); ++i) {
     const std::string failure = CompactionFailure(states[i]);
@@ -229,7 +242,7 @@ ExitCode PurgeRegions(const GlobalOptions& global, const std::set<std::string>& 
     return output.Fail(
         {Code::kUnavailable,
          fmt::format("the data has moved, but {} may still have some of it in its files ({}). "
-                     "Finish with 'eddyctl compact --purge'",
+                     "Finish with 'eddyctl compact --purge --keep-history'",
                      members[i].name, failure)},
         ExitCode::kPartial);
   }
@@ -244,6 +257,8 @@ void AddCompactCommands(Verb app) {
   compact.Flag(
       "--purge", &options->purge,
       "Rewrite all files, so that nothing of a moved bucket stays in them, not even key names");
+  compact.Flag("--keep-history", &options->keep_history,
+               "With --purge: keep the point_in_time history of buckets that have not moved");
   compact.Flag("--yes", &options->yes, "Do not ask before a purge deletes history");
   compact.Flag("--no-wait", &options->no_wait, "Start the compaction and return at once");
   compact.Does([options](const GlobalOptions& global) { return Compact(global, *options); });

@@ -120,7 +120,8 @@ ExitCode FinishMove(const GlobalOptions& global, const std::set<std::string>& re
   });
   if (!has_purged) {
     global.output.Note(
-        "When the data has moved, remove it from the old files: 'eddyctl compact --purge'.");
+        "When the data has moved, remove it from the old files: 'eddyctl compact --purge "
+        "--keep-history'.");
   }
   return code;
 }
@@ -212,10 +213,9 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     // Deleted keys leave their names, so only a new bucket without keys needs no purge.
     if (has_keys || !options.creates) regions_left = RegionsLeftBy(*plan);
     if (!regions_left.empty() && AnyKeepsHistory(settings)) {
-      losses.push_back(
-          fmt::format("All buckets with point_in_time lose their history in {}: keep it with "
-                      "'eddyctl backup create'.",
-                      fmt::join(regions_left, " and ")));
+      losses.emplace_back(
+          "A bucket that leaves a region loses its point_in_time history, if it has one: keep that "
+          "with 'eddyctl backup create'.");
     }
     if (options.plan && output.json()) {
       if (!losses.empty()) (*plan)["losses"] = losses;
