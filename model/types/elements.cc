@@ -557,6 +557,7 @@ void Elements::Remove(const Element* element) {
   Element& removed = *const_cast<Element*>(element);
   Drop(&removed);
   removed.gone = true;
+  has_removed_ |= type_ != Type::kStream;
   --size_;
 }
 
@@ -621,6 +622,7 @@ void Elements::Finish(lattice::Record* record) {
   const bool changes = !dropped_.empty() || !added_.empty();
   if (!changes) return;
   if (size() == 0) Clear();
+  if (has_removed_ && !cleared_ && terms_->marks_removals) Expire(expires_at_);
   if (cleared_ && (type_ == Type::kNone || type_ == Type::kString)) {
     const std::vector<size_t> undecided = UndecidedStrings();
     // An expired value hides them for as long as they lose.

@@ -68,6 +68,9 @@ struct EditTerms {
   bool archives_receipts = false;  // and know their archives
   // All nodes read model/types/string_notes.h, even if this key needs no notes.
   bool allows_notes = false;
+  // Removing an element also writes the key's expiry again, so that WATCH notices an addition that
+  // was undone. Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
+  bool marks_removals = false;
 
   // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
   void MakeProvisional(ActorId unique) {
@@ -187,6 +190,8 @@ class Elements {
   std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
   // All that there was has gone, also what was not looked at.
   bool cleared() const { return cleared_; }
+  // Whether a hash, list, set or sorted set has lost an element.
+  bool has_removed() const { return has_removed_; }
 
   // Makes the changes: `record` is the one that was borrowed.
   void Finish(lattice::Record* record);
@@ -243,6 +248,7 @@ class Elements {
   Contents beyond_;
   const uint64_t next_page_ = 0;
   bool cleared_ = false;
+  bool has_removed_ = false;
   bool is_abandoned_ = false;
   Type type_ = Type::kNone;
   WallTime expires_at_ = lattice::Sibling::kNever;

@@ -146,7 +146,7 @@ std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
     used.series.Finish();
     ChunkEdit edit = EditBetween(*used.dots_before, used.record, terms_.author.actor);
     edit.expiry_changes = used.series.expiry_changes();
-    edit.spends_dot = reports_transient_ && edit.empty() && HasCreated(key);
+    edit.spends_dot = terms_.marks_removals && edit.empty() && HasCreated(key);
     if (!edit.empty()) changes.emplace_back(key, std::move(edit));
   }
   return changes;

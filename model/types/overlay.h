@@ -64,8 +64,6 @@ class Overlay {
   const std::string& refusal() const { return refusal_; }
   // For a caller that does not need `edits`.
   void KeepNoEdits() { keeps_edits_ = false; }
-  // `Changes` also has the keys that were created and deleted again (ChunkEdit::spends_dot).
-  void ReportTransientKeys() { reports_transient_ = true; }
   // Whether a command has created this small key, even if another has deleted it again.
   bool HasCreated(std::string_view key) const;
 
@@ -141,7 +139,6 @@ class Overlay {
   size_t added_bytes_max_ = SIZE_MAX;
   std::string refusal_;
   bool keeps_edits_ = true;
-  bool reports_transient_ = false;
   bool taken_back_ = false;
   bool grows_ = false;
   bool may_flush_ = false;

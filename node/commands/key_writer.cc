@@ -126,7 +126,8 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .writes_notes = node_.WritesNotes(bucket),
                                    .writes_receipts = node_.WritesItemReceipts(),
                                    .archives_receipts = node_.ArchivesItemReceipts(),
-                                   .allows_notes = node_.AllowsNotes()},
+                                   .allows_notes = node_.AllowsNotes(),
+                                   .marks_removals = coordination.logged},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;
   verb.round = opened->round;

@@ -70,11 +70,11 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                                .ttl = bucket.ttl,
                                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
                                .writes_notes = node_.WritesNotes(bucket),
-                               .allows_notes = node_.AllowsNotes()};
+                               .allows_notes = node_.AllowsNotes(),
+                               .marks_removals = run.coordination().logged};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());
   overlay.KeepNoEdits();
-  if (run.coordination().logged) overlay.ReportTransientKeys();
   if (node_.MayClear(run.coordination())) overlay.AllowFlush();
   run.listings.clear();
   for (const Run::Key& key : run.keys()) {

@@ -297,6 +297,8 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
                                  .expires_at = sibling.expires_at,
                                  .adds = sibling.chain != 0});
     }
+    edit.edit.spends_dot = marks_removals_ && chunk.empty() && bytes_added_ > 0 &&
+                           edit.edit.empty() && row.record().siblings().empty();
     if (!edit.edit.empty()) edits.push_back(std::move(edit));
   }
   return edits;

@@ -52,6 +52,7 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
     : book_(book),
       limits_(limits),
       terms_(terms),
+      marks_removals_(terms.marks_removals),
       levels_before_(ChunkLevels(root.context())),
       levels_(levels_before_) {
   terms_.MakeProvisional(Random(terms.random).NextId<ActorId>());
@@ -322,6 +323,9 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
 
 void ChunkedKey::Finish(Elements* key) {
   if (key->is_abandoned()) return;
+  // While there are chunks, the index counts removals, which saves writing the key's own record.
+  terms_.marks_removals = marks_removals_ && key->size() <= root().contents.siblings;
+  if (marks_removals_ && key->has_removed() && book_ != nullptr) book_->NoteChange();
   key->Finish(&view_);
   Scatter(key->cleared(), key->expiry_changes());
   terms_.first_counter += terms_.dots;

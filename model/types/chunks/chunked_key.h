@@ -318,6 +318,7 @@ class ChunkedKey {
   ChunkBook* book_;
   ChunkLimits limits_;
   EditTerms terms_;
+  bool marks_removals_;  // as given; `terms_` has it for the current command
   unsigned levels_before_;
   unsigned levels_;
   bool discards_chunks_ = false;

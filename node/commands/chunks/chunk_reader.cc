@@ -132,7 +132,8 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .random = node_.random.Next(),
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,
                          .writes_notes = node_.WritesNotes(properties),
-                         .allows_notes = node_.AllowsNotes()};
+                         .allows_notes = node_.AllowsNotes(),
+                         .marks_removals = run.coordination().logged};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
   limits.chunks_consumers = node_.HasConsumerChunks();

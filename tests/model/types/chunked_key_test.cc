@@ -108,6 +108,7 @@ class ChunkedReplica {
   ChunkLimits limits;
   std::optional<uint8_t> region;
   bool allows_notes = false;
+  bool marks_removals = false;
   std::map<std::string, Record> rows = {{"", Record()}};
   size_t reads = 0;
   size_t edits = 0;
@@ -124,7 +125,8 @@ class ChunkedReplica {
             .timestamp = {(uint64_t{1'000'000} << 16) + ++clock_},
             .now = kChunkedNow,
             .random = ++randoms_,
-            .allows_notes = allows_notes};
+            .allows_notes = allows_notes,
+            .marks_removals = marks_removals};
   }
   lattice::Excerpt ExcerptOf(const std::string& chunk) {
     const std::string& encoded = encoded_[chunk] = storage::EncodeRecord(rows[chunk]);
@@ -1246,6 +1248,18 @@ TEST(ChunkedKey, AClearingAlsoDeletesTheChunksThatADumpHasRead) {
   set.RunTurn({Words{"EDDY.DUMP"}, Words{"DEL"}});
   EXPECT_EQ(set.edits, 1U);
   for (const auto& [chunk, record] : set.rows) EXPECT_TRUE(record.siblings().empty());
+}
+
+TEST(ChunkedKey, AnAdditionThatIsUndoneChangesTheRevisionAtEverySize) {
+  ChunkedReplica set(1);
+  set.marks_removals = true;
+  for (int member = 0; member < 20; ++member) set.Run({"SADD", std::to_string(member)});
+  for (int member = 19; member >= 0; --member) {
+    set.Run({"SREM", std::to_string(member)});
+    const std::string before = set.Run({"EDDY.REVISION"});
+    set.RunTurn({Words{"SADD", "brief"}, Words{"SREM", "brief"}});
+    EXPECT_NE(set.Run({"EDDY.REVISION"}), before) << member;
+  }
 }
 
 TEST(ChunkedKey, OnlyTakingTheLastFieldPublishesDel) {

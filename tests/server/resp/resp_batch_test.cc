@@ -166,6 +166,21 @@ TEST_F(RespBatchTest, WatchNoticesAKeyThatWasCreatedAndDeletedInOneBatch) {
               testing::EndsWith("*-1\r\n"));
 }
 
+TEST_F(RespBatchTest, WatchNoticesAnElementThatWasAddedAndRemovedInOneBatch) {
+  Exchange("HSET h f v\r\nRPUSH l e\r\nSADD s m\r\nZADD z 1 m\r\nEXPIRE s 100\r\n");
+  const std::string watch = "WATCH h l s z\r\n";
+  const std::string transaction = "MULTI\r\nTTL s\r\nEXEC\r\n";
+  for (const char* undone : {"HSET h x v\r\nHDEL h x\r\n", "LPUSH l x\r\nLPOP l\r\n",
+                             "SADD s x\r\nSREM s x\r\n", "ZADD z 0 x\r\nZPOPMIN z\r\n"}) {
+    Exchange(watch);
+    EXPECT_THAT(Exchange(undone + transaction), testing::EndsWith("*-1\r\n")) << undone;
+    Exchange(watch + undone);
+    EXPECT_THAT(Exchange(transaction), testing::EndsWith("*-1\r\n")) << undone;
+  }
+  Exchange(watch + "SADD s m\r\nSREM s x\r\n");
+  EXPECT_THAT(Exchange(transaction), testing::EndsWith("*1\r\n:100\r\n"));
+}
+
 TEST_F(RespBatchTest, ABlockingGroupReadTakesNothingIfOneStreamLacksTheGroup) {
   Exchange("SELECT 0\r\nXADD a 1-1 f v\r\nXGROUP CREATE a g 0\r\n");
   EXPECT_THAT(Exchange("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >\r\n"),

@@ -123,9 +123,9 @@ std::string FakeFront::PerformProgram(const std::string& bucket, std::string_vie
       .author = {.actor = {.high = 1, .low = 1}, .history = {}},
       .timestamp = {static_cast<uint64_t>(now_.wall.time_since_epoch().count()) << 16},
       .now = now_.wall};
+  terms.marks_removals = true;
   types::Overlay keys({}, terms, dots_);
   keys.GuessWith([&](std::string_view key) { return held_[{bucket, std::string(key)}]; });
-  keys.ReportTransientKeys();
   keys.ReviewWith([this](std::string_view key, std::string_view words, std::string reply) {
     steps_.emplace_back(key, words);
     return reply;
