@@ -20,11 +20,21 @@ namespace eddy::types {
 
 namespace {
 
+// As HDEL and LPOP, whose own event does not say that the key is gone.
+bool OnlyRemovesElements(const Command& command) {
+  return (command.flags & Command::kDenyOom) == 0 &&
+         std::string_view("hlsz").contains(command.event.letter);
+}
+
 void RunCommand(const Call& call) {
   const Command* const command = FindCommand(call.name());
   CHECK(command != nullptr);
   if (call.words.size() < command->words_min()) return call.WrongWords();
+  const bool existed = call.key.type() != Type::kNone;
   command->run(call);
+  if (!existed || !OnlyRemovesElements(*command)) return;
+  const size_t removed_later = call.ordered == nullptr ? 0 : call.ordered->removed.size();
+  if (call.key.size() == removed_later) call.reply.AddEvent({'g', "del"});
 }
 
 // Of several commands in one.

@@ -105,6 +105,7 @@ void Expire(const Call& call, ExpiryUnit unit) {
   if (!changes) return;
   if (*when <= call.key.now()) {
     call.key.Clear();
+    call.reply.AddEvent({'g', "del"});
   } else {
     call.key.Expire(*when);
   }

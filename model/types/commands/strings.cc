@@ -214,11 +214,14 @@ void RunGetEx(const Call& call) {
   if (options.persist) {
     if (call.key.expires_at() != lattice::Sibling::kNever) {
       call.key.Expire(lattice::Sibling::kNever);
+      call.reply.AddEvent({'g', "persist"});
     }
   } else if (*expires_at && **expires_at <= call.key.now()) {
     call.key.Clear();
+    call.reply.AddEvent({'g', "del"});
   } else if (*expires_at) {
     call.key.Expire(**expires_at);
+    call.reply.AddEvent({'g', "expire"});
   }
 }
 

@@ -38,11 +38,22 @@ RespSteps PopAndPush(RespSteps::Way way, ListEnd from, ListEnd to) {
     co_return way.Finish([](RespWriter* writer) { writer->Null(); });
   }
   if (way.Failed(found)) co_return;
+  // A list that is rotated must not end in between, or it would lose its expiry and publish `del`.
+  const bool pushes_first = from.key == to.key && NumberIn(found[1]) == 1;
+  if (pushes_first) {
+    wire::ClientRequest look = way.Command(from.key, {"LINDEX", "0"});
+    const auto only = co_await way.Ask(std::move(look));
+    if (way.Failed(only)) co_return;
+    const std::string_view value = types::ReplyReader(only[0].result).Next()->text;
+    wire::ClientRequest push = way.Command(to.key, {to.Named("PUSH"), value});
+    const auto pushed = co_await way.Ask(std::move(push));
+    if (way.Failed(pushed)) co_return;
+  }
   wire::ClientRequest pop = way.Command(from.key, {from.Named("POP")});
   const auto popped = co_await way.Ask(std::move(pop));
   if (way.Failed(popped)) co_return;
   const auto element = types::ReplyReader(popped[0].result).Next();
-  if (element && element->kind == types::ReplyKind::kBulk) {
+  if (!pushes_first && element && element->kind == types::ReplyKind::kBulk) {
     wire::ClientRequest push = way.Command(to.key, {to.Named("PUSH"), element->text});
     const auto pushed = co_await way.Ask(std::move(push));
     if (NumberIn(pushed[0]) == 0) {

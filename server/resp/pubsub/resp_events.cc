@@ -140,7 +140,10 @@ std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
   const types::Command* const command = types::FindCommand(words.front());
   const bool shows = command != nullptr && !command->event.name.empty() &&
                      Shows(command->event.when, words, done.reply);
-  if (shows) add(command->event.letter, command->event.name);
+  // An expiry in the past publishes only the `del` of its reply.
+  const bool is_replaced = shows && command->event.name == "expire" &&
+                           types::ReplyReader(done.reply).NextEvent().has_value();
+  if (shows && !is_replaced) add(command->event.letter, command->event.name);
   types::ReplyReader reader(done.reply);
   while (const auto event = reader.NextEvent()) {
     add(event->letter, event->name);
@@ -148,11 +151,11 @@ std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
       on_field_expiry(key, words, WallTime(std::chrono::milliseconds(event->expires_ms)));
     }
   }
-  const bool sets_expiry =
-      shows && command->name == "SET" && std::ranges::any_of(words, [](std::string_view word) {
-        return WordIs(word, "EX") || WordIs(word, "PX") || WordIs(word, "EXAT") ||
-               WordIs(word, "PXAT");
-      });
+  const bool sets_expiry = shows && command->name == "SET" && words.size() > 2 &&
+                           std::ranges::any_of(words.subspan(2), [](std::string_view word) {
+                             return WordIs(word, "EX") || WordIs(word, "PX") ||
+                                    WordIs(word, "EXAT") || WordIs(word, "PXAT");
+                           });
   if (sets_expiry) add('g', "expire");
   return published;
 }

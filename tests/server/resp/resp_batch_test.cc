@@ -181,6 +181,11 @@ TEST_F(RespBatchTest, WatchNoticesAnElementThatWasAddedAndRemovedInOneBatch) {
   EXPECT_THAT(Exchange(transaction), testing::EndsWith("*1\r\n:100\r\n"));
 }
 
+TEST_F(RespBatchTest, RotatingAListOfOneElementKeepsItsExpiry) {
+  Exchange("RPUSH l e\r\nEXPIRE l 100\r\n");
+  EXPECT_EQ(Exchange("RPOPLPUSH l l\r\nLLEN l\r\nTTL l\r\n"), "$1\r\ne\r\n:1\r\n:100\r\n");
+}
+
 TEST_F(RespBatchTest, ABlockingGroupReadTakesNothingIfOneStreamLacksTheGroup) {
   Exchange("SELECT 0\r\nXADD a 1-1 f v\r\nXGROUP CREATE a g 0\r\n");
   EXPECT_THAT(Exchange("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >\r\n"),
