@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <numeric>
 
 #include "base/bytes.h"
 #include "model/types/chunks/chunked_key.h"
@@ -15,8 +16,8 @@ namespace {
 
 constexpr Duration kListingTimeMax = std::chrono::minutes(10);
 constexpr size_t kOpenListingsMax = 4096;
-// Beyond this the changes are forgotten, and the open listings only promise what SCAN does.
-// Beginning them again could go on for ever.
+// Beyond this the oldest listings end, and have to begin again. A long walk stays below it by
+// taking a new listing for each slice.
 constexpr size_t kNotedBytesMax = size_t{16} << 20;
 constexpr size_t kBytesAroundNotedKey = 80;
 
@@ -94,6 +95,14 @@ void Listings::Expire(MonotonicTime now) {
   if (std::erase_if(open_, has_expired) > 0) ForgetOldChanges();
 }
 
+void Listings::EndOlderHalf() {
+  uint64_t oldest = changes_made_;
+  for (const auto& [id, listing] : open_) oldest = std::min(oldest, listing.since);
+  const uint64_t middle = std::midpoint(oldest, changes_made_);
+  std::erase_if(open_, [&](const auto& each) { return each.second.since <= middle; });
+  ForgetOldChanges();
+}
+
 void Listings::ForgetOldChanges() {
   uint64_t since = changes_made_;
   for (const auto& [id, listing] : open_) since = std::min(since, listing.since);
@@ -111,11 +120,8 @@ void Listings::NoteChange(std::string_view key, std::string_view before, std::st
   const bool exists = HoldsListedKey(after, now);
   // A walk finds a key that exists throughout, so overwrites need no memory.
   if (exists && HoldsListedKey(before, now)) return;
-  if (bytes_ > kNotedBytesMax) {
-    changes_.clear();
-    bytes_ = 0;
-    std::erase_if(open_, [](const auto& each) { return each.second.is_flushed; });
-  }
+  while (bytes_ > kNotedBytesMax) EndOlderHalf();
+  if (open_.empty()) return;
   const Change change{.number = ++changes_made_, .exists = exists};
   if (changes_.insert_or_assign(std::string(name->key), change).second) {
     bytes_ += name->key.size() + kBytesAroundNotedKey;

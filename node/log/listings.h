@@ -69,6 +69,8 @@ class Listings {
     bool exists = false;
   };
 
+  // Ends the listings that need the older half of the changes.
+  void EndOlderHalf();
   void ForgetOldChanges();
 
   std::map<uint64_t, Listing> open_;

@@ -770,6 +770,19 @@ TEST(Listings, NoteOnlyKeysThatAppearOrDisappear) {
   EXPECT_EQ(received.complete_replica, Bench::Self());
 }
 
+TEST(Listings, TooManyChangesEndAnOldListingAndLeaveARecentOneExact) {
+  const std::string record = StringOfGeneration(1);
+  Listings listings;
+  listings.Begin(1, {});
+  for (int number = 0; number < 17'000; ++number) {
+    if (number == 14'000) listings.Begin(2, {});
+    const std::string key = std::to_string(number) + std::string(1000, 'k');
+    listings.NoteChange(storage::EncodeKey({1, "redis:1", key}), "", record, {});
+  }
+  EXPECT_FALSE(listings.ChangesOf(1).has_value());
+  EXPECT_EQ(listings.ChangesOf(2).value_or(KeyChanges()).keys.size(), 3000U);
+}
+
 TEST(LaneOfLog, AFailedWriteStopsThoseBehindItButNotItsRetry) {
   WriteLanes lanes;
   std::vector<LanePosition> writes(3);

@@ -6,6 +6,9 @@
 #include <chrono>
 #include <cmath>
 #include <functional>
+#include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -155,6 +158,52 @@ RespSteps EndListing(Way way, uint64_t listing, ListingEnded then) {
   const auto replies = co_await way.Ask(std::move(request));
   if (replies[0].error) co_return way.Answer(replies[0]);
   then(std::move(way), node::ListingReply::Decode(replies[0].result).changes);
+}
+
+// A walk that fetches the leader's changes after each slice, so that the leader's memory for them
+// does not grow with the size of the database.
+struct SlicedWalk {
+  Wanted wanted;  // of the next slice
+  RespKeysListed listed;
+  std::set<std::string> keys = {};  // of the earlier slices, corrected
+
+  void Correct(const node::KeyChanges& changes) {
+    if (changes.is_flushed) keys.clear();
+    for (const auto& [key, exists] : changes.keys) {
+      if (!exists) keys.erase(key);
+      if (exists && wanted.Matches(key)) keys.insert(key);
+    }
+  }
+  void Finish(Way way, std::vector<std::string> last, uint64_t listing) {
+    for (const std::string& key : last) keys.erase(key);
+    while (!keys.empty()) last.push_back(std::move(keys.extract(keys.begin()).value()));
+    listed(std::move(way), std::move(last), listing);
+  }
+};
+
+void WalkSlice(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t listing);
+
+// The next listing begins before this one ends, so that no change falls between them.
+void RenewListing(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t listing) {
+  BeginListing(std::move(way), [walk, listing](Way begun, uint64_t next) {
+    EndListing(std::move(begun), listing,
+               [walk, listing, next](Way ended, const std::optional<node::KeyChanges>& changes) {
+                 // The caller finds that listing closed too, and begins again.
+                 if (!changes) return walk->listed(std::move(ended), {}, listing);
+                 walk->Correct(*changes);
+                 WalkSlice(std::move(ended), walk, next);
+               });
+  });
+}
+
+void WalkSlice(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t listing) {
+  walk->wanted.scanned_max = listing == 0 ? SIZE_MAX : kScannedMax;
+  WalkKeys(std::move(way), walk->wanted, [walk, listing](Way* answered, Walked walked) {
+    if (!walked.cursor) return walk->Finish(std::move(*answered), std::move(walked.keys), listing);
+    for (std::string& key : walked.keys) walk->keys.insert(std::move(key));
+    walk->wanted.range.begin = *walked.cursor;
+    RenewListing(std::move(*answered), walk, listing);
+  });
 }
 
 // With a replicated log, finds the keys that the database has at one moment.
@@ -466,11 +515,10 @@ static void RespRunKeys(const RespCall& call) {
 void RespListKeys(RespSteps::Way way, std::string pattern,
                   std::function<bool(std::string_view key)> visible, RespKeysListed listed) {
   const Wanted wanted{.pattern = std::move(pattern), .visible = std::move(visible)};
-  BeginListing(std::move(way), [wanted, then = std::move(listed)](Way begun, uint64_t listing) {
-    WalkKeys(std::move(begun), wanted, [then, listing](Way* answered, Walked walked) {
-      then(std::move(*answered), std::move(walked.keys), listing);
-    });
-  });
+  const auto walk =
+      std::make_shared<SlicedWalk>(SlicedWalk{.wanted = wanted, .listed = std::move(listed)});
+  BeginListing(std::move(way),
+               [walk](Way begun, uint64_t listing) { WalkSlice(std::move(begun), walk, listing); });
 }
 
 static void RespRunDbSize(const RespCall& call) {

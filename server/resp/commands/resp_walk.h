@@ -25,7 +25,8 @@ void RespCountKeys(Front* front, uint32_t database, RespCounted counted);
 // A listing begins again when its database gets another leader, but only so often.
 inline constexpr int kRespListingTriesMax = 8;
 inline constexpr std::string_view kRespListingFailed =
-    "TRYAGAIN nothing done: the database's leader kept changing while its keys were listed";
+    "TRYAGAIN nothing done: the database's leader or keys changed too often; try again, or use "
+    "SCAN";
 
 struct RespCall;
 // The arguments of SCAN; nullopt: they are wrong, and the call is answered.
