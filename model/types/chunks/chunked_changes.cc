@@ -37,6 +37,17 @@ void AddToRecordContents(const Contents& more, Contents* contents) {
   contents->last_entry = std::max(contents->last_entry, more.last_entry);
 }
 
+// When the last field of a hash expires; never for any other key.
+WallTime ExpiryOfLastField(const std::vector<Sibling>& siblings) {
+  WallTime last = WallTime::min();
+  for (const Sibling& sibling : siblings) {
+    if (!IsElement(sibling)) continue;
+    if (CollectionOf(sibling.field) != Type::kHash) return Sibling::kNever;
+    last = std::max(last, sibling.expires_at);
+  }
+  return last == WallTime::min() ? Sibling::kNever : last;
+}
+
 }  // namespace
 
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
@@ -248,8 +259,11 @@ void ChunkedKey::Mark() {
   std::string value = book_->id();
   const bool is_unknown = !book_->whole() && book_->uncounted_commands() == 0;
   if (is_unknown || HasSeveralTypes(Total().counts)) value.push_back(kSeveralTypesMark);
+  // Key counts and the reaper see only this record, and take the id for a sign of live chunks.
+  const bool is_all_here = book_->whole() && !has_chunks && !limits_.linearizable;
+  const WallTime expires_at = is_all_here ? ExpiryOfLastField(siblings) : Sibling::kNever;
   const auto right = std::ranges::count_if(siblings, [&](const Sibling& sibling) {
-    return IsOfBook(sibling) && sibling.value == value;
+    return IsOfBook(sibling) && sibling.value == value && sibling.expires_at == expires_at;
   });
   // The ids of other regions go only with the key.
   const auto is_replaced = [&](const Sibling& sibling) {
@@ -265,6 +279,7 @@ void ChunkedKey::Mark() {
     Sibling& mark = changes.added.emplace_back();
     mark.dot = {terms_.author.actor, terms_.first_counter++};
     mark.timestamp = terms_.timestamp;
+    mark.expires_at = expires_at;
     mark.value = value;
     mark.field = kBookField;
   }

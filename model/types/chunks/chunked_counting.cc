@@ -35,8 +35,10 @@ bool ChunkedKey::MayRunUncounted(const Reach& reach) const {
   }
   // After two nodes have edited the key, or given it two types, any chunk may decide its type.
   const std::vector<lattice::Sibling>& own = root().record().siblings();
-  return std::ranges::count_if(own, IsOfBook) == 1 &&
-         !std::ranges::find_if(own, IsOfBook)->value.ends_with(kSeveralTypesMark);
+  if (std::ranges::count_if(own, IsOfBook) != 1) return false;
+  const lattice::Sibling& id = *std::ranges::find_if(own, IsOfBook);
+  // An id that expires says that there are no chunks, and only a count lets Mark say so again.
+  return !id.value.ends_with(kSeveralTypesMark) && id.expires_at == lattice::Sibling::kNever;
 }
 
 std::optional<std::string> ChunkedKey::RunUncounted(std::span<const std::string_view> words,

@@ -81,7 +81,10 @@ bool ChunkedKey::ShowsChunks(const Record& root, WallTime now) {
   for (const Sibling& sibling : root.siblings()) {
     if (sibling.field == kExpiryField) until = std::max(until, sibling.expires_at);
   }
-  return until > now && std::ranges::any_of(root.siblings(), IsOfBook);
+  const auto is_live_id = [now](const Sibling& each) {
+    return IsOfBook(each) && !each.ExpiredAt(now);
+  };
+  return until > now && std::ranges::any_of(root.siblings(), is_live_id);
 }
 
 // --- What is here, and what is lacking

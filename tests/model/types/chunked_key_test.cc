@@ -22,6 +22,7 @@
 #include "model/types/reply.h"
 #include "model/types/run.h"
 #include "model/types/scores.h"
+#include "storage/lifetime.h"
 #include "storage/record_codec.h"
 
 namespace eddy::types {
@@ -1260,6 +1261,24 @@ TEST(ChunkedKey, AnAdditionThatIsUndoneChangesTheRevisionAtEverySize) {
     set.RunTurn({Words{"SADD", "brief"}, Words{"SREM", "brief"}});
     EXPECT_NE(set.Run({"EDDY.REVISION"}), before) << member;
   }
+}
+
+TEST(ChunkedKey, AHashThatIsSmallAgainEndsWithItsLastField) {
+  ChunkedReplica hash = CollectionOfNumbers("hash", 20, kFew);
+  const auto counted_until = [&] {
+    return storage::LifetimeOf(storage::EncodeRecord(hash.rows[""]), false).visible_until;
+  };
+  const WallTime expiry = kChunkedNow + std::chrono::seconds(5);
+  hash.Run({"DEL"});
+  hash.Run({"HSETEX", "EX", "5", "FIELDS", "2", "a", "v", "b", "v"});
+  hash.ForgetBook();
+  hash.Run({"HGET", "a"});
+  EXPECT_EQ(counted_until(), expiry);
+  EXPECT_FALSE(ChunkedKey::ShowsChunks(hash.rows[""], expiry));
+
+  for (int field = 0; field < 20; ++field) hash.Run({"HSET", std::to_string(field), "v"});
+  EXPECT_EQ(counted_until(), storage::Lifetime::kNever);
+  EXPECT_TRUE(ChunkedKey::ShowsChunks(hash.rows[""], expiry));
 }
 
 TEST(ChunkedKey, OnlyTakingTheLastFieldPublishesDel) {
