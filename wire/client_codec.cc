@@ -209,9 +209,9 @@ Offset<flat::ClientReply> ToClientReply(FlatBufferBuilder* builder, const Client
   const auto result = ToBytes(builder, reply.result);
   const auto seen = ToBytes(builder, reply.seen);
   const flat::RequestId id = ToRequestId(reply.id);
-  return flat::CreateClientReply(*builder, &id, error, reply.needed, reply.answered, context,
-                                 siblings, reply.primaries, result,
-                                 static_cast<uint8_t>(reply.waiting), seen);
+  return flat::CreateClientReply(
+      *builder, &id, error, reply.needed, reply.answered, context, siblings, reply.primaries,
+      result, static_cast<uint8_t>(reply.waiting), seen, reply.read_at.time_since_epoch().count());
 }
 
 Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payload_bytes) {
@@ -228,6 +228,7 @@ Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payloa
   if (flat->waiting() > static_cast<uint8_t>(Waiting::kOver)) return Malformed("reply");
   reply.waiting = static_cast<Waiting>(flat->waiting());
   reply.seen = FromBytes(flat->seen());
+  reply.read_at = WallTime(WallTime::duration(flat->read_at_ms()));
   if (flat->siblings() == nullptr) return reply;
   if (flat->siblings()->size() > kReplySiblingsMax) return Malformed("reply");
   reply.siblings.reserve(flat->siblings()->size());

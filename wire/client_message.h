@@ -214,6 +214,10 @@ struct ClientReply {
   Waiting waiting = Waiting::kNo;
   // Of a client in a session: what it has seen of the key now. Empty: no more than before.
   std::string seen = {};
+  // With the record of a key in a replicated log: the log's time, which decides what has expired.
+  WallTime read_at = {};
+
+  WallTime ReadTimeOr(WallTime clock) const { return read_at == WallTime() ? clock : read_at; }
 
   friend bool operator==(const ClientReply&, const ClientReply&) = default;
 };

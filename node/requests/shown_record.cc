@@ -75,7 +75,10 @@ void ShowParts(OpContext& context, const RecordRead& read, wire::ClientReply* re
   const auto last =
       std::ranges::max_element(read.record.siblings(), {}, &lattice::Sibling::timestamp);
   if (action.only && (!is_there || *action.only != last->dot)) return ShowContext(read, {}, reply);
-  if (action.record && action.values) reply->result = storage::EncodeRecord(read.record);
+  if (action.record && action.values) {
+    reply->result = storage::EncodeRecord(read.record);
+    if (read.coordination.logged) reply->read_at = context.now.wall;
+  }
   if (is_there) {
     context.clock.Observe(last->timestamp, context.now.wall);
     wire::ShownSibling& shown = reply->siblings.emplace_back(

@@ -184,7 +184,7 @@ bool ShowsCollection(const wire::ClientReply& reply) {
 std::optional<types::Collection> ReadCollection(const wire::ClientReply& reply, WallTime now) {
   const auto record = storage::DecodeRecord(reply.result);
   if (!record) return std::nullopt;
-  const types::Elements key(*record, now);
+  const types::Elements key(*record, reply.ReadTimeOr(now));
   if (key.type() == types::Type::kNone || key.type() == types::Type::kString) return std::nullopt;
   return types::CollectionOf(key);
 }

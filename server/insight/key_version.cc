@@ -8,7 +8,7 @@ namespace eddy::insight {
 
 std::string ShownVersion(const wire::ClientReply& reply, const lattice::Record* parts,
                          WallTime now) {
-  if (parts != nullptr) return types::VersionOf(*parts, now, true);
+  if (parts != nullptr) return types::VersionOf(*parts, reply.ReadTimeOr(now), true);
   std::vector<lattice::Dot> dots;
   for (const wire::ShownSibling& sibling : reply.siblings) {
     // It may stand for a collection, which has more.

@@ -37,6 +37,7 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
     if (!whole) return std::nullopt;
     if (*whole) {
       reply.result = storage::EncodeRecord(**whole);
+      if (edit.coordination.logged) reply.read_at = now;
     } else {
       reply.error = whole->error();
     }

@@ -42,6 +42,20 @@ wire::ClientRequest Put(const RespCall& call, std::string_view key, std::string_
   return request;
 }
 
+// With a replicated log, a time to live counts from the entry's time, which only the leader knows.
+void SetWithExpiry(const RespCall& call, std::string_view value, types::ExpiryUnit unit,
+                   std::string_view number) {
+  const std::string_view key = call.arguments[1];
+  const auto when = types::ReadExpiry(call.command.name, number, unit, types::ExpirySign::kPositive,
+                                      call.front.now().wall);
+  if (!when) return call.Error(when.error());
+  if (unit.absolute || !call.pipeline.has_log()) {
+    return call.pipeline.Run(Put(call, key, value, *when), RespRenderOk);
+  }
+  const std::array<std::string_view, 4> words = {"SET", value, unit.seconds ? "EX" : "PX", number};
+  call.pipeline.Run(Command(call, key, PackWords(words)));
+}
+
 RespSteps PutAll(RespSteps::Way way, std::vector<wire::ClientRequest> puts) {
   const auto replies = co_await way.Ask(std::move(puts));
   if (!way.SomeFailed(replies)) way.Ok();
@@ -88,18 +102,12 @@ static void RespRunSet(const RespCall& call) {
   }
   const auto unit = types::ExpiryUnitOf(options[0]);
   if (!unit || options.size() != 2) return RespRunOnKey(call);
-  const auto when = types::ReadExpiry(call.command.name, options[1], *unit,
-                                      types::ExpirySign::kPositive, call.front.now().wall);
-  if (!when) return call.Error(when.error());
-  call.pipeline.Run(Put(call, call.arguments[1], call.arguments[2], *when), RespRenderOk);
+  SetWithExpiry(call, call.arguments[2], *unit, options[1]);
 }
 
 static void RespRunSetEx(const RespCall& call) {
   const types::ExpiryUnit unit{.seconds = call.command.name == "SETEX"};
-  const auto when = types::ReadExpiry(call.command.name, call.arguments[2], unit,
-                                      types::ExpirySign::kPositive, call.front.now().wall);
-  if (!when) return call.Error(when.error());
-  call.pipeline.Run(Put(call, call.arguments[1], call.arguments[3], *when), RespRenderOk);
+  SetWithExpiry(call, call.arguments[3], unit, call.arguments[2]);
 }
 
 static void RespRunMSet(const RespCall& call) {

@@ -397,7 +397,7 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
   if (ShowsCollection(reply)) {
     // When the node answered, the key lived. Only fields that expire go by this machine's clock.
     const WallTime lived = reply.siblings.front().expires_at - std::chrono::milliseconds(1);
-    auto shown = ShownValues(reply, std::min(NodeClock().Now(), lived));
+    auto shown = ShownValues(reply, reply.ReadTimeOr(std::min(NodeClock().Now(), lived)));
     if (!shown) return output.Fail(shown.error());
     // None: it has expired since.
     if (shown->empty()) reply.siblings.clear();

@@ -68,7 +68,7 @@ class Watch {
 
   void ShowKey(const std::string& key, const wire::ClientReply& reply) {
     if (!wire::HasSeenWrites(reply.context)) return;
-    const auto values = ShownValues(reply, NodeClock().Now());
+    const auto values = ShownValues(reply, reply.ReadTimeOr(NodeClock().Now()));
     Json object;
     SetBytes("bucket", options_.bucket, &object);
     SetBytes("key", key, &object);
