@@ -73,7 +73,7 @@ eddy_library(eddy_page SOURCES ${page})
 
 eddy_library(eddy_server
   SOURCES store/backup_keeper.cc auth/door_access.cc store/inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
-          spilled_timers.cc
+          spilled_timers.cc timer_recovery.cc
           store/reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store/store_runner.cc store/sync_thread.cc watchdog.cc
           store/cache_limits.cc store/data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc

@@ -59,15 +59,21 @@ class ExpiryTimers {
   void Remove(const Expiry& expiry) {
     const auto key = keys_.find(expiry.place);
     if (key == keys_.end()) return;
-    due_.erase(key->second.due);
     std::vector<WallTime>& times = key->second.times;
-    std::erase(times, expiry.at);
+    if (std::erase(times, expiry.at) == 0) return;
+    due_.erase(key->second.due);
     if (times.empty()) {
       bytes_ -= BytesOf(expiry.place);
       keys_.erase(key);
     } else {
       key->second.due = due_.emplace(std::ranges::min(times), &key->first);
     }
+  }
+
+  bool empty() const { return keys_.empty(); }
+  bool Contains(const Expiry& expiry) const {
+    const auto key = keys_.find(expiry.place);
+    return key != keys_.end() && std::ranges::count(key->second.times, expiry.at) > 0;
   }
 
   // Calls `visit(place, time)` for each expiry, beginning with the key that is due first.

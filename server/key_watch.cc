@@ -120,6 +120,13 @@ void KeyWatch::SendTimers() {
                   .kind = wire::Publication::Kind::kTimers});
 }
 
+void KeyWatch::Receive(const wire::Publication& notice) {
+  copies_.Receive(notice.message, notice.channel == self_.ToHex(), [this](const Expiry& ended) {
+    expiries_.Remove(ended);  // its copy may have been used while this node hung
+    recovery_.NoteEnded(ended);
+  });
+}
+
 void KeyWatch::Stop() {
   if (std::exchange(stopped_, true)) return;
   // The timers are saved, so their copies would publish each event a second time.
@@ -130,34 +137,44 @@ void KeyWatch::Stop() {
 void KeyWatch::Tick(WallTime now) {
   SendTimers();
   if (!stopped_) fields_.Tick(now);
+  if (!stopped_ && events_.tells_expiry()) recovery_.Tick(self_);
   // Counted here, because a read that fails at once may be due again at once.
   for (size_t begun = looks_; !stopped_ && begun < kExpiryLooksMax; ++begun) {
     std::optional<Expiry> due = spilled_.TakeDue(now - kClocksDiffer);
     if (due) expiries_.Remove(*due);  // it may have been noted twice
     if (!due) due = expiries_.TakeDue(now - kClocksDiffer);
     if (!due) due = copies_.TakeDue(now);
+    if (!due) due = recovery_.TakeDue(now);
     if (!due) return;
+    recovery_.NoteEnded(*due);
     LookWhetherExpired(*due);
   }
 }
 
 std::string KeyWatch::Save() const {
   std::string saved;
-  expiries_.ForEach([&](const Place& place, WallTime at) {
-    if (saved.size() >= kSavedBytesMax) return;
+  const auto append = [&](const Place& place, WallTime at) {
     AppendVarint(&saved, static_cast<uint64_t>(at.time_since_epoch().count()));
     AppendBytes(&saved, place.first);
     AppendBytes(&saved, place.second);
+  };
+  expiries_.ForEach([&](const Place& place, WallTime at) {
+    if (saved.size() < kSavedBytesMax) append(place, at);
   });
+  const bool lacks_some = saved.size() >= kSavedBytesMax || !recovery_.is_done();
+  if (lacks_some && events_.tells_expiry()) append(Place(), WallTime());
   return saved;
 }
 
-void KeyWatch::Restore(std::string_view saved) {
+void KeyWatch::Restore(std::string_view saved, bool has_crashed) {
+  bool lacks_some = has_crashed;
   for (ByteReader reader(saved); reader.ok() && !reader.AtEnd();) {
     const WallTime at(std::chrono::milliseconds(static_cast<int64_t>(reader.Varint())));
     const Place place{reader.Bytes(), reader.Bytes()};
-    if (reader.ok()) Await(place, at);
+    lacks_some |= place.first.empty();
+    if (reader.ok() && !place.first.empty()) Await(place, at);
   }
+  if (lacks_some) recovery_.Begin();
 }
 
 void KeyWatch::TellExpiredFields(Key key) {

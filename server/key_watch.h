@@ -1,7 +1,7 @@
 // Publishes keyspace events (server/resp/pubsub/resp_events.h): of each write that comes through
 // this node, and of each expiry that was set through it. Programs publish their own events. So does
 // a replicated log, for whose leader this only words the events and reads keys when they expire.
-// The timers outlast a clean stop. Loop thread only.
+// The timers outlast a clean stop, and are rebuilt after a crash. Loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +21,7 @@
 #include "server/resp/pubsub/resp_events.h"
 #include "server/spilled_timers.h"
 #include "server/timer_copies.h"
+#include "server/timer_recovery.h"
 
 namespace eddy::server {
 
@@ -55,16 +56,17 @@ class KeyWatch final : public node::KeyEvents {
     spilled_.set_directory(std::move(data_dir));
   }
   // Takes Kind::kTimers.
-  void Receive(const wire::Publication& notice) {
-    copies_.Receive(notice.message, notice.channel == self_.ToHex(), &expiries_);
-  }
+  void Receive(const wire::Publication& notice);
+  // Tells the other members of the timers that have begun or ended since the last call.
+  void SendTimers();
   void TellEvicted(std::string_view bucket, std::string_view key);
 
   // The node is stopping, and could not publish an event to the others any more.
   void Stop();
   // The expiries that are waited for, earliest first: (time(varint) bucket(bytes) key(bytes))*
+  // An entry without a bucket says that some are missing.
   std::string Save() const;
-  void Restore(std::string_view saved);
+  void Restore(std::string_view saved, bool has_crashed);
 
  private:
   using Place = ExpiryTimers::Place;
@@ -75,7 +77,6 @@ class KeyWatch final : public node::KeyEvents {
   // What a write that is done may have given an expiry.
   void NoteExpiry(const wire::ClientRequest& request);
   void TellExpiredFields(Key key);
-  void SendTimers();
   void LookForExpiry(const Place& place);
   void Await(const Place& place, WallTime expires_at);
   // Whether it has expired as it was to, or somebody has changed or deleted it meanwhile.
@@ -90,6 +91,9 @@ class KeyWatch final : public node::KeyEvents {
   ExpiryTimers expiries_;
   SpilledTimers spilled_;
   TimerCopies copies_;
+  TimerRecovery recovery_{&front_, [this](std::string_view bucket) {
+                            return logged_(bucket) != node::LoggedEvents::kNone;
+                          }};
   FieldExpiries fields_{&front_, [this](Key key) { TellExpiredFields(key); }};
   size_t looks_ = 0;  // for expired keys, in flight
   bool stopped_ = false;

@@ -182,7 +182,7 @@ std::optional<Process::Problem> Process::Start() {
   auto claimed = directory_.Claim(memory_, &random_);
   if (!claimed) return Problem{ExitCode::kDataDirectory, claimed.error().text};
 
-  listeners_->key_watch().Restore(claimed->expiries);
+  listeners_->key_watch().Restore(claimed->expiries, claimed->crashed);
   MakeNode(*std::move(claimed), started_at);
   loop_.Start(this);
   AnnounceStart(config_, &log_);

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,8 +29,8 @@ class TimerCopies {
   // For all members. Empty: nothing was noted.
   std::string TakeNotice() { return std::exchange(notice_, {}); }
 
-  // Ended timers also leave `own`, because their copies may have been used while this node hung.
-  void Receive(std::string_view notice, bool keeps_copies, ExpiryTimers* own) {
+  void Receive(std::string_view notice, bool keeps_copies,
+               const std::function<void(const Expiry&)>& on_ended) {
     for (ByteReader reader(notice); !reader.AtEnd();) {
       const bool is_set = reader.U8() != 0;
       const WallTime at(std::chrono::milliseconds(static_cast<int64_t>(reader.Varint())));
@@ -37,7 +38,7 @@ class TimerCopies {
       if (!reader.ok()) return;
       if (!is_set) {
         copies_.Remove({place, at});
-        own->Remove({place, at});
+        on_ended({place, at});
       } else if (keeps_copies) {
         copies_.Add({place, at});
       }

@@ -36,8 +36,10 @@ TEST(TimerCopies, OnlyATimerThatItsNodeHasNotEndedIsUsed) {
   crashed.NoteSet({{"redis", "lost"}, at});
   crashed.NoteEnded({{"redis", "published"}, at});
   TimerCopies next;
-  ExpiryTimers own;
-  next.Receive(crashed.TakeNotice(), /*keeps_copies=*/true, &own);
+  std::string ended;
+  next.Receive(crashed.TakeNotice(), /*keeps_copies=*/true,
+               [&](const TimerCopies::Expiry& expiry) { ended += expiry.place.second; });
+  EXPECT_EQ(ended, "published");
   EXPECT_FALSE(next.TakeDue(at).has_value());
   EXPECT_EQ(next.TakeDue(at + TimerCopies::kUsedAfter).value().place.second, "lost");
   EXPECT_FALSE(next.TakeDue(at + TimerCopies::kUsedAfter).has_value());

@@ -46,7 +46,7 @@ eddy_unit(o1
   "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)[.]cc"
   "^node/(upkeep/|regions/|cluster/([^s]|settings_book))"  # settings.cc is compiled with the store
   "^server/http/"
-  "^server/(json_input|key_lister|key_watch|process_tables|quorum_view)[.]cc"
+  "^server/(json_input|key_lister|key_watch|process_tables|quorum_view|timer_recovery)[.]cc"
   "^server/store/cache_limits[.]cc"
   "^server/tables/(backfill|catalogue|table_walk)[.]cc"
   "^server/monitor/(readiness_log|request_history)[.]cc"
