@@ -414,7 +414,6 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
 }
 
 void Listeners::RunWoken() {
-  key_watch_.SendTimers();
   tcp_.RunWoken();
   for (const wire::Send& send : shard_interest().Review(context_.monotonic())) {
     backend_.peers->transport().Send(send.to, send.message, send.also_to);

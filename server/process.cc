@@ -349,6 +349,7 @@ void Process::RunTurn() {
   };
   do {
     RunEffects();
+    listeners_->key_watch().SendTimers();  // before their writes are acknowledged
     peers_->transport().Flush();
   } while (commit());
   peers_->FollowLayouts();
