@@ -64,10 +64,10 @@ RespSteps PutAll(RespSteps::Way way, std::vector<wire::ClientRequest> puts) {
 void RunOnEach(const RespCall& call, RespGather gather, std::string_view name) {
   const auto keys = call.arguments.subspan(1);
   const std::string words = PackWords({&name, 1});
-  if (RespIsAtomicByLog(call)) {
+  if (RespCanRunAtomically(call)) {
     std::vector<wire::ClientRequest> parts;
     for (const std::string_view key : keys) parts.push_back(Command(call, key, words));
-    return RespRunAtomicallyByLog(call, call.pipeline.StepsOfParts(gather, std::move(parts)));
+    return RespRunAtomically(call, call.pipeline.StepsOfParts(gather, std::move(parts)));
   }
   call.pipeline.Open(gather, keys.size());
   for (const std::string_view key : keys) call.pipeline.Add(Command(call, key, words));

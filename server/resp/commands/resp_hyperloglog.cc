@@ -45,7 +45,7 @@ std::vector<std::string> KeysAfterName(const RespCall& call) {
 
 void RespRunPfCount(const RespCall& call) {
   if (call.arguments.size() == 2) return RespRunOnKey(call);
-  RunAtomicallyByLog(call, JoinCounted, KeysAfterName(call), /*merges=*/false);
+  RunAtomically(call, JoinCounted, KeysAfterName(call), /*merges=*/false);
 }
 
 void RespRunPfMerge(const RespCall& call) {

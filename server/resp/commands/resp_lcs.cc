@@ -100,8 +100,8 @@ void RespRunLcs(const RespCall& call) {
   if (options.length && options.indexes) {
     return call.Error("ERR If you want both the length and indexes, please just use IDX.");
   }
-  RunAtomicallyByLog(call, Compare, std::string(call.arguments[1]), std::string(call.arguments[2]),
-                     options);
+  RunAtomically(call, Compare, std::string(call.arguments[1]), std::string(call.arguments[2]),
+                options);
 }
 
 }  // namespace

@@ -270,7 +270,7 @@ void RespRunMPop(const RespCall& call) {
   }
   const std::string command =
       of_lists ? (first ? "LPOP" : "RPOP") : (first ? "ZPOPMIN" : "ZPOPMAX");
-  RunAtomicallyByLog(call, PopFromFirst, KeysOf(*keys), command, std::to_string(count));
+  RunAtomically(call, PopFromFirst, KeysOf(*keys), command, std::to_string(count));
 }
 
 }  // namespace

@@ -298,8 +298,7 @@ RespSteps MeasureAndCombine(Way way, Keys keys, Combination how) {
 void RunCombination(const RespCall& call, std::span<const std::string_view> words,
                     Combination how) {
   Keys keys(words.begin(), words.end());
-  if (how.store_at) return RunAtomically(call, MeasureAndCombine, std::move(keys), std::move(how));
-  RunAtomicallyByLog(call, MeasureAndCombine, std::move(keys), std::move(how));
+  RunAtomically(call, MeasureAndCombine, std::move(keys), std::move(how));
 }
 
 Algebra AlgebraOf(std::string_view command) {

@@ -309,7 +309,7 @@ static void RespRunXRead(const RespCall& call) {
     }
   }
   if (read->wait_max) return RespWaitFor(call, read->keys, *read->wait_max, read->follow_up);
-  RunAtomicallyByLog(call, StepsFor(*read), *read);
+  RunAtomically(call, StepsFor(*read), *read);
 }
 
 std::span<const RespCommand> RespStreamCommands() {

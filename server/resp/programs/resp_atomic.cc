@@ -42,7 +42,7 @@ bool CallIsForCache(const RespCall& call) {
 }
 
 // Whether nothing was written, and the steps may succeed where the program has failed.
-bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool only_by_log) {
+bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool needs_no_room) {
   if (!reply.error) return RespSaysReplyIsTooLarge(reply.result);
   const Error& error = *reply.error;
   // So many keys may never fit into the leader's queue, or into one deadline.
@@ -53,14 +53,14 @@ bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool only_by_log) {
   // The patterns of SORT can name keys of other slots. A closed bucket refuses every program, but
   // allows reads and deletes.
   return error.code == Code::kTooLarge || error.reason == Reason::kCrossSlot ||
-         (only_by_log && error.code == Code::kInvalidArgument);
+         (needs_no_room && error.code == Code::kInvalidArgument);
 }
 
 RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, size_t keys,
-                        bool only_by_log, RespPipeline::Steps stepwise) {
+                        bool needs_no_room, RespPipeline::Steps stepwise) {
   const auto replies = co_await way.Ask(std::move(program));
   const wire::ClientReply& reply = replies[0];
-  if (NeedsSteps(reply, keys, only_by_log)) {
+  if (NeedsSteps(reply, keys, needs_no_room)) {
     stepwise(
         [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });
   } else if (reply.error) {
@@ -70,7 +70,7 @@ RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, size_t 
   }
 }
 
-void RunAsProgram(const RespCall& call, bool only_by_log, RespPipeline::Steps stepwise) {
+void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
   RespRunInOrder(call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),
                  KeysOfCall(call),
                  [&](const RespProgram& program, const std::vector<std::string>& keys) {
@@ -78,15 +78,16 @@ void RunAsProgram(const RespCall& call, bool only_by_log, RespPipeline::Steps st
                    if (keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
                    // It then takes no credit from the cache, and waits for no eviction.
                    if (CallNeedsNoRoom(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
-                   return StepsOf(call, SendAsProgram, std::move(request), keys.size(), only_by_log,
-                                  std::move(stepwise));
+                   return StepsOf(call, SendAsProgram, std::move(request), keys.size(),
+                                  CallNeedsNoRoom(call), std::move(stepwise));
                  });
 }
 
 }  // namespace
 
 bool RespCanRunAtomically(const RespCall& call) {
-  if (call.client.is_forwarded) return false;
+  if (call.client.is_forwarded || call.arguments.size() <= 2) return false;
+  if (!call.pipeline.has_log() && CallNeedsNoRoom(call)) return false;
   size_t bytes = 0;
   for (const std::string_view word : call.arguments) bytes += word.size();
   const std::vector<std::string> keys = KeysOfCall(call);
@@ -102,16 +103,7 @@ bool RespCanRunAtomically(const RespCall& call) {
 
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
   if (!RespCanRunAtomically(call)) return call.pipeline.RunAlone(std::move(stepwise));
-  RunAsProgram(call, /*only_by_log=*/false, std::move(stepwise));
-}
-
-bool RespIsAtomicByLog(const RespCall& call) {
-  return call.pipeline.has_log() && call.arguments.size() > 2 && RespCanRunAtomically(call);
-}
-
-void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise) {
-  if (!RespIsAtomicByLog(call)) return call.pipeline.RunAlone(std::move(stepwise));
-  RunAsProgram(call, /*only_by_log=*/true, std::move(stepwise));
+  RunAsProgram(call, std::move(stepwise));
 }
 
 }  // namespace eddy::server

@@ -13,21 +13,14 @@
 
 namespace eddy::server {
 
-// False also for a call that is part of a program already, and for one with a single key.
+// False also for a call that is part of a program already, for one with a single key, and without a
+// replicated log for one that only reads or removes, such as MGET and DEL.
 bool RespCanRunAtomically(const RespCall& call);
 // Sends the call as a program, which calls its handler again at the leader. Runs `stepwise`
 // instead if that is not possible.
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise);
 
-// The same two for a command that is atomic only with a replicated log, such as MGET.
-bool RespIsAtomicByLog(const RespCall& call);
-void RespRunAtomicallyByLog(const RespCall& call, RespPipeline::Steps stepwise);
-
-// Both as RunSteps.
-template <class Steps, class... Arguments>
-void RunAtomicallyByLog(const RespCall& call, Steps steps, Arguments... arguments) {
-  RespRunAtomicallyByLog(call, StepsOf(call, std::move(steps), std::move(arguments)...));
-}
+// As RunSteps.
 template <class Steps, class... Arguments>
 void RunAtomically(const RespCall& call, Steps steps, Arguments... arguments) {
   RespRunAtomically(call, StepsOf(call, std::move(steps), std::move(arguments)...));
