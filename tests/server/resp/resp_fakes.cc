@@ -183,7 +183,8 @@ wire::ClientReply FakeFront::Perform(const wire::ClientRequest& request) {
                                  .first_counter = dots_ + 1,
                                  .dots = types::DotsFor(words),
                                  .timestamp = written,
-                                 .now = now_.wall};
+                                 .now = now_.wall,
+                                 .marks_removals = true};
     dots_ += terms.dots;
     reply.result = types::Edit(words, terms, &record);
   } else if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
