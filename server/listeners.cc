@@ -284,6 +284,7 @@ std::unique_ptr<Session> Listeners::MakeRedisSession(RespPort port, TcpConnectio
   options.replicas = backend_.shard->buckets().Find(node::BucketTable::kRedisBucket).n;
   options.clients = &resp_clients_;
   options.state_memory = &state_memory_;
+  options.value_bytes_max = context_.config.value_bytes_max;
   return MakeRespSession(resp_front_.get(), connection, std::move(options));
 }
 

@@ -37,6 +37,8 @@ struct RespOptions {
   RespPipelineLimits pipeline;
   // Of replies that one call of Consume may append before it yields to the socket.
   size_t output_bytes_max = 1024 * 1024;
+  // The node refuses a put of a larger value.
+  size_t value_bytes_max = SIZE_MAX;
 };
 
 std::unique_ptr<Session> MakeRespSession(Front* front, Outlet* outlet, RespOptions options);

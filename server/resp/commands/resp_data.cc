@@ -49,7 +49,7 @@ void SetWithExpiry(const RespCall& call, std::string_view value, types::ExpiryUn
   const auto when = types::ReadExpiry(call.command.name, number, unit, types::ExpirySign::kPositive,
                                       call.front.now().wall);
   if (!when) return call.Error(when.error());
-  if (unit.absolute || !call.pipeline.has_log()) {
+  if (unit.absolute || !call.pipeline.has_log() || value.size() > call.options.value_bytes_max) {
     return call.pipeline.Run(Put(call, key, value, *when), RespRenderOk);
   }
   const std::array<std::string_view, 4> words = {"SET", value, unit.seconds ? "EX" : "PX", number};
