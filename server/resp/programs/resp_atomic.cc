@@ -30,11 +30,19 @@ std::vector<std::string> KeysOfCall(const RespCall& call) {
   return keys;
 }
 
+// Whether BY or GET may name keys that are not among its arguments.
+bool CallSortsByPattern(const RespCall& call) {
+  return call.command.name.starts_with("SORT") &&
+         std::ranges::any_of(call.arguments.subspan(2),
+                             [](std::string_view word) { return word.contains('*'); });
+}
+
 bool CallNeedsNoRoom(const RespCall& call) {
   static constexpr auto kRemovals =
       std::to_array<std::string_view>({"DEL", "LMPOP", "UNLINK", "XREADGROUP", "ZMPOP"});
   return (call.command.flags & RespCommand::kReadOnly) != 0 ||
-         std::ranges::count(kRemovals, call.command.name) > 0;
+         std::ranges::count(kRemovals, call.command.name) > 0 ||
+         (call.command.name == "SORT" && KeysOfCall(call).size() == 1);
 }
 
 bool CallIsForCache(const RespCall& call) {
@@ -78,7 +86,9 @@ void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
                    if (keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
                    // It then takes no credit from the cache, and waits for no eviction.
                    if (CallNeedsNoRoom(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
-                   return StepsOf(call, SendAsProgram, std::move(request), keys.size(),
+                   // A single key is that of a SORT, whose patterns can name any number.
+                   const size_t keys_max = keys.size() == 1 ? SIZE_MAX : keys.size();
+                   return StepsOf(call, SendAsProgram, std::move(request), keys_max,
                                   CallNeedsNoRoom(call), std::move(stepwise));
                  });
 }
@@ -91,7 +101,7 @@ bool RespCanRunAtomically(const RespCall& call) {
   size_t bytes = 0;
   for (const std::string_view word : call.arguments) bytes += word.size();
   const std::vector<std::string> keys = KeysOfCall(call);
-  if (keys.size() < 2) return false;
+  if (keys.size() < 2 && !CallSortsByPattern(call)) return false;
   if (call.pipeline.has_log() && (CallNeedsNoRoom(call) || !CallIsForCache(call))) {
     for (const std::string& key : keys) bytes += key.size();
     return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;

@@ -186,6 +186,13 @@ TEST_F(RespBatchTest, RotatingAListOfOneElementKeepsItsExpiry) {
   EXPECT_EQ(Exchange("RPOPLPUSH l l\r\nLLEN l\r\nTTL l\r\n"), "$1\r\ne\r\n:1\r\n:100\r\n");
 }
 
+TEST_F(RespBatchTest, ASortReadsTheKeysOfItsPatternsInOneRequest) {
+  Exchange("RPUSH l a b\r\nMSET w:a 2 w:b 1\r\n");
+  const size_t before = front_.requests().size();
+  EXPECT_EQ(Exchange("SORT l BY w:*\r\n"), "*2\r\n$1\r\nb\r\n$1\r\na\r\n");
+  EXPECT_EQ(front_.requests().size(), before + 1);
+}
+
 TEST_F(RespBatchTest, ABlockingGroupReadTakesNothingIfOneStreamLacksTheGroup) {
   Exchange("SELECT 0\r\nXADD a 1-1 f v\r\nXGROUP CREATE a g 0\r\n");
   EXPECT_THAT(Exchange("XREADGROUP GROUP g c BLOCK 0 STREAMS a b > >\r\n"),
