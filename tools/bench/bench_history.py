@@ -74,7 +74,7 @@ def time_backup(servers: Eddy, *words: str) -> dict[str, float]:
 def rewinds(options: argparse.Namespace) -> list[dict[str, float]]:
     """The same keys of one node are overwritten once and ten times. --plan reads all history, and leaves out the constant writes."""
     keys = [f"key:{i}" for i in range(HISTORY_KEYS // 20 if options.quick else HISTORY_KEYS)]
-    rows = []
+    rows: list[dict[str, float]] = []
     with folder_of(options) as folder, Eddy(options, folder, nodes=1) as servers:
         switch_on(servers)
         commands = ((key, ["SET", key, random.randbytes(options.value_bytes // 2).hex()]) for key in keys)

@@ -48,7 +48,7 @@ class PastCase(unittest.TestCase):
 
     @classmethod
     def ctl(cls, *words: str) -> str:
-        return done(cls.node.ctl(*words, seconds=120))
+        return str(done(cls.node.ctl(*words, seconds=120)))
 
     @classmethod
     def create(cls, *buckets: str) -> None:
@@ -82,7 +82,7 @@ class PastCase(unittest.TestCase):
 
 class MistakesTest(PastCase):
     moment: int
-    cart: list
+    cart: list[Any]
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -255,7 +255,7 @@ class ProcedureTest(PastCase):
         self.assertTrue(made.done(), "transactions were paused")
         with open(os.path.join(made.result()["path"], "backup.json"), encoding="utf-8") as manifest:
             self.assertIn("history", json.load(manifest), "a backup with a pause has none")
-        return made.result()["id"]
+        return str(made.result()["id"])
 
     def whole_transfers(self, bank: RespClient) -> int:
         ann, bob = (int(bank.ask("GET", name)) for name in ("ann", "bob"))

@@ -8,7 +8,7 @@
 
 namespace eddy::tools {
 
-// As `eddyctl compact --purge --keep-history` for the members of these regions, but it reports only failures.
+// As `eddyctl compact --purge --keep-history` in these regions, but it reports only failures.
 ExitCode PurgeRegions(const GlobalOptions& global, const std::set<std::string>& regions);
 
 }  // namespace eddy::tools
