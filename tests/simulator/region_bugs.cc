@@ -46,12 +46,14 @@ void RegionBugs::NoteConnection(NodeId peer, bool has_closed) {
   if (has_closed) closed_peers_.insert(peer);
 }
 
-bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results) {
-  if (bug_ == PlantedBug::kDroppedHintsForgotten && verb->hint_owner &&
-      node::IsAmongIds(verb->id, node::kTransferIds)) {
-    results->push_back({verb->id, storage::Stage::kApplied, std::string()});
-    return false;
+void RegionBugs::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const {
+  if (bug_ == PlantedBug::kDroppedHintsForgotten && scan.hint_owner &&
+      node::IsAmongIds(scan.id, node::kTransferIds)) {
+    page->rows.clear();
   }
+}
+
+bool RegionBugs::PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results) {
   auto* const read = std::get_if<storage::ReadVerb>(&verb->action);
   if (read == nullptr || !node::IsAmongIds(verb->id, node::kTransferIds)) return true;
   if (bug_ == PlantedBug::kNoteWithoutRecord) read->hint_owners.clear();

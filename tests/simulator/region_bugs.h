@@ -28,6 +28,7 @@ class RegionBugs {
   void PlantInBuckets(node::BucketTable* buckets) const;
   // `has_closed`: the peer's process has ended.
   void NoteConnection(NodeId peer, bool has_closed);
+  void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) const;
   // False: the verb is answered in `results`, and must not run.
   bool PlantInVerb(storage::StoreVerb* verb, std::vector<storage::StoreResult>* results);
   // The node that gets a message which is meant for `to`.

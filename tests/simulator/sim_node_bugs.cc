@@ -271,6 +271,7 @@ void SimNode::PlantInTransaction(const std::string& key, std::string* packed) {
 
 void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page) {
   PlantInLogPage(setting_.bug, scan, page);
+  region_bugs_.PlantInPage(scan, page);
   server_->table_bugs().PlantInPage(scan, page,
                                     [this](const std::string& key) { return RecordOf(key); });
   if (setting_.bug == PlantedBug::kHintsStay && scan.hint_owner) {
