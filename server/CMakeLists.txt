@@ -1,6 +1,7 @@
 find_package(nlohmann_json REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
+pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 
 # llhttp succeeds http_parser, which is no longer maintained, but Debian 12 does not have it.
 add_library(eddy_http_parser INTERFACE)
@@ -102,7 +103,7 @@ eddy_library(eddy_server
           memory/memory_governor.cc
           net/connection_batch.cc net/socket_batch.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page
-        PkgConfig::UV eddy_http_parser Threads::Threads fmt::fmt)
+        PkgConfig::UV PkgConfig::URING eddy_http_parser Threads::Threads fmt::fmt)
 target_link_libraries(eddy_server PUBLIC eddy_version)
 
 eddy_program(eddyd SOURCES main.cc

@@ -8,7 +8,7 @@ import tree
 from include_table import EVERYTHING, PAGE, IncludeTable
 
 # The C and POSIX headers that the operating system gives.
-POSIX = ["arpa/*", "dirent.h", "dlfcn.h", "errno.h", "execinfo.h", "fcntl.h", "linux/*", "net/*", "netdb.h", "netinet/*", "poll.h",
+POSIX = ["arpa/*", "dirent.h", "dlfcn.h", "errno.h", "execinfo.h", "fcntl.h", "net/*", "netdb.h", "netinet/*", "poll.h",
          "pthread.h", "sched.h", "signal.h", "std*.h", "string.h", "sys/*", "syslog.h", "termios.h", "time.h", "unistd.h"]
 
 
