@@ -98,6 +98,9 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
   };
   // Once other rows have been met, a range ends with its span, because finding the next row would
   // read another table's block. After a span without rows it does not, to skip many such at once.
+  // A few spans are worth a seek each from the start, because that block would be much of the cost.
+  constexpr size_t kFewSpans = 16;
+  bool expects_others = scan.spans.size() <= kFewSpans;
   bool ends_with_span = false;
   size_t rows_before = 0;
   const auto next_range = [&]() -> std::optional<Engine::Range> {
@@ -108,7 +111,8 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     if (scan.spans.empty()) return Engine::Range{from, scan.end};
     Engine::Range range{std::max(from, FirstKeyOf(span->first)), FirstKeyAfter(span->last)};
     const bool has_found = std::exchange(rows_before, page.rows.size()) < page.rows.size();
-    ends_with_span = scan.is_strict && has_found && range.from < range.to && range.to < scan.end;
+    const bool is_worth_it = std::exchange(expects_others, false) || has_found;
+    ends_with_span = scan.is_strict && is_worth_it && range.from < range.to && range.to < scan.end;
     if (!ends_with_span) range.to = scan.end;
     return range;
   };
