@@ -158,6 +158,8 @@ Result<std::optional<CheckpointCut>> PrepareBackupCall(const wire::AdminRequest&
   if (!tick) return std::unexpected(tick.error());
   if (!*tick) return std::optional<CheckpointCut>();
   if (!undo->CoversBackup(id, **tick)) return SavingInterrupted();
+  // The tick need not be stored. A restart discards the checkpoint, and eddyctl copies none before
+  // all are taken, so no backup holds the effects of a node that has fallen back behind its cut.
   undo->Advance(now, **tick + 1);
   return std::optional(CheckpointCut{.id = id, .tick = **tick});
 }

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "storage/apply.h"
 #include "storage/memory_engine.h"
+#include "storage/record_codec.h"
 
 namespace eddy::storage {
 
@@ -144,12 +147,46 @@ Result<std::vector<Engine::Range>> FindUndoSegments(Engine* checkpoint,
   return segments;
 }
 
+// Hides every state of a row that a rollback has revoked, because those commands ran again
+// elsewhere. Older states stay, or several rollbacks of one key could hide all its copies.
+class RevokedImages {
+ public:
+  // Requires the images newest first. `replacement`: as in UndoImage.
+  void HideIfRevoked(Write* image, std::optional<std::string> replacement) {
+    if (replacement) {
+      replacements_[{image->space, image->key}] = *std::move(replacement);
+      return;
+    }
+    if (replacements_.empty()) return;
+    const auto rollback = replacements_.find({image->space, image->key});
+    if (rollback == replacements_.end()) return;
+    if (AddsTo(*image, rollback->second)) {
+      image->value = std::string(kAbsentImage);
+    } else {
+      replacements_.erase(rollback);
+    }
+  }
+
+ private:
+  static bool AddsTo(const Write& image, const std::string& record) {
+    if (!image.value || *image.value == kAbsentImage) return false;
+    JoinVerb join{.record = *image.value};
+    if (!UnsealRecord(image.key, &join.record).has_value()) return false;
+    const Result<std::string> joined = ApplyJoin(&join, record, {});
+    return joined.has_value() && *joined != record;
+  }
+
+  std::map<std::pair<Space, std::string>, std::string> replacements_;
+};
+
 Result<WriteBatch> ImagesNewestFirst(Engine* checkpoint, const Engine::Range& segment,
-                                     const RewindOptions& options) {
+                                     const RewindOptions& options, RevokedImages* revoked) {
   WriteBatch batch;
+  std::vector<std::optional<std::string>> replacements;  // of each image
   bool continues = true;
   const Status read = VisitUndoRange(checkpoint, segment, [&](const UndoPage& page, size_t bytes) {
     for (const UndoImage& image : page.images) {
+      replacements.emplace_back(image.replacement);
       batch.push_back({.space = image.space,
                        .key = std::string(image.key),
                        .value = image.Row().value_or(std::string(kAbsentImage))});
@@ -159,6 +196,9 @@ Result<WriteBatch> ImagesNewestFirst(Engine* checkpoint, const Engine::Range& se
   });
   if (!read) return std::unexpected(read.error());
   if (!continues) return Fail(Code::kUnavailable, "interrupted");
+  for (size_t i = batch.size(); i > 0; --i) {
+    revoked->HideIfRevoked(&batch[i - 1], std::move(replacements[i - 1]));
+  }
   // Within a batch, the last write of a row wins.
   std::ranges::reverse(batch);
   return batch;
@@ -178,9 +218,10 @@ Result<std::unique_ptr<Engine>> Rewind(std::unique_ptr<Engine> checkpoint,
     if (!scratch) return std::unexpected(scratch.error());
     images = std::move(*scratch);
   }
+  RevokedImages revoked;
   // Newest first, so that older images overwrite newer ones, and no row has to be looked up.
   for (; !segments->empty(); segments->pop_back()) {
-    const auto batch = ImagesNewestFirst(checkpoint.get(), segments->back(), options);
+    const auto batch = ImagesNewestFirst(checkpoint.get(), segments->back(), options, &revoked);
     if (!batch) return std::unexpected(batch.error());
     const Status written = images->Write(*batch, Logging::kUnlogged);
     if (!written) return Fail(Code::kIo, written.error().text);

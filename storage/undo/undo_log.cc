@@ -176,7 +176,7 @@ bool UndoLog::NoteChange(const UndoImage& image, std::string_view after) {
   if (image.space == Space::kData && deletes_.Note(image.key, image.before, after, now_, &state_)) {
     counts_changed_ = true;
   }
-  if (!MarkSaved(image.key)) return true;
+  if (!MarkSaved(image.key) && !image.replacement) return true;
   Append(image);
   CountBytes(bucket, image.key.size() + image.before.size());
   return true;
@@ -200,7 +200,7 @@ bool UndoLog::MarkSaved(std::string_view key) {
 }
 
 void UndoLog::Append(const UndoImage& image) {
-  const size_t bytes = image.key.size() + image.before.size();
+  const size_t bytes = image.key.size() + image.replacement.value_or(image.before).size();
   if (page_.size() + bytes > kUndoPageBytes) SealPage(tick());
   if (page_.empty()) BeginUndoPage(now_, &page_);
   AppendUndoImage(image, &page_);

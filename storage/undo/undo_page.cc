@@ -1,6 +1,7 @@
 #include "storage/undo/undo_page.h"
 
 #include <chrono>
+#include <utility>
 
 #include "base/bytes.h"
 #include "storage/hint_key.h"
@@ -8,6 +9,12 @@
 #include "storage/record_codec.h"
 
 namespace eddy::storage {
+
+namespace {
+
+constexpr uint64_t kRollbackImageBit = 64;
+
+}  // namespace
 
 std::optional<std::string> UndoImage::Row() const {
   if (before.empty()) return std::nullopt;
@@ -34,12 +41,14 @@ void BeginUndoPage(WallTime now, std::string* page) {
 }
 
 void AppendUndoImage(const UndoImage& image, std::string* page) {
+  const std::string_view record = image.replacement.value_or(image.before);
   // With room for the checksum, so that sealing does not copy a large image.
-  const size_t bytes_max = image.key.size() + image.before.size() + 3 * kVarintBytesMax;
+  const size_t bytes_max = image.key.size() + record.size() + 3 * kVarintBytesMax;
   AppendAtMost(page, bytes_max, [&](ByteWriter* writer) {
-    writer->Varint(static_cast<uint64_t>(image.space));
+    writer->Varint(static_cast<uint64_t>(image.space) |
+                   (image.replacement ? kRollbackImageBit : 0));
     writer->Bytes(image.key);
-    writer->Bytes(image.before);
+    writer->Bytes(record);
   });
 }
 
@@ -49,11 +58,14 @@ Result<UndoPage> DecodeUndoPage(std::string_view key, std::string* value) {
   UndoPage page{.tick = TickOfUndoKey(key)};
   page.written_at = WallTime(std::chrono::milliseconds(static_cast<int64_t>(reader.U64())));
   while (!reader.AtEnd()) {
-    const UndoImage image{
-        .space = static_cast<Space>(reader.U8()), .key = reader.Bytes(), .before = reader.Bytes()};
+    const uint64_t tag = reader.U8();
+    UndoImage image{.space = static_cast<Space>(tag & ~kRollbackImageBit),
+                    .key = reader.Bytes(),
+                    .before = reader.Bytes()};
     if (!reader.ok() || image.space > Space::kMeta) {
       return Fail(Code::kCorruption, "an undo page is malformed");
     }
+    if ((tag & kRollbackImageBit) != 0) image.replacement = std::exchange(image.before, {});
     page.images.push_back(image);
   }
   return page;

@@ -5,6 +5,7 @@
 //   key   = tick(be64) number(be32)
 //   value = wall-ms(u64) image* checksum
 //   image = space(u8) key(bytes) before(bytes)
+//         | space+64(u8) key(bytes) replacement(bytes)
 #pragma once
 
 #include <cstdint>
@@ -25,6 +26,9 @@ struct UndoImage {
   std::string_view key;
   // An encoded record, or the sealed value of a row of Space::kMeta. Empty: there was no row.
   std::string_view before;
+  // Only of a rollback, whose `before` is empty: the record that it has stored. It also revokes the
+  // row's earlier images, back to the last one that this record includes.
+  std::optional<std::string_view> replacement = {};
 
   // The value as an engine holds it; nullopt: there was no row.
   std::optional<std::string> Row() const;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "base/ordered_bucket.h"
 #include "storage/log/clearings.h"
 #include "storage/log/log_row.h"
+#include "storage/undo/rewound_engine.h"
 #include "tests/storage/store_fixture.h"
 
 namespace eddy::storage {
@@ -178,6 +180,31 @@ TEST_F(UndoLogTest, ARollbackSavesAbsence) {
   Execute(1, JoinVerb{.record = EncodeRecord(PeersRecord(1, "resent")), .replaces = true});
   Settle();
   EXPECT_EQ(RecordAt(kFirstTick + 1), "");
+}
+
+TEST_F(UndoLogTest, ARollbackHidesEveryRevokedStateAndNoOlderOne) {
+  Set("replicated");
+  const std::string replicated = store_->Peek(kKey, Tier::kDisk);
+  for (const char* value : {"first", "second", "in the tick of the rollback"}) {
+    Pass(1);
+    Set(value);
+  }
+  Execute(1, JoinVerb{.record = replicated, .replaces = true});
+  Settle();
+  WriteBatch pages;
+  const auto copy = [&](std::string_view key, std::string_view page) {
+    pages.push_back({Space::kUndo, std::string(key), std::string(page)});
+    return true;
+  };
+  ASSERT_TRUE(engine_.Scan(Space::kUndo, "", "", copy).has_value());
+  for (uint64_t tick = kFirstTick + 1; tick < undo().tick(); ++tick) {
+    auto checkpoint = std::make_unique<MemoryEngine>();
+    ASSERT_TRUE(checkpoint->Write(pages, Logging::kLogged).has_value());
+    const auto rewound = Rewind(std::move(checkpoint), {.tick = tick, .segment_bytes = 1}).value();
+    std::string row;
+    ASSERT_TRUE(rewound->Get(Space::kData, kKey, Tier::kDisk, &row).has_value());
+    EXPECT_EQ(row.empty(), tick > kFirstTick + 1) << tick;
+  }
 }
 
 TEST_F(UndoLogTest, SavesARowAgainAfterItsBatchHasFailed) {

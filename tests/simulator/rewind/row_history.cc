@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/check.h"
+#include "storage/apply.h"
 #include "storage/chunk_summaries.h"
 #include "storage/hint_key.h"
 #include "storage/identity.h"
@@ -74,21 +75,24 @@ void RowHistory::BeforeVerb(storage::Turns* turns, const storage::StoreVerb& ver
     touched_.insert(RowPlace(storage::Space::kMeta, verb.key));
   }
   if (!MayChangeItsRow(verb)) return;
+  const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
+  const bool is_rollback = join != nullptr && join->replaces;
   if (verb.hint_owner) {
-    touched_.insert(
-        RowPlace(storage::Space::kHints, storage::EncodeHintKey(*verb.hint_owner, verb.key)));
+    const RowPlace hint(storage::Space::kHints, storage::EncodeHintKey(*verb.hint_owner, verb.key));
+    touched_.insert(hint);
+    if (is_rollback) replaced_hints_[hint] = turns->undo().tick();
     return;
   }
   touched_.insert(RowPlace(storage::Space::kData, verb.key));
-  const auto* const join = std::get_if<storage::JoinVerb>(&verb.action);
-  if (join == nullptr || !join->replaces) return;
+  if (!is_rollback) return;
   running_rollback_ = Rollback{
       .key = verb.key, .revoked = CurrentRecord(turns, verb.key), .revision = engine_->Revision()};
 }
 
 void RowHistory::AfterVerb(storage::Turns* turns, uint64_t tick) {
   if (!running_rollback_) return;
-  if (CurrentRecord(turns, running_rollback_->key) == running_rollback_->revoked) return;
+  running_rollback_->replacement = CurrentRecord(turns, running_rollback_->key);
+  if (running_rollback_->replacement == running_rollback_->revoked) return;
   running_rollback_->tick = tick;
   rollbacks_.push_back(*running_rollback_);
 }
@@ -130,7 +134,18 @@ HeldRows RowHistory::At(uint64_t tick) const {
   for (const Rollback& rollback : rollbacks_) {
     if (rollback.tick <= tick || rollback.revision >= engine_->Revision()) continue;
     const auto row = rows.find(RowPlace(storage::Space::kData, rollback.key));
-    if (row != rows.end() && row->second == rollback.revoked) rows.erase(row);
+    if (row == rows.end()) continue;
+    storage::JoinVerb held{.record = row->second.value_or(std::string())};
+    if (row->second == rollback.revoked) {
+      rows.erase(row);
+    } else if (storage::ApplyJoin(&held, rollback.replacement, {}).value() !=
+               rollback.replacement) {
+      row->second.reset();  // revoked too, unless the row was removed in between
+    }
+  }
+  // A store shows no staged hint, so it is unknown which state of it a rollback has revoked.
+  for (const auto& [hint, replaced_at] : replaced_hints_) {
+    if (replaced_at > tick && rows.contains(hint)) rows[hint].reset();
   }
   return rows;
 }

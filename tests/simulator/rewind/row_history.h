@@ -57,6 +57,7 @@ class RowHistory {
     std::string revoked;
     uint64_t revision = 0;
     uint64_t tick = 0;
+    std::string replacement = {};
   };
 
   std::string CurrentRecord(storage::Turns* turns, const std::string& key) const;
@@ -66,6 +67,7 @@ class RowHistory {
   std::set<RowPlace> touched_;  // since the last commit
   std::optional<Rollback> running_rollback_;
   std::vector<Rollback> rollbacks_;
+  std::map<RowPlace, uint64_t> replaced_hints_;  // with the tick of the last rollback
 };
 
 }  // namespace eddy::sim
