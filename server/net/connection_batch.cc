@@ -22,7 +22,8 @@ void ConnectionBatch::Read(const std::function<void()>& after_each) {
   if (readable_.empty()) return;
   readable_.Drain([&](TcpConnection* connection) {
     connection->in_readable_ = false;
-    if (!connection->reading_) return;
+    // libuv may have read the beginning of a message meanwhile, and then reads the rest too.
+    if (!connection->reading_ || !connection->input_.empty()) return;
     char* const buffer = reinterpret_cast<char*>(buffers_.get() + size_ * kBufferWords);
     Add(connection, std::span<char>(buffer, TcpShared::kScratchBytes));
     if (size_ == SocketBatch::kSocketsMax) FinishReads(after_each);

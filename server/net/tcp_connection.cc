@@ -347,7 +347,8 @@ size_t TcpConnection::RoomFor(std::string_view held) const {
 int TcpConnection::Descriptor() { return DescriptorOfSocket(&socket_); }
 
 void TcpConnection::AllocateInput(uv_buf_t* buffer) {
-  if (shared_->batch != nullptr && input_.empty() && stage_ == Stage::kOpen) {
+  // With 1,024 ready sockets libuv polls again, up to 48 times, until it has read them itself.
+  if (shared_->batch != nullptr && !in_readable_ && input_.empty() && stage_ == Stage::kOpen) {
     *buffer = uv_buf_init(nullptr, 0);
     return shared_->batch->ReadLater(this);
   }

@@ -163,6 +163,19 @@ TEST_F(TcpTest, AnswersMoreClientsAtOnceThanOneBatchHolds) {
   for (size_t i = 0; i < clients.size(); ++i) EXPECT_TRUE(Receives(clients[i].get(), line(i)));
 }
 
+TEST_F(TcpTest, KeepsAMessageWholeWhenTheLoopPollsAgainBeforeTheBatchReads) {
+  Open();
+  TestSocket client(listener_->port());
+  const auto turn = loop_.turn;
+  loop_.turn = [] {};
+  ASSERT_EQ(client.SendSome("be"), 2U);
+  EXPECT_TRUE(loop_.Until([&] { return shared_.bytes_read == 2; }));
+  EXPECT_EQ(client.SendSome("gun\n"), 4U);
+  loop_.turn = turn;
+  turn();
+  EXPECT_TRUE(Receives(&client, "begun\n"));
+}
+
 TEST_F(TcpTest, CarriesMessagesLargerThanAnyBuffer) {
   Open();
   TestSocket client(listener_->port());
