@@ -186,6 +186,8 @@ void AdminRouter::RunOnBackup(wire::AdminRequest request, Front::Answered answer
   storage::UndoLog* const undo = &parts_.shard.undo();
   const auto prepared = PrepareBackupCall(request, context_.clock.Read().wall, undo);
   if (!prepared) return answered(RefusedAdminCall(request.id, prepared.error()));
+  // Earlier input of this turn may have staged writes before the cut, which the checkpoint needs.
+  if (prepared->has_value()) parts_.shard.Commit();
   std::optional<Error> no_room;
   if (const DiskMonitor& disk = parts_.monitor.disk(); disk.out_of_space()) {
     no_room = Error{Code::kUnavailable,
