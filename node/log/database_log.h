@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -206,7 +207,7 @@ class DatabaseLog {
 
   // Of the term.
   lattice::Ballot ballot_;
-  std::string row_;  // as last sent; empty: none was
+  std::shared_ptr<const std::string> row_;  // as last sent; null: none was
   bool row_has_changes_ = false;
   bool row_has_messages_ = false;
   WallTime voted_time_;
