@@ -47,6 +47,7 @@ ExitCode RunMember(Config config, const Process::Reread& reread,
       started();
     }
     const ExitCode exit = process.Run();
+    KeepLargeBuffers(false);  // as the next Process expects
     const auto next = process.ReopenWith();
     if (!next) return exit;
     config = *next;

@@ -1,9 +1,12 @@
 #include "server/memory/allocator.h"
 
 #include <sys/mman.h>
+#include <sys/types.h>
 
 #include <cstddef>
 #include <new>
+#include <optional>
+#include <string>
 
 // Null unless the program is linked with jemalloc (eddy_allocator in tools/cmake/eddy.cmake).
 // NOLINTNEXTLINE(readability-identifier-naming)
@@ -11,6 +14,32 @@ extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_si
                                      size_t fresh_size);
 
 namespace eddy::server {
+
+namespace {
+
+// The setting for how long the arena of large buffers keeps freed pages.
+struct ArenaDecay {
+  std::string name;
+  ssize_t usual_ms = 0;
+};
+
+std::optional<ArenaDecay> FindDecayOfLargeBuffers() {
+  constexpr size_t kSampleBytes = size_t{16} << 20;
+  void* sample = ::operator new(kSampleBytes);
+  unsigned arena = 0;
+  size_t size = sizeof(arena);
+  const int failed =
+      mallctl("arenas.lookup", &arena, &size, static_cast<void*>(&sample), sizeof(void*));
+  ::operator delete(sample);
+  if (failed != 0) return std::nullopt;
+  ArenaDecay decay{.name = "arena."};
+  decay.name.append(std::to_string(arena)).append(".dirty_decay_ms");
+  size = sizeof(decay.usual_ms);
+  if (mallctl(decay.name.c_str(), &decay.usual_ms, &size, nullptr, 0) != 0) return std::nullopt;
+  return decay;
+}
+
+}  // namespace
 
 // Large buffers have an arena of their own, which keeps and reuses its address ranges. So the
 // advice outlives this buffer, whose pages are never touched.
@@ -22,6 +51,15 @@ void UseHugePagesForLargeBuffers() {
   if (range == nullptr) return;
   madvise(range, kRangeBytes, MADV_HUGEPAGE);
   ::operator delete(range, kHugePage);
+}
+
+void KeepLargeBuffers(bool keeps) {
+  if (mallctl == nullptr) return;
+  static const std::optional<ArenaDecay> kDecay = FindDecayOfLargeBuffers();
+  if (!kDecay) return;
+  // With any finite time, jemalloc would still return such buffers at once.
+  ssize_t ms = keeps ? -1 : kDecay->usual_ms;
+  mallctl(kDecay->name.c_str(), nullptr, nullptr, &ms, sizeof(ms));
 }
 
 void ReturnFreedMemory() {

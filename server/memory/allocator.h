@@ -1,4 +1,4 @@
-// Controls jemalloc. Both functions do nothing in a program that has another allocator. Any thread.
+// Controls jemalloc. These functions do nothing in a program that has another allocator. Any thread.
 #pragma once
 
 namespace eddy::server {
@@ -7,6 +7,10 @@ namespace eddy::server {
 // a large value starts with page faults. This asks for transparent huge pages for those buffers.
 // Call it after the large tables are allocated, because they should stay sparse.
 void UseHugePagesForLargeBuffers();
+
+// While on, those buffers stay resident when they are freed, so the kernel need not clear their
+// pages for the next one. Switching it off returns them.
+void KeepLargeBuffers(bool keeps);
 
 // Returns the freed memory that the allocator keeps for later requests to the system. It takes
 // milliseconds, and each page that is needed again costs a fault.

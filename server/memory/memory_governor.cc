@@ -55,14 +55,21 @@ bool MemoryGovernor::Relieve(uint64_t resident_bytes) {
   return excess == 0;
 }
 
+void MemoryGovernor::KeepBuffers(bool keeps) {
+  if (std::exchange(keeps_buffers_, keeps) != keeps) parts_.keep_large_buffers(keeps);
+}
+
 bool MemoryGovernor::Tick(MonotonicTime now, const std::function<bool()>& is_compacting) {
   if (record_bytes_ == 0 && borrowed_bytes_ == 0) return true;
   if (now >= std::max(noted_at_, waits_until_) + kActiveFor) {
     record_bytes_ = borrowed_bytes_ = 0;
+    KeepBuffers(false);
     if (std::exchange(shrunk_by_, 0) > 0) parts_.shrink_cache(0);
     return true;
   }
   const uint64_t resident_bytes = parts_.resident_bytes();
+  KeepBuffers(record_bytes_ > 0 &&
+              Excess(resident_bytes + borrowed_bytes_ + kCopiesInEngine * record_bytes_) == 0);
   bool fits = Excess(resident_bytes) == 0;
   if (now >= relieved_at_ + kRelieveEvery ||
       resident_bytes >= resident_after_relief_ + kRelieveAfterGrowthBytes) {

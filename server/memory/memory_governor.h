@@ -7,6 +7,7 @@
 //     time.
 // The caches also shrink in advance, by the records that requests hold and by the buffers that
 // RocksDB will need, because its threads allocate those faster than the governor can react.
+// While there is ample room, the allocator keeps freed large buffers for the next record.
 //
 // Values, no clock: time is passed in. Loop thread only.
 #pragma once
@@ -27,6 +28,7 @@ class MemoryGovernor {
     std::function<uint64_t()> resident_bytes;
     std::function<void()> return_freed;
     std::function<void(size_t bytes)> shrink_cache;  // from their full size; 0: not at all
+    std::function<void(bool)> keep_large_buffers;
   };
   // After the last large record, the caches get their memory back.
   static constexpr Duration kActiveFor = std::chrono::seconds(5);
@@ -49,6 +51,7 @@ class MemoryGovernor {
   size_t Excess(uint64_t resident_bytes) const;
   // Returns whether one more record fits afterwards.
   bool Relieve(uint64_t resident_bytes);
+  void KeepBuffers(bool keeps);
 
   const uint64_t limit_bytes_;
   const Parts parts_;
@@ -60,6 +63,7 @@ class MemoryGovernor {
   MonotonicTime relieved_at_;
   uint64_t resident_after_relief_ = 0;
   size_t shrunk_by_ = 0;
+  bool keeps_buffers_ = false;
 };
 
 }  // namespace eddy::server

@@ -24,11 +24,27 @@ class MemoryGovernorTest : public testing::Test {
   uint64_t freed_ = 0;
   size_t shrunk_by_ = 0;
   bool compacting_ = true;
+  bool keeps_ = false;
   MemoryGovernor governor_{200 * kMegabyte,
                            {.resident_bytes = [this] { return used_ + freed_; },
                             .return_freed = [this] { freed_ = 0; },
-                            .shrink_cache = [this](size_t bytes) { shrunk_by_ = bytes; }}};
+                            .shrink_cache = [this](size_t bytes) { shrunk_by_ = bytes; },
+                            .keep_large_buffers = [this](bool keeps) { keeps_ = keeps; }}};
 };
+
+TEST_F(MemoryGovernorTest, KeepsLargeBuffersOnlyWhileTheyAreInUseAndThereIsAmpleRoom) {
+  const auto keeps_after = [this](int ms) {
+    EXPECT_TRUE(AllowsAfter(ms));
+    return keeps_;
+  };
+  governor_.NoteRecord(5 * kMegabyte, now_);
+  EXPECT_TRUE(keeps_after(1));
+  freed_ = 40 * kMegabyte;
+  EXPECT_FALSE(keeps_after(1));
+  freed_ = 0;
+  EXPECT_TRUE(keeps_after(1));
+  EXPECT_FALSE(keeps_after(5'000));
+}
 
 TEST_F(MemoryGovernorTest, ReturnsNoMemoryWithoutLargeRecordsOrWhileTheyFit) {
   freed_ = 500 * kMegabyte;
