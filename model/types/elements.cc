@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "model/types/chunks/chunks.h"
 #include "model/types/registers.h"
 #include "model/types/renewal.h"
 #include "model/types/stream.h"
@@ -553,11 +554,21 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   }
 }
 
+// The revision of a hash or list that was never large covers its context, where every stored
+// addition has left a dot.
+bool Elements::NeedsRemovalMark(const Element& element) const {
+  if (type_ == Type::kStream) return false;
+  if (type_ != Type::kHash && type_ != Type::kList) return true;
+  if (element.place == kNone || ChunkLevels(record_.context()) > 0) return true;
+  return terms_->is_provisional &&
+         record_.siblings()[element.place].dot.actor == terms_->author.actor;
+}
+
 void Elements::Remove(const Element* element) {
   Element& removed = *const_cast<Element*>(element);
+  needs_removal_mark_ = needs_removal_mark_ || NeedsRemovalMark(removed);
   Drop(&removed);
   removed.gone = true;
-  has_removed_ |= type_ != Type::kStream;
   --size_;
 }
 
@@ -622,7 +633,7 @@ void Elements::Finish(lattice::Record* record) {
   const bool changes = !dropped_.empty() || !added_.empty();
   if (!changes) return;
   if (size() == 0) Clear();
-  if (has_removed_ && !cleared_ && terms_->marks_removals) Expire(expires_at_);
+  if (needs_removal_mark_ && !cleared_ && terms_->marks_removals) Expire(expires_at_);
   if (cleared_ && (type_ == Type::kNone || type_ == Type::kString)) {
     const std::vector<size_t> undecided = UndecidedStrings();
     // An expired value hides them for as long as they lose.

@@ -68,8 +68,8 @@ struct EditTerms {
   bool archives_receipts = false;  // and know their archives
   // All nodes read model/types/string_notes.h, even if this key needs no notes.
   bool allows_notes = false;
-  // Removing an element also writes the key's expiry again, so that WATCH notices an addition that
-  // was undone. Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
+  // A removal that could hide an addition from WATCH also writes the key's expiry again.
+  // Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
   bool marks_removals = false;
 
   // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
@@ -190,8 +190,8 @@ class Elements {
   std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
   // All that there was has gone, also what was not looked at.
   bool cleared() const { return cleared_; }
-  // Whether a hash, list, set or sorted set has lost an element.
-  bool has_removed() const { return has_removed_; }
+  // Whether a removal may have brought back an earlier revision (EditTerms::marks_removals).
+  bool needs_removal_mark() const { return needs_removal_mark_; }
 
   // Makes the changes: `record` is the one that was borrowed.
   void Finish(lattice::Record* record);
@@ -239,6 +239,7 @@ class Elements {
   lattice::Sibling& Put(Element* element, Type type);
   // What there is of it, also what this edit has made.
   void Drop(Element* element);
+  bool NeedsRemovalMark(const Element& element) const;
   // A copy that lives as long as this.
   std::string_view Keep(std::string_view text);
 
@@ -248,7 +249,7 @@ class Elements {
   Contents beyond_;
   const uint64_t next_page_ = 0;
   bool cleared_ = false;
-  bool has_removed_ = false;
+  bool needs_removal_mark_ = false;
   bool is_abandoned_ = false;
   Type type_ = Type::kNone;
   WallTime expires_at_ = lattice::Sibling::kNever;

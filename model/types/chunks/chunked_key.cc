@@ -328,7 +328,7 @@ void ChunkedKey::Finish(Elements* key) {
   if (key->is_abandoned()) return;
   // While there are chunks, the index counts removals, which saves writing the key's own record.
   terms_.marks_removals = marks_removals_ && key->size() <= root().contents.siblings;
-  if (marks_removals_ && key->has_removed() && book_ != nullptr) book_->NoteChange();
+  if (marks_removals_ && key->needs_removal_mark() && book_ != nullptr) book_->NoteChange();
   key->Finish(&view_);
   Scatter(key->cleared(), key->expiry_changes());
   terms_.first_counter += terms_.dots;
