@@ -33,7 +33,7 @@ class ExpiryTimers {
     auto key = keys_.find(expiry.place);
     if (key != keys_.end()) {
       due_.erase(key->second.due);
-    } else if (bytes_ < kBytesMax) {
+    } else if (has_room()) {
       bytes_ += BytesOf(expiry.place);
       key = keys_.try_emplace(expiry.place).first;
     } else {
@@ -70,6 +70,7 @@ class ExpiryTimers {
     }
   }
 
+  bool has_room() const { return bytes_ < kBytesMax; }
   bool empty() const { return keys_.empty(); }
   bool Contains(const Expiry& expiry) const {
     const auto key = keys_.find(expiry.place);

@@ -161,7 +161,8 @@ std::string KeyWatch::Save() const {
   expiries_.ForEach([&](const Place& place, WallTime at) {
     if (saved.size() < kSavedBytesMax) append(place, at);
   });
-  const bool lacks_some = saved.size() >= kSavedBytesMax || !recovery_.is_done();
+  const bool lacks_some = saved.size() >= kSavedBytesMax || !spilled_.empty() || !copies_.empty() ||
+                          !recovery_.is_done();
   if (lacks_some && events_.tells_expiry()) append(Place(), WallTime());
   return saved;
 }

@@ -53,6 +53,7 @@ class KeyWatch final : public node::KeyEvents {
   void Tick(WallTime now);
   void Start(NodeId self, std::string data_dir) {
     self_ = self;
+    recovery_.set_directory(data_dir);
     spilled_.set_directory(std::move(data_dir));
   }
   // Takes Kind::kTimers.

@@ -26,6 +26,7 @@ class SpilledTimers {
   void set_directory(std::string directory) { directory_ = std::move(directory); }
   void Add(const ExpiryTimers::Expiry& expiry);
   std::optional<ExpiryTimers::Expiry> TakeDue(WallTime now);
+  bool empty() const { return blocks_.empty() && in_memory_.empty(); }
 
  private:
   struct Block {

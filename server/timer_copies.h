@@ -45,6 +45,7 @@ class TimerCopies {
     }
   }
   std::optional<Expiry> TakeDue(WallTime now) { return copies_.TakeDue(now - kUsedAfter); }
+  bool empty() const { return copies_.empty(); }
 
  private:
   void Append(uint8_t is_set, const Expiry& expiry) {

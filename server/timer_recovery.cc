@@ -14,6 +14,8 @@ namespace {
 
 constexpr Duration kTimerRecoveryPause = std::chrono::milliseconds(50);
 constexpr Duration kTimerRecoveryRetryPause = std::chrono::seconds(1);
+constexpr std::chrono::seconds kRecoveredTimerLead{5};
+constexpr size_t kRecoveredTimersPerTickMax = 4096;
 
 // After the copy of a timer, and after the earlier members, which may have recovered it too.
 WallTime::duration DelayOfRecoveredTimers(const ring::Layout& layout, NodeId self) {
@@ -33,7 +35,17 @@ void TimerRecovery::Begin() {
   }
 }
 
+void TimerRecovery::LoadNearTimers() {
+  const WallTime now = front_.now().wall;
+  for (size_t left = kRecoveredTimersPerTickMax; left > 0 && timers_.has_room(); --left) {
+    const std::optional<Expiry> next = waiting_.TakeDue(now + kRecoveredTimerLead);
+    if (!next) return;
+    Keep(*next, now);
+  }
+}
+
 void TimerRecovery::Tick(NodeId self) {
+  LoadNearTimers();
   if (buckets_.empty() || awaited_ > 0 || front_.now().monotonic < next_round_at_) return;
   if (front_.layout().Find(self) == nullptr) return;
   delay_ = DelayOfRecoveredTimers(front_.layout(), self);
@@ -83,6 +95,7 @@ void TimerRecovery::Read(Unread unread) {
   wire::ClientRequest request{.bucket = buckets_.back(),
                               .key = unread.key,
                               .action = wire::GetAction{.words = PackWords({&command, 1})}};
+  request.is_background = true;
   ++awaited_;
   front_.Submit(std::move(request),
                 [this, asked = std::move(unread)](const wire::ClientReply& reply) mutable {
@@ -101,8 +114,12 @@ void TimerRecovery::TakeTime(Unread unread, int64_t unix_ms) {
   const Expiry expiry{{buckets_.back(), std::move(unread.key)},
                       WallTime(std::chrono::milliseconds(unix_ms))};
   if (expiry.at < connected_at_ || expiry.at > WallTime::max() - delay_) return;
-  if (!ended_.Contains(expiry))
-    timers_.Add(expiry, std::max(expiry.at, front_.now().wall) + delay_);
+  if (!ended_.Contains(expiry)) Keep(expiry, front_.now().wall);
+}
+
+void TimerRecovery::Keep(const Expiry& expiry, WallTime now) {
+  const bool is_near = expiry.at <= now + kRecoveredTimerLead;
+  if (!is_near || !timers_.Add(expiry, std::max(expiry.at, now) + delay_)) waiting_.Add(expiry);
 }
 
 void TimerRecovery::NoteReply(const wire::ClientReply& reply) {

@@ -17,6 +17,7 @@
 #include "server/expiry_timers.h"
 #include "server/front.h"
 #include "server/insight/key_walk.h"
+#include "server/spilled_timers.h"
 
 namespace eddy::server {
 
@@ -28,6 +29,7 @@ class TimerRecovery {
   // Borrows the front.
   TimerRecovery(Front* front, HasLog has_log) : front_(*front), has_log_(std::move(has_log)) {}
 
+  void set_directory(std::string directory) { waiting_.set_directory(std::move(directory)); }
   // At most once.
   void Begin();
   // Sends one round of requests, unless the last one is under way or has only just ended.
@@ -36,7 +38,7 @@ class TimerRecovery {
   void NoteEnded(const Expiry& expiry);
   std::optional<Expiry> TakeDue(WallTime now) { return timers_.TakeDue(now); }
   // Whether a stop would lose nothing.
-  bool is_done() const { return buckets_.empty() && timers_.empty(); }
+  bool is_done() const { return buckets_.empty() && timers_.empty() && waiting_.empty(); }
 
  private:
   struct Unread {
@@ -47,6 +49,8 @@ class TimerRecovery {
   void ListPages();
   void Read(Unread unread);
   void TakeTime(Unread unread, int64_t unix_ms);
+  void Keep(const Expiry& expiry, WallTime now);
+  void LoadNearTimers();
   void NoteReply(const wire::ClientReply& reply);
 
   Front& front_;
@@ -63,7 +67,8 @@ class TimerRecovery {
   // Since then this node reaches the others, and so knows which events they have published.
   WallTime connected_at_ = WallTime::max();
   ExpiryTimers ended_;  // during the walk
-  ExpiryTimers timers_;
+  SpilledTimers waiting_;
+  ExpiryTimers timers_;  // from shortly before their expiry, so that NoteEnded can remove them
 };
 
 }  // namespace eddy::server
