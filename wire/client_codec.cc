@@ -34,7 +34,9 @@ FlatAction ToAction(FlatBufferBuilder* builder, const PutAction& put) {
   const auto value = ToBytes(builder, put.value);
   const auto context = ToBytes(builder, put.context);
   return {flat::Action::PutAction,
-          flat::CreatePutAction(*builder, value, context, ToMilliseconds(put.expires_at)).Union()};
+          flat::CreatePutAction(*builder, value, context, ToMilliseconds(put.expires_at),
+                                put.ttl.count())
+              .Union()};
 }
 FlatAction ToAction(FlatBufferBuilder* builder, const DeleteAction& remove) {
   const auto context = ToBytes(builder, remove.context);
@@ -146,7 +148,8 @@ Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
       const flat::PutAction& put = *flat->action_as_PutAction();
       request.action = PutAction{.value = std::string(FromBytes(put.value())),
                                  .context = std::string(FromBytes(put.context())),
-                                 .expires_at = FromMilliseconds(put.expires_at_ms())};
+                                 .expires_at = FromMilliseconds(put.expires_at_ms()),
+                                 .ttl = std::chrono::milliseconds(put.ttl_ms())};
       break;
     }
     case flat::Action::DeleteAction:

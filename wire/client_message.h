@@ -60,6 +60,9 @@ struct PutAction {
   // an `lww` bucket it replaces all that was acknowledged before (node/requests/overwrite.h).
   std::string context;
   WallTime expires_at = lattice::Sibling::kNever;
+  // Not zero: `expires_at` is this long after the sender's clock, and a replicated log counts from
+  // its own time instead.
+  std::chrono::milliseconds ttl{0};
 
   friend bool operator==(const PutAction&, const PutAction&) = default;
 };

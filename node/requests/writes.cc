@@ -51,6 +51,22 @@ void Writes::Begin(OpContext& context, const BucketProperties& bucket, Coordinat
   }
 }
 
+static std::string CommandOfPut(const wire::PutAction& put, bool is_logged) {
+  if (put.expires_at == lattice::Sibling::kNever) {
+    return PackWords(std::vector<std::string_view>{"SET", put.value});
+  }
+  // SET would refuse a time that overflows.
+  if (is_logged && put.ttl.count() > 0 && put.ttl.count() < INT64_MAX / 2) {
+    const std::string ttl = std::to_string(put.ttl.count());
+    return PackWords(std::vector<std::string_view>{"SET", put.value, "PX", ttl});
+  }
+  // EDDY.LOAD, since no option of SET says "for ever" where the bucket's values expire.
+  const bool for_ever = put.expires_at == wire::kForEver;
+  const std::string expires =
+      std::to_string(for_ever ? -1 : put.expires_at.time_since_epoch().count());
+  return PackWords(std::vector<std::string_view>{"EDDY.LOAD", "string", expires, put.value});
+}
+
 Result<Writes::Command> Writes::AsCommand(const Coordination& coordination,
                                           const wire::ClientRequest& request) const {
   std::string_view seen;
@@ -59,15 +75,7 @@ Result<Writes::Command> Writes::AsCommand(const Coordination& coordination,
     if (put->value.size() > node_.options.value_bytes_max)
       return std::unexpected(ValueTooLarge(*put));
     seen = put->context;
-    // EDDY.LOAD, since no option of SET says "for ever" where the bucket's values expire.
-    const bool for_ever = put->expires_at == wire::kForEver;
-    const std::string expires =
-        std::to_string(for_ever ? -1 : put->expires_at.time_since_epoch().count());
-    const bool as_the_bucket = put->expires_at == lattice::Sibling::kNever;
-    words =
-        as_the_bucket
-            ? PackWords(std::vector<std::string_view>{"SET", put->value})
-            : PackWords(std::vector<std::string_view>{"EDDY.LOAD", "string", expires, put->value});
+    words = CommandOfPut(*put, coordination.logged);
   } else if (const auto* restore = std::get_if<wire::RestoreAction>(&request.action)) {
     Result<Command> command = RestoreAsCommand(*restore);
     if (command && coordination.seen && (restore->chunk.empty() || coordination.one_order)) {

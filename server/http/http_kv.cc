@@ -324,10 +324,11 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
 }
 
 wire::EditAction ConditionalWrite(const HttpConditions& conditions, bool deletes,
-                                  std::string_view value, std::optional<WallTime> expires_at) {
-  const std::string until =
-      expires_at ? fmt::format("{}", expires_at->time_since_epoch().count()) : "";
-  const std::vector<std::string> tests = conditions.Words();
+                                  std::string_view value, WallTime now,
+                                  std::optional<std::chrono::milliseconds> ttl) {
+  const std::string until = ttl ? fmt::format("{}", (now + *ttl).time_since_epoch().count()) : "";
+  std::vector<std::string> tests = conditions.Words();
+  if (ttl) tests.push_back(fmt::format("!+{}", ttl->count()));
   std::vector<std::string_view> words = {deletes ? "EDDY.DELIF" : "EDDY.PUTIF"};
   if (!deletes) words.insert(words.end(), {value, until});
   words.insert(words.end(), tests.begin(), tests.end());
@@ -460,15 +461,16 @@ std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
                                           .only = parameters->dot,
                                           .record = true};
   } else if (!call.conditions.empty()) {
-    std::optional<WallTime> expires_at;
-    if (parameters->ttl) expires_at = now + *parameters->ttl;
-    call.request.action =
-        ConditionalWrite(call.conditions, request.method == HTTP_DELETE, request.body, expires_at);
+    call.request.action = ConditionalWrite(call.conditions, request.method == HTTP_DELETE,
+                                           request.body, now, parameters->ttl);
   } else if (request.method == HTTP_DELETE) {
     call.request.action = wire::DeleteAction{.context = *std::move(context)};
   } else {
     wire::PutAction put{.value = std::move(request.body), .context = *std::move(context)};
-    if (parameters->ttl) put.expires_at = now + *parameters->ttl;
+    if (parameters->ttl) {
+      put.ttl = *parameters->ttl;
+      put.expires_at = now + put.ttl;
+    }
     call.request.action = std::move(put);
   }
   if (parameters->wait) {

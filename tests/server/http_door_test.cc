@@ -590,7 +590,8 @@ TEST(HttpKeys, AWriteWithAConditionIsAnEditOfTheKey) {
     return client.Sent();
   };
   client.Feed(Put("/kv/b/k?ttl=90s", "v", "If-Match: \"0123456789abcdef\"\r\n"));
-  EXPECT_THAT(words(), testing::ElementsAre("EDDY.PUTIF", "v", "90000", "=0123456789abcdef"));
+  EXPECT_THAT(words(),
+              testing::ElementsAre("EDDY.PUTIF", "v", "90000", "=0123456789abcdef", "!+90000"));
   EXPECT_THAT(
       answer(&types::ReplyWriter::Status, "00000000000000aa"),
       testing::AllOf(StartsWith("HTTP/1.1 204 "), HasSubstr("\r\nETag: \"00000000000000aa\"\r\n")));

@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include "model/types/number.h"
 #include "model/types/run.h"
 #include "model/types/version.h"
 
@@ -70,6 +71,12 @@ void RunPutIf(const Call& call) {
     const auto ms = call.Integer(call.words[2]);
     if (!ms) return;
     expires_at = WallTime(std::chrono::milliseconds(*ms));
+    // A last word !+MS counts from this command's time. To older nodes it is a true condition.
+    const std::string_view last = call.words.back();
+    const int64_t ttl = last.starts_with("!+") ? ParseInteger(last.substr(2)).value_or(0) : 0;
+    if (ttl > 0 && ttl < INT64_MAX / 2) {
+      expires_at = call.key.now() + std::chrono::milliseconds(ttl);
+    }
   }
   if (!MayWrite(call, call.words.subspan(3), call.key.terms().last_writer_wins)) return;
   call.key.SetString(std::string(call.words[1]), expires_at);

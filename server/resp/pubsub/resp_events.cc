@@ -133,7 +133,7 @@ std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
   if (words.empty()) return published;
   if (done.is_plain && words.front() != "DEL") {
     add('$', "set");
-    // A put with an expiry is EDDY.LOAD string EXPIRY VALUE.
+    // A put with an expiry is EDDY.LOAD string EXPIRY VALUE, or SET VALUE PX TTL.
     if (words.size() > 2 && words[2] != "-1") add('g', "expire");
     return published;
   }

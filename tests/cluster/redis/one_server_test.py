@@ -83,6 +83,11 @@ class OneServerTest(unittest.TestCase):
         body = connection.getresponse().read()
         self.assertEqual((b"lasting" in body, b"fleeting" in body), (True, False), body)
 
+        for key, headers in ("plain", {}), ("conditional", {"If-None-Match": "*"}):
+            connection.request("PUT", f"/kv/redis:0/{key}?ttl=1000s", "held", headers)
+            connection.getresponse().read()
+            self.assertGreaterEqual(client.ask("EXPIRETIME", key), before + 1000, key)
+
     def test_an_expiry_event_of_a_spread_bucket_outlasts_a_crash_of_all_nodes(self) -> None:
         self.enable_events("Ex")
         client = self.connect(RESP)
