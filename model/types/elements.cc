@@ -560,7 +560,7 @@ bool Elements::NeedsRemovalMark(const Element& element) const {
   if (type_ == Type::kStream) return false;
   if (type_ != Type::kHash && type_ != Type::kList) return true;
   if (element.place == kNone || ChunkLevels(record_.context()) > 0) return true;
-  return terms_->is_provisional &&
+  return terms_ != nullptr && terms_->is_provisional &&
          record_.siblings()[element.place].dot.actor == terms_->author.actor;
 }
 
