@@ -314,7 +314,10 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;  // as in Scan
   if (IsOrderedKey(from) && to.starts_with(OrderedBoundOf(TokenOfKey(from), BucketIn(from), ""))) {
-    options.table_filter = FilterOfFilesWith({BucketIn(from), TokenOfKey(from), TokenOfKey(from)});
+    // Going backwards, RocksDB opens a level's files until one gives a row, even beyond the bound.
+    constexpr size_t kSkippedFilesMax = 8;
+    options.table_filter =
+        FilterOfFilesWith({BucketIn(from), TokenOfKey(from), TokenOfKey(from)}, kSkippedFilesMax);
   }
   options.iterate_lower_bound = &begin;
   options.iterate_upper_bound = &end;

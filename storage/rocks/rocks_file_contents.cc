@@ -85,14 +85,16 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeFileContentsCollec
 }
 
 std::function<bool(const rocksdb::TableProperties&)> FilterOfFilesWith(
-    const Engine::BucketRows& wanted) {
+    const Engine::BucketRows& wanted, size_t skips_max) {
   if (!IsOrderedBucket(wanted.bucket)) return {};
   const uint32_t first = ContentsEntryOf(wanted.bucket, wanted.first_token);
   const uint32_t last = ContentsEntryOf(wanted.bucket, wanted.last_token);
-  return [first, last](const rocksdb::TableProperties& file) {
+  return [first, last, skips_left = skips_max](const rocksdb::TableProperties& file) mutable {
     const auto found = file.user_collected_properties.find(kFileContentsProperty);
-    return found == file.user_collected_properties.end() ||
-           HasContentsBetween(found->second, first, last);
+    const bool is_read = skips_left == 0 || found == file.user_collected_properties.end() ||
+                         HasContentsBetween(found->second, first, last);
+    if (!is_read) --skips_left;
+    return is_read;
   };
 }
 

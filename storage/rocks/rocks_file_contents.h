@@ -7,6 +7,8 @@
 // A file without the property may hold any table, and older versions ignore it.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -18,8 +20,9 @@ namespace eddy::storage {
 
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeFileContentsCollector();
 
-// For ReadOptions::table_filter. Empty unless the bucket is a table's.
+// For ReadOptions::table_filter. Empty unless the bucket is a table's. Once it has skipped
+// `skips_max` files, it accepts all others.
 std::function<bool(const rocksdb::TableProperties&)> FilterOfFilesWith(
-    const Engine::BucketRows& wanted);
+    const Engine::BucketRows& wanted, size_t skips_max = SIZE_MAX);
 
 }  // namespace eddy::storage

@@ -15,6 +15,7 @@
 #include "base/ordered_bucket.h"
 #include "storage/key.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_table_scan.h"
 #include "storage/scan.h"
 #include "tests/storage/temp_dir.h"
@@ -110,6 +111,16 @@ TEST(BlockPolicy, GivesASmallTableItsOwnBlocksWhichScansAndSalvageFind) {
     }
   }
   EXPECT_EQ(small_blocks, kSlots);
+}
+
+TEST(FileContents, LetAReadSkipNoMoreFilesThanItsLimit) {
+  const std::string bucket = OrderedBucket{.id = 1, .parent = "b"}.Name();
+  const auto is_read = FilterOfFilesWith({bucket, 0, 0}, /*skips_max=*/1);
+  rocksdb::TableProperties file;
+  EXPECT_TRUE(is_read(file)) << "a file of an older version";
+  file.user_collected_properties.emplace("eddy.tables", "");
+  EXPECT_FALSE(is_read(file));
+  EXPECT_TRUE(is_read(file));
 }
 
 TEST(FileContents, LetAReadSkipTheFilesOfOtherTablesButNoDeletion) {
