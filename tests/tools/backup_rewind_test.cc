@@ -197,7 +197,7 @@ TEST(TypedTime, AcceptsTheUsualFormsAndGuessesNothing) {
   }
   for (const char* text :
        {"", "10m", "ago", "10 ago", "5ms ago", "1 month ago", "999999999d ago", "20260301", "10:41",
-        "2026-03-01T10:41:00", "2026-02-30T10:41Z", "2026-03-01T24:00Z", "2026-03-01T10:41Z+1"}) {
+        "2026-02-30T10:41Z", "2026-03-01T24:00Z", "2026-03-01T10:41Z+1"}) {
     EXPECT_FALSE(ParseTypedTime(text, now)) << text;
   }
 }

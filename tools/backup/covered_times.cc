@@ -32,7 +32,8 @@ std::vector<const BucketHistory*> HistoriesOfTarget(const BackupHistory* history
   for (const BucketHistory& each : history->buckets) {
     const bool may_be_table =
         IsOrderedBucket(each.bucket) && (each.table.empty() || each.table == target.table);
-    if (target.table.empty() ? &each == bucket : may_be_table) found.push_back(&each);
+    if (target.is_all() || (target.table.empty() ? &each == bucket : may_be_table))
+      found.push_back(&each);
   }
   return found;
 }
@@ -90,6 +91,7 @@ std::string PeriodInWords(uint64_t from, uint64_t to) {
 }  // namespace
 
 std::string RewindTarget::Label() const {
+  if (is_all()) return "the data with point_in_time";
   return table.empty() ? "bucket " + Quoted(bucket) : "table " + Quoted(table);
 }
 

@@ -14,11 +14,12 @@
 
 namespace eddy::tools {
 
-// Exactly one of the names is given.
+// At most one of the names is given. Without any: all that have a history.
 struct RewindTarget {
   std::string bucket = {};
   std::string table = {};
 
+  bool is_all() const { return bucket.empty() && table.empty(); }
   std::string Label() const;
 };
 

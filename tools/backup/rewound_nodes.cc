@@ -70,8 +70,13 @@ std::vector<std::vector<ring::Member>> RewoundNodes::MembersIn(const std::string
 uint64_t RewoundNodes::EarliestUnder(const std::string& layouts, Buckets buckets,
                                      const BucketSettings& properties) const {
   const auto quorum_of = [&](const std::string& region, size_t machines) {
-    const size_t replicas = std::min(machines, properties.ReplicasIn(buckets.front(), region));
-    return properties.WriteQuorum(buckets.front(), replicas);
+    size_t least = 0;
+    for (const std::string& bucket : buckets) {
+      const size_t replicas = std::min(machines, properties.ReplicasIn(bucket, region));
+      const size_t quorum = properties.WriteQuorum(bucket, replicas);
+      if (quorum > 0 && (least == 0 || quorum < least)) least = quorum;
+    }
+    return least;
   };
   uint64_t earliest = 0;
   for (const std::vector<ring::Member>& members : MembersIn(layouts)) {
@@ -123,7 +128,10 @@ std::vector<std::string> RewoundNodes::Missing(Buckets buckets,
   std::set<std::string> names;
   for (const std::vector<ring::Member>& members : MembersIn(layouts_)) {
     for (const ring::Member& member : members) {
-      if (properties.ReplicasIn(buckets.front(), member.region) == 0) continue;
+      const auto is_there = [&](const std::string& bucket) {
+        return properties.ReplicasIn(bucket, member.region) > 0;
+      };
+      if (std::ranges::none_of(buckets, is_there)) continue;
       if (Since(member.id, buckets).value_or(UINT64_MAX) > options_.tick) names.insert(member.name);
     }
   }

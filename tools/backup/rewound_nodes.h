@@ -33,7 +33,7 @@ class RewoundNodes {
   // The newest that any node had at the tick.
   const StoredSettings& settings() const { return settings_; }
 
-  // Buckets with the same placement, such as one with its tables; not empty.
+  // Not empty. A node is missing unless it has the history of all, and the least quorum applies.
   using Buckets = std::span<const std::string>;
   // The tick itself if it is covered, and otherwise the next one that is, if any.
   std::optional<uint64_t> FirstCoveredTick(Buckets buckets, const BucketSettings& properties) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 #include <initializer_list>
 #include <optional>
 
@@ -118,20 +119,26 @@ class TimeScanner {
   bool ok_ = true;
 };
 
+std::optional<int64_t> ReadLocalTime(const std::string& lower) {
+  const auto as_utc = TimeScanner(lower + "z").DateAndTime();
+  if (!as_utc) return std::nullopt;
+  const std::time_t typed = *as_utc;
+  std::tm fields = {};
+  if (::gmtime_r(&typed, &fields) == nullptr) return std::nullopt;
+  fields.tm_isdst = -1;  // as the time zone had it on that date
+  const int64_t second = std::mktime(&fields);
+  return second < 0 ? std::nullopt : std::optional(second);
+}
+
 }  // namespace
 
 Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now) {
   const std::string lower = LowerCase(text);
   auto second = TimeScanner(lower).DateAndTime();
+  if (!second) second = ReadLocalTime(lower);
   if (!second) second = TimeScanner(lower).UnixTime();
   if (!second) second = TimeScanner(lower).Before(static_cast<int64_t>(UnixSecondOf(now)));
   if (second) return static_cast<uint64_t>(*second);
-  if (const auto in_utc = TimeScanner(lower + "z").DateAndTime()) {
-    return Fail(
-        Code::kInvalidArgument,
-        fmt::format("{} has no time zone: write {} for UTC, or add an offset such as +01:00",
-                    Quoted(text), FormatUnixSecond(static_cast<uint64_t>(*in_utc))));
-  }
   return Fail(Code::kInvalidArgument,
               fmt::format("{} is not a time: write one such as {}, {} or '10m ago'", Quoted(text),
                           FormatUnixSecond(UnixSecondOf(now)), UnixSecondOf(now)));

@@ -16,8 +16,7 @@ namespace eddy::tools {
 //   1772361715, @1772361715, and milliseconds (13 digits)
 //   10m ago, 1h30m ago, 2 hours ago
 //
-// A time without an offset is kInvalidArgument, because logs are often in another time zone than
-// the shell, and a wrong guess would restore the wrong hour.
+// A time without an offset is local, as in ISO 8601, so the caller should show the result.
 [[nodiscard]] Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now);
 
 // "2026-03-01T10:41:55Z"

@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 import unittest
+import unittest.mock
 from collections.abc import Callable
 from typing import Any
 
@@ -337,6 +338,24 @@ class EncryptedS3Test(S3BackupCase):
         self.backup("create", *key)
         self.backup("restore", *key, "--bucket", "redis", "--at", str(moment), "--over-deletes")
         self.assertTrue([client.ask("GET", name) for name in names] == values)
+
+
+class EverythingTest(PastCase):
+    def test_one_restore_undoes_a_flushall_and_leaves_buckets_without_a_history(self) -> None:
+        self.use(Cluster(1))
+        self.create("redis:1", "redis:2")
+        clients = [self.database(number) for number in (1, 2)]
+        for client in clients:
+            client.ask("SET", "key", "old")
+        local = datetime.datetime.fromtimestamp(mark_moment(), datetime.timezone(datetime.timedelta(hours=3)))
+        clients[0].ask("FLUSHALL")
+        self.ctl("put", "key", "in the backup")
+        self.backup("create")
+        self.ctl("put", "key", "stays")
+        with unittest.mock.patch.dict(os.environ, TZ="EAT-3"):
+            self.backup("restore", "--at", local.strftime("%Y-%m-%d %H:%M:%S"), "--overwrite", "--yes")
+        self.assertEqual([client.ask("GET", "key") for client in clients], [b"old", b"old"])
+        self.assertEqual(self.node.get("key"), "stays")
 
 
 @unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")

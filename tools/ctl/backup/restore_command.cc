@@ -197,8 +197,8 @@ void AddMomentOptions(Verb restore, RestoreFlags* flags) {
   };
   restore
       .Read("--at", read_time,
-            "Restore a bucket or table that has point_in_time=true as it was at this time: "
-            "2026-03-01T10:41:55Z or with another offset, Unix seconds, or '10m ago'")
+            "Restore what has point_in_time=true as it was at this time: "
+            "2026-03-01T10:41:55Z (local time without an offset), Unix seconds, or '10m ago'")
       .Value("TIME");
 }
 

@@ -34,6 +34,7 @@ struct RestoreFlags {
   RestoreOptions options;
   Verb verb;
 
+  bool rewinds_all() const { return at && bucket.empty() && table.empty(); }
   bool copies_bucket() const { return !bucket.empty() && !as.empty() && as != bucket; }
 };
 

@@ -37,6 +37,7 @@ RestorePass::RestorePass(const Output& output, const RestoreFlags& flags, const 
     : output_(output),
       flags_(flags),
       plan_(plan),
+      time_(source->time()),
       from_(from),
       rows_(source->RowCount()),
       reader_(source->ReadFrom(plan.lost().Names().empty() ? from : 0)),
@@ -115,7 +116,7 @@ std::optional<BackupRecord> RestorePass::NextWanted(client::Client* client) {
       if (is_item && plan_.tables().IsChosen(named->bucket)) ++keys_.refused_items;
       continue;
     }
-    if (!flags_.table.empty()) continue;
+    if (!flags_.table.empty() || (named && time_.LeavesOut(named->bucket))) continue;
     if (!flags_.bucket.empty() && (!named || named->bucket != flags_.bucket)) continue;
     if (!named || !plan_.settings().Withholds(TargetOf(named->bucket))) return next;
     if (!named->IsChunk() && !next->record.IsTombstone()) ++keys_.withheld;

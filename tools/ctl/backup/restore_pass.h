@@ -51,6 +51,7 @@ class RestorePass {
   const Output& output_;
   const RestoreFlags& flags_;
   const RestorePlan& plan_;
+  const RestoreTime& time_;
   const uint64_t from_;
   const std::optional<uint64_t> rows_;
   BackupReader& reader_;

@@ -178,7 +178,8 @@ std::optional<ExitCode> RestorePlan::ApplyBeforeKeys() {
 
 Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys,
                                                       const UnfilledKeys& unfilled) const {
-  if (flags_.copies_bucket()) return RestoredLosses();
+  // A lost bucket, or one of its tables, may have been left out for lack of a history.
+  if (flags_.copies_bucket() || flags_.rewinds_all()) return RestoredLosses();
   const bool is_one_table = !flags_.table.empty();
   if (lost_.losses.empty() || (is_one_table && tables_->tables().empty())) return RestoredLosses();
   const std::string_view bucket = is_one_table

@@ -48,6 +48,7 @@ class RestoreSource {
   // The command line for the same backup and time, even when it is typed later.
   CommandAgain Again() const;
   std::optional<uint64_t> RowCount() const;
+  const RestoreTime& time() const { return time_; }
 
   std::string id() const { return manifest_ ? manifest_->id : directories_.front().node.ToHex(); }
   const std::string& path() const { return path_; }

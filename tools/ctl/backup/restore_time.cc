@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/figures.h"
 #include "storage/rocks/rocks_engine.h"
@@ -33,12 +34,6 @@ std::vector<ring::Member> MembersOfBackup(const BackupManifest& manifest) {
 }  // namespace
 
 Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
-  if (flags_.at && flags_.bucket.empty() && flags_.table.empty()) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("--at needs --bucket or --table; to see which have a history: eddyctl "
-                            "backup list {}",
-                            flags_.location.Words()));
-  }
   auto named = ChooseBackup(flags_.location, list, flags_.id);
   if (!flags_.at) {
     if (named) chosen_ = *named->manifest;
@@ -52,6 +47,8 @@ Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
   const FoundBackup* const found = ChooseBackupAt(allowed, target(), at_);
   if (found == nullptr) return Refuse("", std::nullopt);
   chosen_ = *found->manifest;
+  history_ = chosen_.history.value_or(BackupHistory());
+  tick_ = history_.TickEndedBy(at_);
   std::erase_if(others_, [&](const FoundBackup& each) { return each.path == found->path; });
   return *found;
 }
@@ -118,8 +115,38 @@ Result<std::unique_ptr<storage::Engine>> RestoreTime::OpenAtBackup(const std::st
   return storage::Rewind(std::move(*engine), OptionsFor(chosen_.history->tick, &progress));
 }
 
+bool RestoreTime::LeavesOut(std::string_view bucket) const {
+  if (!flags_.rewinds_all()) return false;
+  const BucketHistory* const own = history_.Find(bucket);
+  return own == nullptr || own->reach.value_or(UINT64_MAX) > tick_;
+}
+
+void RestoreTime::KeepOnlyRewound(SettingValues* settings) const {
+  for (const auto& [name, table] : TablesIn(*settings)) {
+    if (LeavesOut(table.Bucket()))
+      settings->erase(std::string(insight::kTableSettingPrefix) + name);
+  }
+  std::vector<std::string> labels;
+  for (const BucketHistory& each : history_.buckets) {
+    if (!LeavesOut(each.bucket)) {
+      labels.push_back(each.Label());
+    } else if (each.reach) {
+      output_.Aside(
+          fmt::format("WARNING: this leaves out {}, whose history begins later.", each.Label()));
+    }
+  }
+  output_.Aside(fmt::format("That is only: {}.", fmt::join(labels, ", ")));
+}
+
 Result<std::vector<std::string>> RestoreTime::ChosenBuckets(const SettingValues& settings) const {
   std::vector<std::string> buckets;
+  if (flags_.rewinds_all()) {
+    for (const BucketHistory& each : history_.buckets) {
+      if (!LeavesOut(each.bucket)) buckets.push_back(each.bucket);
+    }
+    if (buckets.empty()) return Refuse("", std::nullopt);
+    return buckets;
+  }
   if (flags_.table.empty()) buckets.push_back(flags_.bucket);
   if (flags_.copies_bucket()) return buckets;
   for (const auto& [name, table] : TablesIn(settings)) {
@@ -136,10 +163,8 @@ Result<std::vector<std::string>> RestoreTime::ChosenBuckets(const SettingValues&
 
 Result<RestoreTime::Past> RestoreTime::OpenPast(const std::string& directory,
                                                 const BucketSettings& configured) {
-  const BackupHistory history = chosen_.history.value_or(BackupHistory());
-  const uint64_t tick = history.TickEndedBy(at_);
   Progress progress("MiB of history read", RestoreShowsProgress(output_));
-  RewoundNodes nodes(OptionsFor(tick, &progress), MembersOfBackup(chosen_));
+  RewoundNodes nodes(OptionsFor(tick_, &progress), MembersOfBackup(chosen_));
   for (const BackupNode& node : chosen_.nodes) {
     auto engine = storage::RocksEngine::OpenToRead(directory + "/" + node.name);
     const Status added = engine ? nodes.Add({.name = node.name, .engine = std::move(*engine)})
@@ -165,14 +190,17 @@ Result<RestoreTime::Past> RestoreTime::OpenPast(const std::string& directory,
             .settings = nodes.settings(),
             .missing = nodes.Missing(*buckets, properties)};
   const uint64_t first = nodes.FirstCoveredTick(*buckets, properties).value_or(UINT64_MAX);
-  if (first != tick) {
-    return Refuse(", because it lacks the history of " + Listed(past.missing),
-                  first <= history.tick ? std::optional(history.EndOf(first)) : std::nullopt);
+  if (first != tick_) {
+    // Only nodes that have all the histories are read, so a single bucket may still be covered.
+    const char* const hint = flags_.rewinds_all() ? " (try one --bucket or --table at a time)" : "";
+    return Refuse(", because it lacks the history of " + Listed(past.missing) + hint,
+                  first <= history_.tick ? std::optional(history_.EndOf(first)) : std::nullopt);
   }
   const uint64_t age = std::max(UnixSecondOf(WallTimeNow()), at_) - at_;
   output_.Aside(fmt::format("Restoring {} as it was at {} ({} ago), from backup {}.",
                             target().Label(), FormatUnixSecond(at_), FormatSeconds(age),
                             chosen_.id));
+  if (flags_.rewinds_all()) KeepOnlyRewound(&past.settings.values);
   if (!past.missing.empty()) {
     output_.Note(fmt::format("The backup lacks the history of {}; the other replicas suffice.",
                              Listed(past.missing)));

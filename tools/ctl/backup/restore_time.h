@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -39,8 +40,12 @@ class RestoreTime {
   // no settings were stored then. kConflict if too few nodes reach the time.
   [[nodiscard]] Result<Past> OpenPast(const std::string& directory,
                                       const BucketSettings& configured);
+  // Whether --at skips this bucket, which the flags do not name, for lack of a history.
+  bool LeavesOut(std::string_view bucket) const;
 
  private:
+  // Removes the tables that are left out, and says what is restored.
+  void KeepOnlyRewound(SettingValues* settings) const;
   RewindTarget target() const { return {.bucket = flags_.bucket, .table = flags_.table}; }
   storage::RewindOptions OptionsFor(uint64_t tick, Progress* progress);
   Result<std::unique_ptr<storage::Engine>> MakeScratch();
@@ -52,7 +57,9 @@ class RestoreTime {
   const Output& output_;
   const RestoreFlags& flags_;
   uint64_t at_ = 0;
+  uint64_t tick_ = 0;  // of at_
   BackupManifest chosen_;
+  BackupHistory history_;            // with --at: of the chosen one
   std::vector<FoundBackup> others_;  // with --at: all but the chosen one
   std::vector<std::unique_ptr<WorkFolder>> scratch_;
 };
