@@ -100,6 +100,16 @@ Status ReadReplicasBefore(const cluster::Settings& settings, const std::string& 
   return {};
 }
 
+constexpr std::chrono::hours kUndoHoursMax = std::chrono::days(35);
+
+// The RecoveryPeriodInDays that a client has asked for, or zero.
+std::chrono::hours RecoveryPeriodOf(const insight::Table& table) {
+  const Json details = table.point_in_time ? Json::parse(table.details, nullptr, false) : Json();
+  const auto days = details.find("recovery_days");
+  if (days == details.end() || !days->is_number_unsigned()) return std::chrono::hours(0);
+  return std::min<std::chrono::hours>(std::chrono::days(days->get<uint16_t>()), kUndoHoursMax);
+}
+
 Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets) {
   const auto* const counter = settings.Find(insight::kTableIdsSetting);
   const Json next = counter == nullptr ? Json(1U) : Json::parse(counter->text, nullptr, false);
@@ -114,6 +124,8 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
     if (!table) return std::unexpected(table.error());
     if (table->parent.empty()) buckets->UseBuiltInParent();
     buckets->AddItemBucket(table->Bucket(), {table->name, table->point_in_time});
+    // Only the default, which ReadUndoHours replaces.
+    buckets->SetUndoHours(std::max(buckets->undo_hours(), RecoveryPeriodOf(*table)));
     for (const uint64_t id : table->Ids()) {
       if (table->newest_id < next && newest_ids.emplace(id, table->newest_id).second) continue;
       return Fail(Code::kInvalidArgument,
@@ -125,7 +137,7 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
 }
 
 Status ReadUndoHours(const cluster::Settings& settings, node::BucketTable* buckets) {
-  constexpr int64_t kHoursMax = 35 * 24;
+  constexpr int64_t kHoursMax = kUndoHoursMax.count();
   const auto* const value = settings.Find(kUndoHoursName);
   if (value == nullptr) return {};
   const Json json = Json::parse(value->text, nullptr, false);

@@ -59,13 +59,6 @@ TableChange DecodeRecoveryChange(server::TableService* service, Json request) {
   const int64_t days = enables ? wanted["RecoveryPeriodInDays"].integer() : 0;
   return [service, enables, days](insight::Table* table, Validation* validation) {
     const node::BucketTable& buckets = service->context().host().buckets();
-    if (days * kHoursPerRecoveryDay > buckets.undo_hours().count()) {
-      validation->Refuse(
-          "This cluster keeps {} hours of history: leave RecoveryPeriodInDays out, or first run "
-          "'eddyctl settings set undo_hours={}'. If Terraform has just created the table, run "
-          "'terraform untaint' to keep it",
-          buckets.undo_hours().count(), days * kHoursPerRecoveryDay);
-    }
     const std::string parent(ListedParent(table->parent));
     const node::BucketProperties& inherited = buckets.Find(parent);
     if (!enables && inherited.point_in_time && (!table->parent.empty() || inherited.holds_tables)) {

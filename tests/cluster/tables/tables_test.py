@@ -330,9 +330,8 @@ class TablesTest(TablesCase):
             return reply["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
 
         self.assertIn("TableNotFoundException", str(update(True, "unknown")))
-        self.assertIn("undo_hours=168", str(update(True, RecoveryPeriodInDays=7)))
         self.assertEqual(described(), {"PointInTimeRecoveryStatus": "DISABLED"})
-        for more, days in (({}, 2), ({"RecoveryPeriodInDays": 1}, 1)):
+        for more, days in (({"RecoveryPeriodInDays": 35}, 35), ({}, 2), ({"RecoveryPeriodInDays": 1}, 1)):
             self.assertEqual(update(True, **more)[0], 200)
             self.assertEqual(described()["RecoveryPeriodInDays"], days)
         harness.wait_until(lambda: "EarliestRestorableDateTime" in described(), "the window")

@@ -10,8 +10,8 @@
 
 #include "base/figures.h"
 #include "base/table.h"
-#include "storage/undo/undo_policy.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
@@ -122,6 +122,14 @@ struct SetSettingOptions {
   bool yes = false;
 };
 
+// Asks a node, because the default depends on the tables.
+bool MayShortenHistory(const GlobalOptions& global, const Json& hours) {
+  const auto status = AskStatus(global);
+  if (!status) return true;
+  const auto shown = AskJson(global, AddressOfSelf(*status), "undo.show", Json::object());
+  return !shown || hours < shown->value("undo_hours", Json());
+}
+
 ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions& options) {
   const Output& output = global.output;
   const std::string name = "undo_hours";
@@ -137,8 +145,7 @@ ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions&
   if (!settings) return output.Fail(settings.error());
   const SettingSeen seen = FindSetting(*settings, name);
   std::vector<std::string> losses;
-  if (hours < (seen.there ? seen.value : Json(storage::kUndoHoursDefault.count())) &&
-      AnyKeepsHistory(*settings)) {
+  if (AnyKeepsHistory(*settings) && MayShortenHistory(global, hours)) {
     losses.push_back(
         fmt::format("History older than {} h is deleted from the nodes.", hours.dump()));
   }
