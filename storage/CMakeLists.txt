@@ -1,7 +1,7 @@
 eddy_library(eddy_storage
   SOURCES apply.cc change_log.cc damage.cc fetch.cc trees/hash_tree.cc hint_key.cc identity.cc voted/intent.cc inspection.cc trees/kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
           voted/chunk_log.cc
-          chunk_summaries.cc undo/coverage.cc undo/rewound_engine.cc
+          chunk_summaries.cc undo/rewound_engine.cc
           undo/history_clock.cc undo/undo_page.cc undo/undo_state.cc undo/delete_counts.cc undo/undo_log.cc undo/undo_policy.cc store_undo.cc
           record_sizes.cc log/clearings.cc log/log_outcomes.cc log/log_row.cc
           outbox_rows.cc resend_rows.cc

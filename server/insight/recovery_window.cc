@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
+#include "ring/coverage.h"
 #include "ring/machine.h"
 
 namespace eddy::insight {
@@ -152,15 +153,23 @@ std::string SayRecoveryWindow(WallTime start, WallTime now) {
 }  // namespace
 
 WallTime EndOfGaps(const std::vector<UndoGap>& gaps, size_t quorum) {
+  const auto ms_of = [](WallTime time) {
+    return static_cast<uint64_t>(std::max<int64_t>(time.time_since_epoch().count(), 0));
+  };
+  const auto quorum_of = [quorum](const std::string& /*region*/, size_t /*machines*/) {
+    return quorum;
+  };
   WallTime end = WallTime::min();
   for (const UndoGap& ending : gaps) {
     if (ending.until <= end) continue;
-    std::set<std::string_view> missing;  // just before it ends
+    std::vector<ring::MemberHistory> members;  // that have joined before it ends
     for (const UndoGap& gap : gaps) {
-      if (gap.from < ending.until && ending.until <= gap.until)
-        missing.insert(ring::MachineOf(gap.member));
+      if (gap.from >= ending.until) continue;
+      members.push_back(
+          {.machine = std::string(ring::MachineOf(gap.member)), .since = ms_of(gap.until)});
     }
-    if (missing.size() >= quorum) end = ending.until;
+    if (ring::EarliestCoveredTick(members, quorum_of).value_or(0) >= ms_of(ending.until))
+      end = ending.until;
   }
   return end;
 }

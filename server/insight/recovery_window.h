@@ -1,7 +1,5 @@
-// How far back a backup made now could restore each bucket with point_in_time. A time is covered
-// if the machines that were members then, and lack their undo pages since, are fewer than a write
-// quorum in each region. That is the rule of storage/undo/coverage.h, for changing members.
-// Pure functions.
+// How far back a backup made now could restore each bucket with point_in_time. Applies
+// ring/coverage.h to the members of each time. Pure functions.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // A node's checkpoint as it was at the end of an earlier tick: a read-only engine in which each row
 // has the oldest image from the later undo pages (storage/undo/undo_page.h), or else its value in
 // the checkpoint. Rows that were not saved keep their later values, so the caller must know which
-// buckets reach the tick (storage/undo/coverage.h). One thread.
+// buckets reach the tick (ring/coverage.h). One thread.
 #pragma once
 
 #include <cstddef>

@@ -11,11 +11,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/random.h"
+#include "ring/coverage.h"
 #include "storage/identity.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_old_checkpoint.h"
-#include "storage/undo/coverage.h"
 #include "storage/undo/rewound_engine.h"
 #include "tests/storage/temp_dir.h"
 #include "tools/backup/covered_times.h"
@@ -103,13 +103,13 @@ TEST(Rewind, FailsOnlyForACorruptPageAfterTheTick) {
 
 TEST(RewindCoverage, CountsMachinesInEachRegionOfTheBucket) {
   const auto two = [](const std::string& region, size_t) { return region == "us" ? 0U : 2U; };
-  std::vector<storage::MemberHistory> members = {
+  std::vector<ring::MemberHistory> members = {
       {"a", "eu", 10U}, {"b", "eu", 20U}, {"c", "eu"}, {"c", "eu"}, {"d", "us"}};
-  EXPECT_EQ(storage::EarliestCoveredTick(members, two), 20U);
+  EXPECT_EQ(ring::EarliestCoveredTick(members, two), 20U);
   members.push_back({"e", "asia", 30U});
-  EXPECT_EQ(storage::EarliestCoveredTick(members, two), 30U);
+  EXPECT_EQ(ring::EarliestCoveredTick(members, two), 30U);
   members.push_back({"a", "eu"});
-  EXPECT_FALSE(storage::EarliestCoveredTick(members, two));
+  EXPECT_FALSE(ring::EarliestCoveredTick(members, two));
 }
 
 // Three nodes, whose histories of `carts` begin at the ticks 10, 20 and 30.

@@ -10,8 +10,8 @@
 
 #include "base/base64.h"
 #include "base/ordered_bucket.h"
+#include "ring/coverage.h"
 #include "ring/machine.h"
-#include "storage/undo/coverage.h"
 
 namespace eddy::tools {
 
@@ -74,7 +74,7 @@ BucketHistory SummarizeBucket(const std::string& name, const std::vector<ShownHi
                               const std::vector<BackupHistory>& histories,
                               const BucketSettings& settings) {
   BucketHistory sum{.bucket = name};
-  std::vector<storage::MemberHistory> reaches;
+  std::vector<ring::MemberHistory> reaches;
   std::map<std::string, bool> has_window;  // by region, of those in the backup
   for (size_t i = 0; i < members.size(); ++i) {
     reaches.push_back(
@@ -97,7 +97,7 @@ BucketHistory SummarizeBucket(const std::string& name, const std::vector<ShownHi
     copies += replicas;
     return settings.WriteQuorum(name, replicas);
   };
-  sum.since = storage::EarliestCoveredTick(reaches, quorum_of);
+  sum.since = ring::EarliestCoveredTick(reaches, quorum_of);
   sum.deletes = LargestDeletes(sum, copies);
   return sum;
 }

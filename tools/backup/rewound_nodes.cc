@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <set>
 
+#include "ring/coverage.h"
 #include "ring/machine.h"
 #include "storage/identity.h"
 #include "storage/record_codec.h"
-#include "storage/undo/coverage.h"
 
 namespace eddy::tools {
 
@@ -80,7 +80,7 @@ uint64_t RewoundNodes::EarliestUnder(const std::string& layouts, Buckets buckets
   };
   uint64_t earliest = 0;
   for (const std::vector<ring::Member>& members : MembersIn(layouts)) {
-    std::vector<storage::MemberHistory> histories;
+    std::vector<ring::MemberHistory> histories;
     histories.reserve(members.size());
     for (const ring::Member& member : members) {
       histories.push_back({.machine = std::string(ring::MachineOf(member.name)),
@@ -88,7 +88,7 @@ uint64_t RewoundNodes::EarliestUnder(const std::string& layouts, Buckets buckets
                            .since = Since(member.id, buckets)});
     }
     earliest =
-        std::max(earliest, storage::EarliestCoveredTick(histories, quorum_of).value_or(UINT64_MAX));
+        std::max(earliest, ring::EarliestCoveredTick(histories, quorum_of).value_or(UINT64_MAX));
   }
   return earliest;
 }

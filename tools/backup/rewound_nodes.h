@@ -1,5 +1,5 @@
 // The nodes of a backup at an earlier tick. Decides from their own files which of them can be read
-// for some buckets, and whether those are enough (storage/undo/coverage.h). One thread.
+// for some buckets, and whether those are enough (ring/coverage.h). One thread.
 #pragma once
 
 #include <cstdint>

@@ -7,9 +7,9 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "ring/coverage.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
-#include "storage/undo/coverage.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tools/backup/backup_reader.h"
 
@@ -111,7 +111,7 @@ void RewindJudge::TakeCheckpoint(size_t index) {
 }
 
 void RewindJudge::Restore(uint64_t tick, RewoundNode Checkpoint::* which) {
-  std::vector<storage::MemberHistory> members;
+  std::vector<ring::MemberHistory> members;
   std::vector<tools::BackupReader::Directory> directories;
   std::set<std::string> uncovered_buckets;
   for (size_t i = 0; i < nodes_.size(); ++i) {
@@ -129,7 +129,7 @@ void RewindJudge::Restore(uint64_t tick, RewoundNode Checkpoint::* which) {
   const auto quorum_of = [this](const std::string& /*region*/, size_t /*machines*/) {
     return setting_.bug == PlantedBug::kTwoMembersMissing ? size_t{3} : size_t{2};
   };
-  if (storage::EarliestCoveredTick(members, quorum_of).value_or(UINT64_MAX) > tick) {
+  if (ring::EarliestCoveredTick(members, quorum_of).value_or(UINT64_MAX) > tick) {
     ++counters_["restores_refused"];
     return;
   }

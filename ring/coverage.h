@@ -10,7 +10,7 @@
 #include <span>
 #include <string>
 
-namespace eddy::storage {
+namespace eddy::ring {
 
 struct MemberHistory {
   std::string machine;  // it is missing if any of its members is
@@ -26,4 +26,4 @@ using RegionWriteQuorum = std::function<size_t(const std::string& region, size_t
 std::optional<uint64_t> EarliestCoveredTick(std::span<const MemberHistory> members,
                                             const RegionWriteQuorum& quorum_of);
 
-}  // namespace eddy::storage
+}  // namespace eddy::ring

@@ -1,10 +1,10 @@
-#include "storage/undo/coverage.h"
+#include "ring/coverage.h"
 
 #include <algorithm>
 #include <map>
 #include <vector>
 
-namespace eddy::storage {
+namespace eddy::ring {
 
 std::optional<uint64_t> EarliestCoveredTick(std::span<const MemberHistory> members,
                                             const RegionWriteQuorum& quorum_of) {
@@ -26,4 +26,4 @@ std::optional<uint64_t> EarliestCoveredTick(std::span<const MemberHistory> membe
   return earliest == UINT64_MAX ? std::nullopt : earliest;
 }
 
-}  // namespace eddy::storage
+}  // namespace eddy::ring
