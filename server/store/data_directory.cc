@@ -7,9 +7,13 @@
 
 #include <fmt/core.h>
 
+#include "base/database_properties.h"
 #include "ring/layout_history.h"
+#include "ring/token.h"
 #include "server/store/cache_limits.h"
 #include "server/store/locked_engine.h"
+#include "storage/key.h"
+#include "storage/log/log_row.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
@@ -40,6 +44,15 @@ std::string TakeExpiries(storage::Engine* engine) {
   return removed && storage::UnsealRow(kExpiriesRow, &row) ? row : std::string();
 }
 
+std::vector<std::string> KeysOfAllLogRows() {
+  std::vector<std::string> keys;
+  for (const std::string& database : ColocatedDatabases()) {
+    const auto [bucket, name] = storage::NameOfLog(database);
+    keys.push_back(storage::EncodeKey({ring::TokenOf(bucket, name).value, bucket, name}));
+  }
+  return keys;
+}
+
 }  // namespace
 
 Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Random* random) {
@@ -61,7 +74,7 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
     context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
   }
   checkpoint_ = [rocks = engine->get()](const std::string& directory, bool for_old_tool) {
-    return for_old_tool ? storage::CheckpointForOldTool(rocks, directory)
+    return for_old_tool ? storage::CheckpointForOldTool(rocks, directory, KeysOfAllLogRows())
                         : rocks->Checkpoint(directory);
   };
   compactor_ = (*engine)->compactor();

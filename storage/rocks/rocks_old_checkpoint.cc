@@ -1,11 +1,14 @@
 #include "storage/rocks/rocks_old_checkpoint.h"
 
 #include <filesystem>
+#include <optional>
 #include <system_error>
+#include <utility>
 
 #include <rocksdb/db.h>
 
 #include "storage/identity.h"
+#include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_families.h"
 #include "storage/rocks/rocks_options.h"
@@ -14,7 +17,29 @@ namespace eddy::storage {
 
 namespace {
 
-Status MaskCheckpoint(const std::string& directory, uint32_t format) {
+static_assert(kFormatVersion == kFormatOfUndo, "can the old tool restore the new format's rows?");
+
+// Adds the log's row without its sections to `rows`. False: a restore needs them, or it is damaged.
+bool RewriteLogForOldTool(Families* families, const std::string& key, WriteBatch* rows) {
+  std::string stored;
+  const rocksdb::Status read =
+      families->db()->Get(rocksdb::ReadOptions(), families->Of(Space::kData), key, &stored);
+  if (!read.ok()) return read.IsNotFound();
+  const Result<uint64_t> remembered_since = UnsealRecord(key, &stored);
+  if (!remembered_since) return false;
+  if (FormatOfLogRow(stored) <= kFormatOfMask) return true;
+  Result<LogRow> row = DecodeLogRow(stored);
+  if (!row || !row->clearings.empty()) return false;
+  row->time = WallTime();
+  row->messages = {};
+  std::string plain = EncodeLogRow(*row);
+  SealRecord(key, *remembered_since, &plain);
+  rows->push_back(Write{Space::kData, key, std::move(plain)});
+  return true;
+}
+
+Status MaskCheckpoint(const std::string& directory, uint32_t format,
+                      const std::vector<std::string>& log_keys) {
   RocksOptions options = MakeRocksOptions(RocksEngine::kMemoryLimitBytesMin);
   // The tool pauses transactions meanwhile, so read and write as little as possible.
   options.database.max_open_files = 20;
@@ -35,9 +60,20 @@ Status MaskCheckpoint(const std::string& directory, uint32_t format) {
     Status sound = read.ok() ? UnsealRow(SettingsRowKey(), &settings) : ToStatus(read);
     if (!sound) return sound;
   }
-  for (const Write& row : MaskIdentity(format, settings)) {
-    const rocksdb::Status put =
-        families.db()->Put(rocksdb::WriteOptions(), meta, row.key, row.value.value_or(""));
+  WriteBatch rows;
+  bool is_restorable = true;
+  // All of them, so that replicas with the same ballot keep equal rows.
+  for (const std::string& key : log_keys) {
+    if (!RewriteLogForOldTool(&families, key, &rows)) is_restorable = false;
+  }
+  if (is_restorable) {
+    rows.push_back(Write{Space::kMeta, FormatRowKey(), FormatRowValue(kFormatOfMask)});
+  } else {
+    for (Write& row : MaskIdentity(format, settings)) rows.push_back(std::move(row));
+  }
+  for (const Write& row : rows) {
+    const rocksdb::Status put = families.db()->Put(rocksdb::WriteOptions(), families.Of(row.space),
+                                                   row.key, row.value.value_or(""));
     if (!put.ok()) return ToStatus(put);
   }
   return {};
@@ -45,12 +81,13 @@ Status MaskCheckpoint(const std::string& directory, uint32_t format) {
 
 }  // namespace
 
-Status CheckpointForOldTool(RocksEngine* engine, const std::string& directory) {
+Status CheckpointForOldTool(RocksEngine* engine, const std::string& directory,
+                            const std::vector<std::string>& log_keys) {
   if (Status made = engine->Checkpoint(directory); !made) return made;
   const Result<uint32_t> format = FormatOf(engine);
   if (!format) return std::unexpected(format.error());
   if (*format <= kFormatOfMask) return {};
-  Status masked = MaskCheckpoint(directory, *format);
+  Status masked = MaskCheckpoint(directory, *format, log_keys);
   for (const char* name : {"LOCK", "LOG"}) {
     std::error_code ignored;
     std::filesystem::remove(std::filesystem::path(directory) / name, ignored);

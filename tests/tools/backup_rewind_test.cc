@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "ring/coverage.h"
 #include "storage/identity.h"
+#include "storage/log/log_row.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 #include "storage/rocks/rocks_old_checkpoint.h"
@@ -202,7 +203,7 @@ TEST(TypedTime, AcceptsTheUsualFormsAndGuessesNothing) {
   }
 }
 
-TEST(CheckpointForOldTool, CanBeVerifiedByItButRestoredOnlyByTheNewOne) {
+TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {
   const TempDir directory;
   const auto engine = storage::RocksEngine::Open({.path = directory / "data"}).value();
   Random random(1);
@@ -212,7 +213,23 @@ TEST(CheckpointForOldTool, CanBeVerifiedByItButRestoredOnlyByTheNewOne) {
           {Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(storage::kFormatVersion)},
           {Space::kMeta, storage::SettingsRowKey(), storage::SettingsRowValue("real")},
           PageWith(storage::UndoPageKey(1, 0), {Space::kData, "some key", ""})});
-  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "copy"));
+  const std::vector<std::string> logs(1, "key of a log");
+  const auto log_row = [&](std::string_view messages, std::string_view clearings) {
+    storage::LogRow row{.ballot = {}, .messages = messages, .clearings = clearings};
+    row.ballot.round.number = 1;
+    std::string stored = storage::EncodeLogRow(row);
+    storage::SealRecord(logs[0], 0, &stored);
+    return stored;
+  };
+  Commit(engine.get(), {{Space::kData, logs[0], log_row("message", "")}});
+  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "plain", logs));
+  const auto plain = storage::RocksEngine::OpenToRead(directory / "plain").value();
+  EXPECT_EQ(RowsIn(plain.get(), Space::kData).at(logs[0]), log_row("", ""));
+  EXPECT_EQ(storage::PeekIdentity(plain.get()).value().format, 15U);
+  EXPECT_EQ(storage::PeekIdentity(plain.get()).value().settings, "real");
+
+  Commit(engine.get(), {{Space::kData, logs[0], log_row("", "clearing")}});
+  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "copy", logs));
   EXPECT_EQ(RowsIn(engine.get(), Space::kUndo).size(), 1U);
 
   const auto copy = storage::RocksEngine::OpenToRead(directory / "copy").value();

@@ -365,9 +365,19 @@ class PreviousReleaseTest(PastCase):
         self.create("default")
         mark_moment()
         self.ctl("put", "key", "old")
-        for verb in ("create", "verify", "list"):
-            done(subprocess.run([os.path.join(OLD_PROGRAMS, "eddyctl"), "backup", verb, self.backups, "--node", self.node.address],
+        self.create("redis:1 log=true")
+        logged = self.database(1)
+        logged.ask("SET", "key", "logged", "EX", 3600)
+
+        def run_old(verb: str, *words: str) -> None:
+            done(subprocess.run([os.path.join(OLD_PROGRAMS, "eddyctl"), "backup", verb, self.backups, "--node", self.node.address, *words],
                                 capture_output=True, timeout=60))
+
+        for verb in ("create", "verify", "list"):
+            run_old(verb)
+        logged.ask("DEL", "key")
+        run_old("restore", "--over-deletes")
+        self.assertEqual(logged.ask("GET", "key"), b"logged")
         self.ctl("put", "key", "mistake")
         self.backup("restore", "--bucket", "default", "--overwrite", "--yes")
         self.assertEqual(self.node.get("key"), "old")
