@@ -17,7 +17,7 @@ AppendOp::AppendOp(Terms terms, std::vector<Row> rows)
     : terms_(std::move(terms)), rows_(std::move(rows)), awaited_(placement().replicas.size()) {
   std::ranges::sort(rows_, {}, &Row::key);
   for (const std::vector<Row>* each : {&rows_, &terms_.backlog}) {
-    for (const Row& row : *each) bytes_ += row.key.size() + row.whole().size();
+    for (const Row& row : *each) bytes_ += row.key.size() + row.record.size();
   }
 }
 
@@ -49,11 +49,11 @@ bool AppendOp::Begin(OpContext& context) {
 void AppendOp::StoreHere(OpContext& context, bool with_patches) {
   awaited_[placement().PlaceOf(kSelf)] = rows_.size();
   for (const Row& row : rows_) {
-    const bool is_in_store = row.is_last_row && storage::LastLogRow::Takes(row.whole().size());
+    const bool is_in_store = row.is_last_row && storage::LastLogRow::Takes(row.record.size());
     const std::string& patch = is_in_store ? row.from_last_row : row.patch;
     const bool is_patched = with_patches && !patch.empty();
     if (is_patched) patched_ |= Self();
-    std::string record = storage::CopyForStore(is_patched ? patch : row.whole());
+    std::string record = storage::CopyForStore(is_patched ? patch : row.record);
     context.effects.verbs.push_back(
         {.id = terms_.op,
          .key = row.key,
@@ -102,7 +102,7 @@ void AppendOp::Send(OpContext& context, PlaceMask places, Form form) {
     const Row& row = *each;
     const bool is_in_row = form == Form::kFromLastRow && !row.from_last_row.empty();
     const std::string& patch = is_in_row ? row.from_last_row : row.patch;
-    const std::string& record = form == Form::kWhole || patch.empty() ? row.whole() : patch;
+    const std::string& record = form == Form::kWhole || patch.empty() ? row.record : patch;
     bytes += row.key.size() + record.size();
     if (!messages.empty() && bytes <= BatchWrite::kMessageBytesMax) {
       messages.back().more.push_back({row.key, record});

@@ -10,7 +10,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,10 +27,6 @@ class AppendOp {
     std::string patch = {};          // empty: none (storage/record_patch.h)
     std::string from_last_row = {};  // likewise, but its base is the log's row of the last vote
     bool is_last_row = false;        // so `from_last_row` names all of its base
-    // Replaces `record` in the log's row, which the log also keeps.
-    std::shared_ptr<const std::string> shared = {};
-
-    const std::string& whole() const { return shared != nullptr ? *shared : record; }
   };
   struct Terms {
     uint64_t op = 0;

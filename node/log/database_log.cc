@@ -331,7 +331,7 @@ Status DatabaseLog::Recover(OpContext& context, const OpenedKey& elected) {
   if (!cleared) return std::unexpected(cleared.error());
   clearings_ = *std::move(cleared);
   ballot_ = {.round = *elected.round};
-  row_.reset();
+  row_.clear();
   lock_number_ = row->lock_number;
   outcomes_ = *std::move(outcomes);
   state_ = State::kRecovering;
@@ -348,7 +348,7 @@ void DatabaseLog::Open(OpContext& context) {
   state_ = State::kOpen;
   ++term_;
   // A row with nothing but a promise is removed like a tombstone, and the promise with it.
-  wants_vote_ = row_ == nullptr;
+  wants_vote_ = row_.empty();
   copies_since_ = context.now.monotonic;
   author_ = {node_.lease.actor(), node_.lease.history()};
   if (MayRead()) EndWaiting(context, std::nullopt);
@@ -425,7 +425,7 @@ std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
   entry.AppendTo(&row);
   row_has_changes_ = !row.changes.empty();
   // A replica does not write the same row again.
-  if (entry.changes.empty() && row_ != nullptr && storage::EncodeLogRow(row) == *row_) return *row_;
+  if (entry.changes.empty() && storage::EncodeLogRow(row) == row_) return row_;
   ++row.ballot.change;
   ballot_ = row.ballot;
   return storage::EncodeLogRow(row);
@@ -439,15 +439,17 @@ bool DatabaseLog::AppliesAlone(const LogEntry& entry) const {
 }
 
 void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
-  const std::shared_ptr<const std::string> last_row = row_;
-  if (!AppliesAlone(decided_)) {
+  if (AppliesAlone(decided_)) {
+    rows->push_back({key_, row_});
+  } else {
     voting_->last_entry = open_.empty() ? entries_begun_ : open_.front().number - 1;
-    row_ = std::make_shared<const std::string>(NextRow(voting_->entry, voting_->last_entry));
+    rows->push_back({key_, NextRow(voting_->entry, voting_->last_entry)});
   }
-  rows->push_back({.key = key_, .record = {}, .shared = row_});
-  if (last_row != nullptr && decided_.large_changes_bytes > 0 && node_.HasCompleteEntries()) {
-    PatchVote(*last_row, decided_.changes.size(), *rows);
+  if (decided_.large_changes_bytes > 0 && node_.HasCompleteEntries()) {
+    PatchVote(row_, decided_.changes.size(), *rows);
   }
+  // Assigning would keep the memory of the largest row.
+  if (!AppliesAlone(decided_)) std::string(rows->back().record).swap(row_);
 }
 
 LogEntry DatabaseLog::TakeNextEntry() {
@@ -473,7 +475,7 @@ void DatabaseLog::Vote(OpContext& context) {
   voting.applies =
       !decided_.changes.empty() && (writes || finishes || decided_.bytes > kRepeatedBytesMax);
   // Any other vote only shows that no later round has been promised.
-  const bool syncs = voting.applies || writes || row_ == nullptr;
+  const bool syncs = voting.applies || writes || row_.empty();
   if (writes && node_.HasCompleteEntries()) voted_time_ = TimeAt(context.now.wall);
   const bool grows = entry.grows || (voting.applies && decided_.grows);
   AppendOp::Terms terms{

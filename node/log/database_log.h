@@ -15,7 +15,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -207,7 +206,7 @@ class DatabaseLog {
 
   // Of the term.
   lattice::Ballot ballot_;
-  std::shared_ptr<const std::string> row_;  // as last sent; null: none was
+  std::string row_;  // as last sent; empty: none was
   bool row_has_changes_ = false;
   bool row_has_messages_ = false;
   WallTime voted_time_;

@@ -18,7 +18,7 @@ std::string_view BytesOfChanges(std::span<const storage::LogRow::Change> changes
 }  // namespace
 
 void PatchVote(std::string_view last_row, size_t decided, std::span<AppendOp::Row> rows) {
-  const std::string_view next_row = rows.back().whole();
+  const std::string_view next_row = rows.back().record;
   const auto last = storage::DecodeLogRow(last_row);
   if (!last || last->changes.size() < decided) return;
   const auto held = std::span(last->changes).last(decided);
