@@ -5,7 +5,6 @@
 // its share of the partitions rounded down or up. Of all lists that are as even, and as far apart
 // in zones, the plan has some that move the fewest replicas (ring/deal.h). Whoever takes over from
 // another one, with its weight and zone, gets what that one had, and nothing else moves.
-// docs/reference/benchmarks.md has figures.
 //
 // One thing comes before even shares: a list takes a second core of a machine (ring/machine.h) only
 // when every other machine of that zone is in it.

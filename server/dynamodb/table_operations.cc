@@ -304,7 +304,8 @@ Task<Answer> DescribeEndpoints(Call call, Json /*request*/) {
 }
 
 Task<Answer> DescribeContinuousBackups(Call call, Json request) {
-  return DescribeTableRecovery(call.service, TableNameOf(request));
+  auto describing = DescribeTableRecovery(call.service, TableNameOf(request));
+  co_return co_await describing;
 }
 
 Task<Answer> UpdateContinuousBackups(Call call, Json request) {

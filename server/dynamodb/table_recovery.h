@@ -10,7 +10,8 @@ namespace eddy::dynamodb {
 
 ApiError NoTableToRecover(const std::string& name);
 
-// Of UpdateContinuousBackups. A long period raises the default of undo_hours. If the operator has set less, the description shows that: a refusal would make Terraform replace a new table.
+// Of UpdateContinuousBackups. A long period raises the default of undo_hours. If the operator has
+// set less, the description shows that: a refusal would make Terraform replace a new table.
 TableChange DecodeRecoveryChange(server::TableService* service, Json request);
 
 // Asks all members for their windows, and names no times if too few of them have one.

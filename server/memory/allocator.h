@@ -1,4 +1,4 @@
-// Controls jemalloc. These functions do nothing in a program that has another allocator. Any thread.
+// Controls jemalloc. These functions do nothing in a program with another allocator. Any thread.
 #pragma once
 
 namespace eddy::server {

@@ -341,7 +341,7 @@ Measured Measure(const Layout& before, const Layout& after) {
   return measured;
 }
 
-// EDDY_PLANS=1600 measures as many as the figures of docs/reference/benchmarks.md
+// EDDY_PLANS=1600 measures that many plans
 // are of.
 TEST(Planner, MovesNoMoreThanATenthAboveTheLeastWhenOneJoinsLeavesOrIsReplaced) {
   const char* wanted = std::getenv("EDDY_PLANS");
