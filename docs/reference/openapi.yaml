@@ -1242,6 +1242,27 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/ClusterPlanResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/cluster.recovery:
+    post:
+      operationId: clusterRecovery
+      tags: [admin]
+      summary: "Shows how far back each bucket and table can be restored."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "leaving": {type: array, items: {type: string}}
+                "bucket_names": {}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/cluster.repair:
     get:
       operationId: clusterRepair
@@ -1358,6 +1379,7 @@ paths:
               type: object
               properties:
                 "purge": {}
+                "keep_history": {}
       responses:
         "200":
           description: The result.
@@ -1761,4 +1783,36 @@ paths:
           description: The result.
           content:
             application/json: {schema: {$ref: "#/components/schemas/TasksShowResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/undo.save:
+    post:
+      operationId: undoSave
+      tags: [admin]
+      summary: "Keeps undo pages for all buckets until the backup `id` has its checkpoint."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "id": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/undo.show:
+    get:
+      operationId: undoShow
+      tags: [admin]
+      summary: "Shows how far back each bucket can be restored, and the seconds with the most deletes."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}

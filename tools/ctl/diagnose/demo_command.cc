@@ -65,7 +65,7 @@ class Demo {
   Demo(const DemoOptions& options, const Output& output, std::string directory)
       : options_(options),
         output_(output),
-        processes_(NeighbourEddyd(), std::move(directory)),
+        processes_(NeighbourEddyd(), std::move(directory), /*has_standalone_port=*/false),
         cluster_({.nodes = options.nodes,
                   .regions = options.regions,
                   .round_trip_ms = options.round_trip_ms},
