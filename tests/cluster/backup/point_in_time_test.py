@@ -276,13 +276,16 @@ class MembersTest(PastCase):
             self.ctl("cluster", "wait")
         self.ctl("cluster", "leave", "n3", "--yes", "--wait")
         self.node.put_new(dict.fromkeys(values, "mistake"))
-        self.backup("create")
+        early = self.backup("create")["id"]
         self.assertLessEqual(second_of(self.listed("default")["from"]), moment)
 
         self.ctl("cluster", "leave", "n2", "--yes", "--wait")
         late = self.backup("create")["id"]
         self.assertGreater(second_of(self.listed("default")["from"]), moment)
-        self.assertIn("lacks the history of n2 and n3", self.refusal("default", moment, "--backup", late))
+        refusal = self.refusal("default", moment, "--backup", late)
+        self.assertIn("lacks the history of n2 and n3", refusal)
+        self.assertIn(f"--backup {early} --at ", refusal)
+        self.assertIn(f"nearest covered time is {iso(moment)}", refusal)
         self.restore("default", moment)
         self.node.assert_holds(values)
 

@@ -56,8 +56,12 @@ Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
 std::unexpected<Error> RestoreTime::Refuse(const std::string& why,
                                            std::optional<uint64_t> later) const {
   std::optional<uint64_t> nearest = NearestCoveredTime(others_, target(), at_);
-  // The manifest of a later backup knows no more about departed members than the chosen one's.
-  const bool prefers_later = later && (!nearest || *nearest >= at_ || *later + *nearest < 2 * at_);
+  const FoundBackup* const other = nearest ? ChooseBackupAt(others_, target(), *nearest) : nullptr;
+  // An earlier backup may still have the departed members. A later one knows no more about them.
+  const bool earlier_covers =
+      nearest == at_ && other != nullptr && other->manifest->id < chosen_.id;
+  const bool prefers_later =
+      later && !earlier_covers && (!nearest || *nearest >= at_ || *later + *nearest < 2 * at_);
   if (prefers_later) nearest = later;
   const std::string& id = chosen_.id.empty() ? flags_.id : chosen_.id;
   std::string text =
@@ -77,7 +81,6 @@ std::unexpected<Error> RestoreTime::Refuse(const std::string& why,
   } else if (why.empty() && NearestCoveredTime(others_, target(), UINT64_MAX).value_or(0) < at_) {
     text += " A backup covers only earlier times, so make a new one first.";
   }
-  const FoundBackup* const other = ChooseBackupAt(others_, target(), *nearest);
   if (!id.empty() && !prefers_later && other != nullptr)
     again.With("--backup", other->manifest->id);
   const std::string time = FormatUnixSecond(*nearest);
