@@ -178,6 +178,12 @@ class MistakesTest(PastCase):
             self.assertEqual(self.restore("carts", nearest, "--plan")["at"], nearest)
         self.assertIn("point_in_time", self.refusal("default", self.moment))
 
+    def test_a_proposal_of_another_time_asks_again_and_skips_no_keys(self) -> None:
+        for bucket in ("carts", "default"):
+            refusal = self.refusal(bucket, self.moment - 3600, "--overwrite", "--yes", "--continue-from", "8" * 16)
+            self.assertIn("--overwrite", refusal)
+            self.assertNotRegex(refusal, "--yes|--continue-from")
+
 
 class Writer:
     """Repeats a numbered step on a connection of its own."""

@@ -69,6 +69,8 @@ std::unexpected<Error> RestoreTime::Refuse(const std::string& why,
                   id.empty() ? "no backup covers" : "backup " + id + " does not cover",
                   target().Label(), FormatUnixSecond(at_), why);
   CommandAgain again(flags_.verb);
+  // The operator has agreed to other values, and a token would skip keys.
+  again.Without("--yes").Without("--continue-from");
   if (!nearest) {
     text += fmt::format(
         " That takes point_in_time=true from before that time, and a backup from after it. To "
