@@ -367,6 +367,23 @@ class EverythingTest(PastCase):
         self.assertEqual(self.node.get("key"), "stays")
 
 
+class TwoClustersTest(PastCase):
+    def test_a_time_that_both_cover_needs_the_name_of_a_backup(self) -> None:
+        self.use(Cluster(1))
+        twin = self.enterContext(Cluster(1)).nodes[0]
+        for node, value in ((self.node, "ours"), (twin, "theirs")):
+            wait_for_format(node)
+            done(node.ctl("bucket", "create", "carts", "point_in_time=true", "--yes", "--wait"))
+            done(node.ctl("put", "key", value, "--bucket", "carts"))
+        moment = mark_moment()
+        self.ctl("put", "key", "mistake", "--bucket", "carts")
+        done(twin.ctl("backup", "create", self.backups, seconds=120))
+        ours = self.backup("create")["id"]
+        self.assertIn(f"or {ours} (cluster id", self.refusal("carts", moment, "--overwrite", "--yes"))
+        self.restore("carts", moment, "--backup", ours, "--overwrite", "--yes")
+        self.assertEqual(self.node.get("key", "--bucket", "carts"), "ours")
+
+
 @unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
 class PreviousReleaseTest(PastCase):
     def test_its_eddyctl_backs_up_nodes_with_a_history(self) -> None:

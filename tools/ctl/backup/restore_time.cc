@@ -46,6 +46,18 @@ Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
       flags_.id.empty() ? list.backups : std::vector<FoundBackup>(1, *named);
   const FoundBackup* const found = ChooseBackupAt(allowed, target(), at_);
   if (found == nullptr) return Refuse("", std::nullopt);
+  // A copy of a cluster usually has the same name, and may write to the same place.
+  std::vector<FoundBackup> foreign = allowed;
+  std::erase_if(foreign,
+                [&](const FoundBackup& each) { return each.cluster_id == found->cluster_id; });
+  if (const FoundBackup* const rival = ChooseBackupAt(foreign, target(), at_)) {
+    return Fail(Code::kConflict,
+                fmt::format("nothing was restored: backups of different clusters cover that time. "
+                            "Choose {} (cluster id {}) or {} (cluster id {}) with --backup. To see "
+                            "them: eddyctl backup list {}",
+                            found->manifest->id, found->cluster_id, rival->manifest->id,
+                            rival->cluster_id, flags_.location.Words()));
+  }
   chosen_ = *found->manifest;
   history_ = chosen_.history.value_or(BackupHistory());
   tick_ = history_.TickEndedBy(at_);

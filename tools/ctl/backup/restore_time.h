@@ -25,7 +25,7 @@ class RestoreTime {
   // Borrows both.
   RestoreTime(const Output& output, const RestoreFlags& flags) : output_(output), flags_(flags) {}
 
-  // With --at, kConflict if no backup covers the time.
+  // With --at, kConflict if no backup covers the time, or those of several clusters do.
   [[nodiscard]] Result<FoundBackup> Choose(const BackupList& list);
 
   // Opens a node's directory at the chosen backup's own tick, if it has one.
