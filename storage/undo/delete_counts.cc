@@ -15,13 +15,17 @@ namespace eddy::storage {
 
 namespace {
 
-constexpr size_t kTicksWithDeletesMax = 32;  // for each bucket
+// For each bucket. A backup needs all counts in one reply of undo.show, whose size is limited.
+size_t TicksWithDeletesMax(const UndoState& state) {
+  constexpr size_t kFewBucketsMax = 1024;
+  return state.usage.size() <= kFewBucketsMax ? 32 : 8;
+}
 
 UndoUsage::Deletes& DeletesInTick(UndoState* state, std::string_view bucket, uint64_t tick) {
   auto& all = state->UsageOf(bucket).deletes;
   const auto found = std::ranges::find(all, tick, &UndoUsage::Deletes::tick);
   if (found != all.end()) return *found;
-  if (all.size() >= kTicksWithDeletesMax) {
+  while (all.size() >= TicksWithDeletesMax(*state)) {
     all.erase(std::ranges::min_element(all, {}, [](const UndoUsage::Deletes& each) {
       return std::pair(each.everything, each.keys);
     }));

@@ -267,6 +267,25 @@ TEST_F(UndoLogTest, ADeletedTableKeepsItsNameAndCountsItsRowsAtTheDeletion) {
   EXPECT_EQ(undo().state().table_names.at(bucket), "orders");
 }
 
+TEST_F(UndoLogTest, TheDeletesOfThousandsOfBucketsFitInOneReply) {
+  constexpr size_t kBuckets = 4096;
+  const std::string before = EncodeRecord(PeersRecord(1, "v"));
+  lattice::Record deleted = PeersRecord(1, "v");
+  deleted.Delete(PeersRecord(1, "v").context());
+  const std::string after = EncodeRecord(deleted);
+  UndoState state;
+  state.windows[""].mode = UndoWindow::Mode::kOn;
+  DeleteCounts counts;
+  for (uint64_t tick = 1; tick <= 12; ++tick) {
+    state.clock = HistoryClock(tick, {});
+    for (size_t i = 0; i < kBuckets; ++i) {
+      ASSERT_TRUE(counts.Note(KeyIn(std::to_string(i)), before, after, UnixSecond(tick), &state));
+    }
+  }
+  ASSERT_EQ(state.usage.size(), kBuckets);
+  for (const auto& [bucket, usage] : state.usage) ASSERT_EQ(usage.deletes.size(), 8u) << bucket;
+}
+
 TEST_F(UndoLogTest, TheSweepOfAFlushCountsAtTheFlush) {
   Set("one");
   Clearings clearings;
