@@ -16,5 +16,6 @@ eddy_python_test(migrate_versions_test SCRIPT migrate_versions_test.py TIMEOUT 9
 eddy_python_test(package_index_long_test SCRIPT package_index_test.py COST 25 PROCESSORS 2 LONG)
 eddy_python_test(undo_pages_test SCRIPT undo_pages_test.py)
 eddy_python_test(point_in_time_test SCRIPT point_in_time_test.py COST 60
-                 ARGS MistakesTest EverythingTest ProcedureTest MembersTest CoresTest RegionsTest EncryptedS3Test)
+                 ARGS MistakesTest EverythingTest ProcedureTest MembersTest CoresTest RegionsTest EncryptedS3Test
+                      TwoClustersTest)
 eddy_python_test(point_in_time_upgrade_test SCRIPT point_in_time_test.py ARGS PreviousReleaseTest COST 20 LONG)
