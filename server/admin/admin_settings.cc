@@ -25,6 +25,7 @@
 #include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
+#include "server/insight/undo_default.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
 #include "storage/identity.h"
@@ -119,6 +120,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_regions = change.name == insight::LostBuckets::kSetting ||
                           change.name == insight::kRenamedRegionSetting;
   const bool of_tables = change.name == insight::kTableIdsSetting ||
+                         change.name == insight::kDefaultUndoHoursSetting ||
                          change.name.starts_with(insight::kTableSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&

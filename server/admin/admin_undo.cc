@@ -14,6 +14,7 @@
 #include "server/admin/admin_process.h"
 #include "server/admin/replica_moves.h"
 #include "server/config/cluster_buckets.h"
+#include "server/insight/undo_default.h"
 #include "server/store/backup_keeper.h"
 #include "storage/identity.h"
 #include "storage/transaction_buckets.h"
@@ -68,8 +69,9 @@ Json ShowUndoOfBucket(const storage::UndoState& state, const std::string& bucket
 }
 
 bool MentionsUndo(const cluster::SettingsChange& change) {
-  return change.value && (change.name == kUndoHoursName ||
-                          Json::parse(*change.value, nullptr, false).contains("point_in_time"));
+  return change.value &&
+         (change.name == kUndoHoursName || change.name == insight::kDefaultUndoHoursSetting ||
+          Json::parse(*change.value, nullptr, false).contains("point_in_time"));
 }
 
 std::set<std::string> BucketsAndTables(const node::BucketTable& buckets) {

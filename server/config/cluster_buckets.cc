@@ -14,6 +14,7 @@
 #include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 #include "server/insight/table_definition.h"
+#include "server/insight/undo_default.h"
 
 namespace eddy::server {
 
@@ -136,17 +137,28 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
   return {};
 }
 
-Status ReadUndoHours(const cluster::Settings& settings, node::BucketTable* buckets) {
+// `absent` applies if there is no such setting.
+Result<std::chrono::hours> HoursInSetting(const cluster::Settings& settings, std::string_view name,
+                                          std::chrono::hours absent) {
   constexpr int64_t kHoursMax = kUndoHoursMax.count();
-  const auto* const value = settings.Find(kUndoHoursName);
-  if (value == nullptr) return {};
+  const auto* const value = settings.Find(name);
+  if (value == nullptr) return absent;
   const Json json = Json::parse(value->text, nullptr, false);
   const int64_t hours = json.is_number_integer() ? json.get<int64_t>() : 0;
   if (hours < 1 || hours > kHoursMax) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("undo_hours takes an integer within 1 to {}", kHoursMax));
+                fmt::format("{} takes an integer within 1 to {}", name, kHoursMax));
   }
-  buckets->SetUndoHours(std::chrono::hours(hours));
+  return std::chrono::hours(hours);
+}
+
+Status ReadUndoHours(const cluster::Settings& settings, node::BucketTable* buckets) {
+  const std::chrono::hours of_tables = buckets->undo_hours();
+  const auto stored = HoursInSetting(settings, insight::kDefaultUndoHoursSetting, of_tables);
+  if (!stored) return std::unexpected(stored.error());
+  const auto hours = HoursInSetting(settings, kUndoHoursName, std::max(*stored, of_tables));
+  if (!hours) return std::unexpected(hours.error());
+  buckets->SetUndoHours(*hours);
   return {};
 }
 

@@ -10,6 +10,8 @@
 
 #include "base/ordered_bucket.h"
 #include "server/insight/table_definition.h"
+#include "server/insight/undo_default.h"
+#include "storage/undo/undo_policy.h"
 
 namespace eddy::server {
 
@@ -49,7 +51,9 @@ void Catalogue::Follow(const cluster::Settings& settings) {
   std::map<std::string, TableRef, std::less<>> tables;
   std::map<std::string, uint64_t, std::less<>> versions;
   for (const auto& [setting, value] : settings.values()) {
-    if (setting == insight::kTableIdsSetting) versions.emplace(setting, value.version);
+    if (setting == insight::kTableIdsSetting || setting == insight::kDefaultUndoHoursSetting) {
+      versions.emplace(setting, value.version);
+    }
     if (!setting.starts_with(insight::kTableSettingPrefix)) continue;
     versions.emplace(setting, value.version);
     const std::string name = setting.substr(insight::kTableSettingPrefix.size());
@@ -121,7 +125,16 @@ Result<std::vector<cluster::SettingsChange>> Catalogue::ChangesFor(const std::st
   std::vector<cluster::SettingsChange> changes;
   if (after == before) return changes;
   changes.push_back({.name = SettingOfTable(name), .value = {}, .seen = VersionOf(name)});
-  if (!after) return changes;
+  if (!after) {
+    const node::BucketTable& buckets = context_.host().buckets();
+    if (buckets.undo_hours() > storage::kUndoHoursDefault &&
+        buckets.KeepsHistory(before->Bucket())) {
+      changes.push_back({.name = std::string(insight::kDefaultUndoHoursSetting),
+                         .value = std::to_string(buckets.undo_hours().count()),
+                         .seen = VersionOfSetting(insight::kDefaultUndoHoursSetting)});
+    }
+    return changes;
+  }
   if (after->parent.size() > OrderedBucket::kParentBytesMax) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("the name of a table's bucket has at most {} bytes",

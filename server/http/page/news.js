@@ -48,8 +48,8 @@ function notice(before, status) {
 }
 
 const settingName = (name) => ({bucket_defaults: 'bucket defaults', lost_buckets: 'lost buckets'}[name] ?? name.replace('/', ' '));
-// The nodes add replicas_before to a change that moves data, and table_ids to one of a table.
-const isInternalSetting = (name) => name === 'replicas_before' || name === 'table_ids';
+// The nodes add replicas_before to a change that moves data, and the others to one of a table.
+const isInternalSetting = (name) => ['replicas_before', 'table_ids', 'default_undo_hours'].includes(name);
 
 function noteDecisions(made) {
   decided.splice(0, decided.length, ...made.map((each) =>

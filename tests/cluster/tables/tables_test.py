@@ -341,6 +341,9 @@ class TablesTest(TablesCase):
         self.assertIn(f"--table={name} --as=copy --at={began}", str(refusal))
         self.assertEqual(self.node.ctl("table", "set", name, "point_in_time=false").returncode, harness.OK)
         self.assertEqual(described(), {"PointInTimeRecoveryStatus": "DISABLED"})
+        update(True, RecoveryPeriodInDays=35)
+        self.db.delete_table(TableName=name)
+        self.assertEqual(self.node.admin("undo.show")["undo_hours"], 35 * 24)
 
     def test_a_missing_item_has_nothing_to_remove_and_fails_not_contains(self):
         item = {"TableName": self.table("id"), "Key": typed({"id": "a"})}
