@@ -15,11 +15,11 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
             "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
-            "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set",
+            "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set, table set",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
-                                                           "user key remove, table import, table export, table set",
+                                                           "user key remove, table import, table export",
     "writes only its own test keys": "bench",
     "needs a node that was started for tests, or starts its own": "faults set, chaos, demo",
     "harmless": "get, keys, watch, status, health, ring, members, cluster plan, cluster clear, cluster wait, region list, transfers, "
@@ -138,6 +138,18 @@ class BucketTest(RiskCase):
         for words in (("set", "carts"), ("defaults",)):
             self.assert_warns(("bucket", *words, "conflict=lww"), r"'carts' holds 1 key \(3 B\), 1 of them with siblings")
             self.ctl("bucket", *words, "conflict=")
+
+    def test_ending_a_history_asks_even_if_it_is_inherited(self):
+        self.ctl("put", "ann", "apples", "--bucket", "heir")
+        wait_until(lambda: self.run_ctl("bucket", "defaults", "point_in_time=true").returncode == OK, "the node's format")
+        self.assert_warns(("bucket", "set", "heir", "point_in_time=false"), "an earlier time")
+        self.assert_warns(("bucket", "defaults", "point_in_time="), "an earlier time")
+        self.node.dynamodb("CreateTable", {
+            "TableName": "orders", "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+            "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
+        self.ctl("table", "set", "orders", "point_in_time=true")
+        self.assert_warns(("table", "set", "orders", "point_in_time=false"), "an earlier time")
+        self.node.dynamodb("DeleteTable", {"TableName": "orders"})
 
     def test_drop_shows_the_keys_and_an_answer_of_no_is_a_failure(self):
         self.ctl("put", "ann", "apples", "--bucket", "dropped")

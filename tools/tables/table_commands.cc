@@ -19,6 +19,7 @@
 #include "model/tables/item_key.h"
 #include "model/tables/number.h"
 #include "server/insight/cluster_verdict.h"
+#include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/json_parts.h"
@@ -45,6 +46,7 @@ struct TableOptions {
   bool typed = false;
   bool all = false;
   bool wait = false;
+  bool yes = false;
 };
 
 struct DescribedKey {
@@ -186,9 +188,18 @@ ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& optio
   auto api = TableApi::Open(global);
   const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
+  const bool enables = options.property.ends_with("=true");
   Json request = {{"TableName", options.table}};
-  request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"] =
-      options.property.ends_with("=true");
+  std::vector<std::string> losses;
+  if (!enables && !options.yes) {
+    const auto before = api->Call("DescribeContinuousBackups", request);
+    if (!before || TableRecoveryIn(*before).at("PointInTimeRecoveryStatus") == "ENABLED") {
+      losses.emplace_back(
+          "After the next write, new backups cannot restore this table to an earlier time.");
+    }
+  }
+  if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
+  request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"] = enables;
   const auto answer = api->Call("UpdateContinuousBackups", request);
   if (!answer) return output.Fail(answer.error());
   if (output.json()) {
@@ -443,10 +454,11 @@ void AddTableCommands(Verb app) {
     return verb;
   };
   add("show", "Show a table's keys and indexes, and the progress of backfills", ShowTable);
-  add("set", "Turn a table's point-in-time recovery on or off", SetTableProperty)
-      .Take("PROPERTY", &options->property, "point_in_time=true or point_in_time=false")
+  const Verb set = add("set", "Turn a table's point-in-time recovery on or off", SetTableProperty);
+  set.Take("PROPERTY", &options->property, "point_in_time=true or point_in_time=false")
       .Required()
       .OneOf({"point_in_time=true", "point_in_time=false"});
+  set.Flag("--yes", &options->yes, "Do not ask before the table's history ends");
   const Verb get = add("get", "Print one item as JSON", PrintItem);
   get.Take("KEY", &options->key, "The partition key, and the sort key; binary keys in Base64")
       .Required();

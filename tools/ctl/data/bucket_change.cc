@@ -59,6 +59,19 @@ std::vector<std::string> ShownRegionsWithData(const wire::NodeStatus& status) {
   return regions;
 }
 
+// Whether some bucket loses point_in_time, its own or an inherited one. A bucket without keys
+// counts too, because they may have been deleted by mistake.
+bool EndsSomeHistory(const BucketChange& change) {
+  const BucketSettings before(change.before);
+  const BucketSettings after(change.after);
+  const auto ends = [&](const auto& entry) {
+    const std::string& bucket = entry.first;
+    return before.TextOf(bucket, "point_in_time") == "true" &&
+           after.TextOf(bucket, "point_in_time") != "true";
+  };
+  return std::ranges::any_of(change.after, ends);
+}
+
 Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const Json& settings,
                                              const Json& changes,
                                              const std::vector<std::string>& unused) {
@@ -74,10 +87,15 @@ Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const 
                          ? plan->at("regions").get<RegionChanges>()
                          : InferRegionChanges(change, ShownRegionsWithData(*status));
   }
-  if (!MayLoseData(change)) return std::vector<std::string>();
-  const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
-  if (!usage) return std::vector{SayUncounted(usage.error())};
-  return LossesOf(change, *usage);
+  std::vector<std::string> losses;
+  if (MayLoseData(change)) {
+    const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
+    losses = usage ? LossesOf(change, *usage) : std::vector{SayUncounted(usage.error())};
+  }
+  if (EndsSomeHistory(change)) {
+    losses.emplace_back("After the next write, new backups cannot be restored to an earlier time.");
+  }
+  return losses;
 }
 
 // Properties that delete no stored key, but do delete the keys that are written from now on.
@@ -185,11 +203,6 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     auto counted = CountLosses(global, settings, values, unused);
     if (!counted) return output.Fail(counted.error());
     losses = *std::move(counted);
-    if (seen.value.value("point_in_time", Json()) == true &&
-        properties.value("point_in_time", Json()) == false) {
-      losses.emplace_back(
-          "After the next write, new backups cannot be restored to an earlier time.");
-    }
   }
   bool moves = false;
   bool has_keys = true;
