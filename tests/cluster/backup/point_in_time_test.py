@@ -24,6 +24,7 @@ from tests.cluster.regions.regions_test import stores
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN", "")
 FAULTS = ("--enable-fault-injection",)
 UNDO_FORMAT = 17
+PARTIAL = 7
 
 
 def wait_for_format(*nodes: Node) -> None:
@@ -365,6 +366,9 @@ class EverythingTest(PastCase):
             self.backup("restore", "--at", local.strftime("%Y-%m-%d %H:%M:%S"), "--overwrite", "--yes")
         self.assertEqual([client.ask("GET", "key") for client in clients], [b"old", b"old"])
         self.assertEqual(self.node.get("key"), "stays")
+        self.create("late")
+        ended = self.node.ctl("backup", "restore", self.backups, "--backup", self.backup("create")["id"], "--at", local.isoformat(), "--json")
+        self.assertEqual((ended.returncode, json.loads(ended.stdout)["left_out"]), (PARTIAL, ["bucket 'late'"]))
 
 
 class TwoClustersTest(PastCase):

@@ -285,6 +285,7 @@ ExitCode RestorePlan::ShowPlan(const std::vector<std::string>& losses) const {
                                      {"warnings", tables_->warnings()},
                                      {"overwrites", losses}};
     if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
+    if (flags_.at) object["left_out"] = source_.time().left_out();
     output_.Json(object);
   } else {
     output_.Line(fmt::format("{} would be restored; nothing was changed", source_.path()));

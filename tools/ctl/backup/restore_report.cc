@@ -55,7 +55,7 @@ ExitCode RestoreReport::ChooseExitCode() const {
   if (Interrupted()) return ExitCode::kInterrupted;
   if (!keys_.complete || keys_.counts.failed > 0 || !completion_.settings ||
       source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 ||
-      !completion_.losses.still_lost.empty() ||
+      !completion_.losses.still_lost.empty() || !source_.time().left_out().empty() ||
       (flags_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
       !completion_.indexes || !plan_.tables().refused().empty()) {
     return ExitCode::kPartial;
@@ -92,6 +92,7 @@ void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) 
     object["may_lack_data"].push_back(keys.Examples(KeyOutcome::kNewer));
   }
   if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
+  if (flags_.at) object["left_out"] = source_.time().left_out();
   if (token_) object["continue_from"] = *token_;
   if (!completion_.settings) object["settings_error"] = completion_.settings.error().text;
   if (!completion_.indexes) object["indexes_error"] = completion_.indexes.error().text;
@@ -116,6 +117,12 @@ void RestoreReport::PrintText(const Output& output, uint64_t ms) const {
   if (source_.LacksMachines(plan_.buckets_then())) {
     output.Aside(fmt::format("Incomplete: writes that only {} held are not in {}.",
                              fmt::join(source_.missing(), ", "), source_.path()));
+  }
+  if (!source_.time().left_out().empty()) {
+    output.Aside(
+        fmt::format("Incomplete: no history of that time for {}. To see the covered times: eddyctl "
+                    "backup list {}",
+                    fmt::join(source_.time().left_out(), ", "), flags_.location.Words()));
   }
   if (!completion_.settings) {
     output.Aside(fmt::format("Not restored yet: {}: {}",

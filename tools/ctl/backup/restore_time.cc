@@ -1,12 +1,14 @@
 #include "tools/ctl/backup/restore_time.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
 #include "storage/rocks/rocks_engine.h"
 #include "tools/backup/rewound_nodes.h"
 #include "tools/backup/typed_time.h"
@@ -138,8 +140,10 @@ bool RestoreTime::LeavesOut(std::string_view bucket) const {
   return own == nullptr || own->reach.value_or(UINT64_MAX) > tick_;
 }
 
-void RestoreTime::KeepOnlyRewound(SettingValues* settings) const {
+void RestoreTime::KeepOnlyRewound(SettingValues* settings) {
+  std::set<std::string> tables_then;  // their buckets
   for (const auto& [name, table] : TablesIn(*settings)) {
+    tables_then.insert(table.Bucket());
     if (LeavesOut(table.Bucket()))
       settings->erase(std::string(insight::kTableSettingPrefix) + name);
   }
@@ -147,7 +151,8 @@ void RestoreTime::KeepOnlyRewound(SettingValues* settings) const {
   for (const BucketHistory& each : history_.buckets) {
     if (!LeavesOut(each.bucket)) {
       labels.push_back(each.Label());
-    } else if (each.reach) {
+    } else if (each.reach && (!IsOrderedBucket(each.bucket) || tables_then.contains(each.bucket))) {
+      left_out_.push_back(each.Label());
       output_.Aside(
           fmt::format("WARNING: this leaves out {}, whose history begins later.", each.Label()));
     }

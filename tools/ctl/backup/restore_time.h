@@ -42,10 +42,12 @@ class RestoreTime {
                                       const BucketSettings& configured);
   // Whether --at skips this bucket, which the flags do not name, for lack of a history.
   bool LeavesOut(std::string_view bucket) const;
+  // After OpenPast: the labels of those among them whose history begins later.
+  const std::vector<std::string>& left_out() const { return left_out_; }
 
  private:
   // Removes the tables that are left out, and says what is restored.
-  void KeepOnlyRewound(SettingValues* settings) const;
+  void KeepOnlyRewound(SettingValues* settings);
   RewindTarget target() const { return {.bucket = flags_.bucket, .table = flags_.table}; }
   storage::RewindOptions OptionsFor(uint64_t tick, Progress* progress);
   Result<std::unique_ptr<storage::Engine>> MakeScratch();
@@ -61,6 +63,7 @@ class RestoreTime {
   BackupManifest chosen_;
   BackupHistory history_;            // with --at: of the chosen one
   std::vector<FoundBackup> others_;  // with --at: all but the chosen one
+  std::vector<std::string> left_out_;
   std::vector<std::unique_ptr<WorkFolder>> scratch_;
 };
 
