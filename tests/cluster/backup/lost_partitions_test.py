@@ -88,7 +88,9 @@ class LostPartitionsTest(unittest.TestCase):
 
     def test_replaced_nodes_refuse_their_linearizable_data_until_it_is_restored(self):
         self.ask("SET", "scan", "x" * LARGE_BYTES)
+        self.ctl("table", "set", "orders", "point_in_time=true")
         self.ctl("backup", "create", self.backups)
+        (history,) = json.loads(self.ctl("backup", "list", self.backups, "--json"))["backups"][0]["history"]
         self.ask("EDDY.PUT", VOTED, self.intact_key, "newer")
         self.ctl("bucket", "create", "later", "consistency=linearizable")
         copy = self.lose_disks()
@@ -130,8 +132,11 @@ class LostPartitionsTest(unittest.TestCase):
 
         self.ctl("table", "export", "orders", os.path.join(self.cluster.folder, "export"), code=REFUSED)
         self.ctl("cluster", "accept-loss", "redis:99x", "--yes", code=REFUSED)
-        self.assertIn("or restore the lost data",
-                      self.said("backup", "restore", self.backups, "--backup", before_loss, "--table", "orders", "--as", "copy"))
+        for moment in ((), ("--at", history["to"])):
+            refusal = self.said("backup", "restore", self.backups, "--backup", before_loss, "--table", "orders", "--as", "copy", *moment)
+            proposal = refusal.partition("or restore the lost data")[2]
+            self.assertIn(f"--backup {before_loss}", proposal, refusal)
+            self.assertNotRegex(proposal, "--at|--table")
 
         # One node's copy is too little to reopen the database, so the next restore finds the large list in a lost bucket.
         partial = json.loads(self.ctl("backup", "restore", copy, "--bucket", f"redis:{LOGGED}", "--json", code=PARTIAL))

@@ -103,18 +103,16 @@ Status RestorePlan::CheckCopyIsNotLost() const {
       TablesIn(cluster_.current()).contains(name)) {
     return {};
   }
+  // A restore of everything reopens nothing with --at, and the backup of that time may be old.
+  CommandAgain again = flags_.at ? CommandAgain(flags_.verb) : source_.Again();
+  again.Without("--at").Without("--table").Without("--as");
+  again.Without("--overwrite").Without("--over-deletes");
   return Fail(
       Code::kConflict,
       fmt::format(
           "nothing was restored: table {} would be in bucket {}, which has lost data. "
           "First accept the loss with 'eddyctl cluster accept-loss', or restore the lost data: {}",
-          name, Quoted(parent),
-          source_.Again()
-              .Without("--table")
-              .Without("--as")
-              .Without("--overwrite")
-              .Without("--over-deletes")
-              .Text()));
+          name, Quoted(parent), again.Text()));
 }
 
 std::optional<ExitCode> RestorePlan::Explain() const {
