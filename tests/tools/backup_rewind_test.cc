@@ -1,4 +1,6 @@
 #include <chrono>
+#include <cstdlib>
+#include <ctime>
 #include <map>
 #include <memory>
 #include <optional>
@@ -193,14 +195,35 @@ TEST(TypedTime, AcceptsTheUsualFormsAndGuessesNothing) {
   for (const char* text :
        {"2026-03-01T10:41:00Z", "2026-03-01 16:11+05:30", "2026-02-28T23:41:00,9-11",
         "2026-03-01 11:41:00 +0100", "20260301T104100.123Z", "2026-03-01 10:41 UTC", "1772361660",
-        "@1772361660.5", "1772361660999", "90m ago", "1h30m ago", "1 hour 30 minutes ago"}) {
+        "@1772361660.5", "1772361660999", "90m ago", "1h30m ago", "1 hour 30 minutes ago", "10:41Z",
+        "today 12:41 UTC+2", "yesterday 23:41 gmt-11", "2026-03-01 9:41 -1"}) {
     EXPECT_EQ(ParseTypedTime(text, now).value_or(0), kSecond) << text;
   }
-  for (const char* text :
-       {"", "10m", "ago", "10 ago", "5ms ago", "1 month ago", "999999999d ago", "20260301", "10:41",
-        "2026-02-30T10:41Z", "2026-03-01T24:00Z", "2026-03-01T10:41Z+1"}) {
+  for (const char* text : {"", "10m", "ago", "10 ago", "5ms ago", "1 month ago", "999999999d ago",
+                           "20260301", "10", "1041", "10:4", "yesterday", "10:41 pm", "10:41 UTC+",
+                           "2026-02-30T10:41Z", "2026-03-01T24:00Z", "2026-03-01T10:41Z+1"}) {
     EXPECT_FALSE(ParseTypedTime(text, now)) << text;
   }
+}
+
+TEST(TypedTime, ALocalTimeIsTheLatestOneAndNeverAGuess) {
+  const char* const zone = std::getenv("TZ");
+  const std::optional<std::string> former =
+      zone == nullptr ? std::nullopt : std::optional<std::string>(zone);
+  ASSERT_EQ(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+  const WallTime now{std::chrono::seconds(ParseTypedTime("2026-10-25T09:00Z", WallTime()).value())};
+  const auto read = [now](std::string_view text) {
+    const auto second = ParseTypedTime(text, now);
+    return second ? FormatUnixSecond(*second) : second.error().text;
+  };
+  EXPECT_EQ(read("9:41"), "2026-10-25T08:41:00Z");
+  EXPECT_EQ(read("10:41"), "2026-10-24T08:41:00Z");
+  EXPECT_EQ(read("yesterday 9:41"), "2026-10-24T07:41:00Z");
+  EXPECT_THAT(read("2:30"), ::testing::HasSubstr("2026-10-25T02:30:00+02:00 for the first"));
+  EXPECT_THAT(read("2026-10-25 02:30"), ::testing::HasSubstr("02:30:00+01:00 for the second"));
+  EXPECT_THAT(read("2026-03-29 02:30"), ::testing::HasSubstr("skipped"));
+  EXPECT_EQ(former ? setenv("TZ", former->c_str(), 1) : unsetenv("TZ"), 0);
+  tzset();
 }
 
 TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {

@@ -13,10 +13,12 @@ namespace eddy::tools {
 // Returns Unix seconds, and drops any fraction. Accepts:
 //
 //   2026-03-01T10:41:55Z, 2026-03-01 11:41+01:00, 20260301T104155.000Z, 2026-03-01 10:41:55 UTC
+//   10:41 (the latest in the past), today 9:41:55, yesterday 10:41 UTC+2
 //   1772361715, @1772361715, and milliseconds (13 digits)
 //   10m ago, 1h30m ago, 2 hours ago
 //
-// A time without an offset is local, as in ISO 8601, so the caller should show the result.
+// A time without an offset is local, as in ISO 8601, so the caller should show the result. A
+// local time that the clock skips or repeats is refused.
 [[nodiscard]] Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now);
 
 // "2026-03-01T10:41:55Z"

@@ -198,7 +198,8 @@ void AddMomentOptions(Verb restore, RestoreFlags* flags) {
   restore
       .Read("--at", read_time,
             "Restore what has point_in_time=true as it was at this time: "
-            "2026-03-01T10:41:55Z (local time without an offset), Unix seconds, or '10m ago'")
+            "2026-03-01T10:41:55Z, 10:41 or 'yesterday 10:41' (local time without an offset), Unix "
+            "seconds, or '10m ago'")
       .Value("TIME");
 }
 
