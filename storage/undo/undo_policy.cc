@@ -1,7 +1,10 @@
 #include "storage/undo/undo_policy.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <utility>
+#include <vector>
 
 #include "base/ordered_bucket.h"
 #include "storage/transaction_buckets.h"
@@ -29,6 +32,21 @@ UndoWindow NextUndoWindow(const UndoPolicy& policy, const std::string& bucket,
   return {.mode = is_dropped ? Mode::kDropped : Mode::kSwitchedOff,
           .since = window.since,
           .retired_at = tick};
+}
+
+// A backup needs all windows in one reply of undo.show, whose size is limited.
+void ForgetOldestDeletedTables(UndoState* state) {
+  constexpr size_t kDeletedTablesMax = 4096;
+  std::vector<UndoWindow*> deleted;
+  for (auto& [bucket, window] : state->windows) {
+    if (window.mode == UndoWindow::Mode::kDropped && IsOrderedBucket(bucket)) {
+      deleted.push_back(&window);
+    }
+  }
+  if (deleted.size() <= kDeletedTablesMax) return;
+  std::ranges::stable_sort(deleted, {}, [](const UndoWindow* each) { return each->retired_at; });
+  deleted.resize(deleted.size() - kDeletedTablesMax);
+  for (UndoWindow* const window : deleted) *window = UndoWindow();
 }
 
 }  // namespace
@@ -64,6 +82,7 @@ void UndoPolicy::ApplyTo(UndoState* state) {
     }
   }
   state->windows = std::move(windows);
+  ForgetOldestDeletedTables(state);
   state->RemoveImpliedWindows();
 }
 

@@ -267,6 +267,23 @@ TEST_F(UndoLogTest, ADeletedTableKeepsItsNameAndCountsItsRowsAtTheDeletion) {
   EXPECT_EQ(undo().state().table_names.at(bucket), "orders");
 }
 
+TEST_F(UndoLogTest, OnlyTheLatestOfThousandsOfDeletedTablesKeepTheirWindows) {
+  const auto bucket = [](uint64_t id) {
+    return OrderedBucket{OrderedBucket::Kind::kItems, id, ""}.Name();
+  };
+  constexpr uint64_t kTables = 4097;
+  UndoPolicy with_tables = policy_;
+  for (uint64_t id = 1; id <= kTables; ++id) with_tables.buckets[bucket(id)].point_in_time = true;
+  undo().Follow(with_tables);
+  with_tables.buckets.erase(bucket(7));
+  undo().Follow(with_tables);
+  Pass(1);
+  undo().Follow(policy_);
+  for (uint64_t id = 1; id <= kTables; ++id) {
+    EXPECT_EQ(undo().state().Since(bucket(id)).has_value(), id != 7) << id;
+  }
+}
+
 TEST_F(UndoLogTest, TheDeletesOfThousandsOfBucketsFitInOneReply) {
   constexpr size_t kBuckets = 4096;
   const std::string before = EncodeRecord(PeersRecord(1, "v"));
