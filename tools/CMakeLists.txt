@@ -17,6 +17,7 @@ eddy_library(eddy_tools
           backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
           backup/export/export.cc backup/export/import.cc backup/export/json_lines.cc backup/export/json_reader.cc
           backup/export/key_source.cc backup/export/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
+          ctl/confirm.cc
           backup/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore_settings.cc
           backup/backup_history.cc backup/backup_pause.cc backup/covered_times.cc backup/history_summary.cc backup/rewound_nodes.cc
           backup/export/shown_values.cc backup/export/text_decoder.cc
@@ -56,7 +57,7 @@ eddy_library(eddy_table_tools
   LINKS eddy_tools eddy_items ZLIB::ZLIB)
 
 eddy_library(eddy_commands
-  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_change.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/cluster/layout_plan.cc ctl/confirm.cc ctl/cluster/replica_plan.cc ctl/cluster/free_space.cc ctl/diagnose/chaos_command.cc
+  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_change.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/cluster/layout_plan.cc ctl/cluster/replica_plan.cc ctl/cluster/free_space.cc ctl/diagnose/chaos_command.cc
           ctl/backup/restored_losses.cc ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_changes.cc
           ctl/data/log_removal.cc
           ctl/backup/restore_pass.cc ctl/backup/restore_plan.cc ctl/backup/restore_report.cc ctl/backup/restore_source.cc ctl/backup/restore_time.cc

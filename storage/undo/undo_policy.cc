@@ -37,16 +37,16 @@ UndoWindow NextUndoWindow(const UndoPolicy& policy, const std::string& bucket,
 // A backup needs all windows in one reply of undo.show, whose size is limited.
 void ForgetOldestDeletedTables(UndoState* state) {
   constexpr size_t kDeletedTablesMax = 4096;
-  std::vector<UndoWindow*> deleted;
-  for (auto& [bucket, window] : state->windows) {
+  std::vector<std::pair<uint64_t, std::string_view>> deleted;  // the tick and the bucket
+  for (const auto& [bucket, window] : state->windows) {
     if (window.mode == UndoWindow::Mode::kDropped && IsOrderedBucket(bucket)) {
-      deleted.push_back(&window);
+      deleted.emplace_back(window.retired_at, bucket);
     }
   }
   if (deleted.size() <= kDeletedTablesMax) return;
-  std::ranges::stable_sort(deleted, {}, [](const UndoWindow* each) { return each->retired_at; });
+  std::ranges::sort(deleted);
   deleted.resize(deleted.size() - kDeletedTablesMax);
-  for (UndoWindow* const window : deleted) *window = UndoWindow();
+  for (const auto& [tick, bucket] : deleted) state->windows.find(bucket)->second = UndoWindow();
 }
 
 }  // namespace

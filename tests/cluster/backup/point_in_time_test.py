@@ -367,7 +367,8 @@ class EverythingTest(PastCase):
         self.assertEqual([client.ask("GET", "key") for client in clients], [b"old", b"old"])
         self.assertEqual(self.node.get("key"), "stays")
         self.create("late")
-        ended = self.node.ctl("backup", "restore", self.backups, "--backup", self.backup("create")["id"], "--at", local.isoformat(), "--json")
+        later = self.backup("create")["id"]
+        ended = self.node.ctl("backup", "restore", self.backups, "--backup", later, "--at", local.isoformat(), "--json")
         self.assertEqual((ended.returncode, json.loads(ended.stdout)["left_out"]), (PARTIAL, ["bucket 'late'"]))
 
 
