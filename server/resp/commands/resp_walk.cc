@@ -188,8 +188,12 @@ void RenewListing(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t lis
   BeginListing(std::move(way), [walk, listing](Way begun, uint64_t next) {
     EndListing(std::move(begun), listing,
                [walk, listing, next](Way ended, const std::optional<node::KeyChanges>& changes) {
-                 // The caller finds that listing closed too, and begins again.
-                 if (!changes) return walk->listed(std::move(ended), {}, listing);
+                 if (!changes) {
+                   ended.front().Submit(ListingRequestOf(ended.database(), ListingStep::kEnd, next),
+                                        [](const wire::ClientReply& /*reply*/) {});
+                   // The caller finds the first listing closed too, and begins again.
+                   return walk->listed(std::move(ended), {}, listing);
+                 }
                  walk->Correct(*changes);
                  WalkSlice(std::move(ended), walk, next);
                });

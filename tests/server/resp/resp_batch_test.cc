@@ -1,6 +1,8 @@
 // Pipelines in a database with a replicated log, from the connection's side.
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +13,8 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "model/types/reply.h"
+#include "node/log/listings.h"
 #include "node/requests/write_size.h"
 #include "server/resp/programs/resp_program.h"
 #include "tests/server/resp/resp_fakes.h"
@@ -278,6 +282,35 @@ TEST_F(RespBatchTest, AMissedMessageClosesOnlyTheSubscribersOfItsTime) {
   EXPECT_TRUE(earlier.closed());
   EXPECT_FALSE(later.closed());
   EXPECT_FALSE(connection_.closed());
+}
+
+TEST_F(RespBatchTest, AListingThatBeginsAgainLeavesNoneOpen) {
+  using Step = wire::ListAction::Step;
+  std::set<uint64_t> open;
+  bool has_lost_first = false;
+  std::string replies = Send("KEYS *\r\n");
+  for (size_t i = 0; i < front_.requests().size(); ++i) {
+    ASSERT_LT(i, 100U);
+    const auto list = std::get<wire::ListAction>(front_.requests()[i].action);
+    std::string result;
+    if (list.step == Step::kBegin) {
+      open.insert(i + 1);
+      result = node::ListingReply{.listing = i + 1}.Encode();
+    } else if (list.step == Step::kEnd) {
+      node::ListingReply ended;
+      if (open.erase(list.listing) > 0 && has_lost_first) ended.changes.emplace();
+      has_lost_first = true;
+      result = ended.Encode();
+    } else {
+      // Only the first walk needs more than one slice.
+      types::ReplyWriter page(&result);
+      page.Array(1);
+      page.Integer(has_lost_first ? 0 : static_cast<int64_t>(list.cursor + 1));
+    }
+    replies += Answer(i, std::string_view(result));
+  }
+  EXPECT_EQ(replies, "*0\r\n");
+  EXPECT_THAT(open, testing::IsEmpty());
 }
 
 TEST_F(RespBatchTest, OnlyAMarkedProgramNeedsNoRoom) {
