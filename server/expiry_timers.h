@@ -33,7 +33,7 @@ class ExpiryTimers {
     auto key = keys_.find(expiry.place);
     if (key != keys_.end()) {
       due_.erase(key->second.due);
-    } else if (has_room()) {
+    } else if (bytes_ < kBytesMax) {
       bytes_ += BytesOf(expiry.place);
       key = keys_.try_emplace(expiry.place).first;
     } else {
@@ -70,12 +70,7 @@ class ExpiryTimers {
     }
   }
 
-  bool has_room() const { return bytes_ < kBytesMax; }
   bool empty() const { return keys_.empty(); }
-  bool Contains(const Expiry& expiry) const {
-    const auto key = keys_.find(expiry.place);
-    return key != keys_.end() && std::ranges::count(key->second.times, expiry.at) > 0;
-  }
 
   // Calls `visit(place, time)` for each expiry, beginning with the key that is due first.
   template <class Visit>

@@ -7,12 +7,13 @@
 #include <iterator>
 
 #include "base/bytes.h"
+#include "base/hash.h"
 
 namespace eddy::server {
 
 namespace {
 
-constexpr size_t kSpilledRunBytes = size_t{4} << 20;
+constexpr size_t kSpilledRunBytes = size_t{2} << 20;
 constexpr size_t kSpilledTimerOverheadBytes = 128;
 constexpr size_t kSpilledPageBytes = 4096;
 
@@ -24,20 +25,31 @@ int64_t SpaceOfSpilledBlock(size_t bytes) {
 }  // namespace
 
 void SpilledTimers::Add(const ExpiryTimers::Expiry& expiry) {
-  in_memory_.emplace(expiry.at, expiry.place);
+  Insert(expiry.place, expiry.at);
   added_bytes_ += expiry.place.second.size() + kSpilledTimerOverheadBytes;
   if (added_bytes_ >= kSpilledRunBytes) WriteRun();
 }
 
-std::optional<ExpiryTimers::Expiry> SpilledTimers::TakeDue(WallTime now) {
-  const auto has_due = [&] { return !in_memory_.empty() && in_memory_.begin()->first <= now; };
-  while (!blocks_.empty() && blocks_.begin()->first <= now && !has_due()) {
+void SpilledTimers::Insert(const ExpiryTimers::Place& place, WallTime at) {
+  in_memory_.try_emplace(Rank(at, Hash64(place.second, Hash64(place.first))), place);
+}
+
+std::optional<SpilledTimers::Rank> SpilledTimers::PeekDue(WallTime now) {
+  const auto is_next = [&](const Rank& rank) {
+    return rank.first <= now && (in_memory_.empty() || rank <= in_memory_.begin()->first);
+  };
+  while (!blocks_.empty() && is_next(blocks_.begin()->first)) {
     Load(blocks_.extract(blocks_.begin()).mapped());
     if (blocks_.empty()) CloseFile();
   }
-  if (!has_due()) return std::nullopt;
-  auto first = in_memory_.extract(in_memory_.begin());
-  return ExpiryTimers::Expiry{std::move(first.value().second), first.value().first};
+  if (in_memory_.empty() || in_memory_.begin()->first.first > now) return std::nullopt;
+  return in_memory_.begin()->first;
+}
+
+std::optional<ExpiryTimers::Expiry> SpilledTimers::TakeDue(WallTime now) {
+  if (!PeekDue(now)) return std::nullopt;
+  auto timer = in_memory_.extract(in_memory_.begin());
+  return ExpiryTimers::Expiry{std::move(timer.mapped()), timer.key().first};
 }
 
 void SpilledTimers::WriteRun() {
@@ -48,10 +60,10 @@ void SpilledTimers::WriteRun() {
     ::unlink(path.c_str());
   }
   for (auto next = in_memory_.begin(); next != in_memory_.end();) {
-    const WallTime earliest = next->first;
+    const Rank earliest = next->first;
     std::string bytes;
     for (; next != in_memory_.end() && bytes.size() < kSpilledPageBytes * 7 / 8; ++next) {
-      AppendVarint(&bytes, static_cast<uint64_t>(next->first.time_since_epoch().count()));
+      AppendVarint(&bytes, static_cast<uint64_t>(next->first.first.time_since_epoch().count()));
       AppendBytes(&bytes, next->second.first);
       AppendBytes(&bytes, next->second.second);
     }
@@ -71,7 +83,7 @@ void SpilledTimers::Load(const Block& block) {
   for (ByteReader reader(bytes); reader.ok() && !reader.AtEnd();) {
     const WallTime at(std::chrono::milliseconds(static_cast<int64_t>(reader.Varint())));
     const ExpiryTimers::Place place{reader.Bytes(), reader.Bytes()};
-    if (reader.ok()) in_memory_.emplace(at, place);
+    if (reader.ok()) Insert(place, at);
   }
 }
 

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -18,6 +17,9 @@ namespace eddy::server {
 
 class SpilledTimers {
  public:
+  // Timers return in this order: by their time, and then by a hash of their place.
+  using Rank = std::pair<WallTime, uint64_t>;
+
   SpilledTimers() = default;
   SpilledTimers(const SpilledTimers&) = delete;
   SpilledTimers& operator=(const SpilledTimers&) = delete;
@@ -26,6 +28,8 @@ class SpilledTimers {
   void set_directory(std::string directory) { directory_ = std::move(directory); }
   void Add(const ExpiryTimers::Expiry& expiry);
   std::optional<ExpiryTimers::Expiry> TakeDue(WallTime now);
+  // Of the timer that TakeDue would return.
+  std::optional<Rank> PeekDue(WallTime now);
   bool empty() const { return blocks_.empty() && in_memory_.empty(); }
 
  private:
@@ -34,6 +38,7 @@ class SpilledTimers {
     size_t bytes = 0;
   };
 
+  void Insert(const ExpiryTimers::Place& place, WallTime at);
   void WriteRun();
   void Load(const Block& block);
   void CloseFile();
@@ -41,8 +46,8 @@ class SpilledTimers {
   std::string directory_;
   int file_ = -1;
   int64_t end_ = 0;
-  std::multimap<WallTime, Block> blocks_;  // by their earliest time
-  std::set<std::pair<WallTime, ExpiryTimers::Place>> in_memory_;
+  std::multimap<Rank, Block> blocks_;  // by their first timer
+  std::map<Rank, ExpiryTimers::Place> in_memory_;
   size_t added_bytes_ = 0;  // since the last run
 };
 

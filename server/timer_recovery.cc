@@ -14,8 +14,9 @@ namespace {
 
 constexpr Duration kTimerRecoveryPause = std::chrono::milliseconds(50);
 constexpr Duration kTimerRecoveryRetryPause = std::chrono::seconds(1);
-constexpr std::chrono::seconds kRecoveredTimerLead{5};
-constexpr size_t kRecoveredTimersPerTickMax = 4096;
+constexpr size_t kEndsPassedAtOnceMax = 4096;
+constexpr size_t kFailedTimerReadsMax = 1024;
+constexpr int kTimerReadTriesMax = 600;  // which take at least ten minutes
 
 // After the copy of a timer, and after the earlier members, which may have recovered it too.
 WallTime::duration DelayOfRecoveredTimers(const ring::Layout& layout, NodeId self) {
@@ -29,34 +30,31 @@ WallTime::duration DelayOfRecoveredTimers(const ring::Layout& layout, NodeId sel
 
 }  // namespace
 
+std::optional<TimerRecovery::Expiry> TimerRecovery::Ledger::TakeDue(WallTime until) {
+  for (size_t left = kEndsPassedAtOnceMax; left > 0; --left) {
+    const std::optional<SpilledTimers::Rank> timer = timers_.PeekDue(until);
+    const std::optional<SpilledTimers::Rank> end = ends_.PeekDue(until);
+    if (!end || (timer && *timer < *end)) return timers_.TakeDue(until);
+    if (timer && *timer == *end) timers_.TakeDue(until);
+    ends_.TakeDue(until);
+  }
+  return std::nullopt;
+}
+
 void TimerRecovery::Begin() {
   for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
     buckets_.insert(buckets_.begin(), node::BucketTable::RedisBucket(database));
   }
 }
 
-void TimerRecovery::LoadNearTimers() {
-  const WallTime now = front_.now().wall;
-  for (size_t left = kRecoveredTimersPerTickMax; left > 0 && timers_.has_room(); --left) {
-    const std::optional<Expiry> next = waiting_.TakeDue(now + kRecoveredTimerLead);
-    if (!next) return;
-    Keep(*next, now);
-  }
-}
-
 void TimerRecovery::Tick(NodeId self) {
-  LoadNearTimers();
-  if (buckets_.empty() || awaited_ > 0 || front_.now().monotonic < next_round_at_) return;
+  if (!is_reading() || awaited_ > 0 || front_.now().monotonic < next_round_at_) return;
   if (front_.layout().Find(self) == nullptr) return;
   delay_ = DelayOfRecoveredTimers(front_.layout(), self);
-  if (has_log_(buckets_.back()) || (walk_ && walk_->done() && unread_.empty())) {
-    buckets_.pop_back();
-    walk_.reset();
-    unread_.clear();
-    if (buckets_.empty()) ended_ = ExpiryTimers();
-    return;
+  if (unread_.empty()) {
+    if (!buckets_.empty() && failed_.size() < kFailedTimerReadsMax) return Walk();
+    unread_.swap(failed_);
   }
-  if (unread_.empty()) return ListPages();
   for (size_t left = std::min(unread_.size(), insight::KeyWalk::kReadsMax); left > 0; --left) {
     Unread next = std::move(unread_.back());
     unread_.pop_back();
@@ -65,8 +63,27 @@ void TimerRecovery::Tick(NodeId self) {
 }
 
 void TimerRecovery::NoteEnded(const Expiry& expiry) {
-  timers_.Remove(expiry);
-  if (!buckets_.empty()) ended_.Add(expiry);
+  if (is_reading() || !timely_.empty()) timely_.NoteEnded(expiry);
+  if (is_reading() || !overdue_.empty()) overdue_.NoteEnded(expiry);
+}
+
+std::optional<TimerRecovery::Expiry> TimerRecovery::TakeDue(WallTime now) {
+  const MonotonicTime moment = front_.now().monotonic;
+  // The reports that were sent during a stall have yet to be received.
+  if (moment - std::exchange(asked_at_, moment) > TimerCopies::kUsedAfter) {
+    resumes_at_ = moment + delay_;
+  }
+  if (moment < resumes_at_) return std::nullopt;
+  std::optional<Expiry> due = timely_.TakeDue(now - delay_);
+  if (!due && moment >= overdue_used_from_) due = overdue_.TakeDue(now - delay_);
+  return due;
+}
+
+void TimerRecovery::Walk() {
+  if (!has_log_(buckets_.back()) && !(walk_ && walk_->done())) return ListPages();
+  buckets_.pop_back();
+  walk_.reset();
+  if (buckets_.empty()) overdue_used_from_ = front_.now().monotonic + delay_;
 }
 
 void TimerRecovery::ListPages() {
@@ -84,7 +101,7 @@ void TimerRecovery::ListPages() {
       if (awaited_ > 0) return;
       walk_->Take(std::exchange(pages_, {}));
       for (insight::KeyWalk::Found& found : walk_->TakeFound()) {
-        unread_.push_back({.key = std::move(found.key.key)});
+        unread_.push_back({.place = {buckets_.back(), std::move(found.key.key)}});
       }
     });
   }
@@ -92,15 +109,18 @@ void TimerRecovery::ListPages() {
 
 void TimerRecovery::Read(Unread unread) {
   const std::string_view command = unread.is_absent ? "EDDY.EXPIRED" : "PEXPIRETIME";
-  wire::ClientRequest request{.bucket = buckets_.back(),
-                              .key = unread.key,
+  wire::ClientRequest request{.bucket = unread.place.first,
+                              .key = unread.place.second,
                               .action = wire::GetAction{.words = PackWords({&command, 1})}};
   request.is_background = true;
   ++awaited_;
   front_.Submit(std::move(request),
                 [this, asked = std::move(unread)](const wire::ClientReply& reply) mutable {
                   NoteReply(reply);
-                  if (reply.error) return unread_.push_back(std::move(asked));
+                  if (reply.error) {
+                    if (++asked.failures < kTimerReadTriesMax) failed_.push_back(std::move(asked));
+                    return;
+                  }
                   const auto value = types::ReplyReader(reply.result).Next();
                   if (value) TakeTime(std::move(asked), value->number);
                 });
@@ -109,17 +129,12 @@ void TimerRecovery::Read(Unread unread) {
 void TimerRecovery::TakeTime(Unread unread, int64_t unix_ms) {
   constexpr int64_t kAbsentKey = -2;
   if (unix_ms == kAbsentKey) {
-    return unread_.push_back({.key = std::move(unread.key), .is_absent = true});
+    return unread_.push_back({.place = std::move(unread.place), .is_absent = true});
   }
-  const Expiry expiry{{buckets_.back(), std::move(unread.key)},
-                      WallTime(std::chrono::milliseconds(unix_ms))};
+  const Expiry expiry{std::move(unread.place), WallTime(std::chrono::milliseconds(unix_ms))};
   if (expiry.at < connected_at_ || expiry.at > WallTime::max() - delay_) return;
-  if (!ended_.Contains(expiry)) Keep(expiry, front_.now().wall);
-}
-
-void TimerRecovery::Keep(const Expiry& expiry, WallTime now) {
-  const bool is_near = expiry.at <= now + kRecoveredTimerLead;
-  if (!is_near || !timers_.Add(expiry, std::max(expiry.at, now) + delay_)) waiting_.Add(expiry);
+  Ledger& ledger = expiry.at > front_.now().wall - delay_ ? timely_ : overdue_;
+  ledger.Add(expiry);
 }
 
 void TimerRecovery::NoteReply(const wire::ClientReply& reply) {

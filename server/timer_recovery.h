@@ -1,7 +1,7 @@
 // Rebuilds the timers for `expired` events (server/key_watch.h) from the stored keys, after this
 // node has lost its own. It cannot tell which keys were its own, so it takes a timer for each, and
 // uses it only if no other node reports in time that the key was checked. Databases with a
-// replicated log need none. Loop thread only.
+// replicated log need none. Timers and reports spill to files. Loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -29,28 +29,54 @@ class TimerRecovery {
   // Borrows the front.
   TimerRecovery(Front* front, HasLog has_log) : front_(*front), has_log_(std::move(has_log)) {}
 
-  void set_directory(std::string directory) { waiting_.set_directory(std::move(directory)); }
+  void set_directory(const std::string& directory) {
+    timely_.set_directory(directory);
+    overdue_.set_directory(directory);
+  }
   // At most once.
   void Begin();
   // Sends one round of requests, unless the last one is under way or has only just ended.
   void Tick(NodeId self);
   // Some node has checked the key.
   void NoteEnded(const Expiry& expiry);
-  std::optional<Expiry> TakeDue(WallTime now) { return timers_.TakeDue(now); }
+  // To be called in every tick, because a long gap counts as a stall of the node.
+  std::optional<Expiry> TakeDue(WallTime now);
   // Whether a stop would lose nothing.
-  bool is_done() const { return buckets_.empty() && timers_.empty() && waiting_.empty(); }
+  bool is_done() const { return !is_reading() && timely_.empty() && overdue_.empty(); }
 
  private:
-  struct Unread {
-    std::string key;
-    bool is_absent = false;  // so it may have expired since the recovery began
+  // Timers, less those that have ended. A file cannot be searched, so the ends are kept in the same
+  // order as the timers, and each cancels its timer when both are due.
+  class Ledger {
+   public:
+    void set_directory(const std::string& directory) {
+      timers_.set_directory(directory);
+      ends_.set_directory(directory);
+    }
+    void Add(const Expiry& expiry) { timers_.Add(expiry); }
+    void NoteEnded(const Expiry& expiry) { ends_.Add(expiry); }
+    // Forgets the ends that it passes. After many of them, it leaves the rest to the next call.
+    std::optional<Expiry> TakeDue(WallTime until);
+    bool empty() const { return timers_.empty(); }
+
+   private:
+    SpilledTimers timers_;
+    SpilledTimers ends_;
   };
 
+  struct Unread {
+    ExpiryTimers::Place place;
+    bool is_absent = false;  // so it may have expired since the recovery began
+    int failures = 0;
+  };
+
+  bool is_reading() const {
+    return !buckets_.empty() || !unread_.empty() || !failed_.empty() || awaited_ > 0;
+  }
+  void Walk();
   void ListPages();
   void Read(Unread unread);
   void TakeTime(Unread unread, int64_t unix_ms);
-  void Keep(const Expiry& expiry, WallTime now);
-  void LoadNearTimers();
   void NoteReply(const wire::ClientReply& reply);
 
   Front& front_;
@@ -60,15 +86,20 @@ class TimerRecovery {
   std::optional<insight::KeyWalk> walk_;
   std::vector<wire::ClientReply> pages_;
   std::vector<Unread> unread_;
+  std::vector<Unread> failed_;  // are read again after the walk, or when there are too many
   size_t awaited_ = 0;
   MonotonicTime next_round_at_;
 
   WallTime::duration delay_{};
   // Since then this node reaches the others, and so knows which events they have published.
   WallTime connected_at_ = WallTime::max();
-  ExpiryTimers ended_;  // during the walk
-  SpilledTimers waiting_;
-  ExpiryTimers timers_;  // from shortly before their expiry, so that NoteEnded can remove them
+  Ledger timely_;
+  // Those that were due already when they were found. The walk may still find one for any end that
+  // was reported since it began, so they wait until it is over.
+  Ledger overdue_;
+  MonotonicTime overdue_used_from_ = MonotonicTime::max();
+  MonotonicTime asked_at_;
+  MonotonicTime resumes_at_;  // after a stall
 };
 
 }  // namespace eddy::server

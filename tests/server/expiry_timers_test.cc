@@ -1,13 +1,19 @@
 #include "server/expiry_timers.h"
 
 #include <chrono>
+#include <set>
 #include <string>
+#include <string_view>
+#include <variant>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "model/types/reply.h"
 #include "server/spilled_timers.h"
 #include "server/timer_copies.h"
+#include "server/timer_recovery.h"
+#include "tests/server/fake_front.h"
 
 namespace eddy::server {
 namespace {
@@ -57,6 +63,86 @@ TEST(SpilledTimers, EachReturnsFromTheFileWhenItIsDue) {
     ASSERT_EQ(timers.TakeDue(at(i)).value().place.second, name(i));
     ASSERT_FALSE(timers.TakeDue(at(i)).has_value());
   }
+}
+
+class TimerRecoveryTest : public testing::Test {
+ protected:
+  static constexpr WallTime kExpiry{std::chrono::seconds(20)};
+
+  TimerRecoveryTest() {
+    recovery_.set_directory(testing::TempDir());
+    recovery_.Begin();
+  }
+
+  // Both databases have `keys_`, which all expire at once. The key "damaged" cannot be read.
+  wire::ClientReply ReplyTo(const wire::ClientRequest& request) const {
+    wire::ClientReply reply;
+    types::ReplyWriter writer(&reply.result);
+    if (request.key == "damaged") {
+      reply.error = Error{Code::kCorruption, "damaged"};
+    } else if (!std::holds_alternative<wire::ListAction>(request.action)) {
+      writer.Integer(kExpiry.time_since_epoch().count());
+    } else {
+      writer.Array(1 + keys_.size());
+      writer.Integer(0);
+      for (const std::string& key : keys_) writer.Bulk(key);
+    }
+    return reply;
+  }
+  void Pass(std::chrono::milliseconds time) {
+    front_.wall += time;
+    front_.monotonic += time;
+  }
+  void RunFor(std::chrono::seconds time) {
+    for (const WallTime end = front_.wall + time; front_.wall < end;) {
+      recovery_.Tick(front_.layout().members().front().id);
+      while (!front_.waiting.empty()) front_.Reply(ReplyTo(front_.waiting.front().first));
+      while (const auto due = recovery_.TakeDue(front_.wall)) used_.insert(due->place);
+      Pass(std::chrono::milliseconds(50));
+    }
+  }
+
+  FakeFront front_;
+  TimerRecovery recovery_{
+      &front_, [](std::string_view bucket) { return bucket != "redis" && bucket != "redis:1"; }};
+  std::vector<std::string> keys_ = {"lost"};
+  std::multiset<ExpiryTimers::Place> used_;
+  const std::multiset<ExpiryTimers::Place> lost_ = {{"redis", "lost"}, {"redis:1", "lost"}};
+};
+
+TEST_F(TimerRecoveryTest, EndsThatAreReportedDuringAStallCancelTimersInTheFile) {
+  for (int i = 0; i < 3000; ++i) keys_.push_back(std::string(500, 'k') + std::to_string(i));
+  RunFor(std::chrono::seconds(10));
+  Pass(std::chrono::seconds(30));
+  RunFor(std::chrono::seconds(1));
+  for (const char* bucket : {"redis", "redis:1"}) {
+    for (size_t i = 1; i < keys_.size(); ++i) recovery_.NoteEnded({{bucket, keys_[i]}, kExpiry});
+  }
+  RunFor(std::chrono::seconds(10));
+  EXPECT_TRUE(used_ == lost_) << used_.size() << " timers were used";
+  EXPECT_TRUE(recovery_.is_done());
+}
+
+TEST_F(TimerRecoveryTest, AnEndCancelsATimerThatTheWalkFindsMuchLater) {
+  keys_.emplace_back("ended");
+  recovery_.Tick(front_.layout().members().front().id);
+  while (!front_.waiting.empty()) front_.Reply(ReplyTo(front_.waiting.front().first));
+  for (const char* bucket : {"redis", "redis:1"}) recovery_.NoteEnded({{bucket, "ended"}, kExpiry});
+  for (int second = 0; second < 60; ++second) {
+    Pass(std::chrono::seconds(1));
+    ASSERT_FALSE(recovery_.TakeDue(front_.wall).has_value());
+  }
+  RunFor(std::chrono::seconds(10));
+  EXPECT_EQ(used_, lost_);
+}
+
+TEST_F(TimerRecoveryTest, AKeyThatCannotBeReadHoldsUpNoOther) {
+  keys_.emplace_back("damaged");
+  RunFor(std::chrono::seconds(30));
+  EXPECT_EQ(used_, lost_);
+  EXPECT_FALSE(recovery_.is_done());
+  RunFor(std::chrono::minutes(11));
+  EXPECT_TRUE(recovery_.is_done());
 }
 
 }  // namespace
