@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import unittest
@@ -11,6 +12,15 @@ import harness
 from harness import OK, UNHEALTHY, RespError, wait_until
 
 PRE_STOP = os.path.join(os.environ["EDDY_ROOT"], "docker", "helm", "eddy", "pre-stop.sh")
+# Preloaded into eddyd, whose syncs then hang while the file SWITCH exists.
+HANGING_SYNCS = b"""
+#include <sys/syscall.h>
+#include <unistd.h>
+int fdatasync(int file) {
+  while (access(SWITCH, F_OK) == 0) usleep(10000);
+  return syscall(SYS_fdatasync, file);
+}
+"""
 
 
 def said(node, *words):
@@ -58,6 +68,27 @@ class StatusTest(unittest.TestCase):
             (command,) = finding["commands"]
             self.assertEqual(subprocess.run((harness.EDDYCTL, *command.split()[1:]), capture_output=True, timeout=60).returncode, OK)
             n3.wait_ready()
+
+    @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")
+    def test_a_node_whose_syncs_hang_is_not_counted_on(self):
+        with harness.Cluster(3, start=False) as cluster:
+            n1, _, n3 = cluster.nodes
+            switch, library = pathlib.Path(cluster.folder, "hang"), os.path.join(cluster.folder, "hang.so")
+            subprocess.run(["cc", "-shared", "-fPIC", f'-DSWITCH="{switch}"', "-o", library, "-xc", "-"], input=HANGING_SYNCS, check=True)
+            n3.environment = {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
+            cluster.start()
+
+            def status():
+                return json.loads(n1.ctl("status", "--json").stdout)
+
+            wait_until(lambda: status()["verdict"] == "safe", "a safe cluster")
+            switch.touch()
+            self.assertEqual(n1.put("key", "value"), OK)
+            wait_until(lambda: "a sync of its disk hangs" in said(n1, "status"), "the reason")
+            hanging = status()
+            self.assertEqual((hanging["verdict"], hanging["failures_tolerated"]), ("degraded", 0), hanging["headline"])
+            switch.unlink()
+            wait_until(lambda: status()["verdict"] == "safe", "n3 to count again")
 
     def test_nothing_is_claimed_before_the_bootstrap(self):
         with harness.Cluster(3, start=False) as cluster:

@@ -31,10 +31,10 @@ def name(i):
     return b"element:%d" % i
 
 
-def walk(client, command, key):
+def walk(client, command, key, *options):
     found, cursor, pages = [], b"0", 0
     while True:
-        cursor, page = client.ask(command, key, cursor, "COUNT", 100)
+        cursor, page = client.ask(command, key, cursor, "COUNT", 100, *options)
         found += page
         pages += 1
         if cursor == b"0":
@@ -101,6 +101,7 @@ class LargeCollectionsTest(unittest.TestCase):
                         found, pages = walk(client, command, key)
                         self.assertEqual(set(found[::words]), elements)
                         self.assertGreater(pages, 10)
+                    self.assertEqual(set(walk(client, "ZSCAN", "zset", "NOSCORES")[0]), elements)
                     self.assertEqual(sorted(client.ask("KEYS", "*")), [b"hash", b"list", b"set", b"text", b"zset"])
                     self.assertEqual(client.ask("DBSIZE"), 5)
                     self.assertEqual(client.ask("OBJECT", "ENCODING", "hash"), b"hashtable")

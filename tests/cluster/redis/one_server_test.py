@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import http.client
+import time
 import unittest
 
 import harness
@@ -43,6 +44,10 @@ class OneServerTest(unittest.TestCase):
             for command, events in EVENTS:
                 client.ask(*command.split())
                 self.assertEqual([subscriber.receive()[2].decode() for _ in events.split()], events.split(), (port, command[:30]))
+
+            client.ask("HSET", "k", "lasting", 1, "fleeting", 2)
+            client.ask("HPEXPIRE", "k", 1000, "FIELDS", 1, "fleeting")
+            self.assertEqual([subscriber.receive()[2] for _ in range(3)], [b"hset", b"hexpire", b"hexpired"], port)
 
     def test_watch_notices_a_member_that_came_and_went(self) -> None:
         client = self.connect()
@@ -92,8 +97,11 @@ class OneServerTest(unittest.TestCase):
         self.enable_events("Ex")
         client = self.connect(RESP)
         # Some of them expire after the restart, however long that takes.
-        for seconds in range(1, 120):
-            client.ask("SET", f"session:{seconds}", "", "EX", seconds)
+        began = int(time.time())
+        expiries = {b"session:%d" % number: began + 2 + number // 5 for number in range(600)}
+        for key, second in expiries.items():
+            client.send("SET", key, "", "EXAT", second)
+        self.assertEqual({client.receive() for _ in expiries}, {b"OK"})
         for node in self.cluster.nodes:
             node.kill()
         for node in self.cluster.nodes:
@@ -102,7 +110,13 @@ class OneServerTest(unittest.TestCase):
             node.wait_ready()
         subscriber = self.connect(RESP)
         subscriber.ask("SUBSCRIBE", "__keyevent@0__:expired")
-        self.assertRegex(subscriber.receive()[2], b"^session:")
+        # The first event shows that a node has reached the others. From then on, none may be lost.
+        subscriber.receive()
+        now = time.time()
+        missing = {key for key, second in expiries.items() if now < second <= now + 2}
+        self.assertEqual(len(missing), 10)
+        while missing:
+            missing.discard(subscriber.receive()[2])
 
 
 if __name__ == "__main__":
