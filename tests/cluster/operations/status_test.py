@@ -17,7 +17,7 @@ HANGING_SYNCS = b"""
 #include <sys/syscall.h>
 #include <unistd.h>
 int fdatasync(int file) {
-  while (access(SWITCH, F_OK) == 0) usleep(10000);
+  while (access(SWITCH, F_OK) == 0) usleep(10000);  // poll
   return syscall(SYS_fdatasync, file);
 }
 """
