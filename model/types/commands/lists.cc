@@ -245,6 +245,8 @@ void RunLMove(const Call& call) {
   const Element* const moved = *from_left ? all.front() : all.back();
   const std::string value(moved->value);
   call.reply.Bulk(value);
+  call.reply.AddEvent({'l', *to_left ? "lpush" : "rpush"});
+  call.reply.AddEvent({'l', *from_left ? "lpop" : "rpop"});
   if (*from_left == *to_left) return;
   const std::string position =
       *to_left ? PositionBefore(all.front()->name) : PositionAfter(all.back()->name);
