@@ -110,7 +110,7 @@ ExitCode MakeCertificate(const GlobalOptions& global, const CertOptions& options
   if (!made) return output.Fail(made.error());
   return Save(output, options.folder + "/" + options.name, *made,
               node ? "Set them as certificate and key under [tls] in that node's configuration, "
-                     "with ca.crt as authority."
+                     "and ca.crt as ca."
                    : "A client that presents this certificate is logged in as the user of that "
                      "name: 'eddyctl --cert', 'curl --cert --key'.");
 }
