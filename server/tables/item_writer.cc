@@ -76,6 +76,12 @@ Task<Status> AwaitPreparations(std::vector<Task<Status>> preparations) {
   co_return Status();
 }
 
+// A member that has waited for another item before can be older than the first.
+bool IsAnyLate(const std::vector<GroupMember>& members, MonotonicTime now) {
+  return std::ranges::any_of(
+      members, [now](const GroupMember& member) { return now >= member.transaction->until; });
+}
+
 Result<TransactionResult> TakeGroupResult(TableTransaction* transaction) {
   Result<std::vector<tables::ItemResult>>& results = *transaction->group_result;
   if (!results) return std::unexpected(results.error());
@@ -270,6 +276,7 @@ Task<Result<TransactionResult>> ItemWriter::Transact(std::vector<TableWrite> wri
   const Task<bool> together = CommitGroup(GatherGroup(transaction));
   co_await together;
   if (transaction->group_result.has_value()) co_return TakeGroupResult(transaction.get());
+  if (context_.now().monotonic >= until) co_return KeptChanging();
   for (;;) {
     if (Status ok = context_.CheckNoStallSince(stalls); !ok) {
       for (Part& part : parts) Tidy(&part, {});
@@ -316,7 +323,7 @@ Task<bool> ItemWriter::CommitGroup(TransactionGroup group) {
   }
   for (int rounds = 0; rounds < kGroupRoundsMax && members.size() > 1; ++rounds) {
     const TableTransaction& first = *members.front().transaction;
-    if (context_.Stalls() != first.stalls || context_.now().monotonic >= first.until) break;
+    if (context_.Stalls() != first.stalls || IsAnyLate(members, context_.now().monotonic)) break;
     const auto sent = context_.Submit(StepsRequest(group.Steps(), AnchorOf(first.parts)),
                                       first.parts.front().scope);
     const wire::ClientReply answer = co_await sent;
