@@ -143,6 +143,7 @@ bool HasChunks(std::string_view encoded) {
 uint32_t FormatNeeded(std::string_view encoded) {
   if (IsVoted(encoded)) {
     const auto row = DecodeVoted(encoded);
+    if (row && Outcomes::NamesArchive(row->outcomes)) return 17;
     if (row && Outcomes::HasReceipts(row->outcomes)) return 16;
     if (row && (HasVotedChunks(row->record) || HasVotedChunks(row->held))) return 10;
     const auto format = static_cast<uint8_t>(encoded.front());

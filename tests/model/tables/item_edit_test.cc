@@ -265,6 +265,7 @@ TEST_F(ItemEditTest, OverwrittenImagesMoveToArchivesBeforeTheyLeaveTheItem) {
       reply = Run(command);
     }
     EXPECT_LT(row_.size(), 101'000U);
+    EXPECT_EQ(storage::FormatNeeded(row_), archives.empty() ? 16U : 17U);
     writes.emplace_back(command, reply.result.attributes);
   }
   EXPECT_EQ(archives.size(), 6U);
