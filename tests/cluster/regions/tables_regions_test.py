@@ -1,6 +1,8 @@
-"""Tables in two regions: a global table takes writes on both sides of a cut, and a linearizable one is the same in both."""
+"""Tables in several regions: a global table takes writes on both sides of a cut, and a linearizable one is the same in all."""
 
+import concurrent.futures
 import random
+import threading
 import unittest
 
 import dynamodb_support as support
@@ -73,6 +75,62 @@ class TablesInRegionsTest(regions_test.RegionsCase):
         self.assert_all_agree("by-color")
         self.add_index()
         self.assert_all_agree("by-color", "by-size")
+
+    def test_a_table_changes_its_regions_while_clients_write(self):
+        support.create_table(self.sides[0], "items", "id:N", index_keys=("color",), GlobalSecondaryIndexes=[index("by-color", "color")])
+        stop = threading.Event()
+        written = [[], []]
+
+        def write(node, items, first_id):
+            # Without the SDK, whose retries would hide a refusal.
+            while not stop.wait(0.02):
+                items.append({"id": first_id + 2 * len(items), "color": COLORS[len(items) % 3]})
+                node.dynamodb("PutItem", {"TableName": "items", "Item": typed(items[-1]),
+                                          "ConditionExpression": "attribute_not_exists(id)"})
+
+        def wait_for_writes():
+            counts = [len(items) for items in written]
+            wait_until(lambda: any(client.done() for client in clients)
+                       or all(len(items) > count + 3 for items, count in zip(written, counts)), "both clients to go on")
+
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            clients = [threads.submit(write, node, written[side], side) for side, node in enumerate((self.eu, self.us))]
+            try:
+                wait_for_writes()
+                for regions in ("eu:2,us:1", "us:2"):
+                    self.set_bucket("set", "~tables", f"regions={regions}")
+                    wait_for_writes()
+            finally:
+                stop.set()
+        for client in clients:
+            client.result()
+        self.kill("eu")
+        expected = sorted(written[0] + written[1], key=lambda item: item["id"])
+        for index_name in (None, "by-color"):
+            self.assertEqual(self.shown(self.sides[1], index_name), expected, index_name)
+
+
+class ThreeRegionsTest(regions_test.RegionsCase):
+    def test_a_table_and_a_database_with_a_log_outlive_the_first_region(self):
+        self.start(("eu", "us", "ap"), {"EDDY_BOOTSTRAP_DATABASES": "linearizable"}, verdict="DEGRADED")
+        ap = self.cluster.nodes[2]
+        support.create_table(support.client(self.eu), "items", "id:N")
+
+        def write(node):
+            """Returns how often the database and the table have been written to."""
+            reply = node.dynamodb("UpdateItem", {"TableName": "items", "Key": typed({"id": 1}), "UpdateExpression": "ADD writes :one",
+                                                 "ExpressionAttributeValues": typed({":one": 1}), "ReturnValues": "ALL_NEW"})
+            return self.client(node, 1).ask("RPUSH", "jobs", "job"), support.untyped(reply["Attributes"])["writes"]
+
+        self.assertEqual(write(self.eu), (1, 1))
+        for bucket in ("redis:1", "~tables"):
+            self.set_bucket("set", bucket, "regions=eu:1,us:1,ap:1")
+        self.assertEqual(write(self.eu), (2, 2))
+
+        self.kill("eu")
+        self.assertEqual([write(self.us), write(ap)], [(3, 3), (4, 4)])
+        self.ctl(self.us, "region", "remove", "eu", "--lost", "--yes", "--wait")
+        self.assertEqual([write(self.us), write(ap)], [(5, 5), (6, 6)])
 
 
 if __name__ == "__main__":
