@@ -94,7 +94,9 @@ class ReplicasTest(unittest.TestCase):
     def test_a_change_that_is_held_up_can_be_cancelled(self):
         self.fill()
         absent = self.cluster.nodes[4]
+        self.ask(self.n1, "bucket", "set", "~tables", "n=3", "--yes")  # its first change needs all members
         for change, cancel in ((("bucket", "create", "carts", "n=4"), ("bucket", "set", "carts", "n=3")),
+                               (("bucket", "defaults", "n=5", "--all"), ("bucket", "defaults", "n=3", "--all")),
                                (("cluster", "leave", "n4"), ("cluster", "cancel"))):
             absent.kill()
             self.ask(self.n1, *change, "--yes")
@@ -104,6 +106,7 @@ class ReplicasTest(unittest.TestCase):
             absent.wait_ready()
             self.ask(self.n1, "cluster", "wait")
             self.assertIn("n4", self.ask(self.n1, "members"))
+            self.assertEqual({each["n"] for each in json.loads(self.ask(self.n1, "bucket", "list", "--json"))["placement"]}, {3})
             self.assertEqual(self.ask(self.n2, "get", "--bucket", "carts", "k7"), "v7")
 
     def test_a_member_that_is_down_holds_it_up_and_the_next_one_waits(self):

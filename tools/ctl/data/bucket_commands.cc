@@ -70,6 +70,12 @@ Result<Json> AskTableProperties(const GlobalOptions& global, const Json& setting
   const Json stored = FindSetting(settings, SettingOf(bucket)).value;
   if (stored.contains(kHoldsTables)) return stored;
   const auto empty = IsUnused(global, bucket);
+  if (!empty && empty.error().code == Code::kUnavailable) {
+    return Fail(Code::kUnavailable,
+                fmt::format("nothing was changed: {}. The first change of the tables' replicas "
+                            "needs all members, so start or remove those that are down",
+                            empty.error().text));
+  }
   if (!empty) return std::unexpected(empty.error());
   if (*empty) return Json::object({{kHoldsTables, true}});
   return Fail(Code::kConflict,
@@ -195,7 +201,39 @@ ExitCode SetBucket(const GlobalOptions& global, const BucketOptions& options) {
   return ChangeBuckets(global, options, *settings, SettingOf(options.bucket), *properties, unused);
 }
 
-// Gives everything at least n replicas in one change, so that the data moves once.
+// The settings from before the last change, if that raised several buckets, and some from `n`.
+// Otherwise an empty object.
+Json SettingsBeforeRaise(const Json& settings, uint64_t n) {
+  const Json former = FindSetting(settings, "replicas_before").value;
+  if (!former.is_object() || former.size() < 2) return Json::object();
+  const BucketSettings current(BucketsAfter(settings));
+  Json values = Json::object();
+  bool had_n = false;
+  for (const auto& [bucket, was] : former.items()) {
+    if (!was.is_number_unsigned() || was.get<uint64_t>() >= current.NumberOf(bucket, "n")) {
+      return Json::object();
+    }
+    had_n = had_n || was.get<uint64_t>() == n;
+    const std::string setting = bucket.empty() ? kBucketDefaults : SettingOf(bucket);
+    Json value = FindSetting(settings, setting).value;
+    if (!value.contains("n")) continue;  // it inherits
+    value["n"] = was;
+    values[setting] = std::move(value);
+  }
+  return had_n ? values : Json::object();
+}
+
+Result<bool> IsLayoutChanging(const GlobalOptions& global) {
+  const auto status = AskStatus(global);
+  if (!status) return std::unexpected(status.error());
+  const auto layout = AskJson(global, AddressOfSelf(*status), "cluster.show", Json::object());
+  if (!layout) return std::unexpected(layout.error());
+  return layout->value("versions", Json::array()).size() > 1 ||
+         !layout->value("orders", Json::array()).empty();
+}
+
+// Gives everything at least n replicas in one change, so that the data moves once. While it moves,
+// the former n cancels that, because the nodes accept only a cancellation of the whole change.
 ExitCode RaiseAllReplicas(const GlobalOptions& global, const BucketOptions& options,
                           const Json& settings) {
   const Output& output = global.output;
@@ -203,6 +241,17 @@ ExitCode RaiseAllReplicas(const GlobalOptions& global, const BucketOptions& opti
   if (options.properties.size() != 1 || !n.is_number_unsigned()) {
     return output.Fail(
         {Code::kInvalidArgument, "--all takes only n, as in: eddyctl bucket defaults n=5 --all"});
+  }
+  if (Json former = SettingsBeforeRaise(settings, n.get<uint64_t>()); !former.empty()) {
+    const auto is_changing = IsLayoutChanging(global);
+    if (!is_changing) return output.Fail(is_changing.error());
+    if (*is_changing) {
+      output.Note("This cancels the last change of n: every bucket gets its former value.");
+      const Json defaults =
+          former.value(kBucketDefaults, FindSetting(settings, kBucketDefaults).value);
+      return ChangeBuckets(global, options, settings, kBucketDefaults, defaults, {},
+                           std::move(former));
+    }
   }
   const auto of_tables = AskTableProperties(global, settings);
   if (!of_tables) return output.Fail(of_tables.error());
