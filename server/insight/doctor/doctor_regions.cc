@@ -78,6 +78,21 @@ void ExamineRegionLink(Diagnosis* diagnosis, const RegionView& region,
       {"if the lag does not shrink, check the link's bandwidth, and the disks in {}", to});
 }
 
+Advice AdviceForSilentRegion(const std::vector<RegionView>& regions, const std::string& name) {
+  const Command remove("eddyctl region remove {} --lost", name);
+  const char* const catches_up =
+      "if the region or the link comes back, it catches up by itself, however long that takes";
+  const auto heir = std::ranges::find_if(
+      regions, [](const RegionView& region) { return region.can_vote && !region.is_arbiter; });
+  if (CanDecide(regions) || heir == regions.end() || heir->is_promoted) {
+    return {"{}; only if it is permanently lost, give it up: {}", catches_up, remove};
+  }
+  return {
+      "{}; if it is down or has no clients, let the buckets with failover=vote serve meanwhile: "
+      "{}; only if it is permanently lost, give it up: {}",
+      catches_up, Command("eddyctl region promote {}", ring::ShownRegionName(heir->name)), remove};
+}
+
 }  // namespace
 
 bool HasRegions(const std::vector<NodeFacts>& nodes) {
@@ -115,11 +130,8 @@ void ExamineRegions(Diagnosis* diagnosis, std::string& good) {
   for (const RegionView& region : regions) {
     const std::string name = ring::ShownRegionName(region.name);
     if (IsRegionSilent(diagnosis->nodes(), region.name)) {
-      diagnosis->Problem(
-          fmt::format("no node of region {} answers", name),
-          {"if the region or the link comes back, it catches up by itself, however long that "
-           "takes; only if it is permanently lost, give it up: {}",
-           Command("eddyctl region remove {} --lost", name)});
+      diagnosis->Problem(fmt::format("no node of region {} answers", name),
+                         AdviceForSilentRegion(regions, name));
       continue;
     }
     for (const RegionView::Link& link : region.links) {

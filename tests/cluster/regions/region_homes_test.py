@@ -72,6 +72,7 @@ class VoteTest(RegionsCase):
         self.kill("eu")
         wait_until(lambda: "has no vote" in refusal_of(us, "GET", "id"), "us to refuse", SECONDS)
         self.assertIn("redis:1", self.us.ctl("status").stdout.decode())
+        self.assertIn("region promote us", self.us.ctl("doctor", "--json").stdout.decode())
         self.assert_refused(self.us, "no region 'asia'", "region", "promote", "asia", "--yes")
         self.assert_refused(self.us, "only 0 of the 3 nodes", "region", "promote", "eu", "--yes")
         promoted = self.us.ctl("region", "promote", "us", "--yes", "--json")
