@@ -191,6 +191,10 @@ const yesOrNo = holds => holds === null ? "not checked" : holds ? "yes" : "NO";
 addTable("Workloads", ["workload", "safe", "available", "probes served, at all nodes"],
   data.workloads.map(w => [w.name, yesOrNo(w.safe), yesOrNo(w.available),
                            `${w.served} of ${w.probes}`]));
+if (data.workloads.some(w => w.available === null)) {
+  make(more, "p", {class: "soft"}, "Availability is judged during lasting faults, which only a " +
+    "run of at least 60 seconds in one region has.");
+}
 if (data.violations.length) {
   make(more, "h2", {}, "Promises that were broken");
   for (const violation of data.violations) {
