@@ -105,8 +105,9 @@ function sizesOfPlacements(placements) {
 // One row for the buckets that follow the same rules. Their names need a login.
 function showPlacement(status) {
   const nameOf = (name) => (name === '' ? '(all others)' : visible(name));
+  const byName = (a, b) => (a.names[0] ?? '').localeCompare(b.names[0] ?? '', 'en', {numeric: true});
   const sizes = sizesOfPlacements(status.buckets);
-  const rows = status.buckets.filter((each) => each.text).slice(0, kBucketRowsMax).map((each) => [
+  const rows = status.buckets.filter((each) => each.text).sort(byName).slice(0, kBucketRowsMax).map((each) => [
     each.names.map(nameOf).join(', ') || plural(each.count, 'bucket'), each.text.consistency, each.text.replicas, each.leader ?? '–',
     each.text.survives, each.text.region_loss, sizes && each.names.length > 0 ? bytes(sizes.get(each) ?? 0) : '–']);
   render($('bucket-placement'), rows, () =>
@@ -116,7 +117,8 @@ function showPlacement(status) {
 function showBuckets() {
   const run = buckets.count;
   if (run?.running) return;
-  const names = [...new Set([...(run?.usage.keys() ?? []), ...buckets.configured])];
+  // '~tables' has items instead of keys, so it would look empty here.
+  const names = [...new Set([...(run?.usage.keys() ?? []), ...buckets.configured.filter((name) => name !== '~tables')])];
   const suggested = [...new Set(['default', 'redis', ...names.slice(0, kBucketRowsMax).map(printable).filter(Boolean)])];
   render($('bucket-names'), suggested, () => suggested.map((value) => h('option', {value})));
   if (run?.refusal) return instead($('bucket-sizes'), whyNot(run.refusal));
