@@ -17,7 +17,9 @@ std::string OrderedBucket::Name() const {
 std::optional<OrderedBucket> OrderedBucket::Parse(std::string_view name) {
   if (name.size() <= kPrefix.size() || !name.starts_with(kPrefix)) return std::nullopt;
   OrderedBucket bucket{.kind = static_cast<Kind>(name[kPrefix.size()])};
-  if (bucket.kind != Kind::kItems && bucket.kind != Kind::kIndex) return std::nullopt;
+  if (bucket.kind != Kind::kItems && bucket.kind != Kind::kIndex && bucket.kind != Kind::kStream) {
+    return std::nullopt;
+  }
   const char* const end = name.data() + name.size();
   const auto [slash, error] = std::from_chars(name.data() + kPrefix.size() + 1, end, bucket.id);
   if (error != std::errc() || slash == end || *slash != '/') return std::nullopt;

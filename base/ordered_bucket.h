@@ -1,7 +1,7 @@
 // The hidden buckets of tables (docs/internals/decisions/tables.md). Their keys sort by their bytes
 // within a partition key, and clients cannot name them. Pure functions.
 //
-//   name = "\0table/" ("t" | "i") id "/" parent
+//   name = "\0table/" ("t" | "i" | "s") id "/" parent
 //
 // `id` is a decimal number that the cluster never gives out twice. `parent` is the bucket whose
 // replicas and consistency it has; empty: the built-in one, which is linearizable.
@@ -17,7 +17,7 @@
 namespace eddy {
 
 struct OrderedBucket {
-  enum class Kind : char { kItems = 't', kIndex = 'i' };
+  enum class Kind : char { kItems = 't', kIndex = 'i', kStream = 's' };
   static constexpr std::string_view kPrefix{"\0table/", 7};
   // Of the items that Eddy keeps for the tables of one parent, such as idempotency tokens.
   static constexpr uint64_t kSystemId = 0;
@@ -49,6 +49,11 @@ inline bool IsIndexBucket(std::string_view name) {
   return IsOrderedBucket(name) &&
          name[OrderedBucket::kPrefix.size()] == static_cast<char>(OrderedBucket::Kind::kIndex);
 }
+// Its rows are the batches of a table's stream, and no user's keys.
+inline bool IsStreamBucket(std::string_view name) {
+  return IsOrderedBucket(name) &&
+         name[OrderedBucket::kPrefix.size()] == static_cast<char>(OrderedBucket::Kind::kStream);
+}
 
 // The bytes with which all keys of one partition key begin: its length as a varint, and itself.
 std::string_view PartitionPrefixOf(std::string_view key);
@@ -61,9 +66,9 @@ struct SlotShare {
 };
 SlotShare SlotShareOf(std::string_view bucket);
 
-// Which ids belong to tables and indexes that have been deleted.
+// Which ids belong to tables, indexes and streams that have been deleted.
 struct DroppedTables {
-  uint64_t next_id = 1;             // no table or index has had it, or a greater one
+  uint64_t next_id = 1;             // none of them has had it, or a greater one
   std::vector<uint64_t> live = {};  // ascending
 
   bool Contains(uint64_t id) const;

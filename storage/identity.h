@@ -45,7 +45,7 @@
 namespace eddy::storage {
 
 // The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 17;
+inline constexpr uint32_t kFormatVersion = 18;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -103,6 +103,8 @@ inline constexpr uint32_t kFormatOfReceiptArchives = 17;
 inline constexpr uint32_t kFormatOfClearings = 16;
 // With undo pages (storage/undo/undo_page.h), or the settings that ask for them.
 inline constexpr uint32_t kFormatOfUndo = 17;
+// With the stream of a table: its setting, its batches, or events in items.
+inline constexpr uint32_t kFormatOfTableStreams = 18;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

@@ -10,6 +10,7 @@ namespace eddy::tables {
 namespace {
 
 constexpr uint8_t kStoredItemFormat = 1;
+constexpr uint8_t kItemWithEventsFormat = 2;
 
 }  // namespace
 
@@ -25,7 +26,8 @@ Stamp ReadStamp(ByteReader* reader) {
 
 StoredItem::StoredItem(std::string_view value, const lattice::Dot& dot) : dot_(dot) {
   ByteReader reader(value);
-  if (reader.U8() != kStoredItemFormat) return;
+  const uint8_t format = reader.U8();
+  if (format != kStoredItemFormat && format != kItemWithEventsFormat) return;
   epoch_ = reader.U64();
   uint64_t left = reader.Varint();
   const std::string_view stamps = reader.rest();
@@ -35,21 +37,35 @@ StoredItem::StoredItem(std::string_view value, const lattice::Dot& dot) : dot_(d
   }
   if (!reader.ok()) return;
   stamps_ = stamps.substr(0, stamps.size() - reader.rest().size());
-  item_ = Value(reader.rest());
+  if (format == kItemWithEventsFormat) events_ = reader.Bytes();
+  if (reader.ok()) item_ = Value(reader.rest());
 }
 
-std::string StoredItem::Encode(uint64_t epoch, std::span<const Entry> entries, Value item) {
+std::string StoredItem::Encode(uint64_t epoch, std::span<const Entry> entries, Value item,
+                               std::string_view events) {
   constexpr size_t kBytesPerField = 24;
   std::string value;
-  value.reserve((entries.size() + 1) * kBytesPerField + item.encoded().size());
-  AppendU8(&value, kStoredItemFormat);
+  value.reserve((entries.size() + 1) * kBytesPerField + events.size() + item.encoded().size());
+  AppendU8(&value, events.empty() ? kStoredItemFormat : kItemWithEventsFormat);
   AppendU64(&value, epoch);
   AppendVarint(&value, entries.size());
   for (const Entry& entry : entries) {
     AppendVarint(&value, entry.index_id);
     AppendStamp(&value, entry.stamp);
   }
-  return value.append(item.encoded());
+  if (!events.empty()) AppendBytes(&value, events);
+  value.append(item.encoded());
+  return value;
+}
+
+std::optional<std::string> StoredItem::WithoutEvents(std::string_view value) {
+  const StoredItem stored(value);
+  if (stored.events_.empty()) return std::nullopt;
+  if (!stored.item_) return std::string();
+  std::string plain(value.data(), stored.stamps_.data() + stored.stamps_.size());
+  plain.front() = kStoredItemFormat;
+  plain.append(stored.item_.encoded());
+  return plain;
 }
 
 std::optional<Entry> StoredItem::EntryIn(uint64_t index_id, const KeySchema& keys) const {

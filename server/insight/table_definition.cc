@@ -17,6 +17,15 @@ namespace {
 using TableJson = nlohmann::ordered_json;
 
 constexpr std::array<std::string_view, 3> kProjectionNames = {"all", "keys_only", "include"};
+constexpr std::array<std::string_view, 4> kStreamViewNames = {"keys_only", "new_image", "old_image",
+                                                              "new_and_old_images"};
+
+TableJson StreamJson(const TableStream& stream) {
+  return {{"id", stream.id},
+          {"view", kStreamViewNames[static_cast<size_t>(stream.view)]},
+          {"shards", stream.shards},
+          {"retention_s", stream.retention.count()}};
+}
 
 TableJson KeysJson(const tables::KeySchema& keys) {
   TableJson json = TableJson::array();
@@ -81,6 +90,19 @@ class DefinitionReader {
     return index;
   }
 
+  TableStream StreamIn(const TableJson& object) {
+    constexpr uint64_t kRetentionSecondsMax = uint64_t{366} * 24 * 3600;
+    const auto* const view = std::ranges::find(kStreamViewNames, Text(object, "view"));
+    const uint64_t id = Number(object, "id");
+    const uint64_t shards = Number(object, "shards");
+    const uint64_t seconds = Number(object, "retention_s");
+    Require(id != 0 && view != kStreamViewNames.end() && shards >= 1 &&
+            shards <= kStreamShardsMax && seconds >= 1 && seconds <= kRetentionSecondsMax);
+    if (!ok_) return {};
+    return {id, static_cast<tables::StreamView>(view - kStreamViewNames.begin()),
+            static_cast<uint32_t>(shards), std::chrono::seconds(seconds)};
+  }
+
  private:
   const TableJson none_;
   bool ok_ = true;
@@ -137,6 +159,7 @@ std::string Table::Encode() const {
                     {"created_ms", created_at.time_since_epoch().count()},
                     {"details", TableJson::parse(details, nullptr, false)}};
   if (point_in_time) json["point_in_time"] = true;
+  if (stream) json["stream"] = StreamJson(*stream);
   return json.dump(-1, ' ', false, TableJson::error_handler_t::replace);
 }
 
@@ -153,6 +176,10 @@ Result<Table> Table::Decode(std::string_view name, std::string_view json) {
       .created_at = WallTime(std::chrono::milliseconds(reader.Number(object, "created_ms"))),
       .details = reader.Details(object)};
   table.point_in_time = object.contains("point_in_time") && object.at("point_in_time") == true;
+  if (object.contains("stream")) {
+    table.stream = reader.StreamIn(object.at("stream"));
+    reader.Require(table.stream->id <= table.newest_id);
+  }
   for (const TableJson& each : reader.Member(object, "indexes", TableJson::value_t::array)) {
     TableIndex index = reader.Index(each);
     reader.Require(table.FindIndex(index.name) == nullptr);
@@ -166,6 +193,59 @@ Result<Table> Table::Decode(std::string_view name, std::string_view json) {
               fmt::format("{}{} is not the definition of a table: change tables through DynamoDB's "
                           "API",
                           kTableSettingPrefix, name));
+}
+
+std::string Stream::Bucket() const {
+  return OrderedBucket{OrderedBucket::Kind::kStream, id, parent}.Name();
+}
+
+std::string Stream::BucketOfTable() const {
+  return OrderedBucket{OrderedBucket::Kind::kItems, table_id, parent}.Name();
+}
+
+std::string Stream::SettingName() const { return fmt::format("{}{}", kStreamSettingPrefix, id); }
+
+Stream::State Stream::StateWith(const Table* named) const {
+  if (closed_at) return State::kDisabled;
+  if (named == nullptr || !named->stream || named->stream->id != id) return State::kDisabling;
+  return is_complete ? State::kEnabled : State::kEnabling;
+}
+
+std::string Stream::Encode() const {
+  TableJson json = StreamJson(*this);
+  json["table"] = table;
+  json["table_id"] = table_id;
+  json["parent"] = parent;
+  json["keys"] = KeysJson(keys);
+  json["created_ms"] = created_at.time_since_epoch().count();
+  json["complete"] = is_complete;
+  if (closed_at) json["closed_ms"] = closed_at->time_since_epoch().count();
+  return json.dump(-1, ' ', false, TableJson::error_handler_t::replace);
+}
+
+Result<Stream> Stream::Decode(std::string_view setting_name, std::string_view json) {
+  const TableJson object = TableJson::parse(json, nullptr, false);
+  DefinitionReader reader;
+  const auto time = [&](const char* name) {
+    const uint64_t ms = reader.Number(object, name);
+    reader.Require(ms < uint64_t{1} << 48);
+    return WallTime(std::chrono::milliseconds(ms));
+  };
+  Stream stream{reader.StreamIn(object)};
+  stream.table = reader.Text(object, "table");
+  stream.table_id = reader.Number(object, "table_id");
+  stream.parent = reader.Text(object, "parent");
+  stream.keys = reader.Keys(object);
+  stream.created_at = time("created_ms");
+  stream.is_complete = reader.Member(object, "complete", TableJson::value_t::boolean) == true;
+  if (object.contains("closed_ms")) stream.closed_at = time("closed_ms");
+  reader.Require(setting_name == stream.SettingName() && stream.table_id != 0 &&
+                 stream.parent.size() <= OrderedBucket::kParentBytesMax);
+  if (reader.ok()) return stream;
+  return Fail(Code::kInvalidArgument,
+              fmt::format("{} is not the definition of a stream: change streams through DynamoDB's "
+                          "API",
+                          setting_name));
 }
 
 }  // namespace eddy::insight

@@ -1,9 +1,11 @@
 // A table as the cluster's settings describe it (node/cluster/settings.h). Pure.
 //
 //   table/NAME   the JSON of a Table
-//   table_ids    the least id that no table or index has had
+//   stream/ID    the JSON of a Stream
+//   table_ids    the least id that no table, index or stream has had
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -14,12 +16,17 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "model/tables/item_key.h"
+#include "model/tables/stream_record.h"
 
 namespace eddy::insight {
 
 inline constexpr std::string_view kTableSettingPrefix = "table/";
 inline constexpr std::string_view kTableIdsSetting = "table_ids";
+inline constexpr std::string_view kStreamSettingPrefix = "stream/";
 inline constexpr size_t kTablesMax = 1000;
+// Beyond it, a new stream displaces the one that was closed first.
+inline constexpr size_t kStreamsMax = 2000;
+inline constexpr uint32_t kStreamShardsMax = 64;
 
 struct TableIndex {
   enum class Projection : uint8_t { kAll, kKeysOnly, kInclude };
@@ -40,19 +47,31 @@ struct TableIndex {
   friend bool operator==(const TableIndex&, const TableIndex&) = default;
 };
 
+// The stream into which the writes of a table go. None of this changes while it has its id.
+struct TableStream {
+  uint64_t id = 0;  // 0: the catalogue gives it one
+  tables::StreamView view = tables::StreamView::kBothImages;
+  uint32_t shards = 0;  // up to kStreamShardsMax; 0: the catalogue takes one for three members
+  std::chrono::seconds retention = std::chrono::hours(24);
+
+  friend bool operator==(const TableStream&, const TableStream&) = default;
+};
+
 struct Table {
   std::string name;
   uint64_t id = 0;
   std::string parent = {};  // as in base/ordered_bucket.h
   tables::KeySchema keys;
   std::vector<TableIndex> indexes = {};
-  // The greatest id that it or any index has had. A write must know the indexes up to this one.
+  // The greatest id that it, an index or a stream has had. A write must know all up to this one.
   uint64_t newest_id = 0;
   std::string ttl_attribute = {};  // empty: items do not expire
   WallTime created_at = {};
   // A JSON object with what only DynamoDB's API uses: tags, billing mode and the like.
   std::string details = "{}";
   bool point_in_time = false;  // as the property of a bucket
+  // Needs a Stream with its id in the settings, so a copy of the definition must leave it out.
+  std::optional<TableStream> stream = {};
 
   std::string Bucket() const;
   std::string BucketOfIndex(uint64_t index_id) const;
@@ -68,6 +87,37 @@ struct Table {
   static Result<Table> Decode(std::string_view name, std::string_view json);
 
   friend bool operator==(const Table&, const Table&) = default;
+};
+
+// A stream, which outlasts its table's `stream` and the table itself by its retention.
+struct Stream : TableStream {
+  enum class State : uint8_t {
+    kEnabling,   // it has records, but may still miss a change
+    kEnabled,    // it gets every change
+    kDisabling,  // it gets the last records, and then its shards are closed
+    kDisabled,
+  };
+
+  std::string table = {};
+  uint64_t table_id = 0;
+  std::string parent = {};      // of the table
+  tables::KeySchema keys = {};  // likewise
+  WallTime created_at = {};     // differs among the streams of all tables with one name
+  bool is_complete = false;     // enabling has ended
+  std::optional<WallTime> closed_at = {};
+
+  // Of its batches (base/ordered_bucket.h).
+  std::string Bucket() const;
+  std::string BucketOfTable() const;
+  std::string SettingName() const;
+  // `named`: the table that has the name `table` now; null: there is none.
+  State StateWith(const Table* named) const;
+
+  std::string Encode() const;
+  // kInvalidArgument says what is wrong with the setting.
+  static Result<Stream> Decode(std::string_view setting_name, std::string_view json);
+
+  friend bool operator==(const Stream&, const Stream&) = default;
 };
 
 }  // namespace eddy::insight

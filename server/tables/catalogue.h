@@ -22,12 +22,18 @@ namespace eddy::server {
 
 // A request keeps the definition with which it began.
 using TableRef = std::shared_ptr<const insight::Table>;
+using StreamRef = std::shared_ptr<const insight::Stream>;
 
 class Catalogue {
  public:
   // Gets the table as it is, or nullopt, and makes of it what it is to be; nullopt deletes it. The
   // catalogue gives ids to a table without one, and to each index that has neither an id nor a
   // building_id, or whose building_id is kNewId. An edit runs again if another node was quicker.
+  //
+  // An edit enables a stream by setting `stream` to one with the id 0, and disables it by resetting
+  // or replacing that, or by deleting the table. A new table's stream is enabled at once. Change
+  // refuses a stream of a global table with kInvalidArgument, and any stream with kUnavailable
+  // until all members read storage::kFormatOfTableStreams.
   using Edit = std::function<Status(std::optional<insight::Table>* table)>;
   static constexpr uint64_t kNewId = UINT64_MAX;
 
@@ -41,6 +47,18 @@ class Catalogue {
   const std::map<std::string, TableRef, std::less<>>& tables() const { return tables_; }
   // Whether it is linearizable; otherwise it is a global table.
   bool IsLinearizable(const insight::Table& table) const;
+
+  // By id, which is greater for newer ones: also the disabled ones, and those of deleted tables.
+  const std::map<uint64_t, StreamRef>& streams() const { return streams_; }
+  // Null: there is no such stream.
+  StreamRef FindStream(uint64_t id) const;
+  // The newest one that the table has or has had. Null: none is left.
+  StreamRef LatestStreamOf(const insight::Table& table) const;
+  // Null: the stream's table has been deleted.
+  TableRef TableOf(const insight::Stream& stream) const;
+  insight::Stream::State StateOf(const insight::Stream& stream) const;
+  // Replaces the setting of a stream, or removes it with nullopt. kConflict: it is no longer `was`.
+  Task<Status> ChangeStream(StreamRef was, std::optional<insight::Stream> wanted);
 
   // Ends when this node knows of every change that was answered before the call, so that it may say
   // that a table does not exist. kUnavailable without a majority.
@@ -65,6 +83,11 @@ class Catalogue {
   // The changes to the settings that the edit comes to; none if it changes nothing.
   Result<std::vector<cluster::SettingsChange>> ChangesFor(const std::string& name,
                                                           const Edit& edit) const;
+  // Completes the table's new stream, and adds the changes that create it.
+  [[nodiscard]] Status AddStream(insight::Table* table, bool is_new_table,
+                                 std::vector<cluster::SettingsChange>* changes) const;
+  void FollowStreams(const cluster::Settings& settings,
+                     std::map<std::string, uint64_t, std::less<>>* versions);
   uint64_t VersionOfSetting(std::string_view setting) const;
   tables::AttemptKind KindOf(const Invocation& invocation) const;
   Task<bool> AwaitMembers();
@@ -72,6 +95,7 @@ class Catalogue {
   TableContext& context_;
   uint64_t version_ = 0;  // of the settings
   std::map<std::string, TableRef, std::less<>> tables_;
+  std::map<uint64_t, StreamRef> streams_;
   std::map<std::string, uint64_t, std::less<>> versions_;  // in which each setting last changed
   std::vector<std::string> authors_;  // of the changes in the history of the settings, oldest first
   uint64_t next_id_ = 1;

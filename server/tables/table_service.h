@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "base/random.h"
 #include "node/cluster/settings.h"
@@ -10,6 +11,8 @@
 #include "server/tables/catalogue.h"
 #include "server/tables/item_reader.h"
 #include "server/tables/item_writer.h"
+#include "server/tables/stream_reader.h"
+#include "server/tables/stream_report.h"
 #include "server/tables/table_walk.h"
 
 namespace eddy::server {
@@ -34,7 +37,10 @@ class TableService {
   Catalogue& catalogue() { return catalogue_; }
   ItemReader& reader() { return reader_; }
   ItemWriter& writer() { return writer_; }
-  // Of an index's building_id, whichever node runs the backfill.
+  StreamReader& stream_reader() { return stream_reader_; }
+  // One for each of the catalogue's streams, in its order.
+  std::vector<StreamReport> ReportStreams();
+  // Of an index's building_id or the id of a stream that is being enabled, whichever node runs the backfill.
   Task<BackfillProgress> ProgressOf(TableRef table, uint64_t building_id);
 
  private:
@@ -43,6 +49,7 @@ class TableService {
   IndexEntries entries_{&context_, &catalogue_};
   ItemReader reader_{&context_, &catalogue_, &entries_};
   ItemWriter writer_{&context_, &catalogue_, &entries_};
+  StreamReader stream_reader_{&context_, &catalogue_};
   Backfill backfill_{&context_, &catalogue_, &entries_};
   TableWalk walk_{&context_, &catalogue_, &reader_, &writer_};
   bool is_stopping_ = false;
