@@ -413,7 +413,7 @@ Status BucketTable::CheckTable(std::string_view bucket, uint64_t known_id) const
     return refuse(Code::kUnavailable, "a replica does not know the table yet; try again");
   }
   if (table.id == OrderedBucket::kSystemId || known_id >= newest_table_ids_.at(table.id)) return {};
-  return refuse(Code::kInvalidArgument, "the table has got a new index; try again");
+  return refuse(Code::kInvalidArgument, "the table has got a new index or stream; try again");
 }
 
 Digest BucketTable::ReplicasDigest() const {

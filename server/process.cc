@@ -276,7 +276,8 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                   .compactor = directory_.compactor()},
                    start);
   tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
-                                            &shard_->admission(), config_.deadline, random_.Fork());
+                                            &shard_->admission(), &*inspector_, config_.deadline,
+                                            random_.Fork());
   admin_.emplace(context_,
                  AdminRouter::Parts{.cluster = *cluster_,
                                     .shard = *shard_,
@@ -455,6 +456,11 @@ Duration Process::InputWaited() { return input_age_.Waited(); }
 
 void Process::TableRowChanged(std::string_view key, std::string_view record) {
   tables_->service().RowChanged(key, record);
+}
+
+void Process::TableEventsChanged(std::string_view key, const storage::WaitingEvents* events,
+                                 bool is_leader) {
+  tables_->service().EventsChanged(key, events, is_leader);
 }
 
 bool Process::HasRoomForReply(NodeId forwarder) {

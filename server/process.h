@@ -106,6 +106,8 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   Now now() override { return clock_.Read(); }
   Duration InputWaited() override;
   void TableRowChanged(std::string_view key, std::string_view record) override;
+  void TableEventsChanged(std::string_view key, const storage::WaitingEvents* events,
+                          bool is_leader) override;
   void Send(const wire::Send& send) override {
     peers_->transport().Send(send.to, send.message, send.also_to);
   }

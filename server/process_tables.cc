@@ -1,6 +1,7 @@
 #include "server/process_tables.h"
 
 #include <chrono>
+#include <memory>
 #include <utility>
 
 #include <nlohmann/json.hpp>
@@ -52,6 +53,16 @@ bool ProcessTables::Tends(std::string_view bucket, ring::PartitionId partition) 
 
 bool ProcessTables::HasWritesOfOtherRegions(Duration ago) {
   return !insight::WhyBehind(front_.Status(), std::chrono::floor<std::chrono::milliseconds>(ago));
+}
+
+void ProcessTables::ListMarks(std::string from, size_t marks_max, MarksListed done) {
+  const auto page = std::make_shared<Result<storage::MarkPage>>();
+  const bool has_begun = inspector_.Begin(
+      [page, from = std::move(from), marks_max](storage::Engine* engine) {
+        *page = storage::ListMarks(engine, from, marks_max);
+      },
+      [page, done] { done(std::move(*page)); });
+  if (!has_begun) done(Fail(Code::kBusy, "too many reads wait for the disk"));
 }
 
 }  // namespace eddy::server

@@ -4,6 +4,7 @@
 #include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "server/memory/admission_stage.h"
+#include "server/store/inspector.h"
 #include "server/tables/table_service.h"
 
 namespace eddy::server {
@@ -12,11 +13,12 @@ class ProcessTables final : private TableHost {
  public:
   // The pointers outlive it.
   ProcessTables(Front* front, const cluster::Cluster* cluster, const node::Node* node,
-                AdmissionStage* admission, Duration deadline, Random random)
+                AdmissionStage* admission, Inspector* inspector, Duration deadline, Random random)
       : front_(*front),
         cluster_(*cluster),
         node_(*node),
         admission_(*admission),
+        inspector_(*inspector),
         service_(this, deadline, random) {}
 
   TableService& service() { return service_; }
@@ -31,11 +33,13 @@ class ProcessTables final : private TableHost {
   bool Tends(std::string_view bucket, ring::PartitionId partition) override;
   unsigned BackgroundPercent() override { return node_.background_percent(); }
   bool HasWritesOfOtherRegions(Duration ago) override;
+  void ListMarks(std::string from, size_t marks_max, MarksListed done) override;
 
   Front& front_;
   const cluster::Cluster& cluster_;
   const node::Node& node_;
   AdmissionStage& admission_;
+  Inspector& inspector_;
   TableService service_;
 };
 

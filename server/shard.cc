@@ -43,6 +43,7 @@ std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage
       storage::HintLedger(config.hint_bytes_max, identity.hints), identity.damaged, changes);
   store->ReportSizesTo(sizes);
   store->ReportTableRowsTo(std::bind_front(&ShardHost::TableRowChanged, setting.host));
+  store->ReportEventsTo(std::bind_front(&ShardHost::TableEventsChanged, setting.host));
   return store;
 }
 

@@ -66,6 +66,9 @@ class ShardHost {
   virtual void Evicted(std::string_view bucket, std::string_view key) = 0;
   // As storage::Store::ReportTableRowsTo.
   virtual void TableRowChanged(std::string_view key, std::string_view record) = 0;
+  // As storage::Store::ReportEventsTo.
+  virtual void TableEventsChanged(std::string_view key, const storage::WaitingEvents* events,
+                                  bool is_leader) = 0;
   // A verb of the cluster's has ended.
   virtual void ClusterStored(const storage::StoreResult& result) = 0;
 };

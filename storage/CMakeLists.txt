@@ -1,5 +1,5 @@
 eddy_library(eddy_storage
-  SOURCES apply.cc change_log.cc damage.cc fetch.cc trees/hash_tree.cc hint_key.cc identity.cc voted/intent.cc inspection.cc trees/kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
+  SOURCES apply.cc change_log.cc damage.cc event_marks.cc fetch.cc trees/hash_tree.cc hint_key.cc identity.cc voted/intent.cc inspection.cc trees/kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
           voted/chunk_log.cc
           chunk_summaries.cc undo/rewound_engine.cc
           undo/history_clock.cc undo/undo_page.cc undo/undo_state.cc undo/delete_counts.cc undo/undo_log.cc undo/undo_policy.cc store_undo.cc

@@ -457,7 +457,7 @@ std::string OutcomesAfter(const EditVerb& edit, const tables::ItemHeader& header
   if (!header.invocation.IsNone() && (has_changed || is_retry)) {
     const auto value = types::ReplyReader(reply).Next();
     if (value && !tables::AsksForEntries(value->text) &&
-        (value->kind != types::ReplyKind::kError || !tables::AsksForArchive(value->text))) {
+        (value->kind != types::ReplyKind::kError || !tables::AsksToWait(value->text))) {
       answer = value->text;
     }
   }

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/ordered_bucket.h"
 #include "base/prefetch.h"
 #include "base/words.h"
 #include "model/types/chunks/chunks.h"
@@ -476,7 +477,10 @@ void Store::StageWrite(const Call& call, Found* found) {
   const bool is_change =
       place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
   if (changes_ != nullptr && is_change) changes_->Note(place.key);
-  if (table_rows_ && is_change && IsOrderedKey(place.key)) table_rows_(place.key, record);
+  if (place.space == Space::kData && IsOrderedKey(place.key)) {
+    if (table_rows_ && is_change) table_rows_(place.key, record);
+    StageMark(verb, *found, record);
+  }
   if (is_change && IsForeignJoin(verb) && !ChunkIn(place.key).empty() && record != stored.record) {
     staged_.back().chunk_changed = place.key;
   }
@@ -584,6 +588,21 @@ bool Store::ReadsStaged(const StoreVerb& verb) const {
   });
 }
 
+void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_view record) {
+  const std::string_view key = found.place.key;
+  const std::optional<WaitingEvents> events = EventsIn(key, record);
+  const bool is_unknown = found.damage.has_value();  // the stored row cannot be read
+  const bool had_events = EventsIn(key, found.stored.record).has_value();
+  if (!events && !had_events && !is_unknown) return;
+  if (events) NeedFormat(kFormatOfTableStreams);
+  if (events.has_value() != had_events || is_unknown) {
+    Write mark = MarkWrite(key, events.has_value());
+    StageMeta(std::move(mark.key), std::move(mark.value));
+  }
+  if (events_)
+    events_(key, events ? &*events : nullptr, std::holds_alternative<EditVerb>(verb.action));
+}
+
 void Store::StageMeta(std::string key, std::optional<std::string> value) {
   turn_.push_back(
       StagedWrite{Write{Space::kMeta, std::move(key), std::move(value)}, Logging::kLogged});
@@ -612,6 +631,9 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   const std::string_view key = RecordKeyIn(place.space, place.key);
   if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
   if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);
+  if (format_ < kFormatOfTableStreams && IsStreamBucket(BucketIn(key))) {
+    NeedFormat(kFormatOfTableStreams);
+  }
   if (IsVoted(record) && IsLogKey(key)) NeedFormat(FormatOfLogRow(record));
   // Its key, too, is one that older versions cannot read.
   const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";

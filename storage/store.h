@@ -38,6 +38,7 @@
 #include "storage/chunk_summaries.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
+#include "storage/event_marks.h"
 #include "storage/fetch.h"
 #include "storage/hint_ledger.h"
 #include "storage/identity.h"
@@ -136,6 +137,11 @@ class Store {
   // by a repair. It must not call the store.
   using RowObserver = std::function<void(std::string_view key, std::string_view record)>;
   void ReportTableRowsTo(RowObserver observer) { table_rows_ = std::move(observer); }
+  // Likewise with each row that has events (storage/event_marks.h), or with null when it has no
+  // more. `is_leader`: this node has made the change.
+  using EventObserver =
+      std::function<void(std::string_view key, const WaitingEvents* events, bool is_leader)>;
+  void ReportEventsTo(EventObserver observer) { events_ = std::move(observer); }
 
   // Verbs executed and not yet known durable: what a bound on memory is set on.
   size_t waiting() const { return staged_.size() + unsynced_.size(); }
@@ -280,6 +286,8 @@ class Store {
   // Before a row changes while the undo log is active. The first returns as UndoLog::NoteChange.
   bool SaveRecord(const StoreVerb& verb, const Found& found);
   void SaveMetaRow(const std::string& key);
+  // Before a row of a table changes to `record`.
+  void StageMark(const StoreVerb& verb, const Found& found, std::string_view record);
   void StageMeta(std::string key, std::optional<std::string> value);
   // What this turn writes is of this format.
   void NeedFormat(uint32_t format);
@@ -328,6 +336,7 @@ class Store {
   bool stores_patches_ = false;
   RecordSizes* sizes_ = nullptr;  // null: nobody asks
   RowObserver table_rows_;        // likewise
+  EventObserver events_;          // likewise
 
   // The turn under way: what it writes, one write a record, and which write is whose, for verbs
   // that follow on the same key; and the verbs that wait for it.

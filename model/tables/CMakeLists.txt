@@ -6,5 +6,6 @@ eddy_library(eddy_expressions
 
 # Items as the store keeps them.
 eddy_library(eddy_items
-  SOURCES item_command.cc item_delta.cc item_edit.cc item_key.cc receipts.cc stored_item.cc
+  SOURCES item_command.cc item_delta.cc item_edit.cc item_events.cc item_key.cc receipts.cc stored_item.cc
+          stream_batch.cc
   LINKS eddy_expressions eddy_lattice fmt::fmt)

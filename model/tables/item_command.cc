@@ -102,6 +102,12 @@ std::string ItemCommand::EncodeBody() const {
   }
   AppendVarint(&out, epoch);
   AppendEntries(&out, entries);
+  if (stream != 0) {
+    AppendVarint(&out, stream);
+    AppendU8(&out, static_cast<uint8_t>(view));
+    AppendU8(&out, is_expiry ? 1 : 0);
+    AppendVarint(&out, trimmed);
+  }
   return out;
 }
 
@@ -124,7 +130,14 @@ std::optional<ItemCommand> ItemCommand::DecodeBody(std::string_view body) {
   }
   command.epoch = reader.Varint();
   command.entries = ReadEntries(&reader);
-  if (!reader.AtEnd() || command.kind > Kind::kFence || write.kind > ItemWrite::Kind::kCheck) {
+  if (!reader.AtEnd()) {
+    command.stream = reader.Varint();
+    command.view = static_cast<StreamView>(reader.U8());
+    command.is_expiry = reader.U8() != 0;
+    command.trimmed = reader.Varint();
+  }
+  if (!reader.AtEnd() || command.kind > Kind::kTrim || write.kind > ItemWrite::Kind::kCheck ||
+      command.view > StreamView::kBothImages) {
     return std::nullopt;
   }
   return command;
@@ -152,9 +165,10 @@ bool CarriesAttributes(std::string_view reply) {
 
 bool AsksForEntries(std::string_view reply) { return ByteReader(reply).Varint() > 0; }
 
-bool AsksForArchive(std::string_view reply) {
+bool AsksToWait(std::string_view reply) {
   const std::optional<ItemReply> decoded = ItemReply::Decode(reply);
-  return decoded && !decoded->to_archive.empty();
+  return decoded && (!decoded->to_archive.empty() ||
+                     decoded->result.outcome == ItemResult::Outcome::kBacklogged);
 }
 
 std::string ItemReply::Encode() const {

@@ -20,6 +20,7 @@
 #include "model/tables/item_edit.h"
 #include "model/tables/item_key.h"
 #include "model/tables/item_write.h"
+#include "model/tables/stream_record.h"
 
 namespace eddy::tables {
 
@@ -44,6 +45,7 @@ struct ItemCommand {
     kWrite,
     kVote,   // changes nothing, and replies with the entries that the item names
     kFence,  // likewise, but begins a new epoch unless it has one and names all `entries`
+    kTrim,   // removes the events through `trimmed`, or if that is 0, the leading ones of `stream`
   };
 
   Kind kind = Kind::kWrite;
@@ -55,6 +57,10 @@ struct ItemCommand {
   ItemWrite write = {};
   uint64_t epoch = 0;               // in which `entries` were prepared
   std::vector<Entry> entries = {};  // of a write: those that are at a majority
+  uint64_t stream = 0;  // for which a write that changes the item adds an event; 0: none
+  StreamView view = StreamView::kKeysOnly;
+  bool is_expiry = false;
+  uint64_t trimmed = 0;
 
   std::string_view name() const;
   std::string EncodeBody() const;

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "model/tables/item_command.h"
+#include "model/tables/item_events.h"
 #include "model/tables/stored_item.h"
 
 namespace eddy::tables {
@@ -76,6 +77,7 @@ class ItemEditor {
     } else {
       reply_.named = EntriesOf(stored_);
       if (command_.kind == ItemCommand::Kind::kFence) Fence();
+      if (command_.kind == ItemCommand::Kind::kTrim) Trim();
     }
     effect_.is_done = reply_.needed.empty() && reply_.result.outcome == ItemResult::Outcome::kDone;
     effect_.reply = reply_.Encode();
@@ -111,8 +113,34 @@ class ItemEditor {
 
   void BeginEpoch() {
     reply_.epoch = terms_.random | 1;
-    effect_.change = stored_.item() ? Change::kSet : Change::kMark;
-    effect_.value = StoredItem::Encode(reply_.epoch, EntriesOf(stored_), stored_.item());
+    effect_.change = stored_.item() || !stored_.events().empty() ? Change::kSet : Change::kMark;
+    effect_.value =
+        StoredItem::Encode(reply_.epoch, EntriesOf(stored_), stored_.item(), stored_.events());
+  }
+
+  void Trim() {
+    ItemEvents events(stored_.events());
+    const bool has_changed = command_.trimmed != 0 ? events.TrimThrough(command_.trimmed)
+                                                   : events.TrimStream(command_.stream);
+    if (has_changed) Store(stored_.item(), reply_.named, events.Encode());
+  }
+
+  bool AddsEvent(Value after) const { return command_.stream != 0 && after != stored_.item(); }
+
+  std::string EventsAfter(Value after) const {
+    if (after == stored_.item()) return std::string(stored_.events());
+    ItemEvents events(stored_.events());
+    if (AddsEvent(after)) {
+      events.Add({.stream = command_.stream,
+                  .view = command_.view,
+                  .is_expiry = command_.is_expiry,
+                  .id = terms_.random | 1,
+                  .at = terms_.now},
+                 stored_.item().encoded(), after.encoded());
+    } else {
+      events.Follow(stored_.item().encoded(), after.encoded());
+    }
+    return events.Encode();
   }
 
   Result<std::string> ItemAfter() {
@@ -187,6 +215,10 @@ class ItemEditor {
       result.message = after.error().text;
       return;
     }
+    if (AddsEvent(Value(*after)) && ItemEvents(stored_.events()).IsFull(before.encoded().size())) {
+      result.outcome = ItemResult::Outcome::kBacklogged;
+      return;
+    }
     const std::vector<Entry> entries = EntriesAfter(Value(*after), EntriesOf(stored_));
     if (!reply_.needed.empty()) {
       reply_.epoch = Epoch();
@@ -215,13 +247,19 @@ class ItemEditor {
         reply_.obsolete.push_back(std::move(entry));
       }
     }
-    if (!after) {
-      if (stored_.item()) effect_.change = Change::kClear;
+    if (after || stored_.item()) Store(after, entries, EventsAfter(after));
+  }
+
+  void Store(Value item, const std::vector<Entry>& entries, std::string_view events) {
+    // With events, a deleted item stays a value, so that the reaper leaves it.
+    if (!item && events.empty()) {
+      effect_.change = Change::kClear;
       return;
     }
     // A new item keeps the epoch of its absence, so that other writers' entries stay valid.
     effect_.change = Change::kSet;
-    effect_.value = StoredItem::Encode(Epoch() != 0 ? Epoch() : terms_.random | 1, entries, after);
+    effect_.value =
+        StoredItem::Encode(Epoch() != 0 ? Epoch() : terms_.random | 1, entries, item, events);
   }
 
   ItemCommand command_;

@@ -21,7 +21,10 @@ namespace eddy::tables {
 inline constexpr std::string_view kItemCommand = "EDDY.ITEM";
 inline constexpr std::string_view kItemShrinkCommand = "EDDY.ITEMSHRINK";
 inline constexpr std::string_view kItemCheckCommand = "EDDY.ITEMCHECK";
-inline constexpr std::string_view kTokenCommand = "EDDY.TOKEN";  // model/types/commands/items.cc
+// These are in model/types/commands/items.cc.
+inline constexpr std::string_view kTokenCommand = "EDDY.TOKEN";
+inline constexpr std::string_view kAddRowCommand = "EDDY.ROWADD";
+inline constexpr std::string_view kRaiseRowCommand = "EDDY.ROWRAISE";
 
 struct ItemHeader {
   uint64_t known_id = UINT64_MAX;  // the newest id of the table's definition at the sender
@@ -40,7 +43,8 @@ std::string_view OperationIn(std::string_view words, std::string_view otherwise)
 
 // The command has not been done, and will be sent again.
 bool AsksForEntries(std::string_view reply);
-bool AsksForArchive(std::string_view reply);
+// Likewise, after an archive has been stored or the item's events have been trimmed.
+bool AsksToWait(std::string_view reply);
 bool CarriesAttributes(std::string_view reply);
 // The encoded item; empty if it is absent.
 std::string ItemIn(const lattice::Record& record);
@@ -61,6 +65,7 @@ struct ItemEffect {
 struct ItemTerms {
   uint64_t random = 0;
   bool is_provisional = false;  // it runs in a transaction, which may store nothing of it
+  WallTime now = {};
 };
 ItemEffect RunItemCommand(std::string_view body, const lattice::Record& record,
                           const ItemTerms& terms);

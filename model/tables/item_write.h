@@ -26,7 +26,12 @@ struct ItemWrite {
 
 struct ItemResult {
   // Numbers are stored; never renumber.
-  enum class Outcome : uint8_t { kDone, kConditionFailed, kInvalid };
+  enum class Outcome : uint8_t {
+    kDone,
+    kConditionFailed,
+    kInvalid,
+    kBacklogged,  // too many events wait in the item; server::ItemWriter turns it into kBusy
+  };
 
   Outcome outcome = Outcome::kDone;
   std::string message = {};     // with kInvalid: the text of the ValidationException

@@ -19,6 +19,8 @@ static uint32_t DiskFormatOf(const Settings& settings) {
       return each.first.starts_with("bucket/") && each.second.text.contains(member);
     });
   };
+  const auto is_stream = [](const auto& each) { return each.first.starts_with("stream/"); };
+  if (std::ranges::any_of(settings.values(), is_stream)) return storage::kFormatOfTableStreams;
   if (some_bucket_has(kGivesUpLog)) return storage::kFormatOfLogRemoval;
   if (some_bucket_has(kHoldsTables)) return storage::kFormatOfTablePlacement;
   if (settings.replicas_from() != 0) return storage::kFormatOfCancelledReplicas;

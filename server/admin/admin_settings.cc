@@ -119,7 +119,8 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_regions = change.name == insight::LostBuckets::kSetting ||
                           change.name == insight::kRenamedRegionSetting;
   const bool of_tables = change.name == insight::kTableIdsSetting ||
-                         change.name.starts_with(insight::kTableSettingPrefix);
+                         change.name.starts_with(insight::kTableSettingPrefix) ||
+                         change.name.starts_with(insight::kStreamSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&
       !of_regions && change.name != insight::kLeadersSetting && change.name != kUndoHoursName) {

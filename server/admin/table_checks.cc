@@ -57,6 +57,46 @@ Status CheckBuiltInParent(const ProcessSubject& process, const node::BucketTable
   return process.buckets.Find(kBuiltInParent).n_before ? process.cluster.MayMoveData() : Status();
 }
 
+// Requires that the table names a stream.
+Status CheckStreamOf(const insight::Table& table, const cluster::Settings& next,
+                     const node::BucketTable& buckets) {
+  const std::string name = insight::Stream{*table.stream}.SettingName();
+  const cluster::Settings::Value* const value = next.Find(name);
+  const auto stream = insight::Stream::Decode(name, value == nullptr ? "" : value->text);
+  if (stream && static_cast<const insight::TableStream&>(*stream) == *table.stream &&
+      stream->table == table.name && stream->table_id == table.id && !stream->closed_at &&
+      stream->parent == table.parent && buckets.Find(table.Bucket()).one_order()) {
+    return {};
+  }
+  return Fail(Code::kInvalidArgument,
+              fmt::format("table {} and its setting {} do not match: change streams through "
+                          "DynamoDB's API",
+                          table.name, name));
+}
+
+Status CheckStreams(const ProcessSubject& process, const cluster::Settings& next,
+                    std::set<std::string>* unused) {
+  size_t count = 0;
+  for (const auto& [name, value] : next.values()) {
+    if (!name.starts_with(insight::kStreamSettingPrefix)) continue;
+    if (process.cluster.settings().Find(name) == nullptr &&
+        process.cluster.common_format() < storage::kFormatOfTableStreams) {
+      return Fail(Code::kUnavailable,
+                  "nothing was changed: a stream needs this release on every member. Finish the "
+                  "upgrade first; 'eddyctl status' shows the versions");
+    }
+    if (++count > insight::kStreamsMax) {
+      return Fail(Code::kTooLarge,
+                  fmt::format("a cluster has at most {} streams that are not yet disabled: wait "
+                              "until one is",
+                              insight::kStreamsMax));
+    }
+    const std::string parent = insight::Stream::Decode(name, value.text)->parent;
+    if (!parent.empty()) unused->erase(parent);
+  }
+  return {};
+}
+
 }  // namespace
 
 Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
@@ -71,6 +111,7 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
   if (PlacesTables(buckets) && process.buckets.uses_built_in_parent()) {
     unused->erase(std::string(kBuiltInParent));
   }
+  if (Status ok = CheckStreams(process, next, unused); !ok) return ok;
   size_t count = 0;
   for (const auto& [name, value] : next.values()) {
     if (!name.starts_with(insight::kTableSettingPrefix)) continue;
@@ -84,6 +125,7 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
       if (Status ok = CheckChangedTable(table, process.cluster.settings().Find(name)); !ok)
         return ok;
     }
+    if (Status ok = table.stream ? CheckStreamOf(table, next, buckets) : Status(); !ok) return ok;
     if (table.parent.empty()) continue;
     if (table.parent == kBuiltInParent && PlacesTables(buckets)) {
       return Fail(Code::kInvalidArgument,

@@ -89,7 +89,10 @@ Status MayAsk(const wire::ClientRequest& request) {
   const bool restores_item = restore != nullptr
                                  ? restore->chunk.empty() && !storage::HasFields(restore->record)
                                  : wire::IsRestoreRead(request);
-  if (restores_item && IsOrderedBucket(request.bucket) && !IsIndexBucket(request.bucket)) return {};
+  if (restores_item && IsOrderedBucket(request.bucket) && !IsIndexBucket(request.bucket) &&
+      !IsStreamBucket(request.bucket)) {
+    return {};
+  }
   if (Status ok = BucketTable::IsForClients(request.bucket); !ok) return ok;
   // Its reply names other keys than the request's.
   if (const auto* const get = std::get_if<wire::GetAction>(&request.action);

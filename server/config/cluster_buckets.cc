@@ -132,6 +132,16 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
                   fmt::format("{} has an id that is taken, or not below table_ids", name));
     }
   }
+  for (const auto& [name, value] : settings.values()) {
+    if (!name.starts_with(insight::kStreamSettingPrefix)) continue;
+    const auto stream = insight::Stream::Decode(name, value.text);
+    if (!stream) return std::unexpected(stream.error());
+    if (stream->parent.empty()) buckets->UseBuiltInParent();
+    if (stream->id >= next || !newest_ids.emplace(stream->id, stream->id).second) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("{} has an id that is taken, or not below table_ids", name));
+    }
+  }
   buckets->SetTables(std::move(newest_ids), next.get<uint64_t>());
   return {};
 }

@@ -70,6 +70,8 @@ void Backfill::Tick() {
       run(table, index.building_id, &Backfill::Build);
       run(table, index.retired_id, &Backfill::Retire);
     }
+    const StreamRef stream = table->stream ? catalogue_.FindStream(table->stream->id) : nullptr;
+    if (stream != nullptr && !stream->is_complete) run(table, stream->id, &Backfill::Build);
   }
 }
 
@@ -136,9 +138,18 @@ Task<Status> Backfill::Build(TableRef table, uint64_t id) {
     const Future<bool> pause = context_.Pause(rest);
     co_await pause;
   }
-  const Task<Status> changed = catalogue_.Change(
-      table->name, EditOfIndex(&insight::TableIndex::building_id, id, ActivateIndex), "a backfill");
+  const Task<Status> changed = Complete(*table, id);
   co_return co_await changed;
+}
+
+Task<Status> Backfill::Complete(const insight::Table& table, uint64_t id) {
+  if (const StreamRef stream = catalogue_.FindStream(id)) {
+    insight::Stream complete = *stream;
+    complete.is_complete = true;
+    return catalogue_.ChangeStream(stream, std::move(complete));
+  }
+  return catalogue_.Change(
+      table.name, EditOfIndex(&insight::TableIndex::building_id, id, ActivateIndex), "a backfill");
 }
 
 Task<Status> Backfill::Retire(TableRef table, uint64_t id) {
@@ -183,7 +194,9 @@ Task<Result<bool>> Backfill::FillRow(TableRef table, uint64_t id, std::string ke
   tables::ItemCommand vote{.kind = tables::ItemCommand::Kind::kVote};
   UseDefinition(*table, catalogue_.IsLinearizable(*table), &vote);
   std::erase_if(vote.indexes, [id](const tables::IndexSchema& index) { return index.id != id; });
-  if (vote.indexes.empty()) co_return Fail(Code::kConflict, "the index has been deleted");
+  if (vote.indexes.empty() && (!table->stream || table->stream->id != id)) {
+    co_return Fail(Code::kConflict, "the index or stream has been deleted");
+  }
   wire::ClientRequest request = EditRequest(table->Bucket(), key, WordsOf(vote));
   if (vote.is_global) {
     // A sibling that loses now wins if only the winner is deleted.

@@ -5,6 +5,8 @@
 //
 // Leaders then refuse writes that do not know the index. Those that they have begun before have
 // left a row at a majority, even if only a promise, and the vote on that row decides about them.
+// A stream that is enabled on a live table needs the same votes, so that no write without an event
+// can be decided later.
 // Loop thread only.
 #pragma once
 
@@ -42,9 +44,11 @@ class Backfill {
     uint64_t items = 0;
   };
 
+  // `id`: of an index, or of the table's stream.
   Task<Status> Build(TableRef table, uint64_t id);
   // Deletes the entries that a rebuild has replaced, once no member reads them.
   Task<Status> Retire(TableRef table, uint64_t id);
+  Task<Status> Complete(const insight::Table& table, uint64_t id);
   Task<bool> AwaitMembers(TableRef table);
   Task<bool> AwaitOtherRegions();
   Task<Result<Position>> Load(TableRef table, uint64_t id);

@@ -41,6 +41,7 @@ void GiveIds(insight::Table* table, uint64_t* next_id) {
       index.building_id = take();
     }
   }
+  if (table->stream && table->stream->id == 0) table->stream->id = take();
 }
 
 }  // namespace
@@ -59,12 +60,100 @@ void Catalogue::Follow(const cluster::Settings& settings) {
       tables.emplace(name, std::make_shared<const insight::Table>(*std::move(table)));
     }
   }
+  FollowStreams(settings, &versions);
   tables_ = std::move(tables);
   versions_ = std::move(versions);
   authors_.clear();
   for (const cluster::Settings::Made& made : settings.made()) authors_.push_back(made.order.by);
   version_ = settings.version();
   next_id_ = context_.host().buckets().dropped_tables().next_id;
+}
+
+void Catalogue::FollowStreams(const cluster::Settings& settings,
+                              std::map<std::string, uint64_t, std::less<>>* versions) {
+  std::map<std::string, StreamRef, std::less<>> known;
+  for (auto& [id, stream] : std::exchange(streams_, {}))
+    known.emplace(stream->SettingName(), stream);
+  for (const auto& [setting, value] : settings.values()) {
+    if (!setting.starts_with(insight::kStreamSettingPrefix)) continue;
+    versions->emplace(setting, value.version);
+    if (const auto same = known.find(setting);
+        same != known.end() && VersionOfSetting(setting) == value.version) {
+      streams_.emplace(same->second->id, same->second);
+    } else if (const auto stream = insight::Stream::Decode(setting, value.text)) {
+      streams_.emplace(stream->id, std::make_shared<const insight::Stream>(*stream));
+    }
+  }
+}
+
+StreamRef Catalogue::FindStream(uint64_t id) const {
+  const auto found = streams_.find(id);
+  return found == streams_.end() ? nullptr : found->second;
+}
+
+StreamRef Catalogue::LatestStreamOf(const insight::Table& table) const {
+  for (const auto& [id, stream] : std::views::reverse(streams_)) {
+    if (stream->table_id == table.id) return stream;
+  }
+  return nullptr;
+}
+
+TableRef Catalogue::TableOf(const insight::Stream& stream) const {
+  TableRef table = Find(stream.table);
+  return table != nullptr && table->id == stream.table_id ? table : nullptr;
+}
+
+insight::Stream::State Catalogue::StateOf(const insight::Stream& stream) const {
+  return stream.StateWith(Find(stream.table).get());
+}
+
+Task<Status> Catalogue::ChangeStream(StreamRef was, std::optional<insight::Stream> wanted) {
+  if (FindStream(was->id) != was) co_return Fail(Code::kConflict, "the stream has changed");
+  std::vector<cluster::SettingsChange> changes(1);
+  changes[0].name = was->SettingName();
+  changes[0].seen = VersionOfSetting(changes[0].name);
+  if (wanted) changes[0].value = wanted->Encode();
+  const Future<Status> decided;
+  context_.host().ChangeSettings(std::move(changes), "a stream", decided.Callback());
+  co_return co_await decided;
+}
+
+Status Catalogue::AddStream(insight::Table* table, bool is_new_table,
+                            std::vector<cluster::SettingsChange>* changes) const {
+  if (!IsLinearizable(*table)) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("A stream needs a linearizable table, and {} is a global table, "
+                            "because its bucket {} is eventual",
+                            table->name, table->parent));
+  }
+  if (table->stream->shards == 0) {
+    const size_t members = context_.host().front().layout().members().size();
+    table->stream->shards =
+        std::clamp(static_cast<uint32_t>(members / 3), 1U, insight::kStreamShardsMax);
+  }
+  insight::Stream stream{*table->stream};
+  stream.table = table->name;
+  stream.table_id = table->id;
+  stream.parent = table->parent;
+  stream.keys = table->keys;
+  stream.created_at = context_.now().wall;
+  stream.is_complete = is_new_table;
+  StreamRef first_closed;
+  for (const auto& [id, other] : streams_) {
+    if (other->table == table->name) {
+      stream.created_at =
+          std::max(stream.created_at, other->created_at + std::chrono::milliseconds(1));
+    }
+    if (other->closed_at && (!first_closed || other->closed_at < first_closed->closed_at)) {
+      first_closed = other;
+    }
+  }
+  if (streams_.size() >= insight::kStreamsMax && first_closed != nullptr) {
+    const std::string name = first_closed->SettingName();
+    changes->push_back({.name = name, .value = {}, .seen = VersionOfSetting(name)});
+  }
+  changes->push_back({.name = stream.SettingName(), .value = stream.Encode(), .seen = 0});
+  return {};
 }
 
 TableRef Catalogue::Find(std::string_view name) const {
@@ -128,7 +217,12 @@ Result<std::vector<cluster::SettingsChange>> Catalogue::ChangesFor(const std::st
                             OrderedBucket::kParentBytesMax));
   }
   uint64_t next_id = next_id_;
+  const bool is_new = after->id == 0;
+  const bool has_new_stream = after->stream && after->stream->id == 0;
   GiveIds(&*after, &next_id);
+  if (has_new_stream) {
+    if (Status ok = AddStream(&*after, is_new, &changes); !ok) return std::unexpected(ok.error());
+  }
   changes.front().value = after->Encode();
   if (next_id != next_id_) {
     changes.push_back({.name = std::string(insight::kTableIdsSetting),

@@ -11,6 +11,9 @@ void UseDefinition(const insight::Table& table, bool is_linearizable,
                    tables::ItemCommand* command) {
   command->header.known_id = table.newest_id;
   command->is_global = !is_linearizable;
+  const bool has_events = table.stream && command->kind == tables::ItemCommand::Kind::kWrite;
+  command->stream = has_events ? table.stream->id : 0;
+  if (has_events) command->view = table.stream->view;
   command->indexes.clear();
   for (const insight::TableIndex& index : table.indexes) {
     for (const uint64_t id : {index.id, index.building_id, index.retired_id}) {
@@ -43,6 +46,21 @@ wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps, size_
 
 wire::ClientRequest GetRequest(std::string bucket, std::string_view key) {
   return {.bucket = std::move(bucket), .key = std::string(key), .action = wire::GetAction()};
+}
+
+wire::ClientRequest VoteRequest(const insight::Table& table, std::string key) {
+  tables::ItemCommand vote{.kind = tables::ItemCommand::Kind::kVote};
+  UseDefinition(table, /*is_linearizable=*/true, &vote);
+  return EditRequest(table.Bucket(), std::move(key), WordsOf(vote));
+}
+
+wire::ClientRequest TrimRequest(const insight::Table& table, std::string key, uint64_t stream,
+                                uint64_t through) {
+  // It needs the indexes, because it gives the item another dot, from which stamps may be derived.
+  tables::ItemCommand trim{.kind = tables::ItemCommand::Kind::kTrim, .trimmed = through};
+  UseDefinition(table, /*is_linearizable=*/true, &trim);
+  trim.stream = stream;
+  return EditRequest(table.Bucket(), std::move(key), WordsOf(trim));
 }
 
 Result<tables::ItemReply> ItemReplyIn(std::string_view result) {

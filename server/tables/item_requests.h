@@ -14,7 +14,7 @@
 
 namespace eddy::server {
 
-// Gives the command the table's indexes, so that its leader keeps them all.
+// Gives the command the table's indexes and stream, so that its leader keeps them all.
 void UseDefinition(const insight::Table& table, bool is_linearizable, tables::ItemCommand* command);
 std::vector<std::string> WordsOf(const tables::ItemCommand& command);
 
@@ -24,6 +24,10 @@ wire::ClientRequest EditRequest(std::string bucket, std::string key,
 // The leader of the key of `steps[anchor]` coordinates it, and queues it by that key.
 wire::ClientRequest StepsRequest(const std::vector<types::KeyStep>& steps, size_t anchor = 0);
 wire::ClientRequest GetRequest(std::string bucket, std::string_view key);
+// These two require a linearizable table. The second is as tables::ItemCommand::Kind::kTrim.
+wire::ClientRequest VoteRequest(const insight::Table& table, std::string key);
+wire::ClientRequest TrimRequest(const insight::Table& table, std::string key, uint64_t stream,
+                                uint64_t through);
 
 // `result`: of the command, as types::ReplyWriter has written it.
 Result<tables::ItemReply> ItemReplyIn(std::string_view result);

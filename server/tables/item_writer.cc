@@ -28,6 +28,17 @@ std::unexpected<Error> KeptChanging() {
               Reason::kContended);
 }
 
+bool IsBacklogged(const tables::ItemResult& result) {
+  return result.outcome == tables::ItemResult::Outcome::kBacklogged;
+}
+
+std::unexpected<Error> StreamIsBehind() {
+  return Fail(Code::kBusy,
+              "nothing written: the item changes faster than its stream takes the records; try "
+              "again, and see the stream's delay in 'eddyctl status'",
+              Reason::kContended);
+}
+
 bool MayBeWritten(const Error& error) {
   return error.code != Code::kBusy && error.code != Code::kUnavailable &&
          error.code != Code::kTimeout && error.code != Code::kInvalidArgument &&
@@ -111,7 +122,7 @@ Task<Result<tables::ItemResult>> ItemWriter::Expire(TableRef table, std::string 
                               tables::KeyOf(table->keys, tables::Value(item)).value_or(""));
   write.item = std::move(item);
   return WritePart({.table = std::move(table),
-                    .command = {.write = std::move(write)},
+                    .command = {.write = std::move(write), .is_expiry = true},
                     .scope = kBackgroundScope});
 }
 
@@ -154,6 +165,7 @@ Task<Result<tables::ItemResult>> ItemWriter::WritePart(Part part) {
     const bool has_lost_race = !part.command.entries.empty();
     if (!must_archive) {
       Tidy(&part, *reply);
+      if (IsBacklogged(reply->result)) co_return StreamIsBehind();
       if (reply->needed.empty()) co_return std::move(reply->result);
     }
     const std::string name = part.table->Bucket() + part.key;
@@ -421,6 +433,7 @@ Task<Result<std::optional<TransactionResult>>> ItemWriter::TryTransaction(
       Tidy(&(*parts)[place], is_committed ? replies[place] : tables::ItemReply());
     }
     if (!by_token || *by_token) co_return by_token;
+    if (std::ranges::any_of(result.results, IsBacklogged)) co_return StreamIsBehind();
     co_return result;
   }
   const Task<Status> preparation = PrepareParts(parts, std::move(replies));

@@ -14,6 +14,7 @@
 #include "ring/partition.h"
 #include "server/front.h"
 #include "server/memory/reply_memory.h"
+#include "storage/event_marks.h"
 
 namespace eddy::server {
 
@@ -44,6 +45,10 @@ class TableHost {
   virtual unsigned BackgroundPercent() = 0;
   // Whether this region has all writes that other regions had acknowledged so long ago.
   virtual bool HasWritesOfOtherRegions(Duration ago) = 0;
+
+  // As storage::ListMarks, of this node's store. `done` is called at most once, perhaps from inside.
+  using MarksListed = std::function<void(Result<storage::MarkPage>)>;
+  virtual void ListMarks(std::string from, size_t marks_max, MarksListed done) = 0;
 };
 
 }  // namespace eddy::server

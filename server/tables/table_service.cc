@@ -12,17 +12,24 @@ void TableService::Follow(const cluster::Settings& settings) {
   if (!is_stopping_) walk_.Follow();
 }
 
+void TableService::RowChanged(std::string_view key, std::string_view record) {
+  walk_.RowChanged(key, record);
+  streams_.RowChanged(key, record);
+}
+
 void TableService::Tick() {
   context_.Tick();
   if (is_stopping_) return;
   backfill_.Tick();
   walk_.Tick();
+  streams_.Tick();
 }
 
 void TableService::BeginStop() {
   is_stopping_ = true;
   backfill_.Stop();
   walk_.Stop();
+  streams_.Stop();
 }
 
 Task<BackfillProgress> TableService::ProgressOf(TableRef table, uint64_t building_id) {

@@ -13,6 +13,7 @@
 #include "server/tables/item_writer.h"
 #include "server/tables/stream_reader.h"
 #include "server/tables/stream_report.h"
+#include "server/tables/table_streams.h"
 #include "server/tables/table_walk.h"
 
 namespace eddy::server {
@@ -28,7 +29,11 @@ class TableService {
   // Requires that the node has the buckets of these settings.
   void Follow(const cluster::Settings& settings);
   // As storage::Store::ReportTableRowsTo.
-  void RowChanged(std::string_view key, std::string_view record) { walk_.RowChanged(key, record); }
+  void RowChanged(std::string_view key, std::string_view record);
+  // As storage::Store::ReportEventsTo.
+  void EventsChanged(std::string_view key, const storage::WaitingEvents* events, bool is_leader) {
+    streams_.EventsChanged(key, events, is_leader);
+  }
   void Tick();
   // Ends the background work.
   void BeginStop();
@@ -39,7 +44,7 @@ class TableService {
   ItemWriter& writer() { return writer_; }
   StreamReader& stream_reader() { return stream_reader_; }
   // One for each of the catalogue's streams, in its order.
-  std::vector<StreamReport> ReportStreams();
+  std::vector<StreamReport> ReportStreams() const { return streams_.Report(); }
   // Of an index's building_id or the id of a stream that is being enabled, whichever node runs the backfill.
   Task<BackfillProgress> ProgressOf(TableRef table, uint64_t building_id);
 
@@ -52,6 +57,7 @@ class TableService {
   StreamReader stream_reader_{&context_, &catalogue_};
   Backfill backfill_{&context_, &catalogue_, &entries_};
   TableWalk walk_{&context_, &catalogue_, &reader_, &writer_};
+  TableStreams streams_{&context_, &catalogue_};
   bool is_stopping_ = false;
 };
 

@@ -17,7 +17,8 @@ namespace eddy::storage {
 
 namespace {
 
-static_assert(kFormatVersion == kFormatOfUndo, "can the old tool restore the new format's rows?");
+static_assert(kFormatVersion == kFormatOfTableStreams,
+              "can the old tool restore the new format's rows?");
 
 // Adds the log's row without its sections to `rows`. False: a restore needs them, or it is damaged.
 bool RewriteLogForOldTool(Families* families, const std::string& key, WriteBatch* rows) {
@@ -61,7 +62,8 @@ Status MaskCheckpoint(const std::string& directory, uint32_t format,
     if (!sound) return sound;
   }
   WriteBatch rows;
-  bool is_restorable = true;
+  // The old tool would restore items with their events, and cannot read the keys of batches.
+  bool is_restorable = format < kFormatOfTableStreams;
   // All of them, so that replicas with the same ballot keep equal rows.
   for (const std::string& key : log_keys) {
     if (!RewriteLogForOldTool(&families, key, &rows)) is_restorable = false;

@@ -153,6 +153,7 @@ bool UndoLog::Saves(std::string_view record_key) const {
 }
 
 bool UndoLog::SavesBucket(std::string_view bucket) const {
+  if (IsStreamBucket(bucket)) return false;
   if (!backups_.empty() || HoldsTransactions(bucket)) {
     return !IsIndexBucket(bucket) && !policy_.IsElsewhere(bucket);
   }

@@ -125,6 +125,10 @@ bool SimNode::Start() {
   store->ReportTableRowsTo([this](std::string_view key, std::string_view record) {
     if (tables_) tables_->service().RowChanged(key, record);
   });
+  store->ReportEventsTo(
+      [this](std::string_view key, const storage::WaitingEvents* events, bool is_leader) {
+        if (tables_) tables_->EventsChanged(key, events, is_leader);
+      });
   turns_.emplace(this, std::move(store));
   if (undo_) undo_->Start(&*turns_, ProcessNow().wall);
   turns_->RefuseForRoom(NoRoom(), /*spares_caches=*/true);

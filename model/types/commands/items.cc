@@ -10,6 +10,11 @@
 //
 // A transaction without a token of its own uses its invocation as one, with a request of zeros. The
 // status is "reused" if an earlier transaction has committed with the same invocation.
+//
+//   EDDY.ROWADD value     stores it unless the key exists; the error is "taken"
+//   EDDY.ROWRAISE value   stores it if it is greater than the key's, by its bytes
+//
+// keep the rows of a stream's shards (server/tables/stream_shard.h).
 #include <array>
 #include <chrono>
 #include <utility>
@@ -35,9 +40,11 @@ void RunItemCheck(const Call& call) {
 void RunItemEdit(const Call& call) {
   using Change = tables::ItemEffect::Change;
   if (!call.Is(Type::kString)) return;
-  tables::ItemEffect effect = tables::RunItemCommand(
-      call.words[2], call.key.record(),
-      {.random = call.random.Next(), .is_provisional = call.key.terms().is_provisional});
+  tables::ItemEffect effect =
+      tables::RunItemCommand(call.words[2], call.key.record(),
+                             {.random = call.random.Next(),
+                              .is_provisional = call.key.terms().is_provisional,
+                              .now = call.key.now()});
   ReplyOfItem(call, effect);
   if (effect.change == Change::kNone) return;
   // In a global table the last writer wins, with its whole item.
@@ -67,6 +74,23 @@ void RunToken(const Call& call) {
   call.reply.Status(is_reused ? "reused" : "OK");
 }
 
+void SetRow(const Call& call) {
+  call.key.Overwrite();
+  call.key.SetString(std::string(call.words[1]), lattice::Sibling::kNever);
+}
+
+void RunAddRow(const Call& call) {
+  if (call.key.type() != Type::kNone) return call.reply.Error("taken");
+  SetRow(call);
+  call.reply.Status("OK");
+}
+
+void RunRaiseRow(const Call& call) {
+  if (!call.Is(Type::kString)) return;
+  if (call.words[1] > call.key.text()) SetRow(call);
+  call.reply.Status("OK");
+}
+
 }  // namespace
 
 std::span<const Command> ItemCommands() {
@@ -80,6 +104,9 @@ std::span<const Command> ItemCommands() {
       step(tables::kItemCheckCommand, 3, kReadOnly, RunItemCheck),
       // A full disk has to take transactions that only delete.
       step(tables::kTokenCommand, 5, kWrite, RunToken),
+      step(tables::kAddRowCommand, 2, kStore, RunAddRow),
+      // Likewise, it has to let batches expire.
+      step(tables::kRaiseRowCommand, 2, kWrite, RunRaiseRow),
   });
   return kCommands;
 }

@@ -14,6 +14,10 @@ void SetTablesOf(const cluster::Settings& settings, PlantedBug bug, node::Bucket
   if (counter == nullptr) return;
   std::map<uint64_t, uint64_t> newest_ids;
   for (const auto& [name, value] : settings.values()) {
+    if (name.starts_with(insight::kStreamSettingPrefix)) {
+      const uint64_t id = insight::Stream::Decode(name, value.text).value().id;
+      newest_ids.emplace(id, id);
+    }
     if (!name.starts_with(insight::kTableSettingPrefix)) continue;
     const insight::Table table =
         insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text)
@@ -98,6 +102,15 @@ bool SimTables::HasWritesOfOtherRegions(Duration ago) {
   return std::ranges::all_of(node.ReportRegions(front().now()).links, [&](const auto& link) {
     return link.to != node.layout().RegionOf(*self).id() || (link.lag && *link.lag <= ago);
   });
+}
+
+void SimTables::EventsChanged(std::string_view key, const storage::WaitingEvents* events,
+                              bool is_leader) {
+  service_.EventsChanged(key, events, is_leader);
+}
+
+void SimTables::ListMarks(std::string from, size_t marks_max, MarksListed done) {
+  done(storage::ListMarks(setting_.engine, from, marks_max));
 }
 
 }  // namespace eddy::sim

@@ -33,6 +33,7 @@ class SimTables final : private server::TableHost {
     server::Front* front = nullptr;
     cluster::Cluster* cluster = nullptr;
     const node::Node* node = nullptr;
+    storage::Engine* engine = nullptr;
     Duration deadline{};
     unsigned background_percent = 100;
     PlantedBug bug = PlantedBug::kNone;
@@ -50,6 +51,8 @@ class SimTables final : private server::TableHost {
   // Ends the calls that have run, and those that wait for a change of the settings that is decided.
   void Serve();
   void AbandonCalls();
+  // As storage::Store::ReportEventsTo.
+  void EventsChanged(std::string_view key, const storage::WaitingEvents* events, bool is_leader);
   bool idle() const { return running_.empty(); }
 
   server::TableService& service() { return service_; }
@@ -72,6 +75,7 @@ class SimTables final : private server::TableHost {
   bool Tends(std::string_view bucket, ring::PartitionId partition) override;
   unsigned BackgroundPercent() override { return setting_.background_percent; }
   bool HasWritesOfOtherRegions(Duration ago) override;
+  void ListMarks(std::string from, size_t marks_max, MarksListed done) override;
 
   const Setting setting_;
   Random random_;
