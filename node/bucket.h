@@ -224,6 +224,7 @@ class BucketTable {
   struct ItemBucket {
     std::string table;
     bool point_in_time;  // the table's own
+    bool has_stream = false;
   };
   // Of all tables, by the bucket's name.
   const std::map<std::string, ItemBucket, std::less<>>& item_buckets() const {

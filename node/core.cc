@@ -61,6 +61,17 @@ bool HasVotedRecord(const wire::WriteRequest& request) {
   return storage::IsVoted(request.record) || std::ranges::any_of(request.more, is_voted);
 }
 
+// It would change the item without an event.
+Status CheckRestoreOfItem(const BucketTable& buckets, const wire::ClientRequest& request) {
+  if (!std::holds_alternative<wire::RestoreAction>(request.action)) return {};
+  const auto items = buckets.item_buckets().find(request.bucket);
+  if (items == buckets.item_buckets().end() || !items->second.has_stream) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing restored: table {} has a stream, which would miss the change. "
+                          "Disable the stream first, or restore into a new table",
+                          items->second.table));
+}
+
 }  // namespace
 
 Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member self,
@@ -125,6 +136,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   const bool is_table = IsOrderedBucket(request.bucket);
   if (is_table) {
     if (auto ok = buckets.CheckTable(request.bucket); !ok) return refuse(ok.error());
+    if (auto ok = CheckRestoreOfItem(buckets, request); !ok) return refuse(ok.error());
   }
   if (const auto* const list = std::get_if<wire::ListAction>(&request.action)) {
     const bool awaits_log = origin.has_client() && buckets.Find(request.bucket).log;

@@ -123,7 +123,8 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
         insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
     if (!table) return std::unexpected(table.error());
     if (table->parent.empty()) buckets->UseBuiltInParent();
-    buckets->AddItemBucket(table->Bucket(), {table->name, table->point_in_time});
+    buckets->AddItemBucket(table->Bucket(),
+                           {table->name, table->point_in_time, table->stream.has_value()});
     // Only the default, which ReadUndoHours replaces.
     buckets->SetUndoHours(std::max(buckets->undo_hours(), RecoveryPeriodOf(*table)));
     for (const uint64_t id : table->Ids()) {

@@ -74,11 +74,6 @@ Task<Result<tables::StreamPosition>> StreamReader::Latest(StreamRef stream, uint
 Task<Result<ShardPage>> StreamReader::Read(StreamRef stream, uint32_t shard,
                                            tables::StreamPosition from, uint32_t limit) {
   constexpr int kListingsMax = 8;
-  // As it was listed, in the page, and as the text of the reply.
-  constexpr size_t kCopiesOfRecord = 3;
-  const auto admission = context_.AdmitReply();
-  const TableContext::Charged charge = co_await admission;
-  if (!charge) co_return std::unexpected(charge.error());
   StreamShard rows(&context_, *stream, shard);
   ShardFilling filling{.page = {.next = from}, .limit = limit};
   // A position is often at the end of its batch, which then yields nothing.
@@ -92,7 +87,6 @@ Task<Result<ShardPage>> StreamReader::Read(StreamRef stream, uint32_t shard,
     const auto taking = TakeListedBatches(&rows, &list, &filling);
     const Result<bool> has_more = co_await taking;
     if (!has_more) co_return Explain(*stream, has_more.error());
-    (*charge)->GrowTo(kCopiesOfRecord * (ShardPage::kBytesMax - filling.bytes_left));
     if (!*has_more) break;
   }
   // Only now, because expiry raises the floor before it deletes.

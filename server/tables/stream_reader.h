@@ -33,7 +33,7 @@ class StreamReader {
   // may still follow it. Of a closed shard this never changes.
   Task<Result<tables::StreamPosition>> Latest(StreamRef stream, uint32_t shard);
   // At most `limit` records, which is at least 1, from this position on. A position that the shard
-  // has not reached gives none.
+  // has not reached gives none. The caller accounts for the page's memory.
   Task<Result<ShardPage>> Read(StreamRef stream, uint32_t shard, tables::StreamPosition from,
                                uint32_t limit);
 

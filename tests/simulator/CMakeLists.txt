@@ -29,6 +29,7 @@ eddy_library(eddy_sim
           checkers/wait_checker.cc sim_admission.cc
           availability.cc availability_plan.cc tunnels.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
+          tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
           rewind/ledger.cc rewind/page_bugs.cc rewind/rewind_judge.cc rewind/rewind_plan.cc rewind/row_history.cc rewind/sim_undo.cc
           workload.cc ${generated}

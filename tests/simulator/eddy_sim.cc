@@ -28,6 +28,7 @@
 #include "tests/simulator/region_schedules.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/scenario_run.h"
+#include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
 namespace {
@@ -56,6 +57,7 @@ struct Options {
   bool regions = false;
   bool rewind = false;
   bool tables = false;
+  bool streams = false;
   std::vector<std::string> scenarios;
   uint64_t minutes = 0;
   unsigned jobs = 0;  // 0: one a core
@@ -101,7 +103,8 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.linearizable = options.linearizable;
   run.bug = PlantedOf(options);
   run.plan.regions = options.regions || IsOfRegions(run.bug);
-  run.plan.tables = options.tables || IsOfTables(run.bug);
+  run.plan.streams = options.streams;
+  run.plan.tables = options.tables || options.streams || IsOfTables(run.bug);
   run.plan.log = options.log || IsOfLogs(run.bug);
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
@@ -190,7 +193,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.regions) command += " --regions";
   if (run.plan.restarts_behind_cut) command += " --restarts-behind-cut";
   if (!run.plan.schedule.empty()) command += " --schedule " + run.plan.schedule;
-  if (run.plan.tables) command += " --tables";
+  if (run.plan.tables) command += run.plan.streams ? " --streams" : " --tables";
   if (run.bug != PlantedBug::kNone) {
     command += fmt::format(" --plant {}", kPlantedBugNames[static_cast<size_t>(run.bug)]);
   }
@@ -406,20 +409,22 @@ void AddRedisOptions(CLI::App* app, Options* options) {
   app->add_flag("--regions", options->regions,
                 "Simulate two or three regions, whose links are slow and get cut");
   app->add_flag("--tables", options->tables, "Give every seed clients of tables and indexes");
+  app->add_flag("--streams", options->streams,
+                "Like --tables, with streams, in runs of 10 seconds");
   app->add_flag("--log", options->log,
                 "Give every seed Redis clients of a database with a replicated log");
   app->add_flag("--admission", options->admission,
                 "Like --log, with so little memory that requests wait for admission")
-      ->excludes("--regions", "--tables");
+      ->excludes("--regions", "--tables", "--streams");
   app->add_flag("--availability", options->availability,
                 "Check that clients are served under lasting faults; takes --log, --linearizable "
                 "or --tables")
-      ->excludes("--regions", "--admission", "--focus", "--without");
+      ->excludes("--regions", "--admission", "--streams", "--focus", "--without");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
   app->add_flag("--rewind", options->rewind,
                 "Restore backups to random ticks, in runs of 5 seconds")
-      ->excludes("--regions", "--tables", "--log", "--admission", "--availability",
+      ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
                  "--linearizable", "--focus");
 }
 
@@ -433,7 +438,7 @@ void AddFaultOptions(CLI::App* app, Options* options) {
       ->needs("--regions");
   app->add_option("--schedule", options->schedule, "Run this fixed sequence of faults")
       ->needs("--regions")
-      ->excludes("--tables")
+      ->excludes("--tables", "--streams")
       ->check(CLI::IsMember(
           std::vector<std::string>(kRegionSchedules.begin(), kRegionSchedules.end())));
 }
@@ -509,6 +514,10 @@ int Main(int argc, char** argv) {
   options.rewind |= IsOfRewinds(PlantedOf(options));
   if (options.rewind && app.count("--seconds") == 0) {
     options.seconds = static_cast<uint64_t>(kRewindLength.count());
+  }
+  options.streams |= IsOfStreams(PlantedOf(options));
+  if (options.streams && app.count("--seconds") == 0) {
+    options.seconds = static_cast<uint64_t>(kStreamsLength.count());
   }
   if (options.mutants) return RunMutants(options);
   if (!options.scenarios.empty()) return RunScenarios(options);

@@ -10,6 +10,7 @@
 #include "model/types/number.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/rewind/rewind_plan.h"
+#include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
 
@@ -70,6 +71,8 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.availability = IsOfAvailability(bug);
   options.plan.rewind = IsOfRewinds(bug);
   if (options.plan.rewind) options.length = kRewindLength;
+  options.plan.streams = IsOfStreams(bug);
+  if (options.plan.streams) options.length = kStreamsLength;
   NarrowHunt(bug, &options);
   return options;
 }

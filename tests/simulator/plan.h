@@ -183,6 +183,13 @@ struct RegionPlan {
   bool returns = false;      // tests/simulator/region_return.h
 };
 
+// Clients of streams (tests/simulator/tables/stream_clients.h).
+struct StreamPlan {
+  bool begins_enabled = true;
+  bool switches = false;
+  std::chrono::seconds retention = std::chrono::hours(24);
+};
+
 // Clients of tables (tests/simulator/tables/table_clients.h).
 struct TablePlan {
   std::string parent;                        // of the linearizable tables
@@ -197,6 +204,7 @@ struct TablePlan {
   bool transactions = false;
   bool log = false;
   bool definitions_change = false;  // indexes and tables come and go
+  std::optional<StreamPlan> streams = {};
 };
 
 // Requests pass eddyd's admission stage (tests/simulator/sim_admission.h).
@@ -323,6 +331,7 @@ struct PlanOptions {
   bool log = false;           // likewise, and it has a replicated log
   bool regions = false;       // a world of tests/simulator/region_world.h
   bool tables = false;
+  bool streams = false;              // requires `tables`
   bool restarts_behind_cut = false;  // as in RegionPlan
   bool admission = false;            // implies `log` and a focus
   bool availability = false;         // tests/simulator/availability_plan.h

@@ -209,6 +209,20 @@ enum class PlantedBug : uint8_t {
   kTransactionTorn,          // a transaction leaves out its second write
   kTableIdReused,            // a new table gets the id of a deleted one
   kDroppedRowsKept,          // the rows of a deleted table stay
+  // Of streams (tests/simulator/tables/stream_bugs.h).
+  kStreamFromFeed,        // an item keeps only its latest event
+  kMoverReadsOneReplica,  // a mover takes the events that its own store has
+  kMarksInMemory,         // a restart loses the marks
+  kOnlyLeaderMarks,       // the other replicas do not report an item
+  kTrimTakesAll,          // a trim removes all events of its item
+  kTrimBeforeBatch,       // events are trimmed before their batch is stored
+  kTrimUnawaited,         // an item leaves the untrimmed list before its trim has ended
+  kBatchUnconditional,    // a batch overwrites one with the same number
+  kUntrimmedNotCarried,   // a batch lists only its own items as untrimmed
+  kFloorUnchecked,        // a batch counts although its number has expired
+  kFenceDropsEvents,      // a fence removes its item's events
+  kEnableWithoutVotes,    // a stream is enabled without a vote on each row
+  kCloseWithoutScan,      // a stream is closed while items hold its events
   // Of lasting faults (tests/simulator/availability.h).
   kTunnelReportsClosed,  // the end of a tunnel counts as the end of the peer's process
   kNoTunnels,            // nothing is relayed
@@ -437,6 +451,19 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "transaction-torn",
                         "table-id-reused",
                         "dropped-rows-kept",
+                        "stream-from-feed",
+                        "mover-reads-one-replica",
+                        "marks-in-memory",
+                        "only-leader-marks",
+                        "trim-takes-all",
+                        "trim-before-batch",
+                        "trim-unawaited",
+                        "batch-unconditional",
+                        "untrimmed-not-carried",
+                        "floor-unchecked",
+                        "fence-drops-events",
+                        "enable-without-votes",
+                        "close-without-scan",
                         "tunnel-reports-closed",
                         "no-tunnels",
                         "leads-by-own-view",
@@ -467,12 +494,15 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "waits-expire-late"};
 
 constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kFollowerOvertakes; }
-constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kDroppedRowsKept; }
+constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kCloseWithoutScan; }
 constexpr bool IsOfAvailability(PlantedBug bug) {
   return bug >= PlantedBug::kTunnelReportsClosed && bug < PlantedBug::kLogAppliedUndecided;
 }
 constexpr bool IsOfTables(PlantedBug bug) {
   return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);
+}
+constexpr bool IsOfStreams(PlantedBug bug) {
+  return bug > PlantedBug::kDroppedRowsKept && !IsOfLogs(bug);
 }
 constexpr bool IsOfRewinds(PlantedBug bug) {
   return bug >= PlantedBug::kCutByOwnClock && bug <= PlantedBug::kTwoMembersMissing;

@@ -196,6 +196,7 @@ void SimNode::MakeServer() {
   table_faults_.emplace(&table_requests_fail_,
                         setting_.plan->tables && setting_.plan->tables->stores_stall,
                         Random(setting_.plan->seed << 16 ^ process));
+  stream_bugs_.emplace(setting_.bug, &engine_);
   server_ = std::make_unique<SimServer>(
       SimServer::Setting{.node = node_.get(),
                          .buckets = &buckets_,
@@ -206,6 +207,7 @@ void SimNode::MakeServer() {
                                setting_.listener->SentAdmin(setting_.index, to, std::move(message));
                              },
                          .table_faults = &*table_faults_,
+                         .stream_bugs = &*stream_bugs_,
                          .plan = setting_.plan,
                          .fail = std::bind_front(&SimNodeListener::CheckerFailed, setting_.listener,
                                                  setting_.index),
@@ -219,6 +221,7 @@ void SimNode::MakeServer() {
       SimTables::Setting{.front = server_.get(),
                          .cluster = cluster_.get(),
                          .node = node_.get(),
+                         .stream_bugs = &*stream_bugs_,
                          .deadline = tables->deadline,
                          .background_percent = tables->background_percent,
                          .bug = setting_.bug},
@@ -486,7 +489,9 @@ void SimNode::OnEvent(const Event& event) {
            .last_sync = last_sync_});
       node_->Tick(ProcessNow());
       server_->Tick();
+      stream_bugs_->SetTicking(true);
       if (tables_) tables_->service().Tick();
+      stream_bugs_->SetTicking(false);
       CheckTables();
       has_misjudged_disk_ |= node_->has_outdated_disk() && !has_restored_disk_;
       return Perform();

@@ -34,6 +34,7 @@
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/region_bugs.h"
 #include "tests/simulator/sim_subscriber.h"
+#include "tests/simulator/tables/stream_bugs.h"
 #include "tests/simulator/tables/table_faults.h"
 #include "tests/simulator/world.h"
 
@@ -220,6 +221,8 @@ class SimNode {
   bool Stores(std::string_view text);
   // The records of all tables and indexes, by their keys.
   std::map<std::string, std::string> RowsOfTables();
+  // Empty, or what is left of the events of streams, on the disk or in memory.
+  std::string UnmovedEvents();
   bool HoldsHints();
   // By owner.
   std::map<NodeId, storage::HintUsage> Hints();
@@ -364,6 +367,7 @@ class SimNode {
   std::unique_ptr<node::Node> node_;
   std::optional<storage::ChangeLog> changes_;
   std::optional<TableFaults> table_faults_;
+  std::optional<StreamBugs> stream_bugs_;
   std::unique_ptr<SimServer> server_;
   std::unique_ptr<SimTables> tables_;  // null: the plan has none
   // On their way, and what was sent last.

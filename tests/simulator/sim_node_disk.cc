@@ -17,6 +17,7 @@
 #include "storage/voted/outcomes.h"
 #include "storage/voted/voted.h"
 #include "tests/simulator/sim_node.h"
+#include "tests/simulator/tables/sim_tables.h"
 
 namespace eddy::sim {
 
@@ -169,6 +170,24 @@ uint64_t SimNode::RottenCopies(const std::string& key) {
         return true;
       });
   return record + hints;
+}
+
+std::string SimNode::UnmovedEvents() {
+  for (const auto& [key, record] : RowsOfTables()) {
+    if (storage::EventsIn(key, record)) return "an item with events";
+  }
+  bool has_mark = false;
+  ScanAll(
+      storage::Space::kMeta, [] {},
+      [&](std::string_view key, std::string_view /*stored*/) {
+        has_mark = has_mark || key.starts_with(storage::MarkWrite("", false).key);
+        return true;
+      });
+  if (has_mark) return "a mark without events";
+  for (const server::StreamReport& report : tables_->service().ReportStreams()) {
+    if (report.waiting_items > 0) return "a report of items that wait";
+  }
+  return {};
 }
 
 std::map<std::string, std::string> SimNode::RowsOfTables() {

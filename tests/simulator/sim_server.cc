@@ -166,6 +166,10 @@ uint64_t SimServer::NewTicket(Done done) {
 
 void SimServer::Submit(wire::ClientRequest&& request, Done done) {
   if (!PlantInRequest(&request, &done) || !table_bugs_.PlantInRequest(&request, &done)) return;
+  const auto submit = [this](wire::ClientRequest planted, Done told) {
+    node_.Submit(now(), NewTicket(std::move(told)), std::move(planted));
+  };
+  if (!setting_.stream_bugs->PlantInRequest(&request, &done, submit)) return;
   if (setting_.table_faults->Delays(now().monotonic, &request, &done)) return;
   if (admission_) {
     called_node_ = true;

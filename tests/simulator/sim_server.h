@@ -22,6 +22,7 @@
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/sim_admission.h"
 #include "tests/simulator/sim_socket.h"
+#include "tests/simulator/tables/stream_bugs.h"
 #include "tests/simulator/tables/table_bugs.h"
 #include "tests/simulator/tables/table_faults.h"
 
@@ -37,6 +38,7 @@ class SimServer final : public server::Front, server::ChangeHost {
     std::function<Now()> now;
     std::function<void(NodeId to, AdminMessage message)> send;
     TableFaults* table_faults = nullptr;
+    StreamBugs* stream_bugs = nullptr;
     const Plan* plan = nullptr;
     std::function<void(std::string)> fail;
     PlantedBug bug = PlantedBug::kNone;

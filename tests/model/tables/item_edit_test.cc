@@ -8,13 +8,17 @@
 
 #include <gtest/gtest.h>
 
+#include "base/ordered_bucket.h"
 #include "base/words.h"
 #include "model/tables/attempt.h"
 #include "model/tables/item_command.h"
+#include "model/tables/item_events.h"
 #include "model/tables/receipts.h"
 #include "model/tables/stored_item.h"
 #include "model/types/reply.h"
 #include "storage/apply.h"
+#include "storage/event_marks.h"
+#include "storage/key.h"
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
 #include "storage/voted/outcomes.h"
@@ -338,6 +342,99 @@ TEST(ItemCommand, IsRefusedWhenCutShort) {
     const ItemEffect effect = RunItemCommand(body.substr(0, size), {}, {});
     EXPECT_TRUE(!effect.is_done && effect.change == ItemEffect::Change::kNone) << size;
   }
+}
+
+class ItemStreamTest : public ItemEditTest {
+ protected:
+  static constexpr uint64_t kStream = 9;
+
+  static ItemCommand Streamed(ItemCommand command) {
+    command.stream = kStream;
+    command.view = StreamView::kBothImages;
+    return command;
+  }
+  std::vector<StreamRecord> Records() const {
+    const lattice::Record record = storage::DecodeRecord(row_).value();
+    const lattice::Sibling* const value = record.LastWriter(now_);
+    const StoredItem stored = value == nullptr ? StoredItem() : StoredItem(value->value);
+    return ItemEvents(stored.events())
+        .RecordsAfter(0, kStream, stored.item().encoded(), SIZE_MAX)
+        .taken;
+  }
+  void Trim(uint64_t through) {
+    ItemCommand trim = Streamed(Command(ItemCommand::Kind::kTrim));
+    trim.trimmed = through;
+    Run(trim);
+  }
+  bool IsMarked() const {
+    const std::string bucket = OrderedBucket{OrderedBucket::Kind::kItems, 1, ""}.Name();
+    return storage::EventsIn(storage::EncodeKey({1, bucket, "key"}), row_).has_value();
+  }
+};
+
+TEST_F(ItemStreamTest, FailedRepeatedAndUnchangingWritesAddNoEvent) {
+  Run(Streamed(Delete()));
+  EXPECT_FALSE(IsMarked());
+  Run(Streamed(Increment(1)));
+  Run(Streamed(Increment(1, 2)));
+  Run(Streamed(Put("{id:1,n:1}")));
+  ItemCommand refused = Streamed(Put("{id:1,n:5}"));
+  refused.write.condition = notation::Parsed(ExpressionKind::kCondition, "n > :one").value();
+  EXPECT_EQ(Run(refused).result.outcome, ItemResult::Outcome::kConditionFailed);
+  ASSERT_EQ(Records().size(), 1U);
+  EXPECT_EQ(Records()[0].new_image, Encoded("{id:1,n:1}"));
+  EXPECT_EQ(Records()[0].at, now_);
+}
+
+TEST_F(ItemStreamTest, ADeletedItemIsNoGarbageUntilItsEventsAreTrimmed) {
+  Run(Streamed(Put("{id:1}")));
+  ItemCommand expiry = Streamed(Delete());
+  expiry.is_expiry = true;
+  Run(expiry);
+  Fence({{kIndex, "stale", {now_, 1}}});
+  const std::vector<StreamRecord> records = Records();
+  ASSERT_EQ(records.size(), 2U);
+  EXPECT_TRUE(records[1].is_expiry && records[1].kind == StreamRecord::Kind::kRemove);
+  Trim(records[0].id);
+  Trim(records[0].id);
+  EXPECT_EQ(Records(), std::vector{records[1]});
+  EXPECT_TRUE(IsMarked());
+  EXPECT_EQ(storage::LifetimeOf(row_, false).garbage_at, storage::Lifetime::kNever);
+  Trim(records[1].id);
+  EXPECT_FALSE(IsMarked());
+  EXPECT_EQ(storage::LifetimeOf(row_, false).garbage_at, storage::Lifetime::kEnded);
+}
+
+TEST_F(ItemStreamTest, ATrimKeepsTheEpochAndDerivedStamps) {
+  ItemCommand before_index = Streamed(Put("{id:1,city:'Oslo'}"));
+  before_index.indexes.clear();
+  Run(before_index);
+  const std::vector<Entry> named = Run(Command(ItemCommand::Kind::kVote)).named;
+  const ItemCommand moved = Prepared(Put("{id:1,city:'Rome'}"));
+  Trim(Records().at(0).id);
+  EXPECT_TRUE(Records().empty());
+  EXPECT_EQ(Run(moved).obsolete, named);
+}
+
+TEST_F(ItemStreamTest, WritesAfterDisablingLeaveTheImagesOfWaitingEvents) {
+  Run(Streamed(Put("{id:1,n:1}")));
+  const std::vector<StreamRecord> records = Records();
+  Run(Put("{id:1,n:2}"));
+  Run(Delete());
+  EXPECT_EQ(Records(), records);
+}
+
+TEST_F(ItemStreamTest, AWriteThatIsRefusedForTooManyEventsRunsWhenItIsRetried) {
+  for (const char letter : {'a', 'b', 'c', 'd'}) {
+    Run(Streamed(Put("{id:1,text:'" + std::string(390'000, letter) + "'}")));
+  }
+  for (const int attempt : {1, 2}) {
+    EXPECT_EQ(Run(Streamed(Increment(1, static_cast<uint8_t>(attempt)))).result.outcome,
+              ItemResult::Outcome::kBacklogged);
+  }
+  Trim(Records().back().id);
+  EXPECT_EQ(Run(Streamed(Increment(1, 3))).result.outcome, ItemResult::Outcome::kDone);
+  EXPECT_EQ(Records().size(), 1U);
 }
 
 }  // namespace

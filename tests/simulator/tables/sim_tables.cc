@@ -106,11 +106,12 @@ bool SimTables::HasWritesOfOtherRegions(Duration ago) {
 
 void SimTables::EventsChanged(std::string_view key, const storage::WaitingEvents* events,
                               bool is_leader) {
-  service_.EventsChanged(key, events, is_leader);
+  if (setting_.stream_bugs->ShowsEvents(events, is_leader))
+    service_.EventsChanged(key, events, is_leader);
 }
 
 void SimTables::ListMarks(std::string from, size_t marks_max, MarksListed done) {
-  done(storage::ListMarks(setting_.engine, from, marks_max));
+  done(setting_.stream_bugs->ListMarks(from, marks_max));
 }
 
 }  // namespace eddy::sim

@@ -16,6 +16,7 @@
 #include "server/front.h"
 #include "server/tables/table_service.h"
 #include "tests/simulator/planted_bug.h"
+#include "tests/simulator/tables/stream_bugs.h"
 
 namespace eddy::sim {
 
@@ -33,7 +34,7 @@ class SimTables final : private server::TableHost {
     server::Front* front = nullptr;
     cluster::Cluster* cluster = nullptr;
     const node::Node* node = nullptr;
-    storage::Engine* engine = nullptr;
+    const StreamBugs* stream_bugs = nullptr;
     Duration deadline{};
     unsigned background_percent = 100;
     PlantedBug bug = PlantedBug::kNone;

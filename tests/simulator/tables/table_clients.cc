@@ -82,6 +82,14 @@ TableClients::TableClients(Setting setting, Random random)
       random_(random),
       calls_(setting_.world, setting_.nodes, random_.Fork()) {
   for (const auto& node : *setting_.nodes) node->FailTableRequests(plan_.requests_fail);
+  if (plan_.streams) {
+    const auto history_of = [this](size_t item) -> const std::vector<ItemOperation>& {
+      return items_[item].history;
+    };
+    streams_.emplace(StreamClients::Setting{setting_.world, &*plan_.streams, setting_.nodes,
+                                            &calls_, &counters_, history_of, setting_.fail},
+                     random_.Fork());
+  }
   run_.emplace(Run());
 }
 
@@ -131,13 +139,18 @@ server::Task<bool> TableClients::Run() {
   std::vector<Task<bool>> clients;
   for (int i = 0; i < 3; ++i) clients.push_back(Repeat(&TableClients::WriteItem, pause));
   for (int i = 0; i < 2; ++i) {
-    clients.push_back(Repeat(&TableClients::List, pause));
+    if (!streams_ || i == 0)
+      clients.push_back(Repeat(&TableClients::List, streams_ ? 4 * pause : pause));
     if (plan_.transactions) clients.push_back(Repeat(&TableClients::Transact, 2 * pause));
     if (plan_.global_parent) clients.push_back(Repeat(&TableClients::WriteGlobalItem, pause));
   }
   clients.push_back(Repeat(&TableClients::GetItem, pause));
   if (plan_.transactions) clients.push_back(Repeat(&TableClients::GetAccounts, 4 * pause));
   if (plan_.log) clients.push_back(Repeat(&TableClients::Append, 8 * pause));
+  if (streams_) clients.push_back(Repeat(&TableClients::ConsumeStreams, std::chrono::seconds(1)));
+  if (streams_ && plan_.streams->switches) {
+    clients.push_back(Repeat(&TableClients::SwitchStream, std::chrono::seconds(4)));
+  }
   if (plan_.definitions_change) {
     clients.push_back(Repeat(&TableClients::ChangeIndex, std::chrono::seconds(3)));
     clients.push_back(Repeat(&TableClients::UseScratchTable, std::chrono::seconds(4)));
@@ -175,7 +188,9 @@ server::Task<bool> TableClients::CreateTables() {
     const auto pause = calls_.Sleep(kTableRetryPause);
     co_await pause;
     const std::string_view name = wanted[made].first;
-    const auto sent = Change(name, CreationOf(DefinitionOfTable(name, wanted[made].second)));
+    insight::Table definition = DefinitionOfTable(name, wanted[made].second);
+    if (streams_ && plan_.streams->begins_enabled) definition.stream = streams_->DrawStream();
+    const auto sent = Change(name, CreationOf(definition));
     const Status created = co_await sent;
     if (created) ++made;
   }
@@ -195,6 +210,7 @@ server::Task<bool> TableClients::ChangeIndex() {
 server::Task<bool> TableClients::UseScratchTable() {
   insight::Table definition = DefinitionOfTable(kScratchTable, plan_.parent);
   definition.created_at = WallTime(std::chrono::milliseconds(++numbers_));
+  if (streams_) definition.stream = streams_->DrawStream();
   const auto created = Change(kScratchTable, CreationOf(definition));
   co_await created;
   // The second write may race with the deletion.
@@ -306,6 +322,10 @@ server::Task<bool> TableClients::Conclude() {
   for (Duration wait = kTableRetryPause; !unfinished.empty() && now() < until;) {
     const Task<std::string> checked = Unfinished(unfinished.back());
     why = co_await checked;
+    if (why.empty() && streams_) {
+      const Task<std::string> replayed = streams_->Unfinished();
+      why = co_await replayed;
+    }
     if (why.empty()) {
       unfinished.pop_back();
       continue;

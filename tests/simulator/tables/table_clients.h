@@ -30,6 +30,7 @@
 #include "tests/simulator/plan.h"
 #include "tests/simulator/probe.h"
 #include "tests/simulator/tables/item_history.h"
+#include "tests/simulator/tables/stream_clients.h"
 #include "tests/simulator/tables/table_calls.h"
 #include "tests/simulator/tables/table_items.h"
 
@@ -102,6 +103,8 @@ class TableClients {
   server::Future<Status> Change(std::string_view table, server::Catalogue::Edit edit);
   Task<bool> ChangeIndex();
   Task<bool> UseScratchTable();
+  Task<bool> ConsumeStreams() { return streams_->Consume(); }
+  Task<bool> SwitchStream() { return streams_->Switch(); }
   Task<bool> Conclude();
   // Empty, or what has not come to rest yet.
   Task<std::string> Unfinished(std::string_view table);
@@ -159,6 +162,7 @@ class TableClients {
   bool is_appending_ = false;
   bool is_quiet_ = false;
   std::map<std::string, uint64_t> counters_;
+  std::optional<StreamClients> streams_;
   std::optional<Task<bool>> run_;
   std::optional<Task<bool>> conclusion_;
 };

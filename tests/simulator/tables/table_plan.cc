@@ -16,7 +16,7 @@ namespace eddy::sim {
 constexpr uint64_t kFirstStallingSeed = 30;
 constexpr uint64_t kFirstWipingSeed = 100;
 
-void AddTables(const PlanOptions& options, Plan* plan) {
+static void DrawTables(const PlanOptions& options, Plan* plan) {
   using std::chrono::milliseconds;
   Random random(options.seed ^ 0x7461'626c'6573);
   TablePlan& tables = plan->tables.emplace();
@@ -74,15 +74,41 @@ void AddTables(const PlanOptions& options, Plan* plan) {
   }
 }
 
+static void DrawStreams(const PlanOptions& options, Plan* plan) {
+  Random random(options.seed ^ 0x73'7472'6561'6d73);
+  TablePlan& tables = *plan->tables;
+  StreamPlan& streams = tables.streams.emplace();
+  streams.switches = random.Chance(1, 2);
+  streams.begins_enabled = !streams.switches || random.Chance(1, 2);
+  if (random.Chance(1, 4)) streams.retention = std::chrono::seconds(random.Between(2, 6));
+  // Other seeds test these, and they take time.
+  tables.log = false;
+  tables.global_parent.reset();
+  plan->workload.operations_per_second = options.operations_per_second.value_or(1);
+}
+
+void AddTables(const PlanOptions& options, Plan* plan) {
+  DrawTables(options, plan);
+  if (options.streams) DrawStreams(options, plan);
+}
+
+static std::string DescribeStreams(const StreamPlan& streams) {
+  return fmt::format("streams: kept for {} s{}{}\n", streams.retention.count(),
+                     streams.begins_enabled ? "" : ", off at first",
+                     streams.switches ? ", switched on and off" : "");
+}
+
 std::string DescribeTables(const Plan& plan) {
   const TablePlan& tables = *plan.tables;
-  return fmt::format(
-      "tables: lists of {} rows, a deadline of {} ms{}{}{}{}{}{}{}\n", plan.node.range_rows_max,
-      tables.deadline.count() / 1'000, tables.transactions ? ", transactions" : "",
-      tables.log ? ", a log" : "", tables.global_parent ? ", a global table" : "",
-      tables.definitions_change ? ", definitions change" : "",
-      tables.requests_fail ? ", requests fail" : "", tables.stores_stall ? ", stores stall" : "",
-      tables.blackouts ? ", blackouts" : "");
+  return fmt::format("tables: lists of {} rows, a deadline of {} ms{}{}{}{}{}{}{}\n",
+                     plan.node.range_rows_max, tables.deadline.count() / 1'000,
+                     tables.transactions ? ", transactions" : "", tables.log ? ", a log" : "",
+                     tables.global_parent ? ", a global table" : "",
+                     tables.definitions_change ? ", definitions change" : "",
+                     tables.requests_fail ? ", requests fail" : "",
+                     tables.stores_stall ? ", stores stall" : "",
+                     tables.blackouts ? ", blackouts" : "") +
+         (tables.streams ? DescribeStreams(*tables.streams) : "");
 }
 
 }  // namespace eddy::sim

@@ -2,9 +2,9 @@ eddy_test(simulator_test IN simulator_test
   SOURCES ../../wire/messages.cc checker_test.cc clock_test.cc determinism_test.cc item_history_test.cc large_siblings_test.cc
           minimize_test.cc network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc large_ring_test.cc page_races_test.cc sequence_history_test.cc table_snapshot_test.cc
-          rewind_test.cc table_writer_test.cc
+          rewind_test.cc stream_history_test.cc stream_races_test.cc table_writer_test.cc
   LINKS eddy_sim eddy_wire
-  APART Seeds ChosenSeeds LogSeeds TableSeeds SeedsBySize PlantedBugs All/PlantedBugs)
+  APART Seeds ChosenSeeds LogSeeds TableSeeds StreamSeeds SeedsBySize PlantedBugs All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_add_test(simulator_long_test long $<TARGET_FILE:simulator_test> tests/simulator/tests/seeds_test.cc)
@@ -18,12 +18,12 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   foreach(mode linearizable log)
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
   endforeach()
-  foreach(mode admission regions tables)  # their seeds take twice as long
+  foreach(mode admission regions streams tables)  # their seeds take twice as long
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
   endforeach()
   eddy_python_test(sim_compilers_rewind_test SCRIPT compilers_test.py ARGS 1..20 --rewind TIMEOUT 900 COST 20 PROCESSORS 2)
   # g++ 12 destroys some temporaries of a co_await twice (server/task.h), which clang's sanitizers cannot see.
-  foreach(mode log tables)
+  foreach(mode log streams tables)
     eddy_add_test(sim_asan_${mode}_test long ${PROJECT_SOURCE_DIR}/build/asan/bin/eddy-sim --${mode} --seeds 1..20)
     set_tests_properties(sim_asan_${mode}_test PROPERTIES TIMEOUT 1800 COST 200 PROCESSORS 2)
   endforeach()

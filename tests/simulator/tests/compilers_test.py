@@ -20,9 +20,9 @@ def compare(seeds, *modes):
     ours, theirs = run(OURS, seeds, modes), run(THEIRS, seeds, modes)
     first, last = map(int, seeds.split(".."))
     # "operations" counts only native clients, and in these modes other clients do most of the work.
-    own_counter = {("--tables",): "table_writes_done", ("--admission",): "redis_done"}.get(modes)
+    own_counter = {("--tables",): "table_writes_done", ("--streams",): "stream_records", ("--admission",): "redis_done"}.get(modes)
     operations = ours["operations"] + (ours["counters"][own_counter] if own_counter else 0)
-    operations_min = 30 if modes == ("--rewind",) else 170  # its runs are short
+    operations_min = 30 if modes in (("--rewind",), ("--streams",)) else 170  # their runs are short
     assert ours["runs"] == last - first + 1 and operations > operations_min * ours["runs"], ours
     different = [name for name in ours if ours[name] != theirs.get(name)]
     assert not different, (

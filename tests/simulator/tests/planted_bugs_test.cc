@@ -35,11 +35,12 @@ TEST_P(PlantedBugs, AreFound) {
   EXPECT_NE(mutant.violation, "") << "not found in " << mutant.seeds << " seeds";
   const RunOptions without_bug = OptionsOfHunt(GetParam(), mutant.seeds);
   // Many bugs are found by the same few seeds.
-  static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool, bool, std::string, uint32_t>>
+  static std::set<
+      std::tuple<uint64_t, bool, bool, bool, bool, bool, bool, bool, std::string, uint32_t>>
       checked;
   const auto& plan = without_bug.plan;
   if (checked
-          .emplace(plan.seed, plan.regions, plan.tables, plan.log, plan.admission,
+          .emplace(plan.seed, plan.regions, plan.tables, plan.streams, plan.log, plan.admission,
                    plan.availability, plan.rewind, plan.focus, plan.nodes.value_or(0))
           .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
 namespace {
@@ -33,7 +34,7 @@ std::vector<uint64_t> Sweep(uint64_t first, uint64_t last) {
 
 TEST(TenSeeds, OfEachModeKeepEveryPromise) {
   for (const std::string_view mode :
-       {"", "--linearizable", "--log", "--regions", "--tables", "--admission"}) {
+       {"", "--linearizable", "--log", "--regions", "--tables", "--streams", "--admission"}) {
     // The sweeps below do not repeat these.
     for (uint64_t seed = 401; seed <= 410; ++seed) {
       RunOptions options;
@@ -41,7 +42,9 @@ TEST(TenSeeds, OfEachModeKeepEveryPromise) {
       options.plan.linearizable = mode == "--linearizable";
       options.plan.log = mode == "--log";
       options.plan.regions = mode == "--regions";
-      options.plan.tables = mode == "--tables";
+      options.plan.streams = mode == "--streams";
+      options.plan.tables = mode == "--tables" || options.plan.streams;
+      if (options.plan.streams) options.length = kStreamsLength;
       options.plan.admission = mode == "--admission";
       EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --seed " << seed << " " << mode;
     }
@@ -231,6 +234,25 @@ TEST(TableSeeds, KeepEveryPromise) {
                            "table_conditions_failed", "table_transactions_done",
                            "table_global_writes_done", "table_reads", "table_index_reads",
                            "table_log_pages", "table_index_changes", "tables_deleted"}) {
+    EXPECT_GT(counters[name], Share(20)) << name;
+  }
+}
+
+TEST(StreamSeeds, KeepEveryPromise) {
+  std::map<std::string, uint64_t> counters;
+  for (const uint64_t run : Sweep(1, 104)) {
+    RunOptions options;
+    options.plan.seed = run % 4 == 0 ? kPinnedSeedsMax + run : run;
+    options.plan.tables = options.plan.streams = true;
+    options.plan.regions = run > 100;
+    options.length = kStreamsLength;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --streams --seed " << options.plan.seed
+                                    << (options.plan.regions ? " --regions" : "") << " --trace";
+    for (const auto& [name, value] : report.counters) counters[name] += value;
+  }
+  for (const char* name :
+       {"stream_records", "stream_expiries", "stream_switches", "stream_items_replayed"}) {
     EXPECT_GT(counters[name], Share(20)) << name;
   }
 }
