@@ -24,7 +24,7 @@ struct WaitingEvents {
   uint64_t stream = 0;
   uint64_t first = 0;
   WallTime since = {};
-  // The id of the newest one; 0: there are events only if the transaction that holds the row commits.
+  // The id of the newest one; 0: it has events only if the transaction that holds it commits.
   uint64_t last = 0;
   size_t row_bytes = 0;
 };

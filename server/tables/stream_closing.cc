@@ -18,7 +18,7 @@ bool HoldsEventsOf(const tables::StoredItem& item, const insight::Stream& stream
   return tables::ItemEvents(item.events()).Has(stream.id);
 }
 
-// Moves the range on over one page. False: it has stopped at a row that has events or is unreadable.
+// Moves the range over one page. False: it has stopped at a row that has events or is unreadable.
 Task<bool> PassMovedRows(TableContext* context, const insight::Stream* stream, RowRange* range) {
   using State = node::ItemList::State;
   constexpr uint32_t kRows = 512;

@@ -1,5 +1,5 @@
 // The items with events in this node's store, and when to report them to their movers. The key
-// leader reports a new event at once. Every replica reports an item once a second for as long as its
+// leader reports a new event at once. Every replica reports an item once a second while its
 // oldest event stays, so no crash or lost report delays an event for long.
 //
 // It remembers a limited number of items. After a start, and when that number has been exceeded, it

@@ -46,7 +46,7 @@ class TableHost {
   // Whether this region has all writes that other regions had acknowledged so long ago.
   virtual bool HasWritesOfOtherRegions(Duration ago) = 0;
 
-  // As storage::ListMarks, of this node's store. `done` is called at most once, perhaps from inside.
+  // As storage::ListMarks, of this node's store. `done` is called at most once, maybe inside.
   using MarksListed = std::function<void(Result<storage::MarkPage>)>;
   virtual void ListMarks(std::string from, size_t marks_max, MarksListed done) = 0;
 };

@@ -45,7 +45,7 @@ class TableService {
   StreamReader& stream_reader() { return stream_reader_; }
   // One for each of the catalogue's streams, in its order.
   std::vector<StreamReport> ReportStreams() const { return streams_.Report(); }
-  // Of an index's building_id or the id of a stream that is being enabled, whichever node runs the backfill.
+  // Of an index's building_id or a new stream's id, whichever node runs the backfill.
   Task<BackfillProgress> ProgressOf(TableRef table, uint64_t building_id);
 
  private:

@@ -531,10 +531,12 @@ inline constexpr std::array kBugsOfScenarios = {
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {
-    PlantedBug::kArchiveUnwritten, PlantedBug::kBackfillSkipsDeleted,
-    PlantedBug::kBackfillUnfenced, PlantedBug::kPageHidesTombstones,
-    PlantedBug::kPageListsOnce,    PlantedBug::kPageTrustsUnsettled,
-    PlantedBug::kRollbackSavesRow};
+    PlantedBug::kArchiveUnwritten,   PlantedBug::kBackfillSkipsDeleted,
+    PlantedBug::kBackfillUnfenced,   PlantedBug::kPageHidesTombstones,
+    PlantedBug::kPageListsOnce,      PlantedBug::kPageTrustsUnsettled,
+    PlantedBug::kRollbackSavesRow,   PlantedBug::kMarksInMemory,
+    PlantedBug::kOnlyLeaderMarks,    PlantedBug::kFloorUnchecked,
+    PlantedBug::kEnableWithoutVotes, PlantedBug::kCloseWithoutScan};
 
 // These need a cut inside a region, as in tests/simulator/region_schedules.h.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

@@ -194,17 +194,21 @@ TEST(StreamRaces, AStalledMoverLearnsThatItsNumberHasExpired) {
   EXPECT_TRUE(AppendsUnderExpiredNumber(PlantedBug::kFloorUnchecked));
 }
 
+// The mover cannot read the item for a while.
 StreamWriters RecordsAfterDisabling(PlantedBug bug) {
   StreamRace race(bug);
   race.Enable();
+  race.table.Drop([](NodeIndex, NodeIndex, const wire::PeerMessage& message) {
+    const auto* const read = std::get_if<wire::ReadRequest>(&message);
+    return read != nullptr && !IsStreamBucket(storage::BucketIn(read->key));
+  });
   race.Put(race.leader, 2);
-  // The leader's own report is lost with it, so the stream is disabled before the next one.
-  race.table.Kill(race.leader);
-  race.table.Start(race.leader);
   race.table.Change(race.other, [](std::optional<insight::Table>* table) {
     (*table)->stream.reset();
     return Status();
   });
+  race.table.RunFor(std::chrono::seconds(5));
+  race.table.Drop({});
   race.Await(insight::Stream::State::kDisabled);
   race.Put(race.other, 3);
   race.table.RunFor(StreamRace::kSettlingTime);
@@ -215,6 +219,7 @@ StreamWriters RecordsAfterDisabling(PlantedBug bug) {
 
 TEST(StreamRaces, AStreamIsClosedAfterItsLastEvent) {
   EXPECT_EQ(RecordsAfterDisabling(PlantedBug::kNone), StreamWriters{2});
+  EXPECT_EQ(RecordsAfterDisabling(PlantedBug::kCloseWithoutScan), StreamWriters());
 }
 
 TEST(StreamRaces, TheStreamOfADeletedTableIsClosedAndStaysReadableUntilItExpires) {
