@@ -211,7 +211,6 @@ void Store::DropIfBad(const std::string& key) {
   } else if (now.error().code == Code::kCorruption) {
     if (trees_ != nullptr) trees_->Change(key, {}, {});
     StageRecord(Place{Space::kData, key}, {}, 0, Logging::kLogged, 0);
-    if (events_) events_(key, nullptr, false);
   }
 }
 

@@ -10,6 +10,8 @@ namespace eddy::server {
 namespace {
 
 constexpr std::chrono::seconds kOverdueAfter{1};
+// The store reports a write before it commits it, so a mark in memory may not be on the disk.
+constexpr std::chrono::seconds kLeftToDiskAfter{5};
 
 // With its tree node.
 size_t MarkBytes(std::string_view key) { return key.size() + 128; }
@@ -58,8 +60,17 @@ void StreamMarks::Send(std::string_view key, const storage::WaitingEvents& event
 
 void StreamMarks::Review() {
   const MonotonicTime now = context_.now().monotonic;
-  for (const auto& [key, mark] : marks_) {
-    if (now >= mark.overdue_at) Send(key, mark.events, /*is_overdue=*/true);
+  for (auto each = marks_.begin(); each != marks_.end();) {
+    const auto& [key, mark] = *each;
+    if (now < mark.overdue_at + kLeftToDiskAfter) {
+      if (now >= mark.overdue_at) Send(key, mark.events, /*is_overdue=*/true);
+      ++each;
+      continue;
+    }
+    misses_marks_ = true;
+    missed_[mark.events.stream].Add({1, mark.events.since});
+    bytes_ -= MarkBytes(key);
+    each = marks_.erase(each);
   }
   if (misses_marks_ && (!scan_ || scan_->done())) scan_.emplace(Scan());
 }

@@ -2,8 +2,8 @@
 // leader reports a new event at once. Every replica reports an item once a second while its
 // oldest event stays, so no crash or lost report delays an event for long.
 //
-// It remembers a limited number of items. After a start, and when that number has been exceeded, it
-// reads the store's marks (storage/event_marks.h) until they show nothing new. Loop thread only.
+// It remembers a limited number of items for some seconds. After a start, or when it has forgotten
+// one, it reads the marks (storage/event_marks.h) until they show nothing new. Loop thread only.
 #pragma once
 
 #include <cstddef>

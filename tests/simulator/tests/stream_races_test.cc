@@ -305,9 +305,13 @@ TEST(StreamRaces, MoreMarksThanMemoryHoldsAreReadFromTheDisk) {
   race.StallMovers();
   for (size_t item = 0; item < kItems; ++item) {
     const std::string key = std::to_string(item) + std::string(kKeyBytes, 'k');
-    ASSERT_TRUE(race.Write({.item = ItemWithText(key, "")}));
+    race.table.Begin<tables::ItemResult>(race.other, [key](server::TableService* service) {
+      return service->writer().Write(
+          {service->catalogue().Find(kScratchTable), {.item = ItemWithText(key, "")}}, {});
+    });
+    race.table.RunFor(std::chrono::milliseconds(1));
   }
-  race.table.RunFor(std::chrono::seconds(3));
+  race.table.RunFor(std::chrono::seconds(2));
   EXPECT_EQ(race.Service(race.other).ReportStreams().at(0).waiting_items, kItems);
   race.table.Drop({});
   race.table.RunFor(StreamRace::kSettlingTime);
