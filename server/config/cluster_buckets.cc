@@ -124,11 +124,22 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
         insight::Table::Decode(name.substr(insight::kTableSettingPrefix.size()), value.text);
     if (!table) return std::unexpected(table.error());
     if (table->parent.empty()) buckets->UseBuiltInParent();
-    buckets->AddItemBucket(table->Bucket(), {table->name, table->point_in_time});
+    buckets->AddItemBucket(table->Bucket(),
+                           {table->name, table->point_in_time, table->stream.has_value()});
     // Only the default, which ReadUndoHours replaces.
     buckets->SetUndoHours(std::max(buckets->undo_hours(), RecoveryPeriodOf(*table)));
     for (const uint64_t id : table->Ids()) {
       if (table->newest_id < next && newest_ids.emplace(id, table->newest_id).second) continue;
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("{} has an id that is taken, or not below table_ids", name));
+    }
+  }
+  for (const auto& [name, value] : settings.values()) {
+    if (!name.starts_with(insight::kStreamSettingPrefix)) continue;
+    const auto stream = insight::Stream::Decode(name, value.text);
+    if (!stream) return std::unexpected(stream.error());
+    if (stream->parent.empty()) buckets->UseBuiltInParent();
+    if (stream->id >= next || !newest_ids.emplace(stream->id, stream->id).second) {
       return Fail(Code::kInvalidArgument,
                   fmt::format("{} has an id that is taken, or not below table_ids", name));
     }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "base/random.h"
 #include "node/cluster/settings.h"
@@ -10,6 +11,9 @@
 #include "server/tables/catalogue.h"
 #include "server/tables/item_reader.h"
 #include "server/tables/item_writer.h"
+#include "server/tables/stream_reader.h"
+#include "server/tables/stream_report.h"
+#include "server/tables/table_streams.h"
 #include "server/tables/table_walk.h"
 
 namespace eddy::server {
@@ -25,7 +29,11 @@ class TableService {
   // Requires that the node has the buckets of these settings.
   void Follow(const cluster::Settings& settings);
   // As storage::Store::ReportTableRowsTo.
-  void RowChanged(std::string_view key, std::string_view record) { walk_.RowChanged(key, record); }
+  void RowChanged(std::string_view key, std::string_view record);
+  // As storage::Store::ReportEventsTo.
+  void EventsChanged(std::string_view key, const storage::WaitingEvents* events, bool is_leader) {
+    streams_.EventsChanged(key, events, is_leader);
+  }
   void Tick();
   // Ends the background work.
   void BeginStop();
@@ -34,7 +42,10 @@ class TableService {
   Catalogue& catalogue() { return catalogue_; }
   ItemReader& reader() { return reader_; }
   ItemWriter& writer() { return writer_; }
-  // Of an index's building_id, whichever node runs the backfill.
+  StreamReader& stream_reader() { return stream_reader_; }
+  // One for each of the catalogue's streams, in its order.
+  std::vector<StreamReport> ReportStreams() const { return streams_.Report(); }
+  // Of an index's building_id or a new stream's id, whichever node runs the backfill.
   Task<BackfillProgress> ProgressOf(TableRef table, uint64_t building_id);
 
  private:
@@ -43,8 +54,10 @@ class TableService {
   IndexEntries entries_{&context_, &catalogue_};
   ItemReader reader_{&context_, &catalogue_, &entries_};
   ItemWriter writer_{&context_, &catalogue_, &entries_};
+  StreamReader stream_reader_{&context_, &catalogue_};
   Backfill backfill_{&context_, &catalogue_, &entries_};
   TableWalk walk_{&context_, &catalogue_, &reader_, &writer_};
+  TableStreams streams_{&context_, &catalogue_};
   bool is_stopping_ = false;
 };
 
