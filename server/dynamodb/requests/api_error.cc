@@ -25,6 +25,8 @@ constexpr auto kErrorNames = std::to_array<ErrorName>({
     {kOfFramework, "SerializationException", "Message"},
     {kOfFramework, "UnknownOperationException"},
     {kOfService, "ResourceNotFoundException"},
+    {kOfService, "ExpiredIteratorException"},
+    {kOfService, "TrimmedDataAccessException"},
     {kOfService, "ResourceInUseException"},
     {kOfService, "TableNotFoundException"},
     {kOfService, "PolicyNotFoundException"},

@@ -19,6 +19,8 @@ enum class ErrorType : uint8_t {
   kSerialization,
   kUnknownOperation,
   kResourceNotFound,
+  kExpiredIterator,
+  kTrimmedDataAccess,
   kResourceInUse,
   kTableNotFound,
   kPolicyNotFound,

@@ -276,6 +276,34 @@ constexpr Structure kAboutIndex("", {kNamedTable, kOfIndex});
 constexpr Structure kAboutResource("", {kResource});
 constexpr Shape kAboutNothing{kStructure};
 
+// Streams.
+
+constexpr Shape kStreamArn{kString, 37, 1024};
+constexpr Shape kShardId{kString, 28, 65};
+constexpr Shape kSequenceNumber{kString, 21, 40};
+constexpr Shape kIterator{kString, 1, 2048};
+constexpr Shape kRecordCount{kInteger, 1, 1000};
+constexpr Shape kShardFilterChoice = OneOf("CHILD_SHARDS");
+constexpr Shape kIteratorChoice =
+    OneOf("AFTER_SEQUENCE_NUMBER, LATEST, AT_SEQUENCE_NUMBER, TRIM_HORIZON");
+constexpr Field kOfStream{"StreamArn", &kStreamArn, kRequired};
+constexpr Structure kShardFilter("ShardFilter",
+                                 {{"Type", &kShardFilterChoice}, {"ShardId", &kShardId}});
+constexpr Structure kListStreams("ListStreams", {{"TableName", &kTable},
+                                                 {"Limit", &kPageSize},
+                                                 {"ExclusiveStartStreamArn", &kStreamArn}});
+constexpr Structure kDescribeStream("DescribeStream", {kOfStream,
+                                                       {"Limit", &kPageSize},
+                                                       {"ExclusiveStartShardId", &kShardId},
+                                                       {"ShardFilter", &kShardFilter}});
+constexpr Structure kGetShardIterator("GetShardIterator",
+                                      {kOfStream,
+                                       {"ShardId", &kShardId, kRequired},
+                                       {"ShardIteratorType", &kIteratorChoice, kRequired},
+                                       {"SequenceNumber", &kSequenceNumber}});
+constexpr Structure kGetRecords("GetRecords", {{"ShardIterator", &kIterator, kRequired},
+                                               {"Limit", &kRecordCount}});
+
 constexpr auto kRequests = std::to_array<Field>({
     {"GetItem", &kGetItem},
     {"PutItem", &kPutItem},
@@ -297,6 +325,10 @@ constexpr auto kRequests = std::to_array<Field>({
     {"TagResource", &kTagResource},
     {"UntagResource", &kUntagResource},
     {"ListTagsOfResource", &kAboutResource},
+    {"ListStreams", &kListStreams},
+    {"DescribeStream", &kDescribeStream},
+    {"GetShardIterator", &kGetShardIterator},
+    {"GetRecords", &kGetRecords},
     {"DescribeLimits", &kAboutNothing},
     {"DescribeEndpoints", &kAboutNothing},
     {"DescribeContinuousBackups", &kAboutTable},
