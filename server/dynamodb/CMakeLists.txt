@@ -5,10 +5,10 @@ find_package(ZLIB REQUIRED)
 eddy_library(eddy_dynamodb_requests
   SOURCES requests/api_error.cc requests/attribute_values.cc requests/expressions.cc requests/item_requests.cc requests/json.cc
           requests/key_checks.cc requests/page_requests.cc requests/request_shapes.cc requests/shape.cc requests/table_details.cc
-          requests/table_options.cc requests/table_requests.cc
+          requests/table_options.cc requests/table_requests.cc requests/stream_names.cc
   LINKS eddy_base eddy_expressions eddy_items eddy_insight fmt::fmt simdjson::simdjson)
 
 eddy_library(eddy_dynamodb
   SOURCES api.cc authenticator.cc capacity.cc item_operations.cc operations.cc page_operations.cc table_description.cc
-          table_operations.cc table_recovery.cc
+          table_operations.cc table_recovery.cc stream_description.cc stream_operations.cc
   LINKS eddy_dynamodb_requests eddy_tables eddy_authority eddy_password ZLIB::ZLIB)

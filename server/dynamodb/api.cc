@@ -15,6 +15,7 @@
 #include "server/dynamodb/operations.h"
 #include "server/dynamodb/requests/attribute_values.h"
 #include "server/dynamodb/requests/shape.h"
+#include "server/dynamodb/stream_operations.h"
 #include "server/front.h"
 
 namespace eddy::dynamodb {
@@ -24,6 +25,7 @@ using server::Task;
 namespace {
 
 constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr std::string_view kStreamsTargetPrefix = "DynamoDBStreams_20120810.";
 constexpr std::string_view kCommandPrefix = "dynamodb|";
 constexpr std::string_view kDefaultRegion = "us-east-1";
 // A longer request gets a parser of its own, so that its memory is not kept.
@@ -39,6 +41,7 @@ struct OperationRow {
   std::string_view name;
   Operation* run;
   uint32_t categories;
+  std::string_view target_prefix = kTargetPrefix;
 };
 
 constexpr auto kOperations = std::to_array<OperationRow>({
@@ -71,6 +74,10 @@ constexpr auto kOperations = std::to_array<OperationRow>({
     {"DescribeContributorInsights", DescribeContributorInsights, kDescribes},
     {"GetResourcePolicy", GetResourcePolicy, kDescribes},
     {"EddyRebuildIndex", RebuildIndex, kChangesTable},
+    {"ListStreams", ListStreams, kDescribes, kStreamsTargetPrefix},
+    {"DescribeStream", DescribeStream, kDescribes, kStreamsTargetPrefix},
+    {"GetShardIterator", GetShardIterator, kReadsItems, kStreamsTargetPrefix},
+    {"GetRecords", GetRecords, kReadsItems, kStreamsTargetPrefix},
 });
 // The row of all others.
 constexpr size_t kUnknownRow = kOperations.size();
@@ -91,10 +98,11 @@ constexpr auto kFailures = std::to_array<OutcomeRow>({
 });
 
 size_t RowOf(std::string_view target) {
-  if (!target.starts_with(kTargetPrefix)) return kUnknownRow;
-  target.remove_prefix(kTargetPrefix.size());
-  return static_cast<size_t>(std::ranges::find(kOperations, target, &OperationRow::name) -
-                             kOperations.begin());
+  const size_t name_at = target.find('.') + 1;
+  const auto* const row =
+      std::ranges::find(kOperations, target.substr(name_at), &OperationRow::name);
+  const bool is_known = row != kOperations.end() && row->target_prefix == target.substr(0, name_at);
+  return is_known ? static_cast<size_t>(row - kOperations.begin()) : kUnknownRow;
 }
 
 // Most SDKs send "amz-sdk-request: attempt=2; max=10". The one for PHP and older ones for Java

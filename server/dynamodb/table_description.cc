@@ -8,6 +8,7 @@
 #include "base/ids.h"
 #include "server/dynamodb/requests/key_checks.h"
 #include "server/dynamodb/requests/table_details.h"
+#include "server/dynamodb/stream_description.h"
 
 namespace eddy::dynamodb {
 
@@ -19,30 +20,12 @@ namespace {
 // What DynamoDB reports for a new table that is billed by request.
 constexpr Units kWarmOnDemand{.read = 12'000, .write = 4'000};
 
-// Leaves out the time 0.
-void WriteTime(JsonWriter* out, std::string_view name, int64_t ms) {
-  if (ms > 0) out->Name(name).Raw(fmt::format("{}.{:03}", ms / 1000, ms % 1000));
-}
-
 std::string UuidOf(const Table& table) {
   const Digest digest = Hash128(
       fmt::format("{} {} {}", table.name, table.id, table.created_at.time_since_epoch().count()));
   const std::string hex = IdToHex(digest.high, digest.low);
   return fmt::format("{}-{}-4{}-8{}-{}", hex.substr(0, 8), hex.substr(8, 4), hex.substr(13, 3),
                      hex.substr(17, 3), hex.substr(20));
-}
-
-std::string ArnOf(const Table& table, const TableState& state) {
-  return fmt::format("arn:aws:dynamodb:{}:{}:table/{}", state.region, kAccount, table.name);
-}
-
-void WriteKeySchema(JsonWriter* out, const tables::KeySchema& keys) {
-  out->Name("KeySchema").BeginArray();
-  ForEachKey(keys, [&](const tables::KeyAttribute& attribute, size_t /*bytes_max*/) {
-    out->BeginObject().Name("AttributeName").String(attribute.name);
-    out->Name("KeyType").String(&attribute == &keys.partition ? "HASH" : "RANGE").EndObject();
-  });
-  out->EndArray();
 }
 
 void WriteThroughput(JsonWriter* out, const Details& details) {
@@ -90,7 +73,8 @@ void WriteIndexes(JsonWriter* out, const Table& table, const TableState& state, 
     const TableIndex& index = table.indexes[i];
     if (index.is_local != local) continue;
     out->BeginObject().Name("IndexName").String(index.name);
-    out->Name("IndexArn").String(fmt::format("{}/index/{}", ArnOf(table, state), index.name));
+    out->Name("IndexArn")
+        .String(fmt::format("{}/index/{}", ArnOfTable(table.name, state.region), index.name));
     WriteKeySchema(out, index.keys);
     WriteIndexProjection(out, index);
     // An index holds no copies, so its size is that of its entries.
@@ -128,11 +112,47 @@ void WriteDetails(JsonWriter* out, const Details& details) {
   out->Name("DeletionProtectionEnabled").Boolean(details.is_protected);
 }
 
+void WriteStream(JsonWriter* out, const Table& table, const TableState& state) {
+  if (table.stream) {
+    out->Name("StreamSpecification").BeginObject().Name("StreamEnabled").Boolean(true);
+    out->Name("StreamViewType").String(NameOfView(table.stream->view)).EndObject();
+  }
+  if (state.stream == nullptr) return;
+  const StreamName name = StreamName::Of(*state.stream);
+  out->Name("LatestStreamLabel").String(name.label);
+  out->Name("LatestStreamArn").String(ArnOfStream(name, state.region));
+  out->Name("EddyStream").BeginObject();
+  out->Name("Status").String(NameOfStreamState(state.stream->StateWith(&table)));
+  out->Name("Shards").Integer(state.stream->shards);
+  if (state.stream_progress) WriteBackfill(out, *state.stream_progress);
+  out->EndObject();
+}
+
 }  // namespace
+
+std::string ArnOfTable(std::string_view name, std::string_view region) {
+  return fmt::format("arn:aws:dynamodb:{}:{}:table/{}", region, kAccount, name);
+}
+
+void WriteTime(JsonWriter* out, std::string_view name, int64_t ms) {
+  if (ms > 0) out->Name(name).Raw(fmt::format("{}.{:03}", ms / 1000, ms % 1000));
+}
+
+void WriteKeySchema(JsonWriter* out, const tables::KeySchema& keys) {
+  out->Name("KeySchema").BeginArray();
+  ForEachKey(keys, [&](const tables::KeyAttribute& attribute, size_t /*bytes_max*/) {
+    out->BeginObject().Name("AttributeName").String(attribute.name);
+    out->Name("KeyType").String(&attribute == &keys.partition ? "HASH" : "RANGE").EndObject();
+  });
+  out->EndArray();
+}
 
 void WriteDescription(JsonWriter* out, const Table& table, const TableState& state) {
   out->BeginObject().Name("TableName").String(table.name);
-  out->Name("TableArn").String(ArnOf(table, state)).Name("TableId").String(UuidOf(table));
+  out->Name("TableArn")
+      .String(ArnOfTable(table.name, state.region))
+      .Name("TableId")
+      .String(UuidOf(table));
   out->Name("TableStatus").String(state.status);
   WriteTime(out, "CreationDateTime", table.created_at.time_since_epoch().count());
   out->Name("AttributeDefinitions").BeginArray();
@@ -146,6 +166,7 @@ void WriteDescription(JsonWriter* out, const Table& table, const TableState& sta
   out->Name("ItemCount").Raw(std::to_string(state.size.items));
   WriteIndexes(out, table, state, /*local=*/true);
   WriteIndexes(out, table, state, /*local=*/false);
+  WriteStream(out, table, state);
   WriteDetails(out, Details::Decode(table.details));
   out->Name("EddyConsistency").String(state.is_linearizable ? "linearizable" : "eventual");
   out->EndObject();

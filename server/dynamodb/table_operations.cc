@@ -105,7 +105,8 @@ Task<Answer> Describe(const Call* call, TableRef table, std::string_view member,
   server::TableService& service = *call->service;
   TableState state{.region = call->region,
                    .status = status,
-                   .is_linearizable = service.catalogue().IsLinearizable(*table)};
+                   .is_linearizable = service.catalogue().IsLinearizable(*table),
+                   .stream = service.catalogue().LatestStreamOf(*table)};
   state.indexes.resize(table->indexes.size());
   std::vector<std::pair<server::TableSize*, Task<server::TableSize>>> sizes;
   std::vector<std::pair<server::BackfillProgress*, Task<server::BackfillProgress>>> backfills;
@@ -122,6 +123,12 @@ Task<Answer> Describe(const Call* call, TableRef table, std::string_view member,
                                service.ProgressOf(table, index.building_id));
       }
     }
+  }
+  if (state.stream && state.stream->StateWith(table.get()) == insight::Stream::State::kEnabling) {
+    // Clients wait for ACTIVE, and then expect every change in the stream.
+    state.status = "UPDATING";
+    backfills.emplace_back(&state.stream_progress.emplace(),
+                           service.ProgressOf(table, state.stream->id));
   }
   for (const auto& size : sizes) *size.first = co_await size.second;
   for (const auto& backfill : backfills) *backfill.first = co_await backfill.second;
@@ -214,7 +221,8 @@ Task<Answer> DeleteTable(Call call, Json request) {
   JsonWriter out;
   const TableState state{.region = call.region,
                          .status = "DELETING",
-                         .is_linearizable = call.service->catalogue().IsLinearizable(*deleted)};
+                         .is_linearizable = call.service->catalogue().IsLinearizable(*deleted),
+                         .stream = call.service->catalogue().LatestStreamOf(*deleted)};
   WriteDescription(&out.BeginObject().Name("TableDescription"), *deleted, state);
   co_return out.EndObject().Take();
 }

@@ -28,12 +28,6 @@ constexpr auto kLeftOut = std::to_array<LeftOut>({
 });
 
 void RefuseLeftOut(Json request, Validation* validation) {
-  const Json stream = request["StreamSpecification"];
-  if (stream["StreamEnabled"].is_true()) {
-    validation->Refuse(
-        "Eddy does not support DynamoDB Streams: leave out StreamSpecification, or set "
-        "StreamEnabled to false");
-  }
   for (const auto& [member, why] : kLeftOut) {
     if (request[member]) validation->Refuse("Eddy does not support {}: {}", member, why);
   }

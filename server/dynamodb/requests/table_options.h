@@ -32,7 +32,7 @@ struct TableOptions {
   std::optional<bool> is_protected = {};
   std::optional<std::string> kms_key = {};
 };
-// It also refuses the members that Eddy leaves out, such as a stream.
+// It also refuses the members that Eddy leaves out, such as replicas.
 TableOptions ReadTableOptions(Json request, Validation* validation);
 
 }  // namespace eddy::dynamodb

@@ -1,7 +1,9 @@
 #include "server/dynamodb/requests/table_requests.h"
 
 #include <algorithm>
+#include <charconv>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -9,6 +11,7 @@
 
 #include "server/dynamodb/requests/key_checks.h"
 #include "server/dynamodb/requests/shape.h"
+#include "server/dynamodb/requests/stream_names.h"
 #include "server/dynamodb/requests/table_options.h"
 
 namespace eddy::dynamodb {
@@ -212,6 +215,17 @@ bool IsTagText(std::string_view text) {
   });
 }
 
+uint32_t ShardsInTag(std::string_view value, Validation* validation) {
+  uint32_t shards = 0;
+  const char* const end = value.data() + value.size();
+  if (std::from_chars(value.data(), end, shards).ptr != end || shards == 0 ||
+      shards > insight::kStreamShardsMax) {
+    validation->RefuseParameter("The tag {} takes a number from 1 to {}, not '{}'", kShardsTag,
+                                insight::kStreamShardsMax, value);
+  }
+  return shards;
+}
+
 Tags ReadTags(Json list, Validation* validation) {
   Tags tags;
   for (const Json tag : list.elements()) {
@@ -224,6 +238,7 @@ Tags ReadTags(Json list, Validation* validation) {
     if (key.starts_with("aws:")) {
       validation->RefuseParameter("Tag keys that begin with aws: are reserved: {}", key);
     }
+    if (key == kShardsTag) ShardsInTag(tag["Value"].text(), validation);
     if (!tags.emplace(key, tag["Value"].text()).second) {
       validation->RefuseParameter(
           "Duplicate Tag Keys provided as input: Duplicate Tag Key found {}", key);
@@ -251,6 +266,35 @@ void AddTags(const Tags& tags, Table* table, Validation* validation) {
     validation->RefuseParameter("A table can have at most {} tags", kTagsMax);
   }
   table->details = details.Encode();
+}
+
+// nullopt: there is to be no stream.
+std::optional<tables::StreamView> ReadStreamView(Json specification, Validation* validation) {
+  const bool is_enabled = specification["StreamEnabled"].is_true();
+  const Json view = specification["StreamViewType"];
+  if (is_enabled && view) return ViewNamed(view.text());
+  if (is_enabled) {
+    validation->RefuseParameter(
+        "If stream is being enabled, then UpdateViewType must be specified");
+  } else if (view) {
+    validation->RefuseParameter(
+        "If stream is being disabled, then UpdateViewType must not be specified");
+  }
+  return std::nullopt;
+}
+
+void SwitchStream(std::optional<tables::StreamView> view, Table* table, Validation* validation) {
+  if (view.has_value() == table->stream.has_value()) {
+    return validation->Refuse("Table {}: TableName: {}",
+                              view ? "already has an enabled stream" : "has no stream to disable",
+                              table->name);
+  }
+  if (!view) return table->stream.reset();
+  table->stream = insight::TableStream{.view = *view};
+  const Tags tags = Details::Decode(table->details).tags;
+  if (const auto shards = tags.find(std::string(kShardsTag)); shards != tags.end()) {
+    table->stream->shards = ShardsInTag(shards->second, validation);
+  }
 }
 
 struct TableUpdate {
@@ -285,6 +329,7 @@ struct TableUpdate {
       index.details = of_index.Encode();
     }
     if (created) Create(table, validation);
+    if (switches_stream) SwitchStream(stream_view, table, validation);
     CheckIndexBilling(*table, validation);
   }
 
@@ -310,6 +355,8 @@ struct TableUpdate {
   std::map<std::string, Throughput> named_indexes = {};  // updated or deleted
   std::string deleted = {};
   std::optional<TableIndex> created = {};
+  bool switches_stream = false;
+  std::optional<tables::StreamView> stream_view = {};
 };
 
 void ReadIndexUpdates(Json request, TableUpdate* update, Validation* validation) {
@@ -386,6 +433,9 @@ Checked<Table> DecodeCreateTable(Json request, WallTime now) {
     table.parent = parent->second;
   }
   AddTags(tags, &table, &validation);
+  if (const auto view = ReadStreamView(request["StreamSpecification"], &validation)) {
+    SwitchStream(view, &table, &validation);
+  }
   if (!validation.ok()) return validation.error();
   return table;
 }
@@ -395,8 +445,10 @@ Checked<TableChange> DecodeUpdateTable(Json request, WallTime now) {
   TableUpdate update{.now_ms = now.time_since_epoch().count(),
                      .options = ReadTableOptions(request, &validation)};
   const TableOptions& options = update.options;
+  update.switches_stream = static_cast<bool>(request["StreamSpecification"]);
+  update.stream_view = ReadStreamView(request["StreamSpecification"], &validation);
   update.only_sets_throughput = request["GlobalSecondaryIndexUpdates"].size() == 0 &&
-                                !request["StreamSpecification"] && options.table_class.empty() &&
+                                !update.switches_stream && options.table_class.empty() &&
                                 !options.is_protected && !options.kms_key &&
                                 options.billing != "PAY_PER_REQUEST" && !options.throughput.warm;
   if (update.only_sets_throughput && !options.throughput && options.billing.empty()) {

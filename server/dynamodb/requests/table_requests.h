@@ -14,6 +14,8 @@ namespace eddy::dynamodb {
 
 // The tag that stands for insight::Table::parent.
 inline constexpr std::string_view kParentTag = "eddy:bucket";
+// The tag that gives the number of shards to the streams that are enabled from then on.
+inline constexpr std::string_view kShardsTag = "eddy:shards";
 
 // The table and its indexes have no ids yet.
 Checked<insight::Table> DecodeCreateTable(Json request, WallTime now);
