@@ -214,6 +214,14 @@ groups:
           summary: "{{ $labels.operation }} fails on {{ $labels.instance }}"
           description: "The node is overloaded or lacks a quorum. Run eddyctl doctor."
 
+      - alert: EddyStreamBehind
+        expr: max without (instance) (eddy_stream_delay_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The stream of table {{ $labels.table }} is {{ $value | humanizeDuration }} behind"
+          description: "Its changes wait in their items, which refuse writes once they hold 1 MiB of them. Run eddyctl doctor."
+
       - alert: EddyCertificateExpires
         expr: eddy_certificate_days_left < 14
         for: 10m

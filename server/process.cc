@@ -287,7 +287,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                     .monitor = *monitor_,
                                     .authority = authority_,
                                     .change_feed_front = listeners_->http_front(),
-                                    .skipped_rows = tables_->service().reader().skipped_rows(),
+                                    .tables = tables_->service(),
                                     .faults = faults_.get(),
                                     .levels = options_.levels,
                                     .clients_max = listeners_->tcp().connections_max},

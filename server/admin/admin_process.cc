@@ -17,7 +17,8 @@
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
 #include "server/monitor/process_figures.h"
-#include "server/tables/skipped_rows.h"
+#include "server/monitor/stream_metrics.h"
+#include "server/tables/table_service.h"
 #include "server/version.h"
 #include "wire/hello.h"
 
@@ -71,6 +72,12 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   for (const auto& [peer, relay] : process.tunnels) {
     tunnels.push_back({{"peer", peer}, {"relay", relay}});
   }
+  std::vector<std::string> tombstone_tables;
+  insight::StreamsHealth streams;
+  if (process.tables != nullptr) {
+    tombstone_tables = process.tables->reader().skipped_rows().Tables(process.now.monotonic);
+    streams = HealthOfStreams(process.tables->ReportStreams());
+  }
   const storage::EngineHealth health = process.engine.Health();
   const bool on_disk = process.config.engine == EngineKind::kRocksDb;
   return Json{
@@ -91,9 +98,8 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"store_stalled", health.stalled},
       {"hints_for", std::move(hints)},
       {"eventual_queues", EventualQueues(process)},
-      {"tombstone_tables", process.skipped_rows == nullptr
-                               ? std::vector<std::string>()
-                               : process.skipped_rows->Tables(process.now.monotonic)},
+      {"tombstone_tables", std::move(tombstone_tables)},
+      {"streams", insight::ToJson(streams)},
       {"founded_apart", std::move(apart)},
       {"second_copies", std::move(copies)},
       {"tunnels", std::move(tunnels)},

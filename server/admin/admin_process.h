@@ -30,8 +30,8 @@ namespace eddy::server {
 
 class Authority;
 class RequestHistory;
-class SkippedRows;
 class SpaceReclaimer;
+class TableService;
 
 // What the calls look at.
 struct ProcessSubject {
@@ -56,8 +56,8 @@ struct ProcessSubject {
   const node::ReadChoice* reads = nullptr;
   const EventLog* events = nullptr;
   const RequestHistory* history = nullptr;
-  SpaceReclaimer* reclaimer = nullptr;        // null: the node has no files
-  const SkippedRows* skipped_rows = nullptr;  // null: it serves no tables
+  SpaceReclaimer* reclaimer = nullptr;  // null: the node has no files
+  TableService* tables = nullptr;       // null: it serves no tables
   // Only for a change of the bucket redis (server/admin/database_use.h).
   std::set<std::string> unwritten_databases = {};
   storage::UndoLog* undo = nullptr;

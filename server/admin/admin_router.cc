@@ -158,7 +158,7 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .events = &parts_.monitor.events().log(),
                       .history = &parts_.monitor.request_history(),
                       .reclaimer = parts_.monitor.reclaimer(),
-                      .skipped_rows = &parts_.skipped_rows,
+                      .tables = &parts_.tables,
                       .unwritten_databases = std::move(unwritten_databases),
                       .undo = &shard.undo()},
                      request);

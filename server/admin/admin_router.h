@@ -26,9 +26,10 @@
 #include "server/store/backup_keeper.h"
 #include "server/store/data_directory.h"
 #include "server/store/inspector.h"
-#include "server/tables/skipped_rows.h"
 
 namespace eddy::server {
+
+class TableService;
 
 class AdminRouter final : private ChangeHost {
  public:
@@ -42,7 +43,7 @@ class AdminRouter final : private ChangeHost {
     Monitor& monitor;
     const Authority& authority;
     Front* change_feed_front;
-    const SkippedRows& skipped_rows;
+    TableService& tables;
     FaultTable* faults;  // null without fault injection
     LineLog* levels;     // null: the log level cannot be changed
     size_t clients_max;

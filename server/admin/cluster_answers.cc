@@ -117,6 +117,7 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
     processes.push_back(KnownJson(member, 1));
     if (processes.back()) {
       view.hints.push_back(insight::ReadHints(member.member.name, *processes.back()));
+      insight::AddStreamsOfProcess(*processes.back(), &view.streams);
     }
   }
   const insight::ClusterVerdict verdict =

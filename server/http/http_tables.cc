@@ -8,6 +8,7 @@
 #include "server/dynamodb/requests/api_error.h"
 #include "server/http/http_items.h"
 #include "server/monitor/metrics.h"
+#include "server/monitor/stream_metrics.h"
 #include "server/tables/table_service.h"
 
 namespace eddy::server {
@@ -99,6 +100,7 @@ std::string HttpTables::Metrics() const {
       "eddy_table_unrecognized_retries_total",
       "Writes that an SDK repeated and that may have taken effect twice, as in a global table.",
       counters.unrecognized_retries);
+  AddStreamMetrics(&page, HealthOfStreams(parts_.tables->ReportStreams()));
   return page.text();
 }
 

@@ -142,6 +142,7 @@ Json ToJson(const ClusterView& view, const ClusterVerdict& verdict) {
           {"layout_version", view.layout.version()},
           {"layout_newest", view.first.layout_newest},
           {"regions", ToJson(DescribeRegions(view.members))},
+          {"streams", ToJson(view.streams)},
           {"nodes", std::move(nodes)}};
 }
 

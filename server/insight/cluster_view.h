@@ -13,6 +13,7 @@
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/health.h"
 #include "server/insight/safety.h"
+#include "server/insight/stream_health.h"
 #include "wire/hello.h"
 
 namespace eddy::insight {
@@ -28,6 +29,7 @@ struct ClusterView {
   std::vector<NodeView> members;
   std::vector<HintsAt> hints;  // of those members that say so
   bool hints_refused = false;  // the user may not ask, so `hints` says nothing
+  StreamsHealth streams = {};  // likewise of those members that say so
 };
 
 // For whom a node keeps hints, by its answer to process.show.

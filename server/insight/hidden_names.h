@@ -15,7 +15,7 @@ class HiddenNames {
  public:
   explicit HiddenNames(const std::map<std::string, Table>& defined);
 
-  // "table orders" or "index by-state of orders"; any other bucket in quotes.
+  // "table orders", "index by-state of orders" or "stream of orders"; any other bucket in quotes.
   std::string Bucket(std::string_view bucket) const;
   // "'ann', 7": of an item its key, and of an index entry the index's. nullopt for any other key.
   std::optional<std::string> Key(std::string_view bucket, std::string_view key) const;

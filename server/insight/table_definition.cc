@@ -110,6 +110,10 @@ class DefinitionReader {
 
 }  // namespace
 
+std::string_view NameOfStreamView(tables::StreamView view) {
+  return kStreamViewNames[static_cast<size_t>(view)];
+}
+
 std::string Table::Bucket() const {
   return OrderedBucket{OrderedBucket::Kind::kItems, id, parent}.Name();
 }

@@ -57,6 +57,9 @@ struct TableStream {
   friend bool operator==(const TableStream&, const TableStream&) = default;
 };
 
+// As the settings and eddyctl write it, such as "new_image".
+std::string_view NameOfStreamView(tables::StreamView view);
+
 struct Table {
   std::string name;
   uint64_t id = 0;

@@ -325,3 +325,16 @@ tests:
         exp_alerts: [{exp_labels: {severity: warning, operation: "Query", instance: "n1"},
                       exp_annotations: {summary: "Query fails on n1",
                                         description: "The node is overloaded or lacks a quorum. Run eddyctl doctor."}}]
+
+  - name: the stream of orders is stuck, and that of visits only waits for a new mover
+    interval: 1m
+    input_series:
+      - {series: 'eddy_stream_delay_seconds{instance="n1", table="orders"}', values: "0+60x10"}
+      - {series: 'eddy_stream_delay_seconds{instance="n2", table="orders"}', values: "0+50x10"}
+      - {series: 'eddy_stream_delay_seconds{instance="n1", table="visits"}', values: "10x10"}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: EddyStreamBehind
+        exp_alerts: [{exp_labels: {severity: warning, table: "orders"},
+                      exp_annotations: {summary: "The stream of table orders is 5m 0s behind",
+                                        description: "Its changes wait in their items, which refuse writes once they hold 1 MiB of them. Run eddyctl doctor."}}]

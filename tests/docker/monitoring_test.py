@@ -21,7 +21,7 @@ from commands import ROOT  # noqa: E402
 SECONDS = 120
 PASSWORD = "monitored"
 # Metrics that have samples only while something is wrong, or only with an intermediate CA.
-OCCASIONAL = re.compile(r'eddy_hint_bytes|result!="ok"|eddy_intermediate_days_left|eddy_dynamodb_|eddy_database_leader')
+OCCASIONAL = re.compile(r'eddy_hint_bytes|result!="ok"|eddy_intermediate_days_left|eddy_dynamodb_|eddy_database_leader|eddy_stream_')
 
 
 def shipped(name):

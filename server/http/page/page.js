@@ -41,6 +41,7 @@ every(() => (seen.silentSince ? 3 : 2), async () => {
     say($('cluster'), status.cluster);
     showAll();
     showTraffic();
+    if ($('table-list').shownOf) showTables();
     const summary = (of) => JSON.stringify([of?.verdict, of?.nodes.map(stateOf)]);
     if (summary(before) !== summary(status)) for (const turn of turns.slice(1)) take(turn);
   } catch (error) {

@@ -5,8 +5,8 @@ const kItemsPerPage = 25;
 const kItemColumnsMax = 12;
 const kCellCharactersMax = 200;
 
-// `shown`: the descriptions of the first tables whose names contain the filter.
-const tables = {shown: []};
+// `shown`: the descriptions of the first tables whose names contain the filter. `matching`: the number of all those.
+const tables = {shown: [], matching: 0};
 
 const askTables = (operation, request) => retried(() =>
   ask('/', request, 10000, {'X-Amz-Target': `DynamoDB_20120810.${operation}`, 'Content-Type': 'application/x-amz-json-1.0'}));
@@ -16,7 +16,7 @@ const keyTypeOf = (described, name) => described.AttributeDefinitions.find((each
 // Keeps all scripts, and escapes only what is invisible or reorders its neighbours.
 const visible = (text) => text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (each) => `\\u{${each.codePointAt(0).toString(16)}}`);
 const keysInWords = (described, keyed) => keyNamesOf(keyed).map((name) => `${visible(name)} (${keyTypeOf(described, name)})`).join(', ');
-const isBackfilling = () => tables.shown.some((described) => indexesOf(described).some((index) => index.EddyBackfill));
+const isBackfilling = () => tables.shown.some((described) => [described.EddyStream, ...indexesOf(described)].some((each) => each?.EddyBackfill));
 
 async function loadTables() {
   const names = [];
@@ -37,9 +37,14 @@ async function loadTables() {
   await inParallel(matching.slice(0, kTablesShown), (name) =>
     askTables('DescribeTable', {TableName: name}).then((answer) => described.set(name, answer.Table), () => {}));
   tables.shown = matching.map((name) => described.get(name)).filter(Boolean);
-  render($('table-list'), [tables.shown, matching.length], () => [
-    table([['Table', 'name'], ['Keys', 'name'], ['Consistency'], ['Items', 'n'], ['Size', 'n'], ['Indexes']], tables.shown.map(tableRow)),
-    matching.length > tables.shown.length && h('p', {class: 'quiet'}, `${count(tables.shown.length)} of ${plural(matching.length, 'table')}.`)]);
+  tables.matching = matching.length;
+  showTables();
+}
+
+function showTables() {
+  render($('table-list'), [tables, tables.shown.map(streamFiguresOf)], () => [
+    table([['Table', 'name'], ['Keys', 'name'], ['Consistency'], ['Items', 'n'], ['Size', 'n'], ['Indexes'], ['Stream']], tables.shown.map(tableRow)),
+    tables.matching > tables.shown.length && h('p', {class: 'quiet'}, `${count(tables.shown.length)} of ${plural(tables.matching, 'table')}.`)]);
 }
 
 function tableRow(described) {
@@ -47,7 +52,20 @@ function tableRow(described) {
   const indexes = indexesOf(described).map((index) =>
     h('li', {}, opener(index.IndexName, index), ' ', h('small', {}, keysInWords(described, index)), index.EddyBackfill && backfillOf(index.EddyBackfill)));
   return [opener(described.TableName), keysInWords(described, described), described.EddyConsistency, count(described.ItemCount),
-    bytes(described.TableSizeBytes), indexes.length > 0 ? h('ul', {}, indexes) : '–'];
+    bytes(described.TableSizeBytes), indexes.length > 0 ? h('ul', {}, indexes) : '–', described.EddyStream ? streamOf(described) : '–'];
+}
+
+function streamFiguresOf(described) {
+  const stream = seen.status?.streams?.find((each) => each.table === described.TableName);
+  if (!stream) return null;
+  const delay = stream.delay_ms < 1000 ? 'under 1 s' : lasting(Math.round(stream.delay_ms / 1000));
+  return `delay ${delay}, ${bytes(stream.bytes)}`;
+}
+
+function streamOf(described) {
+  const {Status: status, EddyBackfill: backfill} = described.EddyStream;
+  return h('div', {}, (status === 'ENABLED' ? described.StreamSpecification.StreamViewType : status).toLowerCase(), ' ',
+    h('small', {}, streamFiguresOf(described)), backfill && backfillOf(backfill));
 }
 
 function backfillOf({Percent: percent, Items: items, WaitsFor: waitsFor = []}) {

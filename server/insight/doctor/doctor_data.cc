@@ -14,6 +14,7 @@
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/doctor/doctor_regions.h"
 #include "server/insight/region_risks.h"
+#include "server/insight/stream_health.h"
 
 namespace eddy::insight {
 
@@ -45,6 +46,23 @@ void ExamineTombstoneTables(Diagnosis* diagnosis) {
   }
 }
 
+void ExamineStreams(Diagnosis* diagnosis) {
+  // A node's death delays a stream by some seconds.
+  constexpr uint64_t kDelayMsWarning = 60'000;
+  StreamsHealth streams;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (node.process) AddStreamsOfProcess(*node.process, &streams);
+  }
+  for (const auto& [table, stream] : streams) {
+    if (stream.delay_ms < kDelayMsWarning) continue;
+    diagnosis->Warning(
+        fmt::format("the stream of table {} is {} behind. Its changes wait in their items, and an "
+                    "item refuses writes once it holds 1 MiB of them",
+                    table, SayDelay(stream.delay_ms)),
+        "start the nodes that are down, free space on full disks, or reduce the rate of writes");
+  }
+}
+
 void ExamineQueues(Diagnosis* diagnosis) {
   for (const std::string& database : NamesListedIn(*diagnosis, "eventual_queues")) {
     diagnosis->Warning(
@@ -65,6 +83,7 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
   for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
   ExamineQueues(diagnosis);
   ExamineTombstoneTables(diagnosis);
+  ExamineStreams(diagnosis);
   const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
   good = TroublesOf(verdicts, true).empty() ? "all are readable and writable"
                                             : "not checked further until the nodes are back";

@@ -30,24 +30,23 @@ using Json = nlohmann::ordered_json;
 
 using insight::ClusterView;
 
-// Of those members that can say so. Fails only if a node refuses.
-Result<std::vector<insight::HintsAt>> AskHints(const GlobalOptions& global,
-                                               const std::vector<insight::NodeView>& members) {
+// Adds the hints and streams of those members that answer.
+void AskProcesses(const GlobalOptions& global, ClusterView* view) {
   std::vector<client::Address> addresses;
   std::vector<std::string> names;
-  for (const insight::NodeView& view : members) {
-    if (!view.status) continue;
-    addresses.push_back(AddressOf(view.member));
-    names.push_back(view.member.name);
+  for (const insight::NodeView& member : view->members) {
+    if (!member.status) continue;
+    addresses.push_back(AddressOf(member.member));
+    names.push_back(member.member.name);
   }
-  std::vector<insight::HintsAt> hints;
   const auto answers = AskEachJson(global, addresses, "process.show", Json::object());
-  if (const auto refusal = RefusalAmong(answers)) return std::unexpected(*refusal);
-  for (size_t i = 0; i < answers.size(); ++i) {
+  // Everything else is shown without a login, so that health checks need none.
+  view->hints_refused = RefusalAmong(answers).has_value();
+  for (size_t i = 0; i < answers.size() && !view->hints_refused; ++i) {
     if (!answers[i]) continue;
-    hints.push_back(insight::ReadHints(names[i], *answers[i]));
+    view->hints.push_back(insight::ReadHints(names[i], *answers[i]));
+    insight::AddStreamsOfProcess(*answers[i], &view->streams);
   }
-  return hints;
 }
 
 Result<ClusterView> Look(const GlobalOptions& global) {
@@ -58,10 +57,7 @@ Result<ClusterView> Look(const GlobalOptions& global) {
   ClusterView view{
       .first = std::move(*first), .layout = std::move(*layout), .members = {}, .hints = {}};
   view.members = AskMemberViews(global, view.first);
-  // Everything else is shown without a login, so that health checks need none.
-  const auto hints = AskHints(global, view.members);
-  view.hints_refused = !hints;
-  if (hints) view.hints = *hints;
+  AskProcesses(global, &view);
   return view;
 }
 
@@ -102,6 +98,7 @@ void ShowCluster(const Output& output, const ClusterView& view,
   }
   if (!recovery.empty()) output.Paragraph("recovery      " + recovery);
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
+  if (!view.streams.empty()) output.Paragraph("streams       " + insight::SayStreams(view.streams));
   output.Line("");
   const std::set<std::string> releases = insight::ReleasesIn(view.members);
   const bool mixed = releases.size() > 1;
