@@ -12,6 +12,8 @@ the headers of an SDK with made-up credentials.
               idle CPU time, an index of keys, the writes of a busy item, contended transactions, and the memory of large batches
   memory      ten times as much data as storage.memory_limit; only if --only names it
   ttl         the CPU use of an idle node, before and while it searches a table for expired items; only if --only names it
+  streams     PutItem with a stream and without, the delay of a record, a hundred idle streams, and the memory of writing at full
+              rate without a consumer; only if --only names it
 
 --quick divides the sizes by ten or more. A target that names a size is then not judged."""
 
@@ -43,15 +45,19 @@ PAGE_ITEMS = 100
 QUERIES_FEWER = 10  # than other requests, because they cost more
 FILL_ITEMS_AT_ONCE = 20_000
 INDEX = {"IndexName": "by-group", "KeySchema": [{"AttributeName": "group", "KeyType": "HASH"}], "Projection": {"ProjectionType": "ALL"}}
+STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+IDLE_STREAMS = 100
 # The option, its help, and its value in a full and in a quick run.
 SIZES = (("rounds", "how often each cost is measured", 3, 1), ("requests", "per measurement", 10_000, 4000),
          ("items", "in the tables of items and members", 5000, 2000), ("members", "of the larger cluster", 12, 12),
          ("partition-items", "of the large partition key", 1_000_000, 30_000), ("tombstones", "before the first item", 100_000, 10_000),
          ("other-keys", "beside the scanned table", 1_000_000, 100_000), ("backfill-items", "of the larger backfill", 100_000, 5000),
-         ("memory-mib", "storage.memory_limit of the parts beside and memory", 128, 128), ("connections", "of each measurement", 24, 24),
+         ("memory-mib", "storage.memory_limit of the parts beside, memory and streams", 128, 128),
+         ("connections", "of each measurement", 24, 24),
          ("ttl-items", "in the table of the part ttl", 10_000, 1000), ("ttl-item-bytes", "of each, besides its keys and its time", 20, 20),
          ("idle-seconds", "of each measurement of an idle node", 20, 2),
-         ("beside-items", "in the smaller table of the part beside", 6000, 300), ("batch-clients", "that read 15 MB each", 48, 4))
+         ("beside-items", "in the smaller table of the part beside", 6000, 300), ("batch-clients", "that read 15 MB each", 48, 4),
+         ("delay-records", "whose delay is measured", 1000, 100), ("write-seconds", "at full rate into a stream", 600, 5))
 
 Options = argparse.Namespace
 Json = dict[str, Any]
@@ -86,7 +92,8 @@ def http_request(method: str, path: str, body: bytes = b"", headers: str = "") -
 
 def api_request(operation: str, **body: Any) -> bytes:
     now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-    headers = (f"X-Amz-Target: DynamoDB_20120810.{operation}\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Date: {now}\r\n"
+    service = "DynamoDBStreams" if operation in ("DescribeStream", "GetShardIterator", "GetRecords") else "DynamoDB"
+    headers = (f"X-Amz-Target: {service}_20120810.{operation}\r\nContent-Type: application/x-amz-json-1.0\r\nX-Amz-Date: {now}\r\n"
                f"Authorization: AWS4-HMAC-SHA256 Credential=madeup/{now[:8]}/us-east-1/dynamodb/aws4_request, "
                f"SignedHeaders=host;x-amz-date;x-amz-target, Signature={'0' * 64}\r\n"
                f"amz-sdk-invocation-id: {uuid.uuid4()}\r\namz-sdk-request: attempt=1\r\n")
@@ -131,14 +138,15 @@ class Table:
     """Items 0 to `size` - 1. Each run of `run` items has one partition key, and each group of the index has PAGE_ITEMS items
     from all over the table."""
 
-    def __init__(self, options: Options, servers: Servers, name: str, size: int, run: int = PAGE_ITEMS, indexed: bool = False) -> None:
+    def __init__(self, options: Options, servers: Servers, name: str, size: int, run: int = PAGE_ITEMS, indexed: bool = False,
+                 **more: Any) -> None:
         self.servers, self.name, self.size, self.run = servers, name, size, run
         self.groups = max(size // PAGE_ITEMS, 1)
         self.serial = itertools.count()
         attributes = [{"AttributeName": each, "AttributeType": "S"} for each in ("pk", "sk", "group")[:3 if indexed else 2]]
         keys = [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}]
         call(servers, api_request("CreateTable", TableName=name, KeySchema=keys, AttributeDefinitions=attributes,
-                                  BillingMode="PAY_PER_REQUEST", **({"GlobalSecondaryIndexes": [INDEX]} if indexed else {})))
+                                  BillingMode="PAY_PER_REQUEST", **({"GlobalSecondaryIndexes": [INDEX]} if indexed else {}), **more))
         self.wait_until_active()
         send_all(options, servers, self.put, size)
 
@@ -465,13 +473,93 @@ def measure_beside(options: Options) -> Iterator[Json]:
         yield from large_item_rows(options, eddy)
 
 
+def wait_for_streams(eddy: Eddy) -> None:
+    """Until no change waits in an item."""
+    assert isinstance(eddy.group, Cluster)
+    node = eddy.group.nodes[0]
+    eddy.wait_until(lambda: not any(each["delay_ms"] for each in node.admin("cluster.status")["streams"]), "a stream did not catch up")
+
+
+def put_us(options: Options, table: Table) -> float:
+    """With the work that the stream does after the last reply."""
+    assert isinstance(table.servers, Eddy)
+    settle(table.servers)
+    with load_of(options, table.servers, (table.put(random.getrandbits(40)) for _ in range(options.requests))) as load:
+        before = cpu_seconds(table.servers.processes)
+        load.play()
+        wait_for_streams(table.servers)
+        return float(1e6 * (cpu_seconds(table.servers.processes) - before) / options.requests)
+
+
+def record_delays_ms(options: Options, table: Table) -> list[float]:
+    """From the reply to a write until a consumer, which polls every few milliseconds, has its record. Writes come every 10 ms."""
+    def ask(operation: str, **body: Any) -> Json:
+        return call(table.servers, api_request(operation, **body))
+
+    arn = ask("DescribeTable", TableName=table.name)["Table"]["LatestStreamArn"]
+    iterators = [ask("GetShardIterator", StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="TRIM_HORIZON")["ShardIterator"]
+                 for shard in ask("DescribeStream", StreamArn=arn)["StreamDescription"]["Shards"]]
+    written: list[float] = []
+    delays: list[float] = []
+    while len(delays) < options.delay_records:
+        if len(written) < options.delay_records and time.monotonic() > max(written, default=0) + 0.01:
+            call(table.servers, put_large(table, len(written), ITEM_BYTES))
+            written.append(time.monotonic())
+        for shard, iterator in enumerate(iterators):
+            page = ask("GetRecords", ShardIterator=iterator)
+            iterators[shard] = page["NextShardIterator"]
+            delays += [1000 * (time.monotonic() - written[int(each["dynamodb"]["Keys"]["pk"]["S"][1:])]) for each in page["Records"]]
+        if time.monotonic() > written[-1] + PATIENCE_SECONDS:
+            fail("a record has not reached the stream")
+        time.sleep(0.002)
+    return delays
+
+
+def stream_memory_rows(options: Options) -> Iterator[Json]:
+    with cluster(options, settings={"EDDY_STORAGE_MEMORY_LIMIT": f"{options.memory_mib}MiB"}) as eddy:
+        table = Table(options, eddy, "unread", options.items, StreamSpecification=STREAM)
+        writes, seconds = 0, 0.0
+        while seconds < options.write_seconds:
+            with load_of(options, eddy, map(table.put, range(writes, writes + options.requests))) as load:
+                began = time.monotonic()
+                load.play()
+                writes, seconds = writes + options.requests, seconds + time.monotonic() - began
+        yield row("writes into a stream without a consumer", writes / seconds, "per s")
+        yield row(f"peak memory in {options.write_seconds} s of them", max(process_figures(eddy, "status", "VmHWM")) / 1024, "MiB",
+                  most=options.memory_mib, judged=options.write_seconds >= 600)
+
+
+def measure_streams(options: Options) -> Iterator[Json]:
+    with cluster(options) as eddy:
+        tables = {"PutItem without a stream": Table(options, eddy, "plain", options.items),
+                  "PutItem with a stream": Table(options, eddy, "streamed", options.items, StreamSpecification=STREAM)}
+        rounds = [{name: put_us(options, table) for name, table in tables.items()} for _ in range(options.rounds)]
+        yield from cost_rows({name: statistics.median(costs[name] for costs in rounds) for name in tables},
+                             {"PutItem with a stream": ("PutItem without a stream", 2.3)})
+        delays = record_delays_ms(options, Table(options, eddy, "followed", 0, StreamSpecification=STREAM))
+        yield row("delay of a record, median", statistics.median(delays), "ms")
+        yield row("delay of a record, p99", sorted(delays)[len(delays) * 99 // 100], "ms", most=250)
+    with cluster(options) as eddy:
+        settle(eddy)
+        without = idle_percent(options, eddy)
+        for number in range(IDLE_STREAMS):
+            Table(options, eddy, f"idle{number}", 1, StreamSpecification=STREAM)
+        wait_for_streams(eddy)
+        settle(eddy)
+        yield row("idle node without streams", without, "% of a core")
+        yield row(f"{IDLE_STREAMS} idle streams add", idle_percent(options, eddy) - without, "% of a core", most=1)
+    yield from stream_memory_rows(options)
+
+
 PARTS = {"items": measure_items, "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
-         "scan": measure_scan, "backfill": measure_backfill, "beside": measure_beside, "memory": measure_memory, "ttl": measure_ttl}
+         "scan": measure_scan, "backfill": measure_backfill, "beside": measure_beside, "memory": measure_memory, "ttl": measure_ttl,
+         "streams": measure_streams}
 
 
 def parse_options(arguments: list[str]) -> Options:
     parser = parser_of("./dev bench --tables", __doc__)
-    parser.add_argument("--only", type=list_of(str, PARTS), default=list(PARTS)[:-2], metavar="PART,..", help="[all but memory and ttl]")
+    parser.add_argument("--only", type=list_of(str, PARTS), default=list(PARTS)[:-3], metavar="PART,..",
+                        help="[all but memory, ttl and streams]")
     parser.add_argument("--durability", choices=("os", "sync"), default="os", help="[os]")
     parser.add_argument("--dynalite", metavar="DIR", help="the folder of npm's package dynalite [the one in NODE_PATH]")
     parser.add_argument("--ttl-no-index", action="store_true", help="give the table of the part ttl no index")

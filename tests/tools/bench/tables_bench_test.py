@@ -18,6 +18,13 @@ class TablesBenchTest(unittest.TestCase):
         self.assertEqual(list(rows), ["idle node without TTL", "idle node with TTL, 50 items of 900 bytes",
                                       "deletion of a new item after its time"])
 
+    def test_streams_are_measured_alone(self):
+        rows = self.rows_of("--only=streams", "--requests=100", "--items=100", "--delay-records=10", "--write-seconds=1",
+                            "--idle-seconds=1")
+        for name in ("PutItem with a stream", "delay of a record, p99", "100 idle streams add"):
+            self.assertIn(rows[name]["met"], (True, False), name)
+        self.assertIsNone(rows["peak memory in 1 s of them"]["met"])
+
     def test_every_part_gives_its_rows_and_small_sizes_are_not_judged(self):
         rows = self.rows_of("--requests=100", "--items=200", "--members=4", "--partition-items=1100", "--tombstones=100",
                             "--other-keys=1000", "--backfill-items=300", "--beside-items=20", "--idle-seconds=1")
