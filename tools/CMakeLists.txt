@@ -53,6 +53,7 @@ target_link_libraries(eddy_tools PUBLIC eddy_password CURL::libcurl OpenSSL::Cry
 eddy_library(eddy_table_tools
   SOURCES tables/access_key_commands.cc tables/export_files.cc tables/import_records.cc tables/table_commands.cc
           tables/table_export.cc tables/table_import.cc tables/table_restore.cc tables/table_settings.cc
+          tables/table_stream.cc tables/table_tail.cc
   LINKS eddy_tools eddy_items ZLIB::ZLIB)
 
 eddy_library(eddy_commands

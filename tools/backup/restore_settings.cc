@@ -232,7 +232,8 @@ bool IsBucketSetting(std::string_view name) {
 }
 
 bool IsTableSetting(std::string_view name) {
-  return name == insight::kTableIdsSetting || name.starts_with(insight::kTableSettingPrefix);
+  return name == insight::kTableIdsSetting || name.starts_with(insight::kTableSettingPrefix) ||
+         name.starts_with(insight::kStreamSettingPrefix);
 }
 
 bool SettingsPlan::Withholds(std::string_view bucket) const {

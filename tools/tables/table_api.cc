@@ -51,6 +51,12 @@ Error ErrorOfAnswer(long status, std::string_view body) {
   return {Code::kInvalidArgument, text};
 }
 
+std::string TargetOfOperation(std::string_view operation) {
+  const bool is_of_streams =
+      operation == "DescribeStream" || operation == "GetShardIterator" || operation == "GetRecords";
+  return fmt::format("DynamoDB{}_20120810.{}", is_of_streams ? "Streams" : "", operation);
+}
+
 }  // namespace
 
 TableApi::TableApi(const GlobalOptions& global, const wire::NodeStatus& status, size_t first)
@@ -86,7 +92,7 @@ void TableApi::Transmit() {
     http_ = std::make_unique<HttpClient>(addresses_[next_ % addresses_.size()], global_->tls.get(),
                                          silence_max);
   }
-  std::vector<std::string> headers = {"X-Amz-Target: DynamoDB_20120810." + operation_,
+  std::vector<std::string> headers = {"X-Amz-Target: " + TargetOfOperation(operation_),
                                       "Content-Type: application/x-amz-json-1.0"};
   if (!global_->user.empty() || !global_->password.empty()) {
     const std::string user = global_->user.empty() ? "default" : global_->user;

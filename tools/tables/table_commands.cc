@@ -1,4 +1,4 @@
-// table list, show, get, query, reindex.
+// table list, show, set, get, query, reindex.
 #include "tools/tables/table_commands.h"
 
 #include <algorithm>
@@ -24,6 +24,7 @@
 #include "tools/tables/json_parts.h"
 #include "tools/tables/table_api.h"
 #include "tools/tables/table_settings.h"
+#include "tools/tables/table_stream.h"
 
 namespace eddy::tools {
 
@@ -186,6 +187,9 @@ ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& optio
   auto api = TableApi::Open(global);
   const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
+  if (constexpr std::string_view kStream = "stream="; options.property.starts_with(kStream)) {
+    return SetTableStream(global, &*api, *table, options.property.substr(kStream.size()));
+  }
   Json request = {{"TableName", options.table}};
   request["PointInTimeRecoverySpecification"]["PointInTimeRecoveryEnabled"] =
       options.property.ends_with("=true");
@@ -202,8 +206,9 @@ ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& optio
 ExitCode ShowTable(const GlobalOptions& global, const TableOptions& options) {
   const Output& output = global.output;
   auto api = TableApi::Open(global);
-  const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
+  auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
+  AddStreamFigures(global, &*table);
   const std::optional<Json> placement = AskTablePlacement(global, options.table);
   const auto recovery = api->Call("DescribeContinuousBackups", {{"TableName", options.table}});
   if (output.json()) {
@@ -224,6 +229,7 @@ ExitCode ShowTable(const GlobalOptions& global, const TableOptions& options) {
     output.Line("region loss  " + text.value("region_loss", ""));
   }
   if (recovery) output.Line("recovery     " + SayTableRecovery(TableRecoveryIn(*recovery)));
+  output.Line("stream       " + SayTableStream(*table));
   output.Line(fmt::format("items        about {}, {}",
                           FormatCount(table->value("ItemCount", uint64_t{0})),
                           FormatBytes(table->value("TableSizeBytes", uint64_t{0}))));
@@ -431,7 +437,8 @@ Result<std::string> ResolveKey(const GlobalOptions& global, ItemOptions* item, s
 }
 
 void AddTableCommands(Verb app) {
-  const Verb table = app.Add("table", "List, read, reindex, export and import DynamoDB tables");
+  const Verb table =
+      app.Add("table", "List, read, follow, reindex, export and import DynamoDB tables");
   table.RequirePart();
   table.Add("list", "List the tables with their keys and indexes").Does(ListTables);
   const auto options = std::make_shared<TableOptions>();
@@ -442,11 +449,14 @@ void AddTableCommands(Verb app) {
     verb.Does([options, run](const GlobalOptions& global) { return run(global, *options); });
     return verb;
   };
-  add("show", "Show a table's keys and indexes, and the progress of backfills", ShowTable);
-  add("set", "Turn a table's point-in-time recovery on or off", SetTableProperty)
-      .Take("PROPERTY", &options->property, "point_in_time=true or point_in_time=false")
+  add("show", "Show a table's keys, indexes and stream, and the progress of backfills", ShowTable);
+  add("set", "Turn a table's point-in-time recovery or its stream on or off", SetTableProperty)
+      .Take("PROPERTY", &options->property,
+            "point_in_time=true or false; stream=off, or what its records hold: keys_only, "
+            "new_image, old_image or new_and_old_images")
       .Required()
-      .OneOf({"point_in_time=true", "point_in_time=false"});
+      .OneOf({"point_in_time=true", "point_in_time=false", "stream=off", "stream=keys_only",
+              "stream=new_image", "stream=old_image", "stream=new_and_old_images"});
   const Verb get = add("get", "Print one item as JSON", PrintItem);
   get.Take("KEY", &options->key, "The partition key, and the sort key; binary keys in Base64")
       .Required();
@@ -461,6 +471,7 @@ void AddTableCommands(Verb app) {
   const Option all = reindex.Flag("--all", &options->all, "All tables");
   reindex.Take("--index", &options->index, "Only this index").Value("NAME").Excludes(all);
   reindex.Flag("--wait", &options->wait, "Wait until the indexes are rebuilt");
+  AddTableTailCommand(table);
   AddTableExportCommand(table);
   AddTableImportCommand(table);
 }

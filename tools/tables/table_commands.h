@@ -13,6 +13,7 @@ namespace eddy::tools {
 void AddTableCommands(Verb app);         // table ..
 void AddTableExportCommand(Verb table);  // table export
 void AddTableImportCommand(Verb table);  // table import
+void AddTableTailCommand(Verb table);    // table tail
 void AddAccessKeyCommands(Verb user);    // user key ..
 
 // Lets a command that looks at one key take an item instead.

@@ -8,7 +8,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/check.h"
 #include "base/figures.h"
+#include "base/ordered_bucket.h"
+#include "model/tables/stored_item.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/json_input.h"
 
@@ -32,9 +35,9 @@ bool MarkIndexesFollow(insight::Table* table, bool follow) {
   return was_marked;
 }
 
-std::unexpected<Error> TableWasReplaced(const std::string& name) {
+std::unexpected<Error> TableWasChanged(const std::string& name) {
   return Fail(Code::kUnavailable,
-              fmt::format("table {} was deleted or replaced during the restore: run the restore "
+              fmt::format("table {} was deleted or changed during the restore: run the restore "
                           "again from its beginning",
                           name));
 }
@@ -51,6 +54,24 @@ std::string WrongWithTableName(const std::string& name) {
   return fits && std::ranges::all_of(name, is_allowed)
              ? ""
              : "a table's name has 3 to 255 letters, digits, '_', '-' or '.'";
+}
+
+void StripStreamEvents(lattice::Record* record) {
+  const auto has_events = [](const lattice::Sibling& sibling) {
+    return !tables::StoredItem(sibling.value).events().empty();
+  };
+  if (std::ranges::none_of(record->siblings(), has_events)) return;
+  std::vector<lattice::Sibling> kept;
+  for (lattice::Sibling sibling : record->siblings()) {
+    if (auto plain = tables::StoredItem::WithoutEvents(sibling.value)) {
+      if (plain->empty()) continue;
+      sibling.value = *std::move(plain);
+    }
+    kept.push_back(std::move(sibling));
+  }
+  auto stripped = lattice::Record::FromParts(record->context(), std::move(kept), record->marks());
+  CHECK(stripped.has_value());
+  *record = *std::move(stripped);
 }
 
 Result<TableRestore> TableRestore::Choose(const GlobalOptions& global, const SettingValues& backup,
@@ -96,6 +117,17 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
                           .needs_other_name = true});
       return true;
     }
+    // Restored items replace the stored ones as they are, so the stream would miss the changes.
+    if (there->second.stream) {
+      refused_.push_back(
+          {.table = saved.name,
+           .why = fmt::format("this cluster's table {0} has a stream, which would miss the "
+                              "restored items. Turn it off first, with 'eddyctl table set {0} "
+                              "stream=off'",
+                              name),
+           .needs_other_name = true});
+      return true;
+    }
     has_live_indexes_ = has_live_indexes_ || !there->second.indexes.empty();
     buckets_[saved.Bucket()] = there->second.Bucket();
     return false;
@@ -119,6 +151,12 @@ void TableRestore::NoteDifferences(const std::string& name, const insight::Table
         fmt::format("Table {} has TTL off, so it keeps items that have expired. To turn it on as "
                     "in the backup, call UpdateTimeToLive with attribute {}.",
                     name, Quoted(saved.ttl_attribute)));
+  }
+  if (saved.stream) {
+    warnings_.push_back(fmt::format(
+        "Table {0} has its stream off. To begin a new one after the restore: eddyctl table set {0} "
+        "stream={1}",
+        name, insight::NameOfStreamView(saved.stream->view)));
   }
   if (there == nullptr) return;
   if (insight::Table copy = *there; MarkIndexesFollow(&copy, false)) return;
@@ -157,11 +195,12 @@ Status TableRestore::CreateMissing() {
       made.name = name;
       made.newest_id = made.id = (*next_id)++;
       made.indexes.clear();
+      made.stream.reset();
       // A copy is often made to get back what TTL has deleted.
       if (name != saved.name) made.ttl_attribute.clear();
       MarkIndexesFollow(&made, !saved.indexes.empty());
     }
-    if (made.keys != saved.keys) return TableWasReplaced(name);
+    if (made.keys != saved.keys || made.stream) return TableWasChanged(name);
     buckets_[saved.Bucket()] = made.Bucket();
     *table = std::move(made);
     return {};
@@ -180,7 +219,7 @@ Status TableRestore::RebuildIndexes() {
                          uint64_t* next_id) -> Status {
     const insight::Table& saved = tables_.at(name);
     if (!*edited || (*edited)->Bucket() != buckets_.at(saved.Bucket())) {
-      return TableWasReplaced(name);
+      return TableWasChanged(name);
     }
     insight::Table& table = **edited;
     const bool indexes_follow = MarkIndexesFollow(&table, false);

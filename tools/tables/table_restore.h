@@ -1,7 +1,7 @@
 // The tables of a restore. A table that the cluster lacks is created under a new id, so its items
 // go to another hidden bucket than they came from. Index entries are not restored: the nodes build
 // all indexes anew from the items. A new table gets its indexes only then, so that it never has an
-// incomplete one. One thread.
+// incomplete one. Streams are not restored, and stay off. One thread.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "model/record/record.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/command.h"
 #include "tools/tables/table_settings.h"
@@ -21,6 +22,9 @@ namespace eddy::tools {
 
 // Empty if DynamoDB's API takes the name.
 std::string WrongWithTableName(const std::string& name);
+
+// Removes the changes that wait in an item for its table's stream.
+void StripStreamEvents(lattice::Record* record);
 
 struct TableScope {
   std::string table = {};   // not empty: only this one

@@ -111,6 +111,7 @@ std::optional<BackupRecord> RestorePass::NextWanted(client::Client* client) {
     if (storage::TokenOfKey(next->key) < from_ && !IsLost(next->key)) continue;
     const auto named = storage::DecodeKey(next->key);
     if (named && IsOrderedBucket(named->bucket)) {
+      if (plan_.tables().IsChosen(named->bucket)) StripStreamEvents(&next->record);
       if (plan_.tables().BucketFor(named->bucket) != nullptr) return next;
       const bool is_item = next->record.LastWriter(WallTime()) != nullptr;
       if (is_item && plan_.tables().IsChosen(named->bucket)) ++keys_.refused_items;
