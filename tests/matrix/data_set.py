@@ -6,7 +6,7 @@ import json
 from collections import namedtuple
 
 import transactions
-from deployment import STANDALONE_DATABASE, RespError, wait_until
+from deployment import STANDALONE_DATABASE, RespError, harness, wait_until
 from tables import Table
 from values import MODELS, YEAR_2100_MS, Plain, Step
 
@@ -59,7 +59,7 @@ LIBRARIES = {
 
 KEYSPACE_EVENTS = "xE"
 
-# With their parent buckets. The second table is eventual, and so a global table once there are two regions.
+# With their parent buckets. The second table is eventual, and so a global table once there are two regions. The first has a stream.
 TABLES = {"orders": None, "visits": "fresh"}
 TABLE_ITEMS = 24
 
@@ -210,8 +210,16 @@ class DataSet:
         self.tables = [Table(name, parent) for name, parent in TABLES.items()]
         for table in self.tables:
             table.create(deployment)
-            with deployment.http() as client:
+        if deployment.cluster.eddyd == harness.EDDYD:
+            self.enable_streams(deployment)
+        with deployment.http() as client:
+            for table in self.tables:
                 table.add(client, TABLE_ITEMS)
+
+    def enable_streams(self, deployment):
+        with deployment.http() as client:
+            for table in self.tables[:1]:
+                table.enable_stream(client)
 
     def write_settings(self, deployment):
         """Buckets, which are all left open, functions and users. From then on the deployment logs in as the administrator."""

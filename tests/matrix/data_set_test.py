@@ -120,7 +120,7 @@ class VerifierTest(unittest.TestCase):
         problems = "\n".join(raised.exception.problems)
         for mention in [mention for *_, mention in self.DAMAGE] + ["bucket properties", half.replaced, half.deleted, half.created]:
             self.assertIn(str(mention), problems)
-        for mention in ("table orders: Scan", "table orders: Query of paid in by-state"):
+        for mention in ("table orders: Scan", "table orders: Query of paid in by-state", "table orders: stream"):
             self.assertIn(mention, problems)
         for protocol in ("HGETALL", "HTTP", "eddyctl"):
             self.assertIn(f"redis:1/Hash:300:lasting: {protocol}", problems)

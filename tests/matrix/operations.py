@@ -42,6 +42,9 @@ def restore_into_empty_cluster(folder, data, regions=ONE_REGION):
         target.ctl("backup", "restore", folder)
         log_in(target)
         wait_for_settings(target)
+        with target.http() as client:
+            assert call(client, "ListStreams")["Streams"] == []
+        data.enable_streams(target)
         verify(target, data)
 
 
@@ -67,7 +70,12 @@ def restore_over_newer_data(deployment, data):
     """The restore must neither undo a later write nor bring back a removed element."""
     folder = create_backup(deployment)
     verify(deployment, data)
+    refused = deployment.run("backup", "restore", folder, "--table", data.tables[0].name)
+    assert refused.returncode != harness.OK and b"has a stream" in refused.stderr, refused
+    with deployment.http() as client:
+        data.tables[0].disable_stream(client)
     deployment.ctl("backup", "restore", folder)
+    data.enable_streams(deployment)
     verify(deployment, data)
 
 
@@ -85,6 +93,7 @@ def undelete(deployment, data):
         client.ask("FLUSHALL")
         assert client.ask("DBSIZE") == 0
     deployment.ctl("backup", "restore", folder, "--over-deletes")
+    data.enable_streams(deployment)
     verify(deployment, data)
 
 
@@ -106,16 +115,20 @@ def restore_to_a_point_in_time(deployment, data):
 def export_and_import(deployment, data):
     """An export holds keys only, so the operator sets up the new cluster first."""
     exported = deployment.ctl("export", "--all-buckets")
+    data = data.copy()
     with Deployment() as target:
         data.write_settings(target)
         target.ctl("import", "-", stdin=exported)
         for table in data.tables:
+            table.create(target)
+        data.enable_streams(target)
+        for table in data.tables:
             folder = tempfile.mkdtemp(prefix="export-", dir=deployment.folder)
             deployment.ctl("table", "export", table.name, folder)
-            table.create(target)
             target.ctl("table", "import", table.name, folder)
+            table.changes = [(None, item) for item in table.items.values()]
         data.close_buckets(target)
-        verify(target, data.copy())
+        verify(target, data)
 
 
 def add_node(deployment):
@@ -280,6 +293,17 @@ def upgrade_together(deployment, data):
     verify(deployment, data)
 
 
+def refuse_stream(deployment, data):
+    with deployment.http() as client:
+        try:
+            call(client, "UpdateTable", TableName=data.tables[0].name,
+                 StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+        except TableError as error:
+            assert "upgrade" in str(error), error
+        else:
+            raise AssertionError("a stream was enabled although some nodes are too old")
+
+
 def rolling_upgrade(deployment, data):
     """For a deployment of older programs. As the manual says, eddyctl is upgraded last."""
     deployment.cluster.eddyd = harness.EDDYD
@@ -287,6 +311,9 @@ def rolling_upgrade(deployment, data):
         deployment.restart(node)
         deployment.wait_healthy()
         deployment.ctl("hints", "wait")
+        if node is deployment.nodes[0]:
+            refuse_stream(deployment, data)
         verify(deployment, data)
     deployment.eddyctl = harness.EDDYCTL
+    data.enable_streams(deployment)
     verify(deployment, data)

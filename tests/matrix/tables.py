@@ -1,13 +1,14 @@
-"""The DynamoDB tables of the feature matrix. Each object is also the model of what its table and its indexes must show."""
+"""The DynamoDB tables of the feature matrix. Each object is also the model of what its table, its indexes and its stream must show."""
 
 import base64
 import json
 
-from deployment import wait_until
+from deployment import SECONDS, wait_until
 
 GROUPS = ("open", "paid", "sent")
 PARTITIONS = ("ann", "böb", "cy#1", "dee", "eve", "fay")
 PAGE_ITEMS = 7
+STREAM_OPERATIONS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
 
 
 class TableError(AssertionError):
@@ -16,15 +17,34 @@ class TableError(AssertionError):
 
 def call(client, operation, **request):
     """`client`: a deployment's HTTP client, whose login DynamoDB's API accepts too."""
-    headers = {"X-Amz-Target": "DynamoDB_20120810." + operation, "Content-Type": "application/x-amz-json-1.0"}
+    service = "DynamoDBStreams" if operation in STREAM_OPERATIONS else "DynamoDB"
+    headers = {"X-Amz-Target": f"{service}_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
     status, body = client.request("POST", "/", json.dumps(request), headers)
     if status != 200:
         raise TableError(f"{operation}: {status} {body}")
     return json.loads(body)
 
 
+def call_after_upgrade(client, operation, **request):
+    """After an upgrade, the nodes refuse what is new until they all know each other's version."""
+    def attempt():
+        try:
+            return call(client, operation, **request)
+        except TableError as error:
+            if "version" not in str(error):
+                raise
+            return None
+
+    return wait_until(attempt, "the nodes to accept " + operation)
+
+
 def key_schema(partition, sort):
     return [{"AttributeName": partition, "KeyType": "HASH"}, {"AttributeName": sort, "KeyType": "RANGE"}]
+
+
+def by_item(changes):
+    """The changes of each item stay in their order."""
+    return sorted(changes, key=lambda images: int((images[0] or images[1])["number"]["N"]))
 
 
 class Table:
@@ -34,17 +54,11 @@ class Table:
         self.name, self.parent = name, parent
         self.items = {}  # by customer and number
         self.serial = 0
+        self.stream = None  # its ARN
+        self.changes = []  # since the stream was enabled: the old and the new item, or None
 
     def create(self, deployment):
-        """Without the items. After an upgrade, the nodes refuse it until they all know each other's version."""
-        def is_created():
-            try:
-                return call(client, "CreateTable", **definition)
-            except TableError as error:
-                if "version" not in str(error):
-                    raise
-                return False
-
+        """Without the items and the stream."""
         whole = {"Projection": {"ProjectionType": "ALL"}}
         types = {"customer": "S", "number": "N", "state": "S", "rank": "N"}
         definition = {"TableName": self.name, "BillingMode": "PAY_PER_REQUEST", "KeySchema": key_schema("customer", "number"),
@@ -53,7 +67,38 @@ class Table:
                       "LocalSecondaryIndexes": [{"IndexName": "by-rank", "KeySchema": key_schema("customer", "rank"), **whole}],
                       "Tags": [{"Key": "team", "Value": "shop"}] + ([{"Key": "eddy:bucket", "Value": self.parent}] if self.parent else [])}
         with deployment.http() as client:
-            wait_until(is_created, "the nodes to accept tables")
+            call_after_upgrade(client, "CreateTable", **definition)
+        self.stream = None
+
+    def enable_stream(self, client):
+        """Fails if the table has one."""
+        wanted = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+        changed = call_after_upgrade(client, "UpdateTable", TableName=self.name, StreamSpecification=wanted)
+        self.stream, self.changes = changed["TableDescription"]["LatestStreamArn"], []
+        wait_until(lambda: self.describe_stream(client)["StreamStatus"] == "ENABLED", "the stream to be enabled", SECONDS)
+
+    def disable_stream(self, client):
+        call(client, "UpdateTable", TableName=self.name, StreamSpecification={"StreamEnabled": False})
+        wait_until(lambda: self.describe_stream(client)["StreamStatus"] == "DISABLED", "the stream to be disabled", SECONDS)
+        self.stream = None
+
+    def describe_stream(self, client):
+        return call(client, "DescribeStream", StreamArn=self.stream)["StreamDescription"]
+
+    def read_stream(self, client):
+        """Its changes, once there are as many as expected."""
+        def has_all():
+            pages = [call(client, "GetRecords", ShardIterator=iterator) for iterator in iterators]
+            iterators[:] = [page["NextShardIterator"] for page in pages]
+            records = [record["dynamodb"] for page in pages for record in page["Records"]]
+            changes.extend((record.get("OldImage"), record.get("NewImage")) for record in records)
+            return not records and len(changes) >= len(self.changes)
+
+        changes = []
+        iterators = [call(client, "GetShardIterator", StreamArn=self.stream, ShardId=shard["ShardId"],
+                          ShardIteratorType="TRIM_HORIZON")["ShardIterator"] for shard in self.describe_stream(client)["Shards"]]
+        wait_until(has_all, f"the {len(self.changes)} records of the stream of {self.name}", SECONDS)
+        return changes
 
     def new_item(self):
         """Every fifth is in no index."""
@@ -71,6 +116,7 @@ class Table:
             item = self.new_item()
             call(client, "PutItem", TableName=self.name, Item=item, ConditionExpression="attribute_not_exists(customer)")
             self.items[item["customer"]["S"], int(item["number"]["N"])] = item
+            self.changes.append((None, item))
 
     def change(self, client):
         """Deletes the oldest items and adds others. Of the rest, half get new index keys and half keep theirs."""
@@ -79,14 +125,15 @@ class Table:
                        "ConditionExpression": "visits = :seen", "ExpressionAttributeValues": {":seen": item["visits"]}}
             if position < 3:
                 call(client, "DeleteItem", **request)
-                del self.items[key]
+                self.changes.append((self.items.pop(key), None))
                 continue
             self.serial += 1
             changed = {"visits": {"N": str(int(item["visits"]["N"]) + 1)}} | (self.new_index_keys() if position % 2 else {})
             request["ExpressionAttributeValues"] |= {":" + name: value for name, value in changed.items()}
             call(client, "UpdateItem", **request, UpdateExpression="SET " + ", ".join(f"#{name} = :{name}" for name in changed),
                  ExpressionAttributeNames={"#" + name: name for name in changed})
-            item |= changed
+            self.items[key] = item | changed
+            self.changes.append((item, self.items[key]))
         self.add(client, 3)
 
     def read(self, client, operation, **request):
@@ -114,3 +161,5 @@ class Table:
         arn = call(client, "DescribeTable", TableName=self.name)["Table"]["TableArn"]
         tags = {tag["Key"]: tag["Value"] for tag in call(client, "ListTagsOfResource", ResourceArn=arn)["Tags"]}
         yield "tags", (tags.get("team"), tags.get("eddy:bucket")), ("shop", self.parent)
+        if self.stream:
+            yield "stream", by_item(self.read_stream(client)), by_item(self.changes)

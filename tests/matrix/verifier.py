@@ -6,7 +6,7 @@ import json
 from data_set import KEYSPACE_EVENTS, LIBRARIES, USERS, database_of, difference, run_steps
 from deployment import RespError, harness, quoted
 from diagnostics import explaining_failure
-from tables import TableError
+from tables import TableError, call
 from values import Plain, Step, as_map
 
 PROBLEMS_SHOWN = 25
@@ -47,7 +47,8 @@ def verify_reads(deployment, data):
         require_none(read_by_resp(deployment, data, first) + read_by_http(deployment, data, second)
                      + read_by_native(deployment, data, third) + list_keys(deployment, data, first, second, third)
                      + check_buckets(deployment, data, third) + check_users(deployment, second)
-                     + check_functions(deployment, data, first) + read_tables(deployment, data, third))
+                     + check_stream_rights(deployment, data, second) + check_functions(deployment, data, first)
+                     + read_tables(deployment, data, third))
 
 
 def require_none(problems):
@@ -237,6 +238,21 @@ def check_users(deployment, node):
         problems += compare("users: HTTP without a login", client.request("GET", "/kv/default/none")[0], 401)
     anonymous = deployment.run("get", "none", node=node, login=())
     return problems + compare("users: eddyctl without a login", anonymous.returncode, harness.REFUSED)
+
+
+def check_stream_rights(deployment, data, node):
+    """The reader may read other keys, but none of a table."""
+    problems = []
+    with deployment.http(node, login=("reader", USERS["reader"].password)) as client:
+        for table in filter(lambda each: each.stream, data.tables):
+            try:
+                shard = table.describe_stream(client)["Shards"][0]["ShardId"]
+                said = call(client, "GetShardIterator", StreamArn=table.stream, ShardId=shard, ShardIteratorType="TRIM_HORIZON")
+            except TableError as error:
+                said = error
+            if "AccessDeniedException" not in str(said):
+                problems.append(f"users: the stream of {table.name} as reader: {said}")
+    return problems
 
 
 def check_functions(deployment, data, node):

@@ -11,6 +11,7 @@ eddy_test(server_test IN server_test
           large_reads_test.cc socket_batch_test.cc
           memory_governor_test.cc
           http_reader_test.cc expiry_timers_test.cc held_events_test.cc route_policy_test.cc
+          table_streams_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)
 add_subdirectory(insight)

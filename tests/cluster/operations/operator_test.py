@@ -246,7 +246,8 @@ class OperatorTest(unittest.TestCase):
         with urllib.request.urlopen("http://%s:%d/metrics" % (self.n1.address, harness.HTTP)) as reply:
             told = set(re.findall(r"^(\w+)", reply.read().decode(), re.M))
         # Of what there is not always a sample of.
-        told |= {"eddy_equal_seconds_ago", "eddy_hint_bytes", "eddy_dynamodb_requests_total", "eddy_database_leader"}
+        told |= {"eddy_equal_seconds_ago", "eddy_hint_bytes", "eddy_dynamodb_requests_total", "eddy_database_leader",
+                 "eddy_stream_delay_seconds", "eddy_stream_bytes"}
         shown = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
         self.assertGreater(len(shown), 20)
         for expression in shown:

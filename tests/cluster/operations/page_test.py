@@ -156,13 +156,15 @@ class PageTest(unittest.TestCase):
         call("CreateTable", BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
              AttributeDefinitions=[{"AttributeName": name, "AttributeType": "S"} for name in ("id", "state")],
              GlobalSecondaryIndexes=[{"IndexName": "by-state", "KeySchema": [{"AttributeName": "state", "KeyType": "HASH"}],
-                                      "Projection": {"ProjectionType": "ALL"}}])
+                                      "Projection": {"ProjectionType": "ALL"}}],
+             StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
         self.addCleanup(call, "DeleteTable")
         for number in range(30):
             call("PutItem", Item={"id": {"S": "order-%d" % number}, "state": {"S": "paid"}, "lines": {"L": [{"M": {"sku": {"S": "tea"}}}]}})
         call("PutItem", Item={"id": {"S": "odd\u202e"}, "state": {"S": "open"}, markup: {"S": markup}, "total": {"N": digits}})
         page = self.open()
         page.wait("document.querySelector('#table-list').innerText.includes('by-state')", "the table")
+        page.wait("/keys_only delay under 1 s, [1-9]/.test(document.querySelector('#table-list').innerText)", "its stream")
         self.assertEqual((len(click("orders")), len(click("Next page"))), (25, 6))
         page.run("document.getElementById('tables').scrollIntoView({behavior: 'instant'})")
         picture(page, "tables")

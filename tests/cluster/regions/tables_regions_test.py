@@ -1,5 +1,6 @@
 """Tables in two regions: a global table takes writes on both sides of a cut, and a linearizable one is the same in both."""
 
+import pathlib
 import random
 import unittest
 
@@ -49,6 +50,9 @@ class TablesInRegionsTest(regions_test.RegionsCase):
     def test_a_global_table_and_its_indexes_converge_after_a_cut(self):
         choice = random.Random(1)
         self.create("regions=eu:2,us:2")
+        refusal = support.error_of(self.sides[0].update_table, TableName="items", **support.stream_of())["Error"]
+        self.assertEqual(refusal["Code"], "ValidationException")
+        self.assertIn("global table", refusal["Message"])
         self.write_at_random(self.sides, choice, 30)
         self.catch_up()
         self.link("us")
@@ -73,6 +77,20 @@ class TablesInRegionsTest(regions_test.RegionsCase):
         self.assert_all_agree("by-color")
         self.add_index()
         self.assert_all_agree("by-color", "by-size")
+
+    def test_a_stream_is_read_everywhere_and_stored_only_in_the_regions_of_its_table(self):
+        def regions_with(text):
+            return {node.region for node in self.cluster.nodes for path in pathlib.Path(node.directory).rglob("*.log")
+                    if text.encode() in path.read_bytes()}
+
+        self.set_bucket("create", "parent", "consistency=linearizable", "regions=eu")
+        created = support.create_table(self.sides[1], "items", "id:N", **support.stream_of(),
+                                       Tags=[{"Key": "eddy:bucket", "Value": "parent"}, {"Key": "eddy:shards", "Value": "4"}])
+        for number in range(20):
+            self.sides[number % 2].put_item(TableName="items", Item=typed({"id": number, "text": "stays in Europe"}))
+        consumer = support.Consumer(support.streams_client(self.us), created["TableDescription"]["LatestStreamArn"])
+        self.assertEqual(len(consumer.wait_for(20)), 20)
+        self.assertEqual(regions_with("stays in Europe"), {"eu"})
 
 
 if __name__ == "__main__":

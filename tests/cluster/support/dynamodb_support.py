@@ -25,12 +25,16 @@ def endpoint(node):
     return "http://%s:%d" % (node.address, harness.HTTP)
 
 
-def client(node, key="madeupkey", secret="madeupsecret", **config):
+def client(node, key="madeupkey", secret="madeupsecret", service="dynamodb", **config):
     """With the SDK's defaults, retries included. `config` goes to botocore's Config."""
-    made = SESSION.client("dynamodb", endpoint_url=endpoint(node), aws_access_key_id=key, aws_secret_access_key=secret,
+    made = SESSION.client(service, endpoint_url=endpoint(node), aws_access_key_id=key, aws_secret_access_key=secret,
                           config=Config(proxies={}, **config))
     atexit.register(made.close)
     return made
+
+
+def streams_client(node, *login):
+    return client(node, *login, service="dynamodbstreams")
 
 
 def typed(plain):
@@ -83,6 +87,36 @@ def all_items(read, **request):
         if "LastEvaluatedKey" not in page:
             return items
         request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
+
+
+def stream_of(view="NEW_AND_OLD_IMAGES"):
+    """Arguments for create_table and update_table."""
+    return {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": view}}
+
+
+class Consumer:
+    """Reads all shards of a stream from their beginning. `streams`, the client, may be replaced at any time."""
+
+    def __init__(self, streams, arn):
+        self.streams, self.records = streams, []
+        shards = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
+        starts = [streams.get_shard_iterator(StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="TRIM_HORIZON") for shard in shards]
+        self.iterators = [start["ShardIterator"] for start in starts]
+
+    def poll(self):
+        pages = [self.streams.get_records(ShardIterator=iterator) for iterator in self.iterators]
+        self.records += [record for page in pages for record in page["Records"]]
+        self.iterators = [page["NextShardIterator"] for page in pages if "NextShardIterator" in page]
+        return self
+
+    def wait_for(self, count):
+        """All records so far, once there are at least so many."""
+        harness.wait_until(lambda: len(self.poll().records) >= count, "%d records" % count, harness.READY_SECONDS)
+        return self.records
+
+    def wait_for_end(self):
+        harness.wait_until(lambda: not self.poll().iterators, "the shards to close", harness.READY_SECONDS)
+        return self.records
 
 
 def error_of(call, **request):

@@ -76,6 +76,23 @@ class AccessTest(unittest.TestCase):
     def assert_denied(self, call, **request):
         self.assertEqual(error_of(call, **request)["Error"]["Code"], "AccessDeniedException")
 
+    def test_records_of_a_stream_need_the_right_to_read_all_keys(self):
+        owner = self.client("allkeys", "allcommands")
+        arn = support.create_table(owner, "streamed", "id", **support.stream_of())["TableDescription"]["LatestStreamArn"]
+        owner.put_item(TableName="streamed", Item=typed({"id": "acme#1"}))
+        consumer = support.Consumer(support.streams_client(self.node, self.user("%R~@table:streamed/*", "+@read"), SECRET), arn)
+        self.assertEqual(len(consumer.wait_for(1)), 1)
+        (shard,) = consumer.streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
+        for rules in (("~@table:streamed/acme#*", "+@read"), ("~@table:orders/*", "+@read"), ("%W~@table:streamed/*", "+@all"),
+                      ("allkeys", "+@read", "-dynamodb|getrecords", "-dynamodb|getsharditerator")):
+            with self.subTest(rules):
+                streams = support.streams_client(self.node, self.user(*rules), SECRET)
+                self.assertIn(arn, [stream["StreamArn"] for stream in streams.list_streams()["Streams"]])
+                self.assert_denied(streams.get_shard_iterator, StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="LATEST")
+                self.assert_denied(streams.get_records, ShardIterator=consumer.iterators[0])
+        self.assert_denied(self.client("allkeys", "+@all", "-@dangerous").update_table, TableName="streamed",
+                           StreamSpecification={"StreamEnabled": False})
+
     def test_only_listed_origins_get_cors(self):
         for method, origin in itertools.product(("OPTIONS", "POST"), ("https://app.example", "https://app.example.other")):
             connection = http.client.HTTPConnection(self.node.address, harness.HTTP, timeout=60)

@@ -449,7 +449,7 @@ class TablesTest(TablesCase):
             (("BatchGetItem", {"RequestItems": {name: {"Keys": [key["Key"]] * 2}}}), "Validation", "Provided list of item keys"),
             (("TransactWriteItems", {"TransactItems": [{"Delete": key}] * 2}), "Validation", "Transaction request cannot include multiple"),
             (("TransactGetItems", {"TransactItems": [{"Get": {**key, "Key": {}}}]}), "TransactionCanceled", "Transaction cancelled"),
-            (("UpdateTable", {"TableName": name, "StreamSpecification": {"StreamEnabled": True}}), "Validation", "Eddy does not support"),
+            (("UpdateTable", {"TableName": name, "ReplicaUpdates": []}), "Validation", "Eddy does not support"),
             (("ExecuteStatement", {}), "UnknownOperation", "The operation 'DynamoDB_20120810.ExecuteStatement' is left out"),
         ]
         for (operation, body), kind, beginning in cases:
