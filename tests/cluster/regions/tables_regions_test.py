@@ -83,7 +83,7 @@ class TablesInRegionsTest(regions_test.RegionsCase):
             return {node.region for node in self.cluster.nodes for path in pathlib.Path(node.directory).rglob("*.log")
                     if text.encode() in path.read_bytes()}
 
-        self.set_bucket("create", "parent", "consistency=linearizable", "regions=eu")
+        self.set_bucket("create", "parent", "consistency=linearizable", "regions=eu:2")
         created = support.create_table(self.sides[1], "items", "id:N", **support.stream_of(),
                                        Tags=[{"Key": "eddy:bucket", "Value": "parent"}, {"Key": "eddy:shards", "Value": "4"}])
         for number in range(20):
