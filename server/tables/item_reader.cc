@@ -335,14 +335,18 @@ Task<Result<ItemPage>> ItemReader::Scan(PageRequest request, ScanSegment segment
 
 Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
   request.scope.arrival = context_.now().monotonic;
-  const auto admission = context_.AdmitReply();
-  const TableContext::Charged charge = co_await admission;
-  if (!charge) co_return std::unexpected(charge.error());
+  TableContext::Charged charge;
+  if (request.charge == nullptr) {
+    const auto admission = context_.AdmitReply();
+    charge = co_await admission;
+    if (!charge) co_return std::unexpected(charge.error());
+    request.charge = charge->get();
+  }
   const MonotonicTime until = context_.now().monotonic + context_.deadline();
   for (;;) {
     RowRange range = rows(BucketOfPage(request));
     if (!request.start.empty()) range.SkipKey(StartKeyOf(request));
-    const auto filled = Fill(request, std::move(range), charge->get());
+    const auto filled = Fill(request, std::move(range), request.charge);
     Result<ItemPage> page = co_await filled;
     // Writers stop naming the entries of an index once it is deleted or rebuilt.
     if (page && request.index != nullptr && !IsMaintained(catalogue_, request)) {
@@ -371,6 +375,7 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest,
   Filling filling{.request = std::move(request),
                   .index_page = IndexPage(rest, ItemPage::kBytesMax),
                   .charge = charge};
+  filling.bytes = filling.request.bytes_before;
   std::deque<std::pair<RowRange, Future<wire::ClientReply>>> ahead;
   bool is_cut_short = false;
   for (size_t listed = 0; !ahead.empty() || !rest.empty();) {

@@ -37,6 +37,10 @@ struct PageRequest {
   // What a page of an index keeps of each item, and is measured by. Null: all of it.
   std::function<std::string(tables::Value)> project = {};
   RequestScope scope = {};
+  // Of a page that continues a reply: the reply's charge, and the bytes of its earlier items, which
+  // count towards ItemPage::kBytesMax and must be fewer.
+  ReplyMemory::Charge* charge = nullptr;
+  size_t bytes_before = 0;
 };
 
 struct ItemPage {
