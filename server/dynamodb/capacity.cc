@@ -53,6 +53,10 @@ std::string ProjectOntoIndex(const Table& table, const TableIndex& index, Value 
   return shown;
 }
 
+void Capacity::Include(const Table& table) {
+  if (is_wanted()) Of(table);
+}
+
 void Capacity::AddRead(const Table& table, const TableIndex* index, uint64_t bytes, Rate rate) {
   if (!is_wanted()) return;
   OfTable& used = Of(table);

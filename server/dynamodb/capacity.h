@@ -27,6 +27,8 @@ class Capacity {
   explicit Capacity(CapacityReport report) : report_(report) {}
   bool is_wanted() const { return report_ != CapacityReport::kNone; }
 
+  // Gives the table its place in the list, for parts of a request that end in any order.
+  void Include(const insight::Table& table);
   // `index` is null for the table itself.
   void AddRead(const insight::Table& table, const insight::TableIndex* index, uint64_t bytes,
                Rate rate);

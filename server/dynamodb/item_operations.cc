@@ -1,4 +1,6 @@
 // The operations that read and write items by their keys: alone, in batches and in transactions.
+#include "server/dynamodb/item_operations.h"
+
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -7,10 +9,8 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "server/dynamodb/capacity.h"
-#include "server/dynamodb/operations.h"
+#include "server/dynamodb/partiql/columns.h"
 #include "server/dynamodb/requests/attribute_values.h"
-#include "server/dynamodb/requests/item_requests.h"
 
 namespace eddy::dynamodb {
 
@@ -31,18 +31,6 @@ constexpr size_t kBatchReadsAtOnce = 32;
 constexpr size_t kBatchFirstReads = 8;
 constexpr std::string_view kConditionFailed = "The conditional request failed";
 
-Checked<ReadRequest> Authorized(const Call& call, Checked<ReadRequest> request) {
-  if (!request || call.is_unlimited()) return request;
-  for (const TableRead& read : request->reads) {
-    for (const std::string& key : read.keys) {
-      const Call::Use use{read.table->name, access::Touch::kReads,
-                          Value(key).Find(read.table->keys.partition.name), &kGetAction};
-      if (Checked<void> may = call.Authorize(use); !may) return std::unexpected(may.error());
-    }
-  }
-  return request;
-}
-
 // A condition tells about the item, so it needs the permission to read.
 access::Touch TouchOf(const ItemWrite& write) {
   if (write.kind == ItemWrite::Kind::kCheck) return access::Touch::kReads;
@@ -50,36 +38,20 @@ access::Touch TouchOf(const ItemWrite& write) {
   return reads ? access::Touch::kBoth : access::Touch::kWrites;
 }
 
-// A ConditionCheck only reads its item, and can return it.
-const access::Command* ActionOf(const ItemWrite& write) {
-  if (write.kind == ItemWrite::Kind::kCheck) return &kGetAction;
-  if (write.kind == ItemWrite::Kind::kPut) return &kPutAction;
-  return write.kind == ItemWrite::Kind::kUpdate ? &kUpdateAction : &kDeleteAction;
-}
-
-Checked<WriteRequest> Authorized(const Call& call, Checked<WriteRequest> request) {
-  if (!request || call.is_unlimited()) return request;
-  for (const auto& [table, write] : request->writes) {
-    const Call::Use use{table->name, TouchOf(write),
-                        Value(write.item).Find(table->keys.partition.name), ActionOf(write)};
-    if (Checked<void> may = call.Authorize(use); !may) return std::unexpected(may.error());
+Checked<ReadRequest> Authorized(const Call& call, Checked<ReadRequest> request) {
+  if (!request) return request;
+  for (const TableRead& read : request->reads) {
+    if (Checked<void> may = AuthorizeRead(call, read); !may) return std::unexpected(may.error());
   }
   return request;
 }
 
-server::ItemName NameOfItem(const TableRead& read, std::string_view attributes) {
-  return {read.table, tables::KeyOf(read.table->keys, Value(attributes)).value_or("")};
-}
-
-void ChargeRead(const TableRead& read, std::string_view item, Capacity* capacity) {
-  if (!capacity->is_wanted()) return;
-  capacity->AddRead(*read.table, nullptr, Value(item).StoredBytes(),
-                    read.is_consistent ? Capacity::Rate::kConsistent : Capacity::Rate::kEventual);
-}
-
-std::string Shown(const TableRead& read, std::string item) {
-  if (item.empty() || !read.projection) return item;
-  return tables::Project(*read.projection, Value(item));
+Checked<WriteRequest> Authorized(const Call& call, Checked<WriteRequest> request) {
+  if (!request || call.is_unlimited()) return request;
+  for (const server::TableWrite& write : request->writes) {
+    if (Checked<void> may = AuthorizeWrite(call, write); !may) return std::unexpected(may.error());
+  }
+  return request;
 }
 
 // The reply to BatchGetItem, from the outcomes of its keys in their order.
@@ -140,12 +112,14 @@ struct Written {
   TableRef table;
   std::string collection = {};  // the partition key as a map; empty: it is not reported
   uint64_t bytes = 0;
+  bool is_insert = false;
 };
 
 std::vector<Written> NoteWrites(const WriteRequest& request) {
   std::vector<Written> written;
   for (const auto& [table, write] : request.writes) {
     Written& each = written.emplace_back(Written{table});
+    each.is_insert = request.is_of_statements && write.kind == ItemWrite::Kind::kPut;
     if (request.capacity != CapacityReport::kNone) each.bytes = Value(write.item).StoredBytes();
     if (!request.reports_collections || write.kind == ItemWrite::Kind::kCheck ||
         std::ranges::none_of(table->indexes, &insight::TableIndex::is_local)) {
@@ -179,19 +153,6 @@ void WriteCollections(JsonWriter* out, std::span<const Written> written) {
   out->EndObject();
 }
 
-// nullopt: the write was done.
-std::optional<ApiError> FailureOf(const Call& call, const Result<ItemResult>& result) {
-  if (!result) return call.ErrorOf(result.error());
-  if (result->outcome == ItemResult::Outcome::kDone) return std::nullopt;
-  if (result->outcome == ItemResult::Outcome::kInvalid) {
-    return ApiError{ErrorType::kValidation, result->message};
-  }
-  JsonWriter members;
-  if (!result->attributes.empty()) WriteAttributes(&members.Name("Item"), result->attributes);
-  return ApiError{ErrorType::kConditionalCheckFailed, std::string(kConditionFailed),
-                  members.Take()};
-}
-
 Task<Answer> WriteOneItem(Call call, Checked<WriteRequest> decoded) {
   decoded = Authorized(call, std::move(decoded));
   if (!decoded) co_return std::unexpected(decoded.error());
@@ -211,11 +172,6 @@ Task<Answer> WriteOneItem(Call call, Checked<WriteRequest> decoded) {
     WriteCollection(&out.Name("ItemCollectionMetrics"), written.front().collection);
   }
   co_return out.EndObject().Take();
-}
-
-server::Invocation InvocationOfPart(server::Invocation whole, size_t position) {
-  if (!whole.id.IsNone()) whole.id.client = Hash64(std::to_string(position), whole.id.client);
-  return whole;
 }
 
 // The writes of one table are next to each other.
@@ -248,12 +204,15 @@ ApiError TransactionError(const Call& call, const Error& error, size_t actions) 
   return Cancellation(reasons);
 }
 
-ApiError CancellationBy(std::span<const ItemResult> results) {
+ApiError CancellationBy(std::span<const ItemResult> results, std::span<const Written> written) {
   std::vector<CancellationReason> reasons;
   for (const ItemResult& result : results) {
+    const bool is_insert = written[reasons.size()].is_insert;
     CancellationReason& reason = reasons.emplace_back();
     if (result.outcome == ItemResult::Outcome::kInvalid) {
       reason = {"ValidationError", result.message};
+    } else if (result.outcome == ItemResult::Outcome::kConditionFailed && is_insert) {
+      reason = {"DuplicateItem", std::string(kDuplicateItem)};
     } else if (result.outcome == ItemResult::Outcome::kConditionFailed) {
       reason = {"ConditionalCheckFailed", std::string(kConditionFailed), result.attributes};
     }
@@ -262,10 +221,10 @@ ApiError CancellationBy(std::span<const ItemResult> results) {
 }
 
 std::string CommittedReply(const server::TransactionResult& result,
-                           std::span<const Written> written, CapacityReport report) {
+                           std::span<const Written> written, const WriteRequest& request) {
   // DynamoDB bills a repeated transaction as a read of its items.
   const bool is_repeated = result.results.empty();
-  Capacity capacity(report);
+  Capacity capacity(request.capacity);
   for (size_t i = 0; i < written.size(); ++i) {
     const insight::Table& table = *written[i].table;
     if (is_repeated) {
@@ -275,12 +234,70 @@ std::string CommittedReply(const server::TransactionResult& result,
     }
   }
   JsonWriter out;
-  capacity.WriteList(&out.BeginObject(), is_repeated ? "ReadCapacityUnits" : "WriteCapacityUnits");
+  out.BeginObject();
+  if (request.is_of_statements) out.Name("Responses").BeginArray().EndArray();
+  capacity.WriteList(&out, is_repeated ? "ReadCapacityUnits" : "WriteCapacityUnits");
   WriteCollections(&out, written);
   return out.EndObject().Take();
 }
 
 }  // namespace
+
+const access::Command& CommandOfWrite(const ItemWrite& write) {
+  if (write.kind == ItemWrite::Kind::kCheck) return kGetAction;
+  if (write.kind == ItemWrite::Kind::kPut) return kPutAction;
+  return write.kind == ItemWrite::Kind::kUpdate ? kUpdateAction : kDeleteAction;
+}
+
+Checked<void> AuthorizeRead(const Call& call, const TableRead& read) {
+  if (call.is_unlimited()) return {};
+  for (const std::string& key : read.keys) {
+    const Call::Use use{read.table->name, access::Touch::kReads,
+                        Value(key).Find(read.table->keys.partition.name), &kGetAction};
+    if (Checked<void> may = call.Authorize(use); !may) return may;
+  }
+  return {};
+}
+
+Checked<void> AuthorizeWrite(const Call& call, const server::TableWrite& write) {
+  const Value partition = Value(write.write.item).Find(write.table->keys.partition.name);
+  return call.Authorize(
+      {write.table->name, TouchOf(write.write), partition, &CommandOfWrite(write.write)});
+}
+
+server::ItemName NameOfItem(const TableRead& read, std::string_view attributes) {
+  return {read.table, tables::KeyOf(read.table->keys, Value(attributes)).value_or("")};
+}
+
+void ChargeRead(const TableRead& read, std::string_view item, Capacity* capacity) {
+  if (!capacity->is_wanted()) return;
+  capacity->AddRead(*read.table, nullptr, Value(item).StoredBytes(),
+                    read.is_consistent ? Capacity::Rate::kConsistent : Capacity::Rate::kEventual);
+}
+
+std::string Shown(const TableRead& read, std::string item) {
+  if (read.filter && !tables::Holds(*read.filter, Value(item))) return {};
+  if (item.empty() || !read.projection) return item;
+  if (read.shows_columns) return partiql::ColumnsOf(*read.projection, Value(item));
+  return tables::Project(*read.projection, Value(item));
+}
+
+std::optional<ApiError> FailureOf(const Call& call, const Result<ItemResult>& result) {
+  if (!result) return call.ErrorOf(result.error());
+  if (result->outcome == ItemResult::Outcome::kDone) return std::nullopt;
+  if (result->outcome == ItemResult::Outcome::kInvalid) {
+    return ApiError{ErrorType::kValidation, result->message};
+  }
+  JsonWriter members;
+  if (!result->attributes.empty()) WriteAttributes(&members.Name("Item"), result->attributes);
+  return ApiError{ErrorType::kConditionalCheckFailed, std::string(kConditionFailed),
+                  members.Take()};
+}
+
+server::Invocation InvocationOfPart(server::Invocation whole, size_t position) {
+  if (!whole.id.IsNone()) whole.id.client = Hash64(std::to_string(position), whole.id.client);
+  return whole;
+}
 
 Task<Answer> GetItem(Call call, Json request) {
   const auto decoded = Authorized(call, DecodeGetItem(request, call.known_tables()));
@@ -343,7 +360,12 @@ Task<Answer> BatchGetItem(Call call, Json request) {
 }
 
 Task<Answer> TransactGetItems(Call call, Json request) {
-  const auto decoded = Authorized(call, DecodeTransactGet(request, call.known_tables()));
+  const TableMap& known = call.known_tables();
+  return ReadAtomically(std::move(call), DecodeTransactGet(request, known));
+}
+
+Task<Answer> ReadAtomically(Call call, Checked<ReadRequest> request) {
+  const auto decoded = Authorized(call, std::move(request));
   if (!decoded) co_return std::unexpected(decoded.error());
   const std::vector<TableRead>& reads = decoded->reads;
   std::vector<server::ItemName> names;
@@ -424,8 +446,13 @@ Task<Answer> BatchWriteItem(Call call, Json request) {
 }
 
 Task<Answer> TransactWriteItems(Call call, Json request) {
+  const TableMap& known = call.known_tables();
+  return WriteAtomically(std::move(call), DecodeTransactWrite(request, known));
+}
+
+Task<Answer> WriteAtomically(Call call, Checked<WriteRequest> request) {
   using Outcome = server::TransactionResult::Outcome;
-  auto decoded = Authorized(call, DecodeTransactWrite(request, call.known_tables()));
+  auto decoded = Authorized(call, std::move(request));
   if (!decoded) co_return std::unexpected(decoded.error());
   const std::vector<Written> written = NoteWrites(*decoded);
   auto writing =
@@ -433,13 +460,13 @@ Task<Answer> TransactWriteItems(Call call, Json request) {
   const Result<server::TransactionResult> result = co_await writing;
   if (!result) co_return std::unexpected(TransactionError(call, result.error(), written.size()));
   if (result->outcome == Outcome::kCanceled)
-    co_return std::unexpected(CancellationBy(result->results));
+    co_return std::unexpected(CancellationBy(result->results, written));
   if (result->outcome == Outcome::kTokenMismatch) {
     co_return Refusal(ErrorType::kIdempotentParameterMismatch,
                       "The ClientRequestToken was used for a request with other parameters within "
                       "the last 10 minutes");
   }
-  co_return CommittedReply(*result, written, decoded->capacity);
+  co_return CommittedReply(*result, written, *decoded);
 }
 
 }  // namespace eddy::dynamodb

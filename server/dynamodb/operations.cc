@@ -1,10 +1,17 @@
 #include "server/dynamodb/operations.h"
 
+#include <algorithm>
+#include <array>
+
 #include "model/tables/number.h"
 
 namespace eddy::dynamodb {
 
 namespace {
+
+constexpr std::array kCommandsOfStatements = {
+    kGetAction,    kQueryCommand, kScanCommand,        kPutAction,
+    kUpdateAction, kDeleteAction, kTransactGetCommand, kTransactWriteCommand};
 
 ApiError AccessDenied(std::string_view user, std::string_view command, std::string_view table,
                       std::string_view rule) {
@@ -22,7 +29,13 @@ std::string RuleForKey(const access::KeyUse& use) {
 }  // namespace
 
 bool Call::MayBegin() const {
-  if (is_unlimited() || authority->Allows({user, from}, {.command = command})) return true;
+  if (is_unlimited()) return true;
+  const auto may_run = [this](const access::Command& operation) {
+    return authority->Allows({user, from}, {.command = operation});
+  };
+  if (command.categories == kRunsStatements)
+    return std::ranges::any_of(kCommandsOfStatements, may_run);
+  if (may_run(command)) return true;
   if ((command.categories & access::kTransaction) == 0) return false;
   const auto allows = [this](const access::Command& action) {
     return authority->Allows({user, from}, {.command = action, .within = &command});
@@ -35,7 +48,10 @@ ApiError Call::Deny(std::string_view table) const {
   const Status may = authority->Check({user, from}, {.command = command});
   if (!may && may.error().reason == Reason::kMustLogIn)
     return {ErrorType::kAccessDenied, may.error().text};
-  return AccessDenied(user, command.name, table, fmt::format("+{}", command.name));
+  return AccessDenied(user, command.name, table,
+                      command.categories == kRunsStatements
+                          ? "of the operation that the statement becomes, such as +dynamodb|query"
+                          : fmt::format("+{}", command.name));
 }
 
 Checked<void> Call::Authorize(const Use& use) const {

@@ -26,6 +26,15 @@ inline constexpr access::Command kGetAction{"dynamodb|getitem", kReadsItem};
 inline constexpr access::Command kPutAction{"dynamodb|putitem", kWritesItem};
 inline constexpr access::Command kUpdateAction{"dynamodb|updateitem", kWritesItem};
 inline constexpr access::Command kDeleteAction{"dynamodb|deleteitem", kWritesItem};
+// What else a PartiQL statement can become.
+inline constexpr access::Command kQueryCommand{"dynamodb|query", access::kRead | access::kSlow};
+inline constexpr access::Command kScanCommand{"dynamodb|scan", access::kRead | access::kSlow};
+inline constexpr access::Command kTransactGetCommand{
+    "dynamodb|transactgetitems", access::kRead | access::kSlow | access::kTransaction};
+inline constexpr access::Command kTransactWriteCommand{
+    "dynamodb|transactwriteitems", access::kWrite | access::kSlow | access::kTransaction};
+// Marks the operations that run statements. ACL rules do not name them, but what a statement becomes.
+inline constexpr uint32_t kRunsStatements = access::kRead | access::kWrite;
 
 // Who asks, and what serves the request.
 struct Call {
@@ -67,6 +76,9 @@ Operation PutItem, UpdateItem, DeleteItem, BatchWriteItem, TransactWriteItems;
 
 // page_operations.cc
 Operation Query, Scan;
+
+// statement_operations.cc
+Operation ExecuteStatement, BatchExecuteStatement, ExecuteTransaction;
 
 // table_operations.cc
 Operation CreateTable, UpdateTable, DeleteTable, DescribeTable, ListTables, RebuildIndex;

@@ -1,12 +1,12 @@
 // Query and Scan. Filters and projection expressions apply here, after the page has been read.
+#include "server/dynamodb/page_operations.h"
+
 #include <optional>
 #include <string>
 #include <utility>
 
-#include "server/dynamodb/capacity.h"
-#include "server/dynamodb/operations.h"
+#include "server/dynamodb/partiql/columns.h"
 #include "server/dynamodb/requests/attribute_values.h"
-#include "server/dynamodb/requests/page_requests.h"
 
 namespace eddy::dynamodb {
 
@@ -15,34 +15,6 @@ using server::Task;
 using tables::Value;
 
 namespace {
-
-void ChargePage(const PageQuery& query, const ItemPage& page, Capacity* capacity) {
-  const insight::Table& table = *query.page.table;
-  const insight::TableIndex* const index = query.page.index;
-  const auto rate = query.is_consistent ? Capacity::Rate::kConsistent : Capacity::Rate::kEventual;
-  uint64_t bytes = 0;
-  for (const std::string& item : page.items) {
-    bytes += index == nullptr ? Value(item).StoredBytes()
-                              : Value(ProjectOntoIndex(table, *index, Value(item))).StoredBytes();
-    if (query.fetches) capacity->AddRead(table, nullptr, Value(item).StoredBytes(), rate);
-  }
-  capacity->AddRead(table, index, bytes, rate);
-}
-
-// Whether the item passes the filter. If so, it is written to `out`, unless that is null.
-bool ShowItem(const PageQuery& query, std::string_view item, JsonWriter* out) {
-  const Value known(item);
-  if (query.filter && !tables::Holds(*query.filter, known)) return false;
-  if (out == nullptr) return true;
-  if (query.projection) {
-    WriteAttributes(out, tables::Project(*query.projection, known));
-  } else if (query.shows_index && query.fetches) {
-    WriteAttributes(out, ProjectOntoIndex(*query.page.table, *query.page.index, known));
-  } else {
-    WriteAttributes(out, item);
-  }
-  return true;
-}
 
 Answer PageReply(const Call& call, const PageQuery& query, const Result<ItemPage>& page) {
   if (!page) return std::unexpected(call.ErrorOf(page.error()));
@@ -67,14 +39,28 @@ Answer PageReply(const Call& call, const PageQuery& query, const Result<ItemPage
   return out.EndObject().Take();
 }
 
-// Only a query of the table or of a local index stays within one partition key of the table.
 Checked<PageQuery> Authorized(const Call& call, Checked<PageQuery> query) {
   if (!query) return query;
-  const bool is_global = query->page.index != nullptr && !query->page.index->is_local;
-  const Call::Use use{.table = query->page.table->name,
-                      .partition = is_global ? Value() : Value(query->partition)};
-  if (Checked<void> may = call.Authorize(use); !may) return std::unexpected(may.error());
+  const Checked<void> may = AuthorizePage(call, *query, Value(query->partition));
+  if (!may) return std::unexpected(may.error());
   return query;
+}
+
+bool StartsInSegment(const PageQuery& query) {
+  const server::TableRef& table = query.page.table;
+  const insight::TableIndex* const index = query.page.index;
+  const std::optional<std::string> key = tables::KeyOf(query.keys(), Value(query.page.start));
+  return !key || query.segment.Contains(
+                     index == nullptr ? table->Bucket() : table->BucketOfIndex(index->id), *key);
+}
+
+}  // namespace
+
+// Only a query of the table or of a local index stays within one partition key of the table.
+Checked<void> AuthorizePage(const Call& call, const PageQuery& query, Value partition) {
+  const bool is_global = query.page.index != nullptr && !query.page.index->is_local;
+  return call.Authorize(
+      {.table = query.page.table->name, .partition = is_global ? Value() : partition});
 }
 
 server::PageRequest ProjectedPage(const PageQuery& query) {
@@ -87,15 +73,34 @@ server::PageRequest ProjectedPage(const PageQuery& query) {
   return page;
 }
 
-bool StartsInSegment(const PageQuery& query) {
-  const server::TableRef& table = query.page.table;
-  const insight::TableIndex* const index = query.page.index;
-  const std::optional<std::string> key = tables::KeyOf(query.keys(), Value(query.page.start));
-  return !key || query.segment.Contains(
-                     index == nullptr ? table->Bucket() : table->BucketOfIndex(index->id), *key);
+bool ShowItem(const PageQuery& query, std::string_view item, JsonWriter* out) {
+  const Value known(item);
+  if (query.filter && !tables::Holds(*query.filter, known)) return false;
+  if (out == nullptr) return true;
+  if (query.projection && query.shows_columns) {
+    WriteAttributes(out, partiql::ColumnsOf(*query.projection, known));
+  } else if (query.projection) {
+    WriteAttributes(out, tables::Project(*query.projection, known));
+  } else if (query.shows_index && query.fetches) {
+    WriteAttributes(out, ProjectOntoIndex(*query.page.table, *query.page.index, known));
+  } else {
+    WriteAttributes(out, item);
+  }
+  return true;
 }
 
-}  // namespace
+void ChargePage(const PageQuery& query, const ItemPage& page, Capacity* capacity) {
+  const insight::Table& table = *query.page.table;
+  const insight::TableIndex* const index = query.page.index;
+  const auto rate = query.is_consistent ? Capacity::Rate::kConsistent : Capacity::Rate::kEventual;
+  uint64_t bytes = 0;
+  for (const std::string& item : page.items) {
+    bytes += index == nullptr ? Value(item).StoredBytes()
+                              : Value(ProjectOntoIndex(table, *index, Value(item))).StoredBytes();
+    if (query.fetches) capacity->AddRead(table, nullptr, Value(item).StoredBytes(), rate);
+  }
+  capacity->AddRead(table, index, bytes, rate);
+}
 
 Task<Answer> Query(Call call, Json request) {
   auto query = Authorized(call, DecodeQuery(request, call.known_tables()));

@@ -30,6 +30,7 @@ constexpr auto kErrorNames = std::to_array<ErrorName>({
     {kOfService, "PolicyNotFoundException"},
     {kOfService, "LimitExceededException"},
     {kOfService, "IdempotentParameterMismatchException", "Message"},
+    {kOfService, "DuplicateItemException"},
     {kOfService, "ConditionalCheckFailedException"},
     {kOfService, "TransactionCanceledException", "Message"},
     {kOfFramework, "AccessDeniedException", "Message"},
@@ -43,18 +44,6 @@ constexpr auto kErrorNames = std::to_array<ErrorName>({
 });
 static_assert(kErrorNames.size() == static_cast<size_t>(ErrorType::kServiceUnavailable) + 1);
 
-// A message may quote a header or a part of a character, and any amount of the request.
-std::string PrintableMessage(std::string_view message) {
-  constexpr size_t kMessageBytesMax = 64 * 1024;
-  std::string text;
-  while (!message.empty() && text.size() < kMessageBytesMax) {
-    const size_t bytes = Utf8CharacterBytes(message);
-    text.append(bytes == 0 ? "?" : message.substr(0, bytes));
-    message.remove_prefix(std::max<size_t>(bytes, 1));
-  }
-  return text;
-}
-
 }  // namespace
 
 int ApiError::HttpStatus() const {
@@ -67,7 +56,18 @@ std::string ApiError::Body() const {
   JsonWriter out;
   out.BeginObject().Name("__type").String(fmt::format("{}#{}", names.space, names.name));
   if (!members.empty()) out.Raw(members);
-  return out.Name(names.message_member).String(PrintableMessage(message)).EndObject().Take();
+  return out.Name(names.message_member).String(PrintableMessage()).EndObject().Take();
+}
+
+std::string ApiError::PrintableMessage() const {
+  constexpr size_t kMessageBytesMax = 64 * 1024;
+  std::string text;
+  for (std::string_view rest = message; !rest.empty() && text.size() < kMessageBytesMax;) {
+    const size_t bytes = Utf8CharacterBytes(rest);
+    text.append(bytes == 0 ? "?" : rest.substr(0, bytes));
+    rest.remove_prefix(std::max<size_t>(bytes, 1));
+  }
+  return text;
 }
 
 void Validation::RefuseWith(std::string_view prefix, fmt::string_view format,

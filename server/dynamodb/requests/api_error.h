@@ -24,6 +24,7 @@ enum class ErrorType : uint8_t {
   kPolicyNotFound,
   kLimitExceeded,
   kIdempotentParameterMismatch,
+  kDuplicateItem,
   kConditionalCheckFailed,
   kTransactionCanceled,
   kAccessDenied,
@@ -40,6 +41,9 @@ struct ApiError {
   // 400 promises that nothing was written.
   int HttpStatus() const;
   std::string Body() const;
+  // Valid UTF-8 of bounded length, because a message may quote a header, a part of a character, or
+  // any amount of the request.
+  std::string PrintableMessage() const;
 
   ErrorType type = ErrorType::kValidation;
   std::string message;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <utility>
 
 #include "base/bytes.h"
@@ -22,7 +21,6 @@ using WriteKind = ItemWrite::Kind;
 constexpr size_t kBatchKeysMax = 100;
 constexpr size_t kBatchWritesMax = 25;
 constexpr size_t kProjectionsBytesMax = 4 * 1024 * 1024;
-constexpr std::string_view kDuplicateKeys = "Provided list of item keys contains duplicates";
 constexpr std::string_view kDuplicateActions =
     "Transaction request cannot include multiple operations on one item";
 
@@ -43,19 +41,6 @@ enum class Within : uint8_t { kNothing, kTransaction };
 ExpressionParameters ParametersWithin(Within within, const ExpressionParameters& all) {
   return within == Within::kTransaction ? ExpressionParameters{all.modern} : all;
 }
-
-// The items that a request has named so far.
-class NamedItems {
- public:
-  // False if it was named before. A key that is not valid names nothing.
-  bool Add(const insight::Table& table, std::string_view attributes) {
-    std::optional<std::string> key = tables::KeyOf(table.keys, Value(attributes));
-    return !key || keys_.emplace(table.id, *std::move(key)).second;
-  }
-
- private:
-  std::set<std::pair<uint64_t, std::string>> keys_;
-};
 
 // A key that does not fit its table cancels a transaction, where it fails another request. Only the
 // first one is named.
@@ -161,9 +146,7 @@ Checked<WriteRequest> ConcludeWrites(WriteRequest decoded, Json request,
   if (!validation.ok()) return validation.error();
   decoded.capacity = CapacityReportOf(request);
   decoded.reports_collections = request["ReturnItemCollectionMetrics"].text() == "SIZE";
-  for (auto& [table, write] : decoded.writes) {
-    write.returns_images = decoded.capacity != CapacityReport::kNone && !table->indexes.empty();
-  }
+  for (server::TableWrite& write : decoded.writes) PrepareForReport(decoded.capacity, &write);
   return decoded;
 }
 
@@ -180,11 +163,6 @@ std::pair<WriteKind, Json> ActionOf(Json entry, Validation* validation) {
     validation->Refuse("TransactItems can only contain one of Check, Put, Update or Delete");
   }
   return action;
-}
-
-size_t BytesOfWrite(const ItemWrite& write) {
-  return Value(write.item).StoredBytes() + (write.update ? BytesOf(*write.update) : 0) +
-         (write.condition ? BytesOf(*write.condition) : 0);
 }
 
 // Of what the writes mean, because a client may order the members of its JSON differently.
@@ -273,6 +251,13 @@ Checked<ReadRequest> DecodeTransactGet(Json request, const TableMap& known) {
     CountProjection(decoded.reads.back(), &bytes, &validation);
     names.push_back(entry["Get"]["TableName"].text());
   }
+  if (!validation.ok()) return validation.error();
+  return BindTransactGet(std::move(decoded), names, known);
+}
+
+Checked<ReadRequest> BindTransactGet(ReadRequest decoded, std::span<const std::string_view> names,
+                                     const TableMap& known) {
+  Validation validation;
   NamedItems named;
   Mismatches mismatches;
   for (size_t i = 0; i < names.size(); ++i) {
@@ -295,11 +280,7 @@ Checked<WriteRequest> DecodeWrite(WriteKind kind, Json request, const TableMap& 
   ItemWrite write = ReadWrite(kind, request, Within::kNothing, &validation);
   server::TableRef table = FindTable(known, request["TableName"].text(), &validation);
   if (!validation.ok()) return validation.error();
-  if (write.update) CheckKeyTypes(table->keys, Value(write.item), &validation);
-  CheckKeyIsNotUpdated(*table, write, &validation);
-  CheckWriteTypes(*table, write, &validation);
-  CheckWriteLengths(*table, write, &validation);
-  CheckKeyPaths(*table, write.update, &validation);
+  CheckWrite(*table, write, &validation);
   WriteRequest decoded;
   decoded.writes.push_back({std::move(table), std::move(write)});
   return ConcludeWrites(std::move(decoded), request, validation);
@@ -352,12 +333,16 @@ Checked<WriteRequest> DecodeTransactWrite(Json request, const TableMap& known) {
     const auto [kind, action] = ActionOf(entry, &validation);
     decoded.writes.push_back({nullptr, ReadWrite(kind, action, Within::kTransaction, &validation)});
     names.push_back(action["TableName"].text());
-    bytes += BytesOfWrite(decoded.writes.back().write);
-    if (bytes > kTransactionBytesMax) {
-      validation.Refuse("Transaction payload size cannot exceed 4MB. Payload Size: {}", bytes);
-    }
+    CountTransactionBytes(decoded.writes.back().write, &bytes, &validation);
     if (!validation.ok()) return validation.error();
   }
+  return BindTransactWrite(std::move(decoded), names, request, known);
+}
+
+Checked<WriteRequest> BindTransactWrite(WriteRequest decoded,
+                                        std::span<const std::string_view> names, Json request,
+                                        const TableMap& known) {
+  Validation validation;
   NamedItems named;
   Mismatches mismatches;
   for (size_t i = 0; i < names.size(); ++i) {
@@ -377,6 +362,31 @@ Checked<WriteRequest> DecodeTransactWrite(Json request, const TableMap& known) {
     decoded.token = {std::string(token.text()), DigestOfWrites(decoded.writes)};
   }
   return ConcludeWrites(std::move(decoded), request, validation);
+}
+
+bool NamedItems::Add(const insight::Table& table, std::string_view attributes) {
+  std::optional<std::string> key = tables::KeyOf(table.keys, Value(attributes));
+  return !key || keys_.emplace(table.id, *std::move(key)).second;
+}
+
+void CheckWrite(const insight::Table& table, const ItemWrite& write, Validation* validation) {
+  if (write.update) CheckKeyTypes(table.keys, Value(write.item), validation);
+  CheckKeyIsNotUpdated(table, write, validation);
+  CheckWriteTypes(table, write, validation);
+  CheckWriteLengths(table, write, validation);
+  CheckKeyPaths(table, write.update, validation);
+}
+
+void PrepareForReport(CapacityReport report, server::TableWrite* write) {
+  write->write.returns_images = report != CapacityReport::kNone && !write->table->indexes.empty();
+}
+
+void CountTransactionBytes(const ItemWrite& write, size_t* bytes, Validation* validation) {
+  *bytes += Value(write.item).StoredBytes() + (write.update ? BytesOf(*write.update) : 0) +
+            (write.condition ? BytesOf(*write.condition) : 0);
+  if (*bytes > kTransactionBytesMax) {
+    validation->Refuse("Transaction payload size cannot exceed 4MB. Payload Size: {}", *bytes);
+  }
 }
 
 ApiError Cancellation(std::span<const CancellationReason> reasons) {

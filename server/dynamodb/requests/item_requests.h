@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/dynamodb/requests/api_error.h"
@@ -18,6 +20,7 @@ namespace eddy::dynamodb {
 
 // Of what a transaction writes, or reads.
 inline constexpr size_t kTransactionBytesMax = 4 * 1024 * 1024;
+inline constexpr std::string_view kDuplicateKeys = "Provided list of item keys contains duplicates";
 
 // ReturnConsumedCapacity.
 enum class CapacityReport : uint8_t { kNone, kTotal, kIndexes };
@@ -27,6 +30,9 @@ struct TableRead {
   server::TableRef table;
   std::vector<std::string> keys;  // the attributes of each
   std::optional<tables::Expression> projection = {};
+  // Of a SELECT: its conditions besides the key, and that the projection lists columns.
+  std::optional<tables::Expression> filter = {};
+  bool shows_columns = false;
   bool is_consistent = false;
   // Of a batch, for its reply: the table's name or ARN, and the members other than Keys, as JSON.
   std::string given_name = {};
@@ -48,12 +54,39 @@ struct WriteRequest {
   CapacityReport capacity = CapacityReport::kNone;
   bool reports_collections = false;
   server::IdempotencyToken token = {};
+  bool is_of_statements = false;  // of PartiQL, where each put is an INSERT
 };
 
 Checked<WriteRequest> DecodeWrite(tables::ItemWrite::Kind kind, Json request,
                                   const TableMap& known);
 Checked<WriteRequest> DecodeBatchWrite(Json request, const TableMap& known);
 Checked<WriteRequest> DecodeTransactWrite(Json request, const TableMap& known);
+
+// The steps of those functions that do not depend on how a request is written.
+
+// The items that a request has named so far.
+class NamedItems {
+ public:
+  // False if it was named before. A key that is not valid names nothing.
+  bool Add(const insight::Table& table, std::string_view attributes);
+
+ private:
+  std::set<std::pair<uint64_t, std::string>> keys_;
+};
+
+// Of a write outside a transaction.
+void CheckWrite(const insight::Table& table, const tables::ItemWrite& write,
+                Validation* validation);
+// Makes the write return what the report needs.
+void PrepareForReport(CapacityReport report, server::TableWrite* write);
+// Adds to `bytes`, and refuses more than kTransactionBytesMax.
+void CountTransactionBytes(const tables::ItemWrite& write, size_t* bytes, Validation* validation);
+// They give each action the table of its name, and check it against that and the other actions.
+Checked<ReadRequest> BindTransactGet(ReadRequest decoded, std::span<const std::string_view> names,
+                                     const TableMap& known);
+Checked<WriteRequest> BindTransactWrite(WriteRequest decoded,
+                                        std::span<const std::string_view> names, Json request,
+                                        const TableMap& known);
 
 struct CancellationReason {
   std::string_view code = "None";

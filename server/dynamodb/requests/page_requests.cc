@@ -86,9 +86,7 @@ void Bind(Json request, const TableMap& known, Expressions expressions, PageQuer
   query->only_counts = request["Select"].text() == "COUNT";
   query->is_consistent = request["ConsistentRead"].is_true();
   query->capacity = CapacityReportOf(request);
-  if (const Json limit = request["Limit"]) {
-    query->page.limit = static_cast<uint32_t>(std::min<int64_t>(limit.integer(), UINT32_MAX));
-  }
+  query->page.limit = LimitOf(request);
   const Json name = request["IndexName"];
   if (!name) return;
   const TableIndex* const index = query->page.index = query->page.table->FindIndex(name.text());
@@ -111,27 +109,6 @@ std::set<std::string_view> NotProjected(const PageQuery& query,
   return names;
 }
 
-void ChooseAttributes(Json request, PageQuery* query, Validation* validation) {
-  CheckKeyPaths(*query->page.table, query->projection, validation);
-  CheckKeyPaths(*query->page.table, query->filter, validation);
-  const TableIndex* const index = query->page.index;
-  if (index == nullptr || index->projection == TableIndex::Projection::kAll) return;
-  const bool wants_all = request["Select"].text() == "ALL_ATTRIBUTES";
-  const std::set<std::string_view> missing = NotProjected(*query, query->projection);
-  query->shows_index = !wants_all;
-  if (index->is_local) {
-    query->fetches = wants_all || !missing.empty() || !NotProjected(*query, query->filter).empty();
-  } else if (wants_all) {
-    validation->RefuseParameter(
-        "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its "
-        "projection type is not ALL",
-        index->name);
-  } else if (!missing.empty()) {
-    validation->RefuseParameter("Global secondary index {} does not project {}", index->name,
-                                Bracketed(missing));
-  }
-}
-
 // Whether the start has as many attributes as the keys of the table and the index together.
 bool StartHasKeyCount(const PageQuery& query) {
   std::set<std::string_view> names;
@@ -139,22 +116,6 @@ bool StartHasKeyCount(const PageQuery& query) {
     ForEachKey(*schema, [&](const auto& attribute, size_t) { names.insert(attribute.name); });
   }
   return Value(query.page.start).Count() == names.size();
-}
-
-void CheckStart(const PageQuery& query, Validation* validation) {
-  const Value start(query.page.start);
-  if (!start) return;
-  bool has_names = StartHasKeyCount(query);
-  ForEachKey(query.keys(), [&](const auto& attribute, size_t) {
-    if (!start.Find(attribute.name)) has_names = false;
-  });
-  if (!has_names) validation->Refuse("{}", kInvalidStart);
-  if (!HasKeyTypes(query.keys(), start)) validation->Refuse("{}", kKeyMismatch);
-  CheckKeyLengths(query.keys(), start, validation);
-  Validation own;
-  if (!HasKeyTypes(query.page.table->keys, start)) own.Refuse("{}", kKeyMismatch);
-  CheckKeyLengths(query.page.table->keys, start, &own);
-  BlameStart(own, validation);
 }
 
 // What the query asks of that attribute of its key.
@@ -165,8 +126,8 @@ SortCondition ConditionOn(const tables::KeyAttribute& attribute, size_t bytes_ma
     validation->Refuse("Query condition missed key schema element: {}", attribute.name);
     return {};
   }
-  const auto* const sort = std::ranges::find(kSortOperators, found->op, &SortOperator::op);
-  if (sort == kSortOperators.end()) {
+  const std::optional<SortCondition::Kind> kind = SortKindOf(found->op);
+  if (!kind) {
     validation->Refuse("Attempted conditional constraint is not an indexable operation");
     return {};
   }
@@ -176,7 +137,7 @@ SortCondition ConditionOn(const tables::KeyAttribute& attribute, size_t bytes_ma
     }
     CheckKeyLength(attribute.name, Value(value), bytes_max, validation);
   }
-  SortCondition condition{sort->kind, std::string(Value(found->values.front()).payload())};
+  SortCondition condition{*kind, std::string(Value(found->values.front()).payload())};
   if (found->values.size() > 1) condition.upper = Value(found->values.back()).payload();
   return condition;
 }
@@ -217,13 +178,10 @@ void CheckQueryFilter(Json request, const PageQuery& query, Validation* validati
                        request["QueryFilter"] ? "QueryFilter" : "Filter Expression",
                        attribute.name);
   });
-  if (query.page.index == nullptr || query.page.index->is_local) return;
-  if (const auto missing = NotProjected(query, query.filter); !missing.empty()) {
-    validation->RefuseParameter(
-        "Secondary index {} does not project one or more filter attributes: {}",
-        query.page.index->name, Bracketed(missing));
-  }
+  CheckFilterIsProjected(query, validation);
 }
+
+bool WantsAllAttributes(Json request) { return request["Select"].text() == "ALL_ATTRIBUTES"; }
 
 server::ScanSegment ReadSegment(Json request, Validation* validation) {
   const Json segment = request["Segment"];
@@ -271,7 +229,7 @@ Checked<PageQuery> DecodeQuery(Json request, const TableMap& known) {
   CheckStart(query, &validation);
   ChooseRange(comparisons, &query, &validation);
   CheckQueryFilter(request, query, &validation);
-  ChooseAttributes(request, &query, &validation);
+  ChooseAttributes(WantsAllAttributes(request), &query, &validation);
   if (!validation.ok()) return validation.error();
   return query;
 }
@@ -292,9 +250,65 @@ Checked<PageQuery> DecodeScan(Json request, const TableMap& known) {
     BlameStart(own, &validation);
   }
   CheckStart(query, &validation);
-  ChooseAttributes(request, &query, &validation);
+  ChooseAttributes(WantsAllAttributes(request), &query, &validation);
   if (!validation.ok()) return validation.error();
   return query;
+}
+
+uint32_t LimitOf(Json request) {
+  const Json limit = request["Limit"];
+  return limit ? static_cast<uint32_t>(std::min<int64_t>(limit.integer(), UINT32_MAX)) : UINT32_MAX;
+}
+
+std::optional<SortCondition::Kind> SortKindOf(Operator op) {
+  const auto* const sort = std::ranges::find(kSortOperators, op, &SortOperator::op);
+  if (sort == kSortOperators.end()) return std::nullopt;
+  return sort->kind;
+}
+
+void ChooseAttributes(bool wants_all, PageQuery* query, Validation* validation) {
+  CheckKeyPaths(*query->page.table, query->projection, validation);
+  CheckKeyPaths(*query->page.table, query->filter, validation);
+  const TableIndex* const index = query->page.index;
+  if (index == nullptr || index->projection == TableIndex::Projection::kAll) return;
+  const std::set<std::string_view> missing = NotProjected(*query, query->projection);
+  query->shows_index = !wants_all;
+  if (index->is_local) {
+    query->fetches = wants_all || !missing.empty() || !NotProjected(*query, query->filter).empty();
+  } else if (wants_all) {
+    validation->RefuseParameter(
+        "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its "
+        "projection type is not ALL",
+        index->name);
+  } else if (!missing.empty()) {
+    validation->RefuseParameter("Global secondary index {} does not project {}", index->name,
+                                Bracketed(missing));
+  }
+}
+
+void CheckFilterIsProjected(const PageQuery& query, Validation* validation) {
+  if (query.page.index == nullptr || query.page.index->is_local) return;
+  if (const auto missing = NotProjected(query, query.filter); !missing.empty()) {
+    validation->RefuseParameter(
+        "Secondary index {} does not project one or more filter attributes: {}",
+        query.page.index->name, Bracketed(missing));
+  }
+}
+
+void CheckStart(const PageQuery& query, Validation* validation) {
+  const Value start(query.page.start);
+  if (!start) return;
+  bool has_names = StartHasKeyCount(query);
+  ForEachKey(query.keys(), [&](const auto& attribute, size_t) {
+    if (!start.Find(attribute.name)) has_names = false;
+  });
+  if (!has_names) validation->Refuse("{}", kInvalidStart);
+  if (!HasKeyTypes(query.keys(), start)) validation->Refuse("{}", kKeyMismatch);
+  CheckKeyLengths(query.keys(), start, validation);
+  Validation own;
+  if (!HasKeyTypes(query.page.table->keys, start)) own.Refuse("{}", kKeyMismatch);
+  CheckKeyLengths(query.page.table->keys, start, &own);
+  BlameStart(own, validation);
 }
 
 }  // namespace eddy::dynamodb

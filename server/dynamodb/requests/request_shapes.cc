@@ -168,6 +168,36 @@ constexpr Structure kTransactWriteItems("TransactWriteItems",
                                          kMetrics,
                                          {"ClientRequestToken", &kToken}});
 
+// PartiQL.
+
+constexpr Shape kStatementText{kString, 1, 8192};
+constexpr Shape kNextToken{kString, 1, 32768};
+constexpr Shape kParameterList = ListOf(kValue, 1);
+constexpr Field kStatement{"Statement", &kStatementText, kRequired};
+constexpr Field kParameters{"Parameters", &kParameterList};
+constexpr Structure kExecuteStatement("ExecuteStatement", {kStatement,
+                                                           kParameters,
+                                                           kConsistent,
+                                                           {"NextToken", &kNextToken},
+                                                           kCapacity,
+                                                           kScanLimit,
+                                                           kOnFailure});
+
+constexpr Structure kBatchStatement("BatchStatementRequest",
+                                    {kStatement, kParameters, kConsistent, kOnFailure});
+constexpr Shape kBatchStatements = ListOf(kBatchStatement, 1, 25);
+constexpr Structure kBatchExecuteStatement("BatchExecuteStatement",
+                                           {{"Statements", &kBatchStatements, kRequired},
+                                            kCapacity});
+
+constexpr Structure kTransactStatement("ParameterizedStatement",
+                                       {kStatement, kParameters, kOnFailure});
+constexpr Shape kTransactStatements = ListOf(kTransactStatement, 1, 100);
+constexpr Structure kExecuteTransaction("ExecuteTransaction",
+                                        {{"TransactStatements", &kTransactStatements, kRequired},
+                                         {"ClientRequestToken", &kToken},
+                                         kCapacity});
+
 // Tables.
 
 constexpr Shape kKeyTypeChoice = OneOf("HASH, RANGE");
@@ -287,6 +317,9 @@ constexpr auto kRequests = std::to_array<Field>({
     {"BatchWriteItem", &kBatchWriteItem},
     {"TransactGetItems", &kTransactGetItems},
     {"TransactWriteItems", &kTransactWriteItems},
+    {"ExecuteStatement", &kExecuteStatement},
+    {"BatchExecuteStatement", &kBatchExecuteStatement},
+    {"ExecuteTransaction", &kExecuteTransaction},
     {"CreateTable", &kCreateTable},
     {"UpdateTable", &kUpdateTable},
     {"DeleteTable", &kAboutTable},
