@@ -1,9 +1,10 @@
 find_package(nlohmann_json REQUIRED)
 
-set(fuzzers commands_fuzz.cc dynamodb_fuzz.cc expressions_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc rdb_fuzz.cc
-  record_fuzz.cc resp_fuzz.cc target.cc tokens_fuzz.cc transaction_fuzz.cc typed_key.cc fuzzer.cc ../tools/rdb/writer.cc ../wire/messages.cc)
+set(fuzzers commands_fuzz.cc dynamodb_fuzz.cc expressions_fuzz.cc frames_fuzz.cc gossip_fuzz.cc http_fuzz.cc lua_fuzz.cc partiql_fuzz.cc
+  rdb_fuzz.cc record_fuzz.cc resp_fuzz.cc target.cc tokens_fuzz.cc transaction_fuzz.cc typed_key.cc fuzzer.cc
+  ../tools/rdb/writer.cc ../wire/messages.cc)
 
-eddy_test(fuzz_replay_test IN fuzz_replay_test SOURCES ${fuzzers} replay_test.cc LINKS eddy_server)
+eddy_test(fuzz_replay_test IN fuzz_replay_test SOURCES ${fuzzers} partiql_mutation_test.cc replay_test.cc LINKS eddy_server)
 
 if(EDDY_SANITIZE MATCHES fuzzer)
   # Single sources of the large libraries, so that the fuzz preset need not instrument those whole.

@@ -28,6 +28,7 @@ Target FramesTarget();
 Target GossipTarget();
 Target HttpTarget();
 Target LuaTarget();
+Target PartiqlTarget();
 Target RdbTarget();
 Target RecordTarget();
 Target RespTarget();

@@ -1,0 +1,1 @@
+eddy_test(partiql_test IN server_test SOURCES statement_requests_test.cc statement_test.cc LINKS eddy_dynamodb_requests)
