@@ -3,7 +3,9 @@ find_package(ZLIB REQUIRED)
 
 # Apart, because they are fuzzed without a node.
 eddy_library(eddy_dynamodb_requests
-  SOURCES requests/api_error.cc requests/attribute_values.cc requests/expressions.cc requests/item_requests.cc requests/json.cc
+  SOURCES partiql/columns.cc partiql/key_ranges.cc partiql/literals.cc partiql/selection.cc partiql/statement.cc
+          partiql/statement_requests.cc partiql/terms.cc partiql/tokens.cc
+          requests/api_error.cc requests/attribute_values.cc requests/expressions.cc requests/item_requests.cc requests/json.cc
           requests/key_checks.cc requests/page_requests.cc requests/request_shapes.cc requests/shape.cc requests/table_details.cc
           requests/table_options.cc requests/table_requests.cc
   LINKS eddy_base eddy_expressions eddy_items eddy_insight fmt::fmt simdjson::simdjson)
@@ -11,4 +13,5 @@ eddy_library(eddy_dynamodb_requests
 eddy_library(eddy_dynamodb
   SOURCES api.cc authenticator.cc capacity.cc item_operations.cc operations.cc page_operations.cc table_description.cc
           table_operations.cc table_recovery.cc
+          statement_operations.cc
   LINKS eddy_dynamodb_requests eddy_tables eddy_authority eddy_password ZLIB::ZLIB)

@@ -52,6 +52,9 @@ constexpr auto kOperations = std::to_array<OperationRow>({
     {"BatchWriteItem", BatchWriteItem, kWritesItems},
     {"TransactGetItems", TransactGetItems, kReadsItems | access::kTransaction},
     {"TransactWriteItems", TransactWriteItems, kWritesItems | access::kTransaction},
+    {"ExecuteStatement", ExecuteStatement, kRunsStatements},
+    {"BatchExecuteStatement", BatchExecuteStatement, kRunsStatements},
+    {"ExecuteTransaction", ExecuteTransaction, kRunsStatements},
     {"CreateTable", CreateTable, kChangesTable},
     {"UpdateTable", UpdateTable, kChangesTable},
     {"DeleteTable", DeleteTable, kChangesTable},
@@ -271,8 +274,9 @@ class Api::State {
 bool IsCommandName(std::string_view name) {
   if (!name.starts_with(kCommandPrefix)) return name == "dynamodb";
   name.remove_prefix(kCommandPrefix.size());
-  return std::ranges::any_of(kOperations,
-                             [&](const OperationRow& row) { return LowerCase(row.name) == name; });
+  return std::ranges::any_of(kOperations, [&](const OperationRow& row) {
+    return row.categories != kRunsStatements && LowerCase(row.name) == name;
+  });
 }
 
 Api::Api(Parts parts) : state_(std::make_unique<State>(parts)) {}

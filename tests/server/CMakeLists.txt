@@ -13,6 +13,7 @@ eddy_test(server_test IN server_test
           http_reader_test.cc expiry_timers_test.cc held_events_test.cc route_policy_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)
+add_subdirectory(dynamodb)
 add_subdirectory(insight)
 add_subdirectory(script)
 add_subdirectory(verdict)

@@ -3,6 +3,7 @@ bucket and beside one dynalite process that keeps its data in memory. Clients sp
 the headers of an SDK with made-up credentials.
 
   items       GetItem, PutItem, UpdateItem and Query, without and with an index
+  statements  PartiQL statements, against the operations that they become
   members     a query on an index with 12 members
   partition   a partition key of a million items, against one of a thousand
   tombstones  the first item behind 100,000 deleted ones
@@ -247,6 +248,11 @@ def measure_items(options: Options) -> Iterator[Json]:
         yield row(name, costs[name], "us", ("dynalite " + name, costs["dynalite " + name]), 1)
 
 
+def measure_statements(options: Options) -> Iterator[Json]:
+    import bench_statements  # here, because it builds on this module
+    return bench_statements.measure(options)
+
+
 def measure_members(options: Options) -> Iterator[Json]:
     get, query = (f"{name}, {options.members} members" for name in ("GetItem", "Query of 100 on an index"))
     with cluster(options, options.members) as eddy:
@@ -465,7 +471,8 @@ def measure_beside(options: Options) -> Iterator[Json]:
         yield from large_item_rows(options, eddy)
 
 
-PARTS = {"items": measure_items, "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
+PARTS = {"items": measure_items, "statements": measure_statements,
+         "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
          "scan": measure_scan, "backfill": measure_backfill, "beside": measure_beside, "memory": measure_memory, "ttl": measure_ttl}
 
 

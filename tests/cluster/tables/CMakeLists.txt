@@ -1,3 +1,4 @@
+eddy_python_test(tables_partiql_test SCRIPT partiql_test.py COST 10 QUICK)
 eddy_python_test(tables_access_test SCRIPT tables_access_test.py)
 eddy_python_test(tables_test SCRIPT tables_test.py COST 20 QUICK)
 

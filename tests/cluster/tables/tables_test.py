@@ -450,7 +450,7 @@ class TablesTest(TablesCase):
             (("TransactWriteItems", {"TransactItems": [{"Delete": key}] * 2}), "Validation", "Transaction request cannot include multiple"),
             (("TransactGetItems", {"TransactItems": [{"Get": {**key, "Key": {}}}]}), "TransactionCanceled", "Transaction cancelled"),
             (("UpdateTable", {"TableName": name, "StreamSpecification": {"StreamEnabled": True}}), "Validation", "Eddy does not support"),
-            (("ExecuteStatement", {}), "UnknownOperation", "The operation 'DynamoDB_20120810.ExecuteStatement' is left out"),
+            (("CreateBackup", {}), "UnknownOperation", "The operation 'DynamoDB_20120810.CreateBackup' is left out"),
         ]
         for (operation, body), kind, beginning in cases:
             with self.subTest(operation=operation, beginning=beginning):

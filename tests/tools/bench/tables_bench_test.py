@@ -23,7 +23,8 @@ class TablesBenchTest(unittest.TestCase):
                             "--other-keys=1000", "--backfill-items=300", "--beside-items=20", "--idle-seconds=1")
         self.assertTrue(all(row["value"] > 0 for row in rows.values()), rows)
         for name in ("UpdateItem", "PutItem, new index key", "Query of 100 on an index, 4 members", "CreateTable", "backfill of 300",
-                     "cold Scan beside other data", "transaction, 16 clients on one item", "peak memory with 4 large batches"):
+                     "cold Scan beside other data", "transaction, 16 clients on one item", "peak memory with 4 large batches",
+                     "SELECT of 100", "INSERT"):
             self.assertIn(rows[name]["met"], (True, False), name)
         for name in ("GetItem, partition key of 1,100", "first item behind 100 tombstones", "Scan of 10 beside 1,000 keys"):
             self.assertIsNone(rows[name]["met"], name)
