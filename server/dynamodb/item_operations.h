@@ -15,7 +15,7 @@ namespace eddy::dynamodb {
 
 inline constexpr std::string_view kDuplicateItem = "Duplicate primary key exists in table";
 
-// The operation on one item that the write is. A ConditionCheck only reads, and can return its item.
+// The operation on one item that the write is. A ConditionCheck counts as a read.
 const access::Command& CommandOfWrite(const tables::ItemWrite& write);
 Checked<void> AuthorizeRead(const Call& call, const TableRead& read);
 Checked<void> AuthorizeWrite(const Call& call, const server::TableWrite& write);

@@ -33,7 +33,7 @@ inline constexpr access::Command kTransactGetCommand{
     "dynamodb|transactgetitems", access::kRead | access::kSlow | access::kTransaction};
 inline constexpr access::Command kTransactWriteCommand{
     "dynamodb|transactwriteitems", access::kWrite | access::kSlow | access::kTransaction};
-// Marks the operations that run statements. ACL rules do not name them, but what a statement becomes.
+// Marks the operations that run statements. ACL rules name what a statement becomes instead.
 inline constexpr uint32_t kRunsStatements = access::kRead | access::kWrite;
 
 // Who asks, and what serves the request.

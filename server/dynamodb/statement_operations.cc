@@ -183,7 +183,7 @@ class StatementResponses {
     if (item || item.error().type < ErrorType::kThrottling) has_final_outcome_ = true;
   }
 
-  // SDKs repeat only a request that fails as a whole, so it does if a retry may help every statement.
+  // SDKs repeat only whole requests, so the batch fails if a retry may help every statement.
   Answer Finish() {
     if (!has_final_outcome_ && gravest_) return std::unexpected(*std::move(gravest_));
     capacity_.WriteList(&out_.EndArray());

@@ -1,5 +1,5 @@
-// A PartiQL statement, and the other members of its request as JSON. It is decoded alone, in a batch
-// and in a transaction.
+// A PartiQL statement, and the other members of its request as JSON. It is decoded alone, in a
+// batch and in a transaction.
 //
 // Every error is valid JSON. An accepted write has a valid item, and expressions that reach the key
 // leader unchanged. The ranges of a SELECT have every item that passes its filter, each once.
@@ -157,9 +157,8 @@ Inputs PartiqlSeeds() {
       "SET c = set_add ( c , << 'x' >> ) WHERE p = 'a' AND s = 1 RETURNING MODIFIED NEW *",
       "DELETE FROM tab WHERE p = 'a' AND s = 1 AND a NOT IN [ 1 , b ] RETURNING ALL OLD *",
       "EXISTS ( SELECT * FROM tab WHERE p = 'a' AND s = 1 AND contains ( l , 1 ) )",
-      JoinParts(
-          "UPDATE tab SET a = [ ? ] WHERE p = ? AND s = ?",
-          R"("Parameters":[{"M":{"b":{"B":"AQ=="}}},{"S":"a"},{"N":"1"}],"ReturnConsumedCapacity":"TOTAL")"),
+      JoinParts("UPDATE tab SET a = [ ? ] WHERE p = ? AND s = ?",
+                R"("Parameters":[{"M":{"b":{"B":"AQ=="}}},{"S":"a"},{"N":"1"}])"),
       ResumedStatement("SELECT * FROM tab WHERE p = 'a' OR p = 'b'")};
 }
 

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from bench_console import fail
-from bench_tables import ITEM_BYTES, PAGE_ITEMS, QUERIES_FEWER, Json, Options, Requests, Table, api_request, call, cluster, cost_rows, costs_of
+from bench_tables import (ITEM_BYTES, PAGE_ITEMS, QUERIES_FEWER, Json, Options, Requests, Table, api_request, call, cluster, cost_rows,
+                          costs_of)
 
 TIMES_MAX = 1.2
 BATCH_ITEMS = 10

@@ -13,7 +13,7 @@
 namespace eddy::dynamodb::partiql {
 
 struct Selection {
-  // The NextToken that resumes in that range after `last_key`, or at its beginning if that is empty.
+  // The NextToken that resumes in that range, after `last_key` if there is one.
   std::string TokenAt(size_t range, std::string_view last_key) const;
   // Sets `first_range` and the start of the page. A token holds no secret, so a client can forge
   // one, but only a position inside the ranges is accepted.

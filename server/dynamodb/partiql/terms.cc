@@ -385,8 +385,8 @@ Expression TermReader::WithCheckedOperands(std::string_view name, Expression ope
 }
 
 void TermReader::CountOperator() {
-  // NOT IN and NOT BETWEEN count once but add two levels. Their operands hold no conditions, so that
-  // happens once on the way to a leaf. A write puts two more levels around its condition.
+  // NOT IN and NOT BETWEEN count once but add two levels. Their operands hold no conditions, so
+  // that happens once on the way to a leaf. A write puts two more levels around its condition.
   static_assert(tables::kOperatorsMax + 4 <= tables::kExpressionDepthMax);
   if (++operators_ <= tables::kOperatorsMax) return;
   tokens_.RefuseAt(

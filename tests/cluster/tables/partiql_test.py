@@ -182,7 +182,8 @@ class StatementsTest(unittest.TestCase):
     def test_a_retry_through_another_node_counts_once(self):
         insert = self.statement("INSERT INTO $T VALUE {'p': 'a', 's': 1, 'n': 0}")
         add = self.statement("UPDATE $T SET n = n + 1 WHERE p = 'a' AND s = 1")
-        for operation, request in (("ExecuteStatement", insert), ("ExecuteStatement", add), ("BatchExecuteStatement", {"Statements": [add]}),
+        for operation, request in (("ExecuteStatement", insert), ("ExecuteStatement", add),
+                                   ("BatchExecuteStatement", {"Statements": [add]}),
                                    ("ExecuteTransaction", {"TransactStatements": [add]})):
             for attempt, node in enumerate(self.cluster.nodes, 1):
                 node.dynamodb(operation, request, {"amz-sdk-invocation-id": "pinned", "amz-sdk-request": "attempt=%d" % attempt})
@@ -211,9 +212,9 @@ class StatementsTest(unittest.TestCase):
 
 class StatementRightsTest(unittest.TestCase):
     WHERE = " WHERE p = 'own' AND s = 1"
-    STATEMENTS = {"getitem": "SELECT * FROM orders" + WHERE, "query": "SELECT * FROM orders WHERE p = 'own'", "scan": "SELECT * FROM orders",
-                  "putitem": "INSERT INTO orders VALUE {'p': 'own', 's': 1}", "updateitem": "UPDATE orders SET a = 1" + WHERE,
-                  "deleteitem": "DELETE FROM orders" + WHERE}
+    STATEMENTS = {"getitem": "SELECT * FROM orders" + WHERE, "query": "SELECT * FROM orders WHERE p = 'own'",
+                  "scan": "SELECT * FROM orders", "putitem": "INSERT INTO orders VALUE {'p': 'own', 's': 1}",
+                  "updateitem": "UPDATE orders SET a = 1" + WHERE, "deleteitem": "DELETE FROM orders" + WHERE}
     ON_ONE_ITEM = {"getitem", "putitem", "updateitem", "deleteitem"}
 
     @classmethod
@@ -244,7 +245,8 @@ class StatementRightsTest(unittest.TestCase):
 
     def test_a_statement_needs_the_right_to_its_operation(self):
         every, reads = set(self.STATEMENTS), {"getitem", "query", "scan"}
-        cases = {"+@read": reads, "+@all -@write": reads, "+@all -@read": every - reads, "+@string": set(), "+dynamodb|batchwriteitem": set()}
+        cases = {"+@read": reads, "+@all -@write": reads, "+@all -@read": every - reads, "+@string": set(),
+                 "+dynamodb|batchwriteitem": set()}
         for name in every:
             cases.update({"+dynamodb|" + name: {name}, "+@all -dynamodb|" + name: every - {name}})
         for rules, expected in cases.items():

@@ -7,8 +7,8 @@
 
 namespace eddy::dynamodb {
 
-// "tab" has the keys p (a string) and s (a number). Its local index "near" sorts by the string g and
-// projects only keys. Its global index "far" has the key g, and also projects a.
+// "tab" has the keys p (a string) and s (a number). Its local index "near" sorts by the string g
+// and projects only keys. Its global index "far" has the key g, and also projects a.
 inline TableMap SampleTables() {
   using Projection = insight::TableIndex::Projection;
   const tables::KeyAttribute p{"p", tables::Type::kString};
