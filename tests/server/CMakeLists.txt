@@ -14,6 +14,7 @@ eddy_test(server_test IN server_test
           table_streams_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)
+add_subdirectory(dynamodb)
 add_subdirectory(insight)
 add_subdirectory(script)
 add_subdirectory(verdict)
