@@ -268,7 +268,8 @@ void AddTags(const Tags& tags, Table* table, Validation* validation) {
   table->details = details.Encode();
 }
 
-// nullopt: there is to be no stream.
+// nullopt: there is to be no stream. Unlike DynamoDB, Eddy lets a request disable a stream with a
+// view type, or disable none, because programs for version 0.3 do so.
 std::optional<tables::StreamView> ReadStreamView(Json specification, Validation* validation) {
   const bool is_enabled = specification["StreamEnabled"].is_true();
   const Json view = specification["StreamViewType"];
@@ -276,20 +277,15 @@ std::optional<tables::StreamView> ReadStreamView(Json specification, Validation*
   if (is_enabled) {
     validation->RefuseParameter(
         "If stream is being enabled, then UpdateViewType must be specified");
-  } else if (view) {
-    validation->RefuseParameter(
-        "If stream is being disabled, then UpdateViewType must not be specified");
   }
   return std::nullopt;
 }
 
 void SwitchStream(std::optional<tables::StreamView> view, Table* table, Validation* validation) {
-  if (view.has_value() == table->stream.has_value()) {
-    return validation->Refuse("Table {}: TableName: {}",
-                              view ? "already has an enabled stream" : "has no stream to disable",
-                              table->name);
-  }
   if (!view) return table->stream.reset();
+  if (table->stream) {
+    return validation->Refuse("Table already has an enabled stream: TableName: {}", table->name);
+  }
   table->stream = insight::TableStream{.view = *view};
   const Tags tags = Details::Decode(table->details).tags;
   if (const auto shards = tags.find(std::string(kShardsTag)); shards != tags.end()) {

@@ -238,6 +238,12 @@ class ApiTest(StreamsCase):
         self.assert_fails("TrimmedDataAccess", "TRIM_HORIZON", self.streams.get_records, ShardIterator=iterator)
         self.assertEqual(late.wait_for(1)[0]["eventName"], "MODIFY")
 
+    def test_requests_for_no_stream_that_version_0_3_accepted_still_work(self):
+        off_with_view = {"StreamSpecification": {"StreamEnabled": False, "StreamViewType": "KEYS_ONLY"}}
+        self.assertNotIn("LatestStreamArn", support.create_table(self.db, "never", "id", **off_with_view)["TableDescription"])
+        for request in (OFF, off_with_view):
+            self.assertNotIn("LatestStreamArn", self.db.update_table(TableName="never", **request)["TableDescription"])
+
     def test_mistakes_get_the_errors_of_dynamodb(self):
         name, arn = self.table(**shards(2))
         shard, other = self.describe(arn)["Shards"]
@@ -248,10 +254,7 @@ class ApiTest(StreamsCase):
         update, position, read = self.db.update_table, self.streams.get_shard_iterator, self.streams.get_records
         for code, text, call, request in (
                 ("Validation", "already has an enabled stream", update, {"TableName": name, **stream_of("KEYS_ONLY")}),
-                ("Validation", "no stream to disable", update, {"TableName": "plain", **OFF}),
                 ("Validation", "must be specified", update, {"TableName": "plain", "StreamSpecification": {"StreamEnabled": True}}),
-                ("Validation", "must not be specified", update,
-                 {"TableName": name, "StreamSpecification": {"StreamEnabled": False, "StreamViewType": "KEYS_ONLY"}}),
                 ("Validation", "eddy:shards", self.table, shards(0)),
                 ("Validation", "eddy:shards", self.db.tag_resource, {"ResourceArn": arn.partition("/stream/")[0], **shards("many")}),
                 ("ResourceNotFound", "Table: absent not found", self.streams.list_streams, {"TableName": "absent"}),
