@@ -536,7 +536,8 @@ inline constexpr std::array kBugsWithoutSeed = {
     PlantedBug::kPageListsOnce,      PlantedBug::kPageTrustsUnsettled,
     PlantedBug::kRollbackSavesRow,   PlantedBug::kMarksInMemory,
     PlantedBug::kOnlyLeaderMarks,    PlantedBug::kFloorUnchecked,
-    PlantedBug::kEnableWithoutVotes, PlantedBug::kCloseWithoutScan};
+    PlantedBug::kEnableWithoutVotes, PlantedBug::kCloseWithoutScan,
+    PlantedBug::kBatchUnconditional, PlantedBug::kUntrimmedNotCarried};
 
 // These need a cut inside a region, as in tests/simulator/region_schedules.h.
 inline constexpr std::array kBugsOfBridges = {PlantedBug::kNeighbourForgotten,

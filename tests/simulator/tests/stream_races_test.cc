@@ -194,6 +194,56 @@ TEST(StreamRaces, AStalledMoverLearnsThatItsNumberHasExpired) {
   EXPECT_TRUE(AppendsUnderExpiredNumber(PlantedBug::kFloorUnchecked));
 }
 
+// A second mover takes the number of a batch that the first has stored.
+StreamWriters RecordsAfterSecondMover(PlantedBug bug) {
+  StreamRace race(bug);
+  race.Enable();
+  race.Put(race.other, 2);
+  race.table.RunFor(std::chrono::seconds(1));
+  server::StreamShard shard(&race.Service(race.other).context(), *race.stream, 0);
+  const Status appended = race.table.Call<void>(race.other, [&](server::TableService*) {
+    return shard.Append(1, tables::StreamBatch().Encode());
+  });
+  EXPECT_EQ(appended.has_value(), bug != PlantedBug::kNone);
+  return race.Writers(race.other);
+}
+
+TEST(StreamRaces, ASecondMoverReplacesNoBatch) {
+  EXPECT_EQ(RecordsAfterSecondMover(PlantedBug::kNone), StreamWriters{2});
+  EXPECT_EQ(RecordsAfterSecondMover(PlantedBug::kBatchUnconditional), StreamWriters());
+}
+
+// An item's trim reaches only its leader, and a batch with another item follows. Then the leader is
+// lost, and a new mover finds the event in the item again.
+StreamWriters RecordsAfterLostTrim(PlantedBug bug) {
+  StreamRace race(bug);
+  race.Enable();
+  std::string row;
+  bool is_written = false;
+  race.table.Drop([&](NodeIndex, NodeIndex, const wire::PeerMessage& message) {
+    const auto* const write = std::get_if<wire::WriteRequest>(&message);
+    if (write != nullptr && row.empty()) row = write->key;
+    return write != nullptr && is_written && write->key == row;
+  });
+  race.Put(race.leader, 2);
+  is_written = true;
+  race.table.RunFor(2 * StreamRace::kMoment);
+  EXPECT_TRUE(race.Write(WriteOf(1, {.kind = ItemOperation::Kind::kPut, .number = 3})));
+  race.table.RunFor(2 * StreamRace::kMoment);
+  for (NodeIndex index; index.value < 3; ++index.value) race.table.Kill(index);
+  race.table.Drop({});
+  for (NodeIndex index; index.value < 3; ++index.value) {
+    if (index != race.leader) race.table.Start(index);
+  }
+  race.table.RunFor(StreamRace::kSettlingTime);
+  return race.Writers(race.other);
+}
+
+TEST(StreamRaces, ANewMoverRepeatsNoEventWhoseTrimWasLost) {
+  EXPECT_EQ(RecordsAfterLostTrim(PlantedBug::kNone), (StreamWriters{2, 3}));
+  EXPECT_EQ(RecordsAfterLostTrim(PlantedBug::kUntrimmedNotCarried), (StreamWriters{2, 3, 2}));
+}
+
 // The mover cannot read the item for a while.
 StreamWriters RecordsAfterDisabling(PlantedBug bug) {
   StreamRace race(bug);
