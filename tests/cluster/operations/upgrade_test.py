@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import unittest
 
+import dynamodb_support as support
 import harness
 import redis
 from harness import NOT_FOUND, OK, Cluster
@@ -97,6 +98,16 @@ class UpgradeTest(unittest.TestCase):
         def check(node, operation, request, reply):
             self.assertEqual(node.dynamodb(operation, request), reply)
         self.check_each_with("tables.json", check)
+
+    def test_streams_deliver_the_event_that_every_earlier_version_has_left_in_an_item(self):
+        def check(node, table, old, new):
+            # Earlier records have expired since.
+            arn = node.dynamodb("DescribeTable", {"TableName": table})["Table"]["LatestStreamArn"]
+            consumer = support.Consumer(support.streams_client(node), arn)
+            found = harness.wait_until(lambda: [each["dynamodb"] for each in consumer.poll().records
+                                                if each["dynamodb"]["NewImage"] == new], "the record")
+            self.assertEqual([each["OldImage"] for each in found], [old])
+        self.check_each_with("streams.json", check)
 
     def test_replicated_logs_and_patches_show_what_every_earlier_version_has_left(self):
         def check(node, command, reply):
