@@ -12,16 +12,16 @@ namespace eddy::sim {
 
 namespace {
 
-using StreamStates = std::vector<std::pair<server::StreamRef, insight::Stream::State>>;
+struct StreamStates {
+  uint64_t settings_version = 0;
+  std::vector<std::pair<server::StreamRef, insight::Stream::State>> states = {};
+};
 
 server::Task<Result<StreamStates>> StreamsAtNode(server::TableService* service) {
-  const server::Task<Status> syncing = service->catalogue().Sync();
-  const Status synced = co_await syncing;
-  if (!synced) co_return std::unexpected(synced.error());
-  StreamStates streams;
+  StreamStates streams{.settings_version = service->catalogue().version()};
   for (const auto& [id, stream] : service->catalogue().streams()) {
     if (stream->table != kItemsTable) continue;
-    streams.emplace_back(stream, service->catalogue().StateOf(*stream));
+    streams.states.emplace_back(stream, service->catalogue().StateOf(*stream));
   }
   co_return streams;
 }
@@ -50,13 +50,13 @@ insight::TableStream StreamClients::DrawStream() {
 }
 
 server::Task<bool> StreamClients::FindStreams() {
-  // Those that are known now were created before the call.
-  const uint64_t newest = known_.empty() ? 0 : known_.rbegin()->first;
-  const auto sent = setting_.calls->Call<Streams>(StreamsAtNode);
-  const Result<Streams> streams = co_await sent;
-  if (!streams) co_return false;
+  const auto sent = setting_.calls->Call<StreamStates>(StreamsAtNode);
+  const Result<StreamStates> streams = co_await sent;
+  // eddyd asks a majority for its settings before it lists streams. That call is not simulated.
+  if (!streams || streams->settings_version < settings_version_) co_return false;
+  settings_version_ = streams->settings_version;
   std::set<uint64_t> listed;
-  for (const auto& [stream, state] : *streams) {
+  for (const auto& [stream, state] : streams->states) {
     Known& known = known_.try_emplace(stream->id, Known{stream}).first->second;
     known.shards.resize(stream->shards);
     known.state = std::max(known.state, state);
@@ -64,7 +64,7 @@ server::Task<bool> StreamClients::FindStreams() {
     listed.insert(stream->id);
   }
   for (auto& [id, known] : known_) {
-    if (id > newest || listed.contains(id)) continue;
+    if (listed.contains(id)) continue;
     if (!Expires()) setting_.fail(fmt::format("stable: stream {} has vanished", id));
     if (!std::exchange(known.is_gone, true)) ++(*setting_.counters)["streams_removed"];
   }

@@ -58,7 +58,6 @@ class StreamClients {
   template <class T>
   using Task = server::Task<T>;
   using State = insight::Stream::State;
-  using Streams = std::vector<std::pair<server::StreamRef, State>>;
 
   struct Shard {
     tables::StreamPosition next = {};
@@ -94,6 +93,7 @@ class StreamClients {
   const Setting setting_;
   Random random_;
   std::map<uint64_t, Known> known_;  // by id
+  uint64_t settings_version_ = 0;    // of the newest listing
 };
 
 }  // namespace eddy::sim
