@@ -220,7 +220,7 @@ class ProcedureTest(PastCase):
     """Follows "Restore to a point in time" in docs/operate/backup.md."""
 
     def test_a_bank_a_queue_and_a_cart_return_to_the_moment_before(self) -> None:
-        self.use(Cluster(3, ("--standalone-port", str(harness.STANDALONE))))
+        self.use(Cluster(3, ("--standalone-port", str(harness.STANDALONE)), environment={"EDDY_BOOTSTRAP_DATABASES": "linearizable"}))
         self.create("redis:1 consistency=linearizable", "redis:2")
         self.ctl("bucket", "set", "redis:0", "point_in_time=true")
         bank, queue, cart = self.database(1), self.enterContext(self.node.resp(harness.STANDALONE)), self.database(2)
@@ -337,7 +337,8 @@ class EncryptedS3Test(S3BackupCase):
     def test_a_history_that_needs_the_work_directory_is_rewound(self) -> None:
         s3 = s3_mock.S3Mock(None)
         self.addCleanup(s3.close)
-        self.endpoint, key = s3.endpoint, self.new_key()
+        self.endpoint = s3.endpoint
+        key = self.new_key()
         wait_for_format(self.node)
         done(self.node.ctl("bucket", "set", "redis", "point_in_time=true"))
         moment = mark_moment()
