@@ -220,9 +220,12 @@ void ShardMover::NoteStored(const tables::StreamBatch& batch, tables::StreamBatc
 void ShardMover::BeginTrims(const insight::Table& table) {
   Tenure& tenure = *tenure_;
   const MonotonicTime now = context_.now().monotonic;
-  for (; !tenure.to_retry.empty() && tenure.to_retry.front().first <= now;
-       tenure.to_retry.pop_front()) {
+  // A leader that has refused all trims at once would do so again, so they return a few at a time.
+  constexpr size_t kRetriesPerTick = 16;
+  for (size_t left = std::min(tenure.to_retry.size(), kRetriesPerTick);
+       left > 0 && tenure.to_retry.front().first <= now; --left) {
     tenure.to_trim.push_back(std::move(tenure.to_retry.front().second));
+    tenure.to_retry.pop_front();
   }
   for (; !tenure.to_trim.empty() && !tenure.trims.IsFull(); tenure.to_trim.pop_front()) {
     std::string& key = tenure.to_trim.front();
