@@ -122,8 +122,8 @@ bool StreamBugs::PlantInCommand(wire::ClientRequest* request, tables::ItemComman
     *request = request_of(command);
   }
   const bool is_unawaited = bug_ == PlantedBug::kTrimUnawaited && command.kind == kTrim;
-  const bool is_skipped = bug_ == PlantedBug::kEnableWithoutVotes && command.kind == kVote &&
-                          request->is_background && command.indexes.empty();
+  const bool is_skipped =
+      bug_ == PlantedBug::kEnableWithoutVotes && command.kind == kVote && command.indexes.empty();
   if (is_unawaited) submit(std::move(*request), [](wire::ClientReply&& /*reply*/) {});
   if (is_unawaited || is_skipped) (*done)(SuccessWith(tables::ItemReply().Encode()));
   return !is_unawaited && !is_skipped;

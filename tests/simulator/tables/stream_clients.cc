@@ -173,10 +173,13 @@ void StreamClients::NotePage(Known* known, Shard* shard, server::ShardPage page)
 }
 
 server::Task<bool> StreamClients::ReadAll(Known* known, uint32_t number, Shard* shard) {
-  constexpr int kPagesMax = 20;
-  for (int pages = 0; pages < kPagesMax; ++pages) {
+  // Short listings make short pages, so only those without progress count.
+  constexpr int kFailuresMax = 20;
+  for (int failures = 0; failures < kFailuresMax;) {
+    const tables::StreamPosition from = shard->next;
     const Task<bool> reading = ReadPage(known, number, shard, 1000);
     if (const bool has_ended = co_await reading; has_ended) co_return true;
+    if (shard->next <= from) ++failures;
   }
   co_return false;
 }
