@@ -611,7 +611,7 @@ class SlicedRunTest : public ExecutorTest {
 
 TEST_F(SlicedRunTest, OtherKeysAreServedWhileALargeKeyIsLoadedAndNobodySeesAPartOfIt) {
   Words load = {"EDDY.LOAD", "list", "-1"};
-  load.insert(load.end(), 300, "job");
+  load.insert(load.end(), 300, "a job that is too long for one record");
   const uint64_t loading = bench_.Submit(Command("large", load));
   const uint64_t behind = bench_.Submit(Command("large", {"RPUSH", "last"}));
   Settle();

@@ -233,7 +233,7 @@ TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {
   ASSERT_TRUE(storage::OpenIdentity(engine.get(), {.cluster = "eddy"}, &random));
   Commit(engine.get(),
          {{Space::kData, "some key", "value"},
-          {Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(storage::kFormatVersion)},
+          {Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(storage::kFormatOfUndo)},
           {Space::kMeta, storage::SettingsRowKey(), storage::SettingsRowValue("real")},
           PageWith(storage::UndoPageKey(1, 0), {Space::kData, "some key", ""})});
   const std::vector<std::string> logs(1, "key of a log");
@@ -263,7 +263,7 @@ TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {
   ASSERT_TRUE(storage::UnsealRow(storage::SettingsRowKey(), &seen));
   EXPECT_FALSE(DecodeSettingsRow(seen));
   const auto identity = storage::PeekIdentity(copy.get()).value();
-  EXPECT_EQ(identity.format, storage::kFormatVersion);
+  EXPECT_EQ(identity.format, storage::kFormatOfUndo);
   EXPECT_EQ(identity.settings, "real");
 }
 

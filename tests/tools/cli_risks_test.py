@@ -27,7 +27,7 @@ COMMANDS = {
                 "cert node, cert client, config, debug, config describe, config effective, config check, log-level, repair, "
                 "repair status, compact status, hints, hints wait, wait, tasks, tasks list, tasks wait, tasks cancel, explain, "
                 "siblings top, export, backup create, backup list, backup verify, backup keygen, inspect, faults show, shell, completion, "
-                "man, version, help, table list, table show, table get, table query, table reindex, user key list, "
+                "man, version, help, table list, table show, table get, table query, table reindex, table tail, user key list, "
                 "leader list, leader move, leader avoid, leader reset",
 }
 PROPERTIES = {

@@ -55,7 +55,7 @@ class OneServerTest(unittest.TestCase):
             client.ask("SADD", "set", *range(size))
             for command in "WATCH set", "SADD set brief", "SREM set brief", "MULTI", "SCARD set":
                 client.ask(*command.split())
-            self.assertIsNone(client.ask("EXEC"), size)
+            self.assertEqual(client.ask("EXEC"), [], size)  # the null array, without the reply of SCARD
 
     def test_a_listing_of_several_slices_sees_one_moment(self) -> None:
         client = self.connect()
