@@ -144,7 +144,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has shortened its recovery window for lack of disk space"
-          description: "Make a backup now. Then enlarge the disk, or lower undo_hours."
+          description: "Free disk space and make a backup. Then enlarge the disk, or lower undo_hours."
 
       - alert: EddyDiskRots
         expr: eddy_damaged_ranges > 0

@@ -313,7 +313,7 @@ tests:
         alertname: EddyRecoveryWindowShortened
         exp_alerts: [{exp_labels: {severity: warning, instance: "n1"},
                       exp_annotations: {summary: "n1 has shortened its recovery window for lack of disk space",
-                                        description: "Make a backup now. Then enlarge the disk, or lower undo_hours."}}]
+                                        description: "Free disk space and make a backup. Then enlarge the disk, or lower undo_hours."}}]
 
   - name: Query fails on n1
     interval: 1m

@@ -293,6 +293,9 @@ class RestoreTest(TableCase):
         self.assert_holds(table, [order(0), order(1, "newer"), order(3)])
         self.ctl("backup", "restore", folder, "--table", table, "--as", "earlier")
         self.assert_holds("earlier", list(map(order, range(4))))
+        again = self.run_ctl("backup", "restore", folder, "--table", table, "--as", "earlier")
+        self.assertEqual(again.returncode, OK, again)
+        self.assertIn(b"table earlier has items", again.stderr)
         self.fails(("backup", "restore", folder, "--table", table, "--as", "a b"), USAGE, "3 to 255 letters")
         self.fails(("backup", "restore", folder, "--table", "unknown"), USAGE, "no table 'unknown'", "live")
 

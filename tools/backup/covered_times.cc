@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -36,6 +37,32 @@ std::vector<const BucketHistory*> HistoriesOfTarget(const BackupHistory* history
       found.push_back(&each);
   }
   return found;
+}
+
+// The hidden buckets that have had this table's name, and that the backup covers at that time.
+std::set<std::string> CoveredNamesakes(const FoundBackup& backup, const std::string& table,
+                                       uint64_t second) {
+  std::set<std::string> buckets;
+  const BackupHistory* const history = HistoryOfBackup(backup);
+  if (table.empty() || history == nullptr || second > history->until()) return buckets;
+  const uint64_t tick = history->TickEndedBy(second);
+  for (const BucketHistory& each : history->buckets) {
+    if (each.table == table && each.since.value_or(UINT64_MAX) <= tick) buckets.insert(each.bucket);
+  }
+  return buckets;
+}
+
+// Manifests do not say which of several tables had the name at a time. A deleted one stays covered,
+// even in a backup that does not cover its successor yet. Null unless one backup covers them all.
+const FoundBackup* ChooseBackupOfNamesakes(std::span<const FoundBackup> backups,
+                                           const std::string& table, uint64_t second) {
+  std::set<std::string> all;
+  for (const FoundBackup& backup : backups) all.merge(CoveredNamesakes(backup, table, second));
+  if (all.empty()) return nullptr;
+  for (const FoundBackup& backup : backups) {
+    if (CoveredNamesakes(backup, table, second) == all) return &backup;
+  }
+  return nullptr;
 }
 
 // Ascending, with a gap between any two.
@@ -81,6 +108,20 @@ std::map<std::pair<std::string, std::string>, CoveredBucket> CoveredBuckets(
       }
     }
   }
+  // By cluster id and label. Of the tables with one name, all but the newest have been deleted.
+  std::map<std::pair<std::string, std::string>, uint64_t> newest;
+  for (const auto& [name, bucket] : buckets) {
+    const auto ordered = OrderedBucket::Parse(name.second);
+    if (!ordered) continue;
+    uint64_t& id = newest[std::pair(name.first, bucket.label)];
+    id = std::max<uint64_t>(id, ordered->id);
+  }
+  for (auto& [name, bucket] : buckets) {
+    const auto ordered = OrderedBucket::Parse(name.second);
+    if (ordered && ordered->id < newest.at(std::pair(name.first, bucket.label))) {
+      bucket.label += fmt::format(" (#{}, until it was deleted)", ordered->id);
+    }
+  }
   return buckets;
 }
 
@@ -97,6 +138,9 @@ std::string RewindTarget::Label() const {
 
 const FoundBackup* ChooseBackupAt(std::span<const FoundBackup> backups, const RewindTarget& target,
                                   uint64_t second) {
+  if (const FoundBackup* const whole = ChooseBackupOfNamesakes(backups, target.table, second)) {
+    return whole;
+  }
   const FoundBackup* possible = nullptr;
   for (const FoundBackup& backup : backups) {
     const BackupHistory* const history = HistoryOfBackup(backup);

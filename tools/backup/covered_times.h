@@ -24,7 +24,8 @@ struct RewindTarget {
 };
 
 // The earliest backup that covers the time. Failing that, the earliest in which some node reaches
-// it, because the others may have joined later. Null if there is neither.
+// it, because the others may have joined later. Null if there is neither. For a table that was
+// created again, a backup that covers all tables of that name comes first.
 const FoundBackup* ChooseBackupAt(std::span<const FoundBackup> backups, const RewindTarget& target,
                                   uint64_t second);
 std::optional<uint64_t> NearestCoveredTime(std::span<const FoundBackup> backups,

@@ -190,7 +190,8 @@ ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& optio
   const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
   if (constexpr std::string_view kStream = "stream="; options.property.starts_with(kStream)) {
-    return SetTableStream(global, &*api, *table, options.property.substr(kStream.size()));
+    const std::string view = options.property.substr(kStream.size());
+    return SetTableStream(global, &*api, *table, view == "on" ? "new_and_old_images" : view);
   }
   const bool enables = options.property.ends_with("=true");
   Json request = {{"TableName", options.table}};
@@ -465,10 +466,11 @@ void AddTableCommands(Verb app) {
       add("set", "Turn a table's point-in-time recovery or its stream on or off", SetTableProperty);
   set.Take("PROPERTY", &options->property,
            "point_in_time=true or false; stream=off, or what its records hold: keys_only, "
-           "new_image, old_image or new_and_old_images")
+           "new_image, old_image or new_and_old_images (also: on)")
       .Required()
-      .OneOf({"point_in_time=true", "point_in_time=false", "stream=off", "stream=keys_only",
-              "stream=new_image", "stream=old_image", "stream=new_and_old_images"});
+      .OneOf({"point_in_time=true", "point_in_time=false", "stream=off", "stream=on",
+              "stream=keys_only", "stream=new_image", "stream=old_image",
+              "stream=new_and_old_images"});
   set.Flag("--yes", &options->yes, "Do not ask before the table's history ends");
   const Verb get = add("get", "Print one item as JSON", PrintItem);
   get.Take("KEY", &options->key, "The partition key, and the sort key; binary keys in Base64")

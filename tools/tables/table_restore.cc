@@ -198,6 +198,8 @@ Status TableRestore::CreateMissing() {
       made.stream.reset();
       // A copy is often made to get back what TTL has deleted.
       if (name != saved.name) made.ttl_attribute.clear();
+      // Like the copy of a bucket, it spends no disk space on a history.
+      made.point_in_time = made.point_in_time && name == saved.name;
       MarkIndexesFollow(&made, !saved.indexes.empty());
     }
     if (made.keys != saved.keys || made.stream) return TableWasChanged(name);

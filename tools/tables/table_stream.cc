@@ -96,7 +96,8 @@ std::string SayTableStream(const Json& table) {
   const int shards = stream.value("Shards", 0);
   text += fmt::format(", {} shard{}", shards, shards == 1 ? "" : "s");
   if (!stream.contains("DelayMs")) return text;
-  return text + "; " +
+  // The nodes report by table, and keep the records of an ended stream until they expire.
+  return text + "; with any earlier streams: " +
          insight::SayStream({.delay_ms = stream.at("DelayMs").get<uint64_t>(),
                              .records = stream.at("Records").get<uint64_t>(),
                              .bytes = stream.at("SizeBytes").get<uint64_t>()});

@@ -13,6 +13,7 @@
 #include "base/figures.h"
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/doctor/doctor_regions.h"
+#include "server/insight/health.h"
 #include "server/insight/region_risks.h"
 #include "server/insight/stream_health.h"
 
@@ -85,9 +86,24 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
   ExamineTombstoneTables(diagnosis);
   ExamineStreams(diagnosis);
   const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
-  good = TroublesOf(verdicts, true).empty() ? "all are readable and writable"
-                                            : "not checked further until the nodes are back";
-  for (const BucketTrouble& trouble : TroublesOf(verdicts, false)) {
+  const auto answers = [](const NodeView& view) { return static_cast<bool>(view.status); };
+  const bool lacks_only_space =
+      std::ranges::all_of(views, answers) && std::ranges::any_of(views, IsOutOfSpace);
+  good = lacks_only_space ? "not checked further until the nodes have disk space"
+                          : "not checked further until the nodes are back";
+  if (TroublesOf(verdicts, true).empty()) good = "all are readable and writable";
+  std::vector<BucketVerdict> without_space;
+  std::vector<BucketVerdict> others;
+  for (const BucketVerdict& verdict : verdicts) {
+    const bool needs_space = lacks_only_space && verdict.is_stored &&
+                             verdict.buckets.loss.empty() && verdict.worst.is_impaired() &&
+                             verdict.worst.reads == Service::kServed;
+    (needs_space ? without_space : others).push_back(verdict);
+  }
+  for (const BucketTrouble& trouble : TroublesOf(without_space, false)) {
+    diagnosis->Problem(trouble.text, "free disk space on the full nodes, or enlarge their disks");
+  }
+  for (const BucketTrouble& trouble : TroublesOf(others, false)) {
     if (trouble.is_closed) {
       good = trouble.text;
     } else {

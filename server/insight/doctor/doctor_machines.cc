@@ -152,9 +152,11 @@ void ExamineUndoSpace(Diagnosis* diagnosis) {
   std::map<std::string_view, uint64_t> data_bytes;
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (CounterOf(node.view, "now_undo_shortened").value_or(0) > 0) {
-      diagnosis->Warning(fmt::format("{} has shortened its recovery window for lack of disk space",
-                                     node.view.member.name),
-                         "make a backup now; then enlarge the disk, or lower undo_hours");
+      diagnosis->Warning(
+          fmt::format("{} has shortened its recovery window for lack of disk space",
+                      node.view.member.name),
+          "free disk space first, because a full node refuses backups; then make a backup now, and "
+          "enlarge the disk or lower undo_hours");
     }
     if (CounterOf(node.view, "now_undo_window_seconds").value_or(0) > 0) {
       data_bytes[ring::MachineOf(node.view.member.name)] += node.view.status->data_bytes;

@@ -158,6 +158,10 @@ class MistakesTest(PastCase):
         items = wait_until(lambda: self.node.dynamodb("Scan", {"TableName": "orders", "IndexName": "by-phase"})["Items"], "the index")
         self.assertEqual(items, [{"id": {"S": "1"}, "phase": {"S": "open"}}])
 
+    def test_a_mistyped_table_is_refused_with_the_real_names(self) -> None:
+        refused = self.node.ctl("backup", "restore", self.backups, "--table", "ordres", "--at", str(self.moment))
+        self.assertRegex(refused.stderr.decode(), "nothing was restored.*ordres.*(Check the name|Tables at that time).*orders")
+
     def test_a_dropped_bucket_returns_with_its_properties(self) -> None:
         self.restore("dropped", self.moment, "--over-deletes")
         self.assertEqual(self.node.get("key", "--bucket", "dropped"), "old")

@@ -395,6 +395,11 @@ class OperatorTest(StreamsCase):
         self.ctl(*restore, "--as", "copy")
         self.assertCountEqual(all_items(self.db.scan, TableName="copy"), both)
         self.assertNotIn("LatestStreamArn", self.db.describe_table(TableName="copy")["Table"])
+        self.assertRegex(self.node.ctl(*restore, "--as", "copy").stderr.decode(), "nothing was restored: table copy has items.*--overwrite")
+        recovery = self.db.describe_continuous_backups(TableName="copy")["ContinuousBackupsDescription"]
+        self.assertEqual(recovery["PointInTimeRecoveryDescription"]["PointInTimeRecoveryStatus"], "DISABLED")
+        self.assertIn(b"stream=new_and_old_images", self.node.ctl("table", "set", "copy", "stream=on").stdout)
+        self.ctl("table", "set", "copy", "stream=off")
 
         self.ctl("table", "set", name, "stream=off")
         self.ctl(*restore)

@@ -257,6 +257,13 @@ class Creation {
     });
     node_failed_ = !fetched && !place_failed;
     if (node_failed_ && fetched.error().code == Code::kUnavailable && !Interrupted()) {
+      // A node with a full disk runs, but refuses with the same code.
+      if (fetched.error().text.contains("free some disk space")) {
+        return Fail(fetched.error().code,
+                    fetched.error().text +
+                        ", or lower disk_reserve_percent in [storage] and reload the node; then "
+                        "try again");
+      }
       return Fail(fetched.error().code,
                   fetched.error().text +
                       "; start the node and try again, or skip it with --without (data that only "

@@ -249,7 +249,8 @@ void AddRestoreCommand(Verb backup) {
             "Add the backup's missing users and functions to a cluster that is in use")
       .Excludes(keep);
   restore.Flag("--yes", &run->yes,
-               "Do not ask before --overwrite replaces values or --add-settings adds users");
+               "Do not ask before --overwrite replaces values, --as merges into a table with "
+               "items, or --add-settings adds users");
   restore.Flag("--another-cluster", &run->another_cluster,
                "Allow restoring into a cluster with a different name");
   restore.Flag("--despite-damage", &run->despite_damage,

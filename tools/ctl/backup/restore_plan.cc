@@ -14,6 +14,7 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/data/occupied_buckets.h"
+#include "tools/tables/table_api.h"
 
 namespace eddy::tools {
 
@@ -60,6 +61,35 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
   if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin); !planned) return planned;
   if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
   tables_->Plan(cluster_.current(), cluster_.plan());
+  return CheckTableCopy(status);
+}
+
+Status RestorePlan::CheckTableCopy(const wire::NodeStatus& status) {
+  const std::string& copy = flags_.as;
+  if (flags_.table.empty() || copy == flags_.table || flags_.continue_from ||
+      !tables_->tables().contains(copy) || !TablesIn(cluster_.current()).contains(copy)) {
+    return {};
+  }
+  bool has_items = false;
+  const auto note_item = [&](std::string_view) {
+    has_items = true;
+    return false;
+  };
+  TableApi api(global_, status);
+  const Status scanned = api.ForEachItem("Scan", {{"TableName", copy}, {"Limit", 100}}, note_item);
+  if (scanned && !has_items) return {};
+  // A user may be allowed to restore a table and not to read it.
+  const std::string state = fmt::format("table {} {} items", copy, has_items ? "has" : "may have");
+  if (flags_.at && !flags_.options.overwrite) {
+    return Fail(Code::kConflict,
+                fmt::format("nothing was restored: {}. Choose another name, or restore over "
+                            "them: {}",
+                            state, source_.Again().With("--overwrite").Text()));
+  }
+  copy_losses_.push_back(
+      fmt::format("The {}. This merges table {} into it, which can replace items, and delete "
+                  "those that are deleted in the backup.",
+                  state, flags_.table));
   return {};
 }
 
@@ -156,7 +186,15 @@ std::optional<ExitCode> RestorePlan::AskConsent(const std::vector<std::string>& 
         Listed(plan.readmitted));
     if (Status ok = WarnOfLosses(output_, flags_.yes, {loss}); !ok) return output_.Fail(ok.error());
   }
-  return ConfirmLosses(output_, flags_.yes, losses, "--plan to preview");
+  if (losses.empty()) {
+    if (Status ok = WarnOfLosses(output_, flags_.yes, copy_losses_); !ok) {
+      return output_.Fail(ok.error());
+    }
+    return std::nullopt;
+  }
+  std::vector<std::string> all = copy_losses_;
+  all.insert(all.end(), losses.begin(), losses.end());
+  return ConfirmLosses(output_, flags_.yes, all, "--plan to preview");
 }
 
 std::optional<ExitCode> RestorePlan::ApplyBeforeKeys() {
@@ -273,6 +311,7 @@ ExitCode RestorePlan::RefuseWeakening(const std::string& bucket) const {
 }
 
 ExitCode RestorePlan::ShowPlan(const std::vector<std::string>& losses) const {
+  for (const std::string& loss : copy_losses_) output_.Aside(loss);
   for (const std::string& loss : losses) output_.Aside(loss);
   const SettingsPlan& plan = cluster_.plan();
   if (output_.json()) {
@@ -282,6 +321,7 @@ ExitCode RestorePlan::ShowPlan(const std::vector<std::string>& losses) const {
                                      {"tables", tables_->Names()},
                                      {"warnings", tables_->warnings()},
                                      {"overwrites", losses}};
+    for (const std::string& loss : copy_losses_) object["warnings"].push_back(loss);
     if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
     if (flags_.at) object["left_out"] = source_.time().left_out();
     output_.Json(object);

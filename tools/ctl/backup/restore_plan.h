@@ -54,6 +54,8 @@ class RestorePlan {
   // For --bucket with --as: plans the properties of the copy in place of the original's.
   Status PlanBucketCopy(SettingsScope* scope);
   Status CheckCopyIsNotLost() const;
+  // For --table with --as: refuses a target that has items, or notes what is at stake in it.
+  Status CheckTableCopy(const wire::NodeStatus& status);
   std::string KeysOnly() const;
   void SayList(std::string_view heading, const std::vector<std::string>& lines) const;
   std::optional<ExitCode> SayTables() const;
@@ -69,6 +71,7 @@ class RestorePlan {
   insight::LostBuckets lost_;
   SettingValues backup_settings_;
   BucketSettings buckets_then_;
+  std::vector<std::string> copy_losses_;
 };
 
 }  // namespace eddy::tools

@@ -33,6 +33,18 @@ std::vector<ring::Member> MembersOfBackup(const BackupManifest& manifest) {
   return members;
 }
 
+// A sentence that shows a mistyped name. Empty if the target has a history, or nothing has one.
+std::string SayOtherHistories(const std::vector<FoundBackup>& backups, const RewindTarget& target) {
+  std::set<std::string> labels;
+  for (const FoundBackup& backup : backups) {
+    if (!backup.manifest || !backup.manifest->history) continue;
+    for (const BucketHistory& each : backup.manifest->history->buckets) labels.insert(each.Label());
+  }
+  if (target.is_all() || labels.empty() || labels.contains(target.Label())) return "";
+  return fmt::format(" Check the name: the backups have a history only of {}.",
+                     Listed(std::vector<std::string>(labels.begin(), labels.end())));
+}
+
 }  // namespace
 
 Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
@@ -86,10 +98,11 @@ std::unexpected<Error> RestoreTime::Refuse(const std::string& why,
   // The operator has agreed to other values, and a token would skip keys.
   again.Without("--yes").Without("--continue-from");
   if (!nearest) {
+    const std::string names = chosen_.id.empty() ? SayOtherHistories(others_, target()) : "";
     text += fmt::format(
-        " That takes point_in_time=true from before that time, and a backup from after it. To "
+        "{} {} takes point_in_time=true from before that time, and a backup from after it. To "
         "restore the time of a backup: {}",
-        again.Without("--at").Text());
+        names, names.empty() ? "That" : "If the name is right, --at", again.Without("--at").Text());
     return Fail(Code::kConflict, text);
   }
   if (at_ > UnixSecondOf(WallTimeNow())) {
@@ -171,16 +184,19 @@ Result<std::vector<std::string>> RestoreTime::ChosenBuckets(const SettingValues&
   }
   if (flags_.table.empty()) buckets.push_back(flags_.bucket);
   if (flags_.copies_bucket()) return buckets;
+  std::vector<std::string> names;
   for (const auto& [name, table] : TablesIn(settings)) {
+    names.push_back(name);
     if (flags_.table.empty() ? table.parent == flags_.bucket : name == flags_.table) {
       buckets.push_back(table.Bucket());
     }
   }
   if (!buckets.empty()) return buckets;
   return Fail(Code::kConflict,
-              fmt::format("nothing was restored: there was no {} at {}. To see when tables were "
-                          "deleted: eddyctl backup list {}",
-                          target().Label(), FormatUnixSecond(at_), flags_.location.Words()));
+              fmt::format("nothing was restored: there was no {} at {}. Tables at that time: {}. "
+                          "To see when tables were deleted: eddyctl backup list {}",
+                          target().Label(), FormatUnixSecond(at_),
+                          names.empty() ? "none" : Listed(names), flags_.location.Words()));
 }
 
 Result<RestoreTime::Past> RestoreTime::OpenPast(const std::string& directory,
