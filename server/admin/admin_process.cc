@@ -74,9 +74,13 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   }
   std::vector<std::string> tombstone_tables;
   insight::StreamsHealth streams;
+  insight::StreamsHealth ended_streams;  // a part of `streams`
   if (process.tables != nullptr) {
     tombstone_tables = process.tables->reader().skipped_rows().Tables(process.now.monotonic);
-    streams = HealthOfStreams(process.tables->ReportStreams());
+    std::vector<StreamReport> reports = process.tables->ReportStreams();
+    streams = HealthOfStreams(reports);
+    std::erase_if(reports, [](const StreamReport& each) { return !each.stream->closed_at; });
+    ended_streams = HealthOfStreams(reports);
   }
   const storage::EngineHealth health = process.engine.Health();
   const bool on_disk = process.config.engine == EngineKind::kRocksDb;
@@ -100,6 +104,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"eventual_queues", EventualQueues(process)},
       {"tombstone_tables", std::move(tombstone_tables)},
       {"streams", insight::ToJson(streams)},
+      {"ended_streams", insight::ToJson(ended_streams)},
       {"founded_apart", std::move(apart)},
       {"second_copies", std::move(copies)},
       {"tunnels", std::move(tunnels)},

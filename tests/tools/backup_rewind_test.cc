@@ -176,6 +176,18 @@ TEST(CoveredTimes, ChooseTheEarliestBackupOrTheNearestTime) {
   EXPECT_FALSE(NearestCoveredTime(backups, {.table = "carts"}, 100));
 }
 
+TEST(CoveredTimes, ChooseABackupThatCoversATableThatWasCreatedAgain) {
+  std::vector backups = {BackupCovering(100, 200), BackupCovering(100, 300)};
+  const BucketHistory deleted{.bucket = "first", .table = "gone", .since = 99};
+  const BucketHistory successor{.bucket = "second", .table = "gone", .since = 190};
+  backups.front().manifest->history->buckets.push_back(deleted);
+  backups.back().manifest->history->buckets.push_back(deleted);
+  backups.back().manifest->history->buckets.push_back(successor);
+  const RewindTarget gone{.table = "gone"};
+  EXPECT_EQ(ChooseBackupAt(backups, gone, 150), &backups.front());
+  EXPECT_EQ(ChooseBackupAt(backups, gone, 200), &backups.back());
+}
+
 TEST(CoveredTimes, AreListedWithTheirDeletesAndNamedWhenPruned) {
   const std::vector backups = {BackupCovering(100, 200), BackupCovering(160, 300)};
   EXPECT_THAT(DescribeCoverage(backups),

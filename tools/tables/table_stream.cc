@@ -77,11 +77,22 @@ void AddStreamFigures(const GlobalOptions& global, Json* table) {
     if (member.reachable || member.id == status->node) addresses.push_back(AddressOf(member));
   }
   insight::StreamsHealth streams;
+  insight::StreamsHealth ended;
   for (const auto& answer : AskEachJson(global, addresses, "process.show", Json::object())) {
-    if (answer) insight::AddStreamsOfProcess(*answer, &streams);
+    if (!answer) continue;
+    insight::AddStreamsOfProcess(*answer, &streams);
+    if (!answer->contains("ended_streams")) continue;
+    Json part = Json::object();
+    part["streams"] = answer->at("ended_streams");
+    insight::AddStreamsOfProcess(part, &ended);
   }
   const auto found = streams.find(table->value("TableName", ""));
   if (found == streams.end()) return;
+  // The table's earlier streams keep their records until those expire.
+  if (table->contains("StreamSpecification")) {
+    found->second.records -= ended[found->first].records;
+    found->second.bytes -= ended[found->first].bytes;
+  }
   Json& stream = table->at("EddyStream");
   stream["DelayMs"] = found->second.delay_ms;
   stream["Records"] = found->second.records;
@@ -96,8 +107,7 @@ std::string SayTableStream(const Json& table) {
   const int shards = stream.value("Shards", 0);
   text += fmt::format(", {} shard{}", shards, shards == 1 ? "" : "s");
   if (!stream.contains("DelayMs")) return text;
-  // The nodes report by table, and keep the records of an ended stream until they expire.
-  return text + "; with any earlier streams: " +
+  return text + "; " +
          insight::SayStream({.delay_ms = stream.at("DelayMs").get<uint64_t>(),
                              .records = stream.at("Records").get<uint64_t>(),
                              .bytes = stream.at("SizeBytes").get<uint64_t>()});

@@ -115,6 +115,8 @@ class StatusTest(unittest.TestCase):
             with node.resp() as client, self.assertRaisesRegex(RespError, "disk"):
                 client.ask("SET", "key", "value")
             self.assertEqual((node.counter("store_refused_no_room") > 0, node.counter("store_errors")), (True, 0))
+            self.assertNotIn("bring back", said(node, "doctor"))
+            self.assertIn(b"disk_reserve_percent", node.ctl("backup", "create", os.path.join(cluster.folder, "backups")).stderr)
 
     def test_the_stop_hook_waits_while_another_node_is_down(self):
         with harness.Cluster(3) as cluster:

@@ -376,6 +376,10 @@ class OperatorTest(StreamsCase):
         shown = json.loads(self.ctl("table", "show", name, "--json"))["EddyStream"]
         self.assertEqual((shown["Status"], shown["Shards"], shown["DelayMs"]), ("ENABLED", 1, 0))
         self.assertGreater(shown["SizeBytes"], 50_000)
+        self.ctl("table", "set", name, "stream=off")
+        self.ctl("table", "set", name, "stream=new_image")
+        harness.wait_until(lambda: json.loads(self.ctl("table", "show", name, "--json"))["EddyStream"].get("Records") == 0,
+                           "only the new stream to count")
 
     def test_a_restore_leaves_streams_off_and_does_not_merge_into_one(self):
         name, arn = self.table()
