@@ -77,11 +77,22 @@ void AddStreamFigures(const GlobalOptions& global, Json* table) {
     if (member.reachable || member.id == status->node) addresses.push_back(AddressOf(member));
   }
   insight::StreamsHealth streams;
+  insight::StreamsHealth ended;
   for (const auto& answer : AskEachJson(global, addresses, "process.show", Json::object())) {
-    if (answer) insight::AddStreamsOfProcess(*answer, &streams);
+    if (!answer) continue;
+    insight::AddStreamsOfProcess(*answer, &streams);
+    if (!answer->contains("ended_streams")) continue;
+    Json part = Json::object();
+    part["streams"] = answer->at("ended_streams");
+    insight::AddStreamsOfProcess(part, &ended);
   }
   const auto found = streams.find(table->value("TableName", ""));
   if (found == streams.end()) return;
+  // The table's earlier streams keep their records until those expire.
+  if (table->contains("StreamSpecification")) {
+    found->second.records -= ended[found->first].records;
+    found->second.bytes -= ended[found->first].bytes;
+  }
   Json& stream = table->at("EddyStream");
   stream["DelayMs"] = found->second.delay_ms;
   stream["Records"] = found->second.records;

@@ -376,6 +376,10 @@ class OperatorTest(StreamsCase):
         shown = json.loads(self.ctl("table", "show", name, "--json"))["EddyStream"]
         self.assertEqual((shown["Status"], shown["Shards"], shown["DelayMs"]), ("ENABLED", 1, 0))
         self.assertGreater(shown["SizeBytes"], 50_000)
+        self.ctl("table", "set", name, "stream=off")
+        self.ctl("table", "set", name, "stream=new_image")
+        harness.wait_until(lambda: json.loads(self.ctl("table", "show", name, "--json"))["EddyStream"].get("Records") == 0,
+                           "only the new stream to count")
 
     def test_a_restore_leaves_streams_off_and_does_not_merge_into_one(self):
         name, arn = self.table()
@@ -395,6 +399,11 @@ class OperatorTest(StreamsCase):
         self.ctl(*restore, "--as", "copy")
         self.assertCountEqual(all_items(self.db.scan, TableName="copy"), both)
         self.assertNotIn("LatestStreamArn", self.db.describe_table(TableName="copy")["Table"])
+        self.assertRegex(self.node.ctl(*restore, "--as", "copy").stderr.decode(), "nothing was restored: table copy has items.*--overwrite")
+        recovery = self.db.describe_continuous_backups(TableName="copy")["ContinuousBackupsDescription"]
+        self.assertEqual(recovery["PointInTimeRecoveryDescription"]["PointInTimeRecoveryStatus"], "DISABLED")
+        self.assertIn(b"stream=new_and_old_images", self.node.ctl("table", "set", "copy", "stream=on").stdout)
+        self.ctl("table", "set", "copy", "stream=off")
 
         self.ctl("table", "set", name, "stream=off")
         self.ctl(*restore)
