@@ -271,6 +271,16 @@ Task<bool> ShardMover::Expire() {
     tenure_->wants_empty_batch = true;
     Wake();
   }
+  // An idle mover has no other way to learn that a second one has stored batches meanwhile.
+  if (!tenure_->storing) {
+    const auto loading = shard_.Load(last + 1);
+    const Result<std::optional<tables::StreamBatch>> next = co_await loading;
+    if (!next) co_return false;
+    if (*next && tenure_ && tenure_->number == last && !tenure_->storing) {
+      tenure_.reset();
+      co_return false;
+    }
+  }
   if (last == 0) {
     expired_totals_.emplace();
     expire_at_ = now + stream_->retention;

@@ -58,7 +58,13 @@ Task<Status> CloseShard(TableContext* context, const insight::Stream* stream, ui
 Task<Status> CloseStream(TableContext* context, Catalogue* catalogue, StreamRef stream) {
   constexpr std::chrono::milliseconds kMoversPause{100};
   RowRange rest = RowRange::OfTokens(stream->BucketOfTable(), ring::TokensOf({0}, 0));
-  while (!rest.empty() && catalogue->TableOf(*stream) != nullptr) {
+  // An earlier attempt may have passed all rows. A closed shard takes no event that has come since,
+  // so a second pass could wait for ever.
+  StreamShard first_shard(context, *stream, 0);
+  const auto search = first_shard.FindLast();
+  const Result<StreamShard::Numbered> last = co_await search;
+  if (!last) co_return std::unexpected(last.error());
+  while (!last->batch.is_closing && !rest.empty() && catalogue->TableOf(*stream) != nullptr) {
     const MonotonicTime begun_at = context->now().monotonic;
     const Task<bool> passing = PassMovedRows(context, stream.get(), &rest);
     const bool has_passed = co_await passing;

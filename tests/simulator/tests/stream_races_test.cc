@@ -213,6 +213,36 @@ TEST(StreamRaces, ASecondMoverReplacesNoBatch) {
   EXPECT_EQ(RecordsAfterSecondMover(PlantedBug::kBatchUnconditional), StreamWriters());
 }
 
+TEST(StreamRaces, AnIdleMoverExpiresTheBatchOfASecondOne) {
+  StreamRace race;
+  race.Enable(std::chrono::seconds(5));
+  tables::StreamBatch batch;
+  batch.Add({.id = 1, .key = "item"});
+  server::StreamShard shard(&race.Service(race.other).context(), *race.stream, 0);
+  ASSERT_TRUE(race.table.Call<void>(
+      race.other, [&](server::TableService*) { return shard.Append(1, batch.Encode()); }));
+  race.table.RunFor(StreamRace::kSettlingTime);
+  EXPECT_TRUE(race.ReadAll(race.other).records.empty());
+}
+
+// As after an attempt to close the stream that has failed at its last step.
+TEST(StreamRaces, AnEventBehindAClosingBatchDoesNotKeepTheStreamOpen) {
+  StreamRace race;
+  race.Enable();
+  server::StreamShard shard(&race.Service(race.other).context(), *race.stream, 0);
+  ASSERT_TRUE(race.table.Call<void>(race.other, [&](server::TableService*) {
+    return shard.Append(1, tables::StreamBatch{.is_closing = true}.Encode());
+  }));
+  race.Put(race.other, 2);
+  race.table.Change(race.other, [](std::optional<insight::Table>* table) {
+    (*table)->stream.reset();
+    return Status();
+  });
+  race.Await(insight::Stream::State::kDisabled);
+  race.table.RunFor(StreamRace::kSettlingTime);
+  EXPECT_EQ(race.table.At(race.other).UnmovedEvents(), "");
+}
+
 // An item's trim reaches only its leader, and a batch with another item follows. Then the leader is
 // lost, and a new mover finds the event in the item again.
 StreamWriters RecordsAfterLostTrim(PlantedBug bug) {
