@@ -42,7 +42,10 @@ void RunLoad(const Call& call) {
   const auto elements = call.words.subspan(kLoadHeadWords);
   call.reply.Status("OK");
   call.key.Overwrite();
-  if (call.key.type() != Type::kNone) call.key.Clear();
+  if (call.key.type() != Type::kNone) {
+    call.key.Clear();
+    if (elements.empty()) call.reply.AddEvent({'g', "del"});
+  }
   if (type == Type::kString && !elements.empty()) {
     return call.key.SetString(std::string(elements.front()), expires_at);
   }

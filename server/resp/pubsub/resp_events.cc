@@ -143,7 +143,9 @@ std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
   // An expiry in the past publishes only the `del` of its reply.
   const bool is_replaced = shows && command->event.name == "expire" &&
                            types::ReplyReader(done.reply).NextEvent().has_value();
-  if (shows && !is_replaced) add(command->event.letter, command->event.name);
+  // So does a STORE whose result is empty, which loads no elements.
+  const bool loads_nothing = words.size() == 3 && words.front() == "EDDY.LOAD";
+  if (shows && !is_replaced && !loads_nothing) add(command->event.letter, command->event.name);
   types::ReplyReader reader(done.reply);
   while (const auto event = reader.NextEvent()) {
     add(event->letter, event->name);

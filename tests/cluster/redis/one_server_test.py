@@ -17,6 +17,7 @@ EVENTS = (
     ("RPUSH k a", "rpush"), ("RPOPLPUSH k k", "lpush rpop"), ("LPOP k", "lpop del"),
     ("RPUSH k a", "rpush"), ("LTRIM k 1 0", "ltrim del"),
     ("SADD k a", "sadd"), ("SPOP k", "spop del"),
+    ("SADD k a", "sadd"), ("SUNIONSTORE k {k}absent", "del"), ("ZUNIONSTORE k 1 {k}absent", ""),
     ("SET k EX NX", "set"), ("GETEX k", ""), ("GETEX k EX 100", "expire"), ("GETEX k PERSIST", "persist"), ("GETEX k PXAT 1", "del"),
     ("SETEX k 100 v", "set expire"), ("EXPIRE k -1", "del"),
     (f"ZADD k {MANY}", "zadd"), ("ZPOPMIN k", "zpopmin"), ("ZPOPMIN k 600", "zpopmin del"),
