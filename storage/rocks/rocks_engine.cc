@@ -384,9 +384,11 @@ uint64_t RocksEngine::UndoBytes() {
     return db_->GetIntProperty(family, name, &value) ? value : 0;
   };
   // Pages in a memtable take about as much in the write-ahead log.
-  const bool has_unflushed = property(Properties::kNumEntriesActiveMemTable) > 0;
-  return property(Properties::kLiveSstFilesSize) +
-         (has_unflushed ? property(Properties::kCurSizeAllMemTables) : 0);
+  const bool has_unflushed = property(Properties::kNumEntriesActiveMemTable) > 0 ||
+                             property(Properties::kNumImmutableMemTable) > 0;
+  // In this order, so that a flush in between cannot hide the pages from both.
+  const uint64_t unflushed = has_unflushed ? property(Properties::kCurSizeAllMemTables) : 0;
+  return unflushed + property(Properties::kLiveSstFilesSize);
 }
 
 EngineEstimate RocksEngine::Estimate() {
