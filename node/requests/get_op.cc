@@ -40,7 +40,7 @@ GetOp::GetOp(Coordination&& coordination, wire::GetAction&& action)
       candidates_.push_back(placement.replicas[place]);
     }
   }
-  replicas_.resize(candidates_.size());
+  replicas_ = std::vector<Replica>(candidates_.size());
 }
 
 bool GetOp::Begin(OpContext& context) {
@@ -49,7 +49,7 @@ bool GetOp::Begin(OpContext& context) {
   const size_t self = PlaceOf(kSelf);
   // What is held here is known before others are asked, and they need not send the same; but not
   // where this node's own store would keep the client waiting.
-  if (!NeedsOwn() && (!IsOwner(self) || MeritOf(context, self) >= Merit::kSlow)) {
+  if (!NeedsOwn() && (!IsOwner(self) || context.peers.Silent(kSelf) || IsSlow(context, kSelf))) {
     return Progress(context);
   }
   Ask(context, self);
@@ -262,13 +262,11 @@ GetOp::Merit GetOp::MeritOf(const OpContext& context, size_t place) const {
   const PeerIndex peer = candidates_[place];
   // This node's own store may hang, but nobody can stand in for what it holds.
   if (context.peers.Silent(peer)) return peer == kSelf ? Merit::kSlow : Merit::kSilent;
-  if (!IsQuick(context, peer) &&
-      context.peers.TimeOf(peer, Work::kRead).usual() > SlowFrom(context)) {
-    return Merit::kSlow;
-  }
+  if (IsSlow(context, peer)) return Merit::kSlow;
   // Those would have to be brought level first, since they were away and wait for hints, or let the
   // key go as data moves.
-  const bool level = StaysOwner(place) && !context.hints.MayHold(context.peers.IdOf(peer));
+  const bool level = StaysOwner(place) &&
+                     (context.hints.empty() || !context.hints.MayHold(context.peers.IdOf(peer)));
   return level ? Merit::kLevel : Merit::kBehind;
 }
 

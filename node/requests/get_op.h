@@ -135,6 +135,10 @@ class GetOp {
   static bool IsQuick(const OpContext& context, PeerIndex peer);
   // The usual time from which one of the owners that are left is slow.
   Duration SlowFrom(const OpContext& context) const;
+  bool IsSlow(const OpContext& context, PeerIndex peer) const {
+    return !IsQuick(context, peer) &&
+           context.peers.TimeOf(peer, Work::kRead).usual() > SlowFrom(context);
+  }
   FirstOfMerit OwnersToAsk(const OpContext& context) const;
   // The best stand-in, if they may be asked now.
   std::optional<size_t> StandInToAsk(const OpContext& context, bool silent) const;
