@@ -98,13 +98,14 @@ Task<bool> ShardMover::Run() {
 
 void ShardMover::Begin(StreamShard::Numbered last) {
   tenure_.emplace(Tenure{.number = last.number});
-  is_closed_ = last.batch.is_closing;
-  for (const auto& [key, event] : last.batch.untrimmed) {
+  const tables::StreamBatch batch = std::move(last.batch);
+  is_closed_ = batch.is_closing;
+  for (const auto& [key, event] : batch.untrimmed) {
     Untrimmed& item = UntrimmedOf(key);
     item.event = event;
     item.row_bytes = tables::kItemBytesMax / 8;  // a guess
   }
-  NoteStored(last.batch, last.batch.After());
+  NoteStored(batch, batch.After());
 }
 
 ShardMover::Untrimmed& ShardMover::UntrimmedOf(const std::string& key) {
