@@ -18,6 +18,11 @@ Status RewriteUndoFiles(const Families& families, const rocksdb::Slice* last) {
   rocksdb::CompactRangeOptions options;
   options.exclusive_manual_compaction = false;
   options.allow_write_stall = true;
+  // RocksDB moves the flushed file out of level 0 at once, without the filter. A compaction that
+  // began before that move misses the file, so a cheap one first gets it to its final level.
+  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kSkip;
+  const rocksdb::Status moved = families.db()->CompactRange(options, family, nullptr, last);
+  if (!moved.ok()) return ToStatus(moved);
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
   return ToStatus(families.db()->CompactRange(options, family, nullptr, last));
 }
