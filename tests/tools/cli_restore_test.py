@@ -176,6 +176,14 @@ class LoggedCollectionTest(CliTest):
     def edits(self):
         return self.node.counter("edits")
 
+    def is_being_restored(self, key):
+        try:
+            self.redis.ask("LLEN", key)
+        except RespError as error:
+            self.assertIn("being restored", str(error))
+            return True
+        return False
+
     def test_a_restore_that_dies_after_a_flush_leaves_no_part_of_the_key(self):
         self.redis.ask("DEL", "jobs")
         with subprocess.Popen([*self.command, "--over-deletes", "--rate", "20"], stderr=subprocess.DEVNULL) as process:
@@ -185,6 +193,7 @@ class LoggedCollectionTest(CliTest):
             wait_until(lambda: self.edits() > flushed + 3, "more chunks")
             process.kill()
         self.ctl("faults", "set", "[]", "--clock-offset", "180000")  # beyond the lease
+        wait_until(lambda: not self.is_being_restored("jobs"), "the lease to end")
         self.assertEqual(self.redis.ask("LLEN", "jobs"), 0)
         self.redis.ask("RPUSH", "jobs", "new")
         self.assertEqual(self.redis.ask("LRANGE", "jobs", 0, -1), [b"new"])
