@@ -21,6 +21,7 @@
 #include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
+#include "storage/rocks/rocks_read_ahead.h"
 #include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_table_format.h"
 #include "storage/rocks/wal/rocks_log_padding.h"
@@ -340,7 +341,13 @@ Status RocksEngine::BrowseEach(const BucketRows& wanted, const NextRange& next_r
   rocksdb::Slice end = ToSlice(range->to);
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;  // as in Scan
-  options.table_filter = FilterOfFilesWith(wanted);
+  const auto has_rows = FilterOfFilesWith(wanted);
+  // RocksDB asks when the iterator enters a file.
+  options.table_filter = [&](const rocksdb::TableProperties& file) {
+    if (has_rows && !has_rows(file)) return false;
+    ReadRunsAhead(db_->GetName(), file, wanted);
+    return true;
+  };
   options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
   for (; range; range = next_range()) {

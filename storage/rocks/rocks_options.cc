@@ -11,6 +11,7 @@
 #include "storage/rocks/rocks_block_policy.h"
 #include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_patches.h"
+#include "storage/rocks/rocks_read_ahead.h"
 #include "storage/rocks/rocks_table_format.h"
 
 namespace eddy::storage {
@@ -146,7 +147,8 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
   space(Space::kData).merge_operator = MakePatchOperator();
-  space(Space::kData).table_properties_collector_factories.push_back(MakeFileContentsCollector());
+  space(Space::kData).table_properties_collector_factories = {MakeFileContentsCollector(),
+                                                              MakeRunCollector()};
   space(Space::kHints) = MakeSpaceOptions(kHintsMemtableBytes, sizes, cache);
   rocksdb::ColumnFamilyOptions& undo = space(Space::kUndo);
   undo = MakeSpaceOptions(DataMemtableBytes(memory_limit_bytes, sizes) / 2, sizes, cache);

@@ -187,10 +187,10 @@ class Redis(Servers):
         return "state=online" in self.ask(host, "info", "replication")
 
 
-def settle(*all_servers):
+def settle(*all_servers, seconds=SETTLE_SECONDS):
     """Waits until flushes and compactions of what was written have come to rest."""
     processes = [process for servers in all_servers for process in servers.processes]
-    deadline = time.monotonic() + SETTLE_SECONDS
+    deadline = time.monotonic() + seconds
     before = cpu_seconds(processes)
     while time.monotonic() < deadline:
         time.sleep(0.5)

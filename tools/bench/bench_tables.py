@@ -396,7 +396,8 @@ def restart_cold(eddy: Eddy) -> None:
         node.start()
     for node in eddy.group.nodes:
         node.wait_ready()
-    settle(eddy)
+    # A node reads all its rows once after a start, which must not count as the cost of a request.
+    settle(eddy, seconds=600)
     for path in pathlib.Path(eddy.folder).rglob("*.sst"):
         with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
