@@ -25,6 +25,8 @@ constexpr int kStepsMax = 3;
 // Of the stops on one lane one in so many is on the next.
 constexpr uint32_t kStopsPerLane = 4;
 constexpr size_t kLanes = 8;
+// The root has 64 groups of ways, so that one word says which of them are in use.
+constexpr size_t kWaysPerGroup = (size_t{1} << kRootBits) / 64;
 constexpr size_t kRowBytesUsual = 4 * kCacheLineBytes;
 
 // Followed in memory by what RocksDB calls an entry: key, sequence number and value.
@@ -164,6 +166,12 @@ class TokenMemtable final : public rocksdb::MemTableRep {
   }
 
   Place Find(uint64_t token) const;
+  // The next way that may be in use. A search of a nearly empty root would otherwise try thousands.
+  size_t WayAfter(int level, size_t way) const {
+    if (++way % kWaysPerGroup != 0 || way == WaysAt(level)) return way;
+    const uint64_t later = used_groups_.load(std::memory_order_acquire) >> (way / kWaysPerGroup);
+    return way + kWaysPerGroup * static_cast<size_t>(std::countr_zero(later));
+  }
   // The first row that does not come before the key; `ends_`: none.
   Row* Seek(const rocksdb::Slice& key) const {
     const uint64_t token = TokenOf(key);
@@ -193,6 +201,7 @@ class TokenMemtable final : public rocksdb::MemTableRep {
   TokenMemtables* const maker_;
   const KeyComparator& compare_;
   const Ways root_;
+  std::atomic<uint64_t> used_groups_{0};
   // The list is a ring, and this is where it is open.
   mutable Row ends_{};
   mutable Stop first_stop_{};  // at no row
@@ -215,7 +224,8 @@ TokenMemtable::Place TokenMemtable::Find(uint64_t token) const {
     Place place{way, level, &ends_};
     // Nothing is there, so what comes next is behind one of the next ways.
     for (; level >= 0; --level) {
-      for (size_t i = IndexAt(level, token) + 1; i < WaysAt(level); ++i) {
+      for (size_t i = WayAfter(level, IndexAt(level, token)); i < WaysAt(level);
+           i = WayAfter(level, i)) {
         Way next = table_at(level)[i].load(std::memory_order_acquire);
         if (!next) continue;
         while (Ways table = next.table()) {
@@ -243,6 +253,10 @@ bool TokenMemtable::InsertKey(rocksdb::KeyHandle handle) {
   if (next != &ends_ && next->token == row->token && compare_(next->entry(), key) == 0) {
     return false;
   }
+
+  const uint64_t group = uint64_t{1} << (IndexAt(0, row->token) / kWaysPerGroup);
+  used_groups_.store(used_groups_.load(std::memory_order_relaxed) | group,
+                     std::memory_order_release);
 
   // Whoever reads meanwhile finds the list as it was or with this row.
   Row* previous = next->previous.load(std::memory_order_relaxed);
