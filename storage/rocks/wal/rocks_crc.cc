@@ -61,11 +61,49 @@ uint32_t CrcByTables(std::string_view bytes, uint32_t crc) {
 }
 
 #if defined(__x86_64__)
+// The instruction takes three cycles, but one can begin in each. So three lanes of the input run
+// side by side, and their checksums are then combined.
+constexpr size_t kCrcLaneBytes = 512;
+
+// Entry [k][b]: what becomes of a checksum with b as its byte k when a lane of zeros follows.
+constexpr auto kCrcAfterLane = [] {
+  std::array<std::array<uint32_t, 256>, 4> tables{};
+  for (size_t bit = 0; bit < 32; ++bit) {
+    uint32_t crc = uint32_t{1} << bit;
+    for (size_t i = 0; i < kCrcLaneBytes; ++i) crc = (crc >> 8) ^ kCrcTables[0][crc & 0xff];
+    for (size_t byte = 0; byte < 256; ++byte) {
+      if ((byte >> bit % 8 & 1) != 0) tables[bit / 8][byte] ^= crc;
+    }
+  }
+  return tables;
+}();
+
+uint64_t CrcAfterLane(uint64_t crc) {
+  uint64_t after = 0;
+  for (size_t i = 0; i < 4; ++i) after ^= kCrcAfterLane[i][(crc >> (8 * i)) & 0xff];
+  return after;
+}
+
+[[gnu::target("sse4.2")]] uint64_t CrcAfterWord(uint64_t crc, const char* bytes) {
+  uint64_t word = 0;
+  std::memcpy(&word, bytes, sizeof(word));
+  return __builtin_ia32_crc32di(crc, word);
+}
+
 [[gnu::target("sse4.2")]] uint32_t CrcByProcessor(std::string_view bytes, uint32_t before) {
   uint64_t wide = before;
-  for (uint64_t word = 0; bytes.size() >= sizeof(word); bytes.remove_prefix(sizeof(word))) {
-    std::memcpy(&word, bytes.data(), sizeof(word));
-    wide = __builtin_ia32_crc32di(wide, word);
+  for (; bytes.size() >= 3 * kCrcLaneBytes; bytes.remove_prefix(3 * kCrcLaneBytes)) {
+    uint64_t second = 0;
+    uint64_t third = 0;
+    for (const char* at = bytes.data(); at < bytes.data() + kCrcLaneBytes; at += sizeof(wide)) {
+      wide = CrcAfterWord(wide, at);
+      second = CrcAfterWord(second, at + kCrcLaneBytes);
+      third = CrcAfterWord(third, at + 2 * kCrcLaneBytes);
+    }
+    wide = CrcAfterLane(CrcAfterLane(wide) ^ second) ^ third;
+  }
+  for (; bytes.size() >= sizeof(wide); bytes.remove_prefix(sizeof(wide))) {
+    wide = CrcAfterWord(wide, bytes.data());
   }
   return CrcByTables(bytes, static_cast<uint32_t>(wide));
 }
