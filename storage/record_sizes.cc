@@ -28,18 +28,29 @@ uint16_t EntryHashOf(uint64_t token) { return static_cast<uint16_t>(token >> 32)
 }  // namespace
 
 RecordSizes::RecordSizes(size_t table_bytes)
-    : sets_max_(std::max<size_t>(table_bytes / sizeof(Set), 1)) {}
+    : sets_max_(std::max<size_t>(table_bytes / sizeof(Set), 1)),
+      pages_((sets_max_ + kSetsPerPage - 1) / kSetsPerPage) {}
+
+size_t RecordSizes::taken_bytes() const {
+  const auto is_taken = [](const std::unique_ptr<Page>& page) { return page != nullptr; };
+  return sizeof(Page) * static_cast<size_t>(std::ranges::count_if(pages_, is_taken));
+}
 
 void RecordSizes::Update(std::string_view key, size_t bytes) {
   // No request is charged for it, and listing it would make every write search the table.
   if (bytes >= kListedBytesMin && IsLogKey(key)) return;
-  sets_.resize(sets_max_);
   const uint64_t token = TokenOfKey(key);
+  const size_t number = SetNumberOf(token);
+  std::unique_ptr<Page>& page = pages_[number / kSetsPerPage];
+  if (page == nullptr) {
+    if (bytes < kListedBytesMin) return;
+    page = std::make_unique<Page>();
+  }
   const std::string_view chunk = ChunkIn(key);
   const Entry noted{.token_hash = EntryHashOf(token),
                     .chunk_hash = static_cast<uint8_t>(chunk.empty() ? 0 : Hash64(chunk) % 255 + 1),
                     .size_class = SizeClassOf(bytes)};
-  Set& set = sets_[static_cast<uint32_t>(token) % sets_max_];
+  Set& set = (*page)[number % kSetsPerPage];
   auto entry = std::ranges::find_if(set, [&](const Entry& each) {
     return each.size_class != 0 && each.token_hash == noted.token_hash &&
            each.chunk_hash == noted.chunk_hash;
@@ -55,7 +66,10 @@ void RecordSizes::Update(std::string_view key, size_t bytes) {
 
 size_t RecordSizes::BytesOf(uint64_t token) const {
   if (empty()) return 0;
-  const Set& set = sets_[static_cast<uint32_t>(token) % sets_max_];
+  const size_t number = SetNumberOf(token);
+  const std::unique_ptr<Page>& page = pages_[number / kSetsPerPage];
+  if (page == nullptr) return 0;
+  const Set& set = (*page)[number % kSetsPerPage];
   uint8_t size_class = std::ranges::min_element(set, {}, &Entry::size_class)->size_class;
   for (const Entry& entry : set) {
     if (entry.token_hash == EntryHashOf(token)) size_class = std::max(size_class, entry.size_class);

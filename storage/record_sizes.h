@@ -9,6 +9,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -19,7 +20,7 @@ class RecordSizes {
   // Smaller records are not listed.
   static constexpr size_t kListedBytesMin = 4096;
 
-  // Takes its `table_bytes` with the first large record.
+  // Takes its `table_bytes` page by page, because clearing them at once would stall the node.
   explicit RecordSizes(size_t table_bytes);
 
   // The record with this encoded key (storage/key.h) has that size now; 0: there is none.
@@ -29,6 +30,7 @@ class RecordSizes {
   // Of the largest record of the key with this token, which may be a chunk; 0: none is listed.
   size_t BytesOf(uint64_t token) const;
   bool empty() const { return listed_ == 0; }
+  size_t taken_bytes() const;
 
  private:
   struct Entry {
@@ -37,11 +39,14 @@ class RecordSizes {
     uint8_t size_class = 0;  // 0: the entry is free
   };
   using Set = std::array<Entry, 8>;
+  static constexpr size_t kSetsPerPage = 128;
+  using Page = std::array<Set, kSetsPerPage>;
 
+  size_t SetNumberOf(uint64_t token) const { return static_cast<uint32_t>(token) % sets_max_; }
   void Update(std::string_view key, size_t bytes);
 
   const size_t sets_max_;
-  std::vector<Set> sets_;
+  std::vector<std::unique_ptr<Page>> pages_;  // null: its sets are empty
   size_t listed_ = 0;
 };
 

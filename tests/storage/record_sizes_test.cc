@@ -29,6 +29,15 @@ TEST(RecordSizes, FollowsARecordAndRoundsUpByAQuarterAtMost) {
   EXPECT_TRUE(sizes.empty());
 }
 
+TEST(RecordSizes, TakesMemoryOnlyWhereItListsRecords) {
+  RecordSizes sizes(size_t{64} << 20);
+  sizes.Note(EncodeKey({1, "b", "k"}), 1'000'000);
+  sizes.Note(EncodeKey({1'000'000, "b", "k"}), 100);
+  EXPECT_EQ(sizes.taken_bytes(), 4096U);
+  EXPECT_GE(sizes.BytesOf(1), 1'000'000U);
+  EXPECT_EQ(sizes.BytesOf(1'000'000), 0U);
+}
+
 TEST(RecordSizes, ACollectionIsAsLargeAsItsLargestChunk) {
   RecordSizes sizes(1024);
   sizes.Note(SizedKey(1, "a"), 1'000'000);
