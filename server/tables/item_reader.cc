@@ -103,6 +103,18 @@ Task<wire::ClientReply> ReadForPage(TableContext* context, RequestScope scope,
   co_return co_await later;
 }
 
+// The next page skips all entries with the key of this page's last item. Slow pages end at the same
+// places again and again, so no query would ever find the stale ones among those.
+Task<Status> CleanEntries(ItemReader* reader, PageRequest page, RowRange entries) {
+  const PageRequest request{.table = page.table, .index = page.index, .scope = kBackgroundScope};
+  while (!entries.empty()) {
+    const auto walk = reader->Walk(request, &entries);
+    const Result<ItemPage> walked = co_await walk;
+    if (!walked) co_return std::unexpected(walked.error());
+  }
+  co_return Status();
+}
+
 }  // namespace
 
 bool ScanSegment::Contains(std::string_view bucket, std::string_view key) const {
@@ -395,6 +407,9 @@ Task<Result<ItemPage>> ItemReader::Fill(PageRequest request, RowRange rest,
     const bool is_late = context_.now().monotonic >= until && !filling.last_row.empty();
     const bool is_at_end = range.empty() && ahead.size() == 1 && rest.empty();
     is_cut_short = filling.is_full || (is_late && !is_at_end);
+    if (is_late && filling.request.index != nullptr) {
+      context_.Detach(CleanEntries(this, filling.request, range.RestOfKey(filling.last_row)));
+    }
     if (is_cut_short) break;
     if (range.empty()) {
       ahead.pop_front();

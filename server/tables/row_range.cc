@@ -30,6 +30,13 @@ void RowRange::SkipKey(std::string_view prefix) {
   }
 }
 
+RowRange RowRange::RestOfKey(std::string_view prefix) const {
+  RowRange later = *this;
+  later.SkipKey(prefix);
+  return descends ? RowRange{bucket, std::max(from, later.end), end, descends}
+                  : RowRange{bucket, from, std::min(end, later.from), descends};
+}
+
 void RowRange::SkipRow(std::string_view record_key) {
   if (descends) {
     end = record_key;

@@ -22,6 +22,8 @@ struct RowRange {
   void SkipKey(std::string_view prefix);
   // Likewise, of a row as a listing names it.
   void SkipRow(std::string_view record_key);
+  // The rows that SkipKey would leave out.
+  RowRange RestOfKey(std::string_view prefix) const;
   // Splits off what lies in the first partition. Requires that it is not empty.
   RowRange TakePartition(unsigned partition_bits);
   // Requires one partition. The result is a node::ItemList.

@@ -4,8 +4,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -128,6 +130,38 @@ TEST(PageRaces, APageThatShowsAnItemShowsThoseWrittenBeforeIt) {
 
 TEST(PageRaces, APageThatListsOnlyOnceSkipsAnItem) {
   EXPECT_EQ(PageRace(PlantedBug::kPageListsOnce).ScanDuringAppends(), 2U);
+}
+
+TEST(PageRaces, APageThatRunsOutOfTimeRemovesTheStaleEntriesOfItsLastItem) {
+  constexpr NodeIndex kReader{0};
+  DirectedTable cluster(PlantedBug::kNone, /*reap_after=*/{});
+  ItemOperation put{.kind = ItemOperation::Kind::kPut, .number = 1};
+  put.index_keys[0] = 1;
+  cluster.Write(kReader, put);
+  server::TableService* service = nullptr;
+  cluster.At(kReader).CallTables([&](SimTables* host) { service = &host->service(); });
+  server::TableContext hurried(&service->context().host(), /*deadline=*/{}, Random(1));
+  server::IndexEntries entries(&hurried, &service->catalogue());
+  server::ItemReader reader(&hurried, &service->catalogue(), &entries);
+
+  const server::TableRef table = cluster.Definition(kReader);
+  const insight::TableIndex& index = table->indexes.front();
+  const std::string item = WriteOf(0, put).item;
+  std::vector<tables::Entry> stale;
+  for (uint64_t random = 1; random <= 4; ++random) {
+    stale.push_back(
+        {index.id, *tables::KeyOf(index.keys, tables::Value(item)), {hurried.now().wall, random}});
+  }
+  ASSERT_TRUE(cluster.Call<void>(kReader, [&](server::TableService*) {
+    return entries.Write(table, *tables::KeyOf(table->keys, tables::Value(item)), stale, {});
+  }));
+  const auto page = cluster.Call<server::ItemPage>(kReader, [&](server::TableService*) {
+    return reader.Scan({.table = table, .index = &index, .limit = 2}, {});
+  });
+  EXPECT_EQ(page.value().items.size(), 1U);
+  cluster.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(hurried.counters().entries_removed, stale.size());
+  hurried.Close();
 }
 
 }  // namespace
