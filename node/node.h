@@ -56,6 +56,8 @@ struct NodeOptions {
   // besides, is asked after that one: far enough that noise does not move the load about, and that
   // zones which are close share it.
   Duration slack = std::chrono::milliseconds(1);
+  // Among equally good replicas, a read prefers one that other reads have asked in the same turn.
+  bool gathers_reads = true;
   // How long a request waits for a reachable replica before it uses a fallback node in its place.
   // That replica may be only slow, and then quorums with the fallback node need not overlap.
   Duration stand_in_after = std::chrono::milliseconds(1400);
@@ -376,6 +378,7 @@ class Node {
   // As in node/log/database_logs.h.
   bool MayLoseLog(std::string_view database) const;
   // Whether this node is the first reachable replica of the bucket's keys in that partition.
+  // Replicas whose disks have failed or are full, and slow or avoided ones, come last.
   bool IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const;
   // Whether several regions run the bucket's commands, each for its own clients.
   bool RunsInSeveralRegions(std::string_view bucket) const;

@@ -126,6 +126,12 @@ class Peers {
     return peers_[peer.value].times[static_cast<size_t>(work)].TakeTest(now, period);
   }
 
+  // Reads that are sent to a peer at one time, which is one turn of the event loop, share a packet.
+  void NoteRead(PeerIndex peer, MonotonicTime now) { peers_[peer.value].read_at = now; }
+  bool HasReadAt(PeerIndex peer, MonotonicTime now) const {
+    return peers_[peer.value].read_at == now;
+  }
+
  private:
   static constexpr uint32_t kSilencesMax = 3;
   // If the peer is still connected after that, only its link to another node has failed.
@@ -144,6 +150,7 @@ class Peers {
     uint32_t unanswered = 0;
     std::optional<MonotonicTime> up_at = {};
     MonotonicTime replaced_until = MonotonicTime::min();
+    MonotonicTime read_at = MonotonicTime::min();
     std::array<AnswerTime, kWorks> times;
   };
 

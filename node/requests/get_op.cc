@@ -271,11 +271,20 @@ GetOp::Merit GetOp::MeritOf(const OpContext& context, size_t place) const {
 }
 
 GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
+  // A key that had to come from the disk keeps to its first replicas, so that fewer caches hold it.
+  const MonotonicTime now = context.now.monotonic;
+  const size_t self = PlaceOf(kSelf);
+  const bool is_hot =
+      IsOwner(self) && Is(self, State::kAnswered) && replicas_[self].asked_at == now;
+  const auto shares_packet = [&](size_t place) {
+    return is_hot && context.options.gathers_reads &&
+           context.peers.HasReadAt(candidates_[place], now);
+  };
   FirstOfMerit owners;
   for (size_t place = 0; IsOwner(place); ++place) {
     if (!MayBeAsked(context, place)) continue;
     auto& first = owners[static_cast<size_t>(MeritOf(context, place))];
-    if (!first) first = place;
+    if (!first || (shares_packet(place) && !shares_packet(*first))) first = place;
   }
   return owners;
 }
@@ -495,6 +504,7 @@ void GetOp::Ask(OpContext& context, size_t place) {
   std::optional<Digest> have;
   const size_t self = PlaceOf(kSelf);
   if (self < candidates_.size() && Is(self, State::kAnswered)) have = said_;
+  context.peers.NoteRead(candidates_[place], context.now.monotonic);
   context.Send(candidates_[place],
                wire::ReadRequest{.op = coordination_.op,
                                  .key = coordination_.key,

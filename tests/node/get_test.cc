@@ -106,6 +106,21 @@ TEST(Get, AsksOnlyAsManyAsItNeedsAndSaysWhatItHolds) {
   EXPECT_FALSE(bench.Reply(ticket)->context.empty());
 }
 
+TEST(Get, ThoseOfOneTurnAskTheSameReplicaAndOthersSpread) {
+  for (const Duration between : {Duration(0), Duration(1)}) {
+    Bench bench;
+    bench.GrantLeases();
+    for (int key = 0; key < 20; ++key) {
+      bench.Submit(GetOf(std::to_string(key)));
+      bench.Advance(between);
+    }
+    const size_t to_2 = bench.Sent<wire::ReadRequest>(Bench::Peer(2)).size();
+    const size_t to_3 = bench.Sent<wire::ReadRequest>(Bench::Peer(3)).size();
+    EXPECT_EQ(to_2 + to_3, 20U);
+    EXPECT_EQ(to_2 == 0 || to_3 == 0, between == Duration(0));
+  }
+}
+
 TEST(Get, WritesTheJoinBackToRReplicasBeforeItAnswers) {
   Bench bench;
   bench.GrantLeases();

@@ -393,6 +393,8 @@ Plan DrawPlan(const PlanOptions& options) {
   DrawCores(Random(options.seed ^ 0x636f7265), options, &plan);
   plan.partition_bits = static_cast<unsigned>(random.Between(0, 6));
   plan.node.lease_wait = milliseconds(random.Between(100, 1'000));
+  // The seeds between these catch rare injected bugs, and have to keep their events for that.
+  plan.node.gathers_reads = options.seed <= 10 || options.seed > 3'000;
   // So that the sets that clients make lie in several records.
   plan.node.chunks.elements = 4;
   // So that short lists and streams are trimmed by clearings too.
