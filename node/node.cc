@@ -1,8 +1,12 @@
 #include "node/node.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
+#include <vector>
 
+#include "base/hash.h"
+#include "base/ordered_bucket.h"
 #include "node/core.h"
 
 namespace eddy::node {
@@ -368,11 +372,25 @@ Node::BucketMembers Node::MembersOf(std::string_view bucket) const {
 }
 
 bool Node::IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const {
-  const ReplicaCount replicas = core_->buckets.Find(bucket).replicas();
-  for (const PeerIndex replica : core_->topology.Readers(partition, replicas)) {
-    if (core_->peers.Reachable(replica)) return replica == kSelf;
+  const Topology& topology = core_->topology;
+  std::vector<PeerIndex> replicas =
+      topology.Readers(partition, core_->buckets.Find(bucket).replicas());
+  // The shards of all streams lie in the same partitions, so each stream has an order of its own.
+  if (IsStreamBucket(bucket) && !replicas.empty()) {
+    const auto abroad = std::ranges::find_if(replicas, [&](PeerIndex replica) {
+      return topology.RegionOf(replica) != topology.RegionOf(replicas.front());
+    });
+    const auto first = static_cast<uint16_t>(Hash64(bucket)) % (abroad - replicas.begin());
+    std::rotate(replicas.begin(), replicas.begin() + first, abroad);
   }
-  return false;
+  std::erase_if(replicas, [&](PeerIndex replica) { return !core_->peers.Reachable(replica); });
+  const auto handicap = [&](PeerIndex replica) {
+    const wire::MemberReport* const report = core_->router.leadership().ReportOf(replica);
+    if (report == nullptr) return std::tuple(false, false, false);
+    return std::tuple(report->candidacy.store_failed, report->fitness == wire::Fitness::kFull,
+                      report->candidacy.penalty >= wire::Penalty::kSlow);
+  };
+  return !replicas.empty() && std::ranges::min(replicas, {}, handicap) == kSelf;
 }
 
 bool Node::RunsInSeveralRegions(std::string_view bucket) const {

@@ -40,7 +40,7 @@ class StreamShard {
   static uint32_t ShardOf(const insight::Stream& stream, std::string_view item);
   // nullopt: this key of a stream's bucket is no report.
   static std::optional<uint32_t> ShardOfReport(std::string_view key);
-  // Whether this node is its mover: the first reachable replica of its reports.
+  // Whether this node is its mover: the first healthy replica of its reports.
   bool IsTended() const;
 
   Task<Result<Floor>> LoadFloor();

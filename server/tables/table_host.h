@@ -39,7 +39,7 @@ class TableHost {
   // The members, this one included, that are not known to have this version on their disks.
   virtual std::vector<Member> MembersWithoutSettings(uint64_t version) = 0;
 
-  // Whether this node does the background work of a partition: it is its first reachable replica.
+  // Whether this node does the background work of a partition: node::Node::IsFirstReplica.
   virtual bool Tends(std::string_view bucket, ring::PartitionId partition) = 0;
   // The share of its time that background work may use now, as node::Node has it.
   virtual unsigned BackgroundPercent() = 0;

@@ -1,6 +1,8 @@
 // Streams in situations that random faults rarely bring about. Where an injected bug is named, the
 // test also shows that it would notice that bug.
 #include <chrono>
+#include <memory>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -154,6 +156,27 @@ StreamWriters RecordsAfterLossOfLeader(PlantedBug bug) {
 TEST(StreamRaces, OtherReplicasReportTheEventsOfALostLeader) {
   EXPECT_EQ(RecordsAfterLossOfLeader(PlantedBug::kNone), StreamWriters{2});
   EXPECT_EQ(RecordsAfterLossOfLeader(PlantedBug::kOnlyLeaderMarks), StreamWriters());
+}
+
+TEST(StreamRaces, AnotherReplicaTakesOverFromAMoverWithAFullDisk) {
+  StreamRace race;
+  race.Enable();
+  race.table.At(race.Mover()).FillDisk(true);
+  race.table.RunFor(std::chrono::seconds(3));
+  race.Put(race.other, 2);
+  race.table.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(race.Writers(race.other), StreamWriters{2});
+}
+
+TEST(StreamRaces, StreamsWithOneShardSpreadOverItsReplicas) {
+  StreamRace race;
+  race.Enable();
+  std::set<unsigned> movers;
+  for (insight::Stream stream = *race.stream; stream.id < 20; ++stream.id) {
+    race.stream = std::make_shared<const insight::Stream>(stream);
+    movers.insert(race.Mover().value);
+  }
+  EXPECT_EQ(movers.size(), 3U);
 }
 
 StreamWriters RecordsAfterCrashOfAll(PlantedBug bug) {
