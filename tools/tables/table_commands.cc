@@ -190,8 +190,7 @@ ExitCode SetTableProperty(const GlobalOptions& global, const TableOptions& optio
   const auto table = api ? api->Describe(options.table) : std::unexpected(api.error());
   if (!table) return output.Fail(table.error());
   if (constexpr std::string_view kStream = "stream="; options.property.starts_with(kStream)) {
-    const std::string view = options.property.substr(kStream.size());
-    return SetTableStream(global, &*api, *table, view == "on" ? "new_and_old_images" : view);
+    return SetTableStream(global, &*api, *table, options.property.substr(kStream.size()));
   }
   const bool enables = options.property.ends_with("=true");
   Json request = {{"TableName", options.table}};

@@ -35,6 +35,14 @@ bool MarkIndexesFollow(insight::Table* table, bool follow) {
   return was_marked;
 }
 
+bool HasOpenStream(const SettingValues& cluster, const insight::Table& table) {
+  return std::ranges::any_of(cluster, [&](const auto& setting) {
+    if (!setting.first.starts_with(insight::kStreamSettingPrefix)) return false;
+    const auto stream = insight::Stream::Decode(setting.first, setting.second);
+    return stream && stream->table_id == table.id && !stream->closed_at;
+  });
+}
+
 std::unexpected<Error> TableWasChanged(const std::string& name) {
   return Fail(Code::kUnavailable,
               fmt::format("table {} was deleted or changed during the restore: run the restore "
@@ -118,12 +126,13 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
       return true;
     }
     // Restored items replace the stored ones as they are, so the stream would miss the changes.
-    if (there->second.stream) {
+    // One that is closing would lose the records that still wait in the items.
+    if (HasOpenStream(cluster, there->second)) {
       refused_.push_back(
           {.table = saved.name,
            .why = fmt::format("this cluster's table {0} has a stream, which would miss the "
-                              "restored items. Turn it off first, with 'eddyctl table set {0} "
-                              "stream=off'",
+                              "restored items. Turn it off and wait until it has closed, with "
+                              "'eddyctl table set {0} stream=off'",
                               name),
            .needs_other_name = true});
       return true;

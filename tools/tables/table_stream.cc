@@ -114,10 +114,11 @@ std::string SayTableStream(const Json& table) {
 }
 
 ExitCode SetTableStream(const GlobalOptions& global, TableApi* api, const Json& table,
-                        const std::string& wanted) {
+                        std::string wanted) {
   const Output& output = global.output;
   const std::string name = table.value("TableName", "");
   const std::string present = StreamPropertyOf(table);
+  if (wanted == "on") wanted = present == "off" ? "new_and_old_images" : present;
   if (present != wanted && present != "off" && wanted != "off") {
     return output.Fail({Code::kConflict,
                         fmt::format("table {0} has stream={1}, and a stream cannot change. To end "

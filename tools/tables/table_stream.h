@@ -15,8 +15,8 @@ namespace eddy::tools {
 void AddStreamFigures(const GlobalOptions& global, nlohmann::ordered_json* table);
 std::string SayTableStream(const nlohmann::ordered_json& table);
 
-// `wanted`: "off", or a view type in lower case. Ends when the stream is enabled or disabled.
+// `wanted`: "on", "off" or a view type in lower case. Ends when the stream is enabled or disabled.
 ExitCode SetTableStream(const GlobalOptions& global, TableApi* api,
-                        const nlohmann::ordered_json& table, const std::string& wanted);
+                        const nlohmann::ordered_json& table, std::string wanted);
 
 }  // namespace eddy::tools

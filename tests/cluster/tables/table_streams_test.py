@@ -323,24 +323,40 @@ class OperatorTest(StreamsCase):
         records = Consumer(self.streams, arn).wait_for_end()
         self.assertCountEqual([record["dynamodb"]["Keys"]["id"]["S"] for record in records if record["eventName"] == "INSERT"], written)
 
-    def test_a_delete_on_full_disks_reaches_the_stream_when_there_is_space(self):
-        def set_disks_full(full):
-            for node in self.cluster.nodes:
-                node.admin("fault.set", rules=[], disk_full=full)
-            harness.wait_until(lambda: self.samples("eddy_out_of_room") == [full] * 3, "the nodes to notice their disks")
+    def set_disks_full(self, full):
+        for node in self.cluster.nodes:
+            node.admin("fault.set", rules=[], disk_full=full)
+        harness.wait_until(lambda: self.samples("eddy_out_of_room") == [full] * 3, "the nodes to notice their disks")
 
+    def test_a_restore_does_not_replace_the_records_of_a_stream_that_is_closing(self):
+        name, arn = self.table("KEYS_ONLY")
+        self.assertIn("stream=keys_only", self.ctl("table", "set", name, "stream=on"))
+        self.put(name, id="a")
+        folder = os.path.join(self.cluster.folder, "before-closing")
+        self.ctl("backup", "create", folder)
+        self.set_disks_full(True)
+        try:
+            self.db.delete_item(TableName=name, Key=typed({"id": "a"}))
+            self.db.update_table(TableName=name, **OFF)
+            refused = self.node.ctl("backup", "restore", folder, "--table", name, "--overwrite", "--yes")
+            self.assertIn(b"until it has closed", refused.stderr)
+        finally:
+            self.set_disks_full(False)
+        self.assertEqual([record["eventName"] for record in Consumer(self.streams, arn).wait_for_end()], ["INSERT", "REMOVE"])
+
+    def test_a_delete_on_full_disks_reaches_the_stream_when_there_is_space(self):
         name, arn = self.table("KEYS_ONLY")
         self.put(name, id="a")
         consumer = Consumer(self.streams, arn)
         consumer.wait_for(1)
-        set_disks_full(True)
+        self.set_disks_full(True)
         try:
             self.db.delete_item(TableName=name, Key=typed({"id": "a"}))
             harness.wait_until(lambda: self.in_status(name)["delay_ms"] >= 500, "the delay to grow")
             self.assertEqual(len(Consumer(self.streams, arn).poll().records), 1)
             folder = self.copy_directories()
         finally:
-            set_disks_full(False)
+            self.set_disks_full(False)
         self.assertEqual([record["eventName"] for record in consumer.wait_for(2)], ["INSERT", "REMOVE"])
         # The copies hold the deleted item with its event.
         report = json.loads(self.ctl("backup", "restore", folder, "--table", name, "--as", "emptied", "--json"))
@@ -395,7 +411,7 @@ class OperatorTest(StreamsCase):
 
         refused = self.node.ctl(*restore)
         self.assertEqual(refused.returncode, harness.REFUSED, refused)
-        self.assertRegex(refused.stderr.decode(), "has a stream.*eddyctl table set .*stream=off.*--as")
+        self.assertRegex(refused.stderr.decode(), "has a stream.*eddyctl --node .*table set .*stream=off.*--as")
         self.ctl(*restore, "--as", "copy")
         self.assertCountEqual(all_items(self.db.scan, TableName="copy"), both)
         self.assertNotIn("LatestStreamArn", self.db.describe_table(TableName="copy")["Table"])

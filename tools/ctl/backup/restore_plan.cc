@@ -275,8 +275,8 @@ void RestorePlan::SayList(std::string_view heading, const std::vector<std::strin
 
 std::optional<ExitCode> RestorePlan::SayTables() const {
   for (const TableRestore::Refusal& refusal : tables_->refused()) {
-    std::string text =
-        fmt::format("table {} is not restored, because {}", refusal.table, refusal.why);
+    std::string text = output_.Typed(
+        fmt::format("table {} is not restored, because {}", refusal.table, refusal.why));
     if (refusal.needs_other_name) {
       text +=
           ". To restore it under another name: " + source_.Again()
