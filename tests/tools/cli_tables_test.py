@@ -229,6 +229,26 @@ class ExportTest(TableCase):
         self.fails(("table", "import", "neither", "-"), PARTIAL, "several tables", stdin=text)
         self.assertEqual(self.items("neither"), [order(1), order(3)])
 
+    def test_a_stream_record_without_an_image_deletes_nothing(self):
+        table, key = self.create("spared", [order(1)]), {name: order(1)[name] for name in ("customer", "number")}
+        self.fails(("table", "import", table, "-"), PARTIAL, "DeleteRequest", stdin=json.dumps({"Keys": key}).encode())
+        self.assertEqual(self.items(table), [order(1)])
+
+    def test_a_batch_may_put_an_item_that_an_earlier_one_has_deleted(self):
+        key = {name: order(1)[name] for name in ("customer", "number")}
+        requests = {"PutRequest": {"Item": order(1)}}, {"DeleteRequest": {"Key": key}}, {"PutRequest": {"Item": order(1, "new")}}
+        text = "\n".join(json.dumps({"again": [request]}) for request in requests).encode()
+        self.assertEqual(self.imported(self.create("again"), "-", stdin=text), (2, 0, 0))
+        self.assertEqual(self.items("again"), [order(1, "new")])
+
+    def test_an_unfinished_segment_after_a_finished_one_is_noticed(self):
+        text = json.dumps({"Items": [order(1)]}) + "\n" + json.dumps({"Items": [order(2)], "NextToken": "more"})
+        ended = self.node.ctl("table", "import", self.create("segments"), self.folder_file("segments.json", text.encode()))
+        self.assertIn(b"further pages", ended.stderr)
+
+    def test_an_export_in_ion_is_named(self):
+        self.fails(("table", "import", self.create("ion"), "-"), PARTIAL, "DYNAMODB_JSON", stdin=b'$ion_1_0 {Item:{customer:"ann"}}\n')
+
     def test_a_wrong_encoding_is_named(self):
         path = self.folder_file("ansi.json", lines_of([order(2)]).decode().encode("cp1252"))
         self.fails(("table", "import", self.create("ansi"), path), PARTIAL, "not UTF-8", "iconv")

@@ -56,9 +56,16 @@ Result<ImportRecord> ImportRecordOf(const std::vector<JsonPart>& members) {
   const std::string_view item = ValueNamed(members, R"("Item")");
   if (!item.empty() || !key.starts_with('{')) return ImportRecordOfItem(item);
   const std::string_view image = ValueNamed(members, R"("NewImage")");
+  const std::string_view metadata = ValueNamed(members, R"("Metadata")");
+  // A record of a stream lacks the new image too, if its view leaves that out.
+  if (!image.starts_with('{') && metadata.empty()) {
+    return Fail(Code::kInvalidArgument,
+                R"(this has "Keys", but neither "NewImage" nor the "Metadata" of an incremental )"
+                R"(export. To delete the item, write {"DeleteRequest":{"Key":...}})");
+  }
   return ImportRecord{.item = image.starts_with("null") ? std::string_view() : image,
                       .key = key,
-                      .changed_at_us = TimeOfChange(ValueNamed(members, R"("Metadata")"))};
+                      .changed_at_us = TimeOfChange(metadata)};
 }
 
 Result<ImportRecord> ImportRecordOfRequest(std::string_view request, std::string_view table) {
@@ -91,6 +98,10 @@ ImportRecords ImportRecordsIn(std::string_view object, std::string_view partitio
       return only(Fail(Code::kInvalidArgument,
                        "this is not UTF-8. Convert the file, for example with "
                        "'iconv -f WINDOWS-1252 -t UTF-8'"));
+    }
+    if (object.starts_with("$ion") || object.starts_with("{Item:")) {
+      return only(Fail(Code::kInvalidArgument,
+                       "this is Amazon Ion. Export the table with --export-format DYNAMODB_JSON"));
     }
     return only(Fail(Code::kInvalidArgument, "this is not valid JSON"));
   }

@@ -111,7 +111,9 @@ class TableImport {
       ImportFile(at);
     }
     progress_.Hide();
-    if (has_pages_ && !has_last_page_ && !stopped_at_) {
+    // Files need not sort in the order of their pages.
+    const bool lacks_pages = files.size() == 1 ? ends_with_page_ : has_pages_ && !has_last_page_;
+    if (lacks_pages && !stopped_at_) {
       output_.Aside(
           "The scan has further pages. Import them too, or scan again without --max-items, --limit "
           "and --no-paginate.");
@@ -185,6 +187,7 @@ class TableImport {
     const ImportRecords found = ImportRecordsIn(object, key_names_.front());
     if (batch_tables_.empty()) FindBatchTables(found);
     (found.has_next_page ? has_pages_ : has_last_page_) = true;
+    ends_with_page_ = found.has_next_page;
     for (const Result<ImportRecord>& record : found.records) {
       if (stopped_at_ || Interrupted()) return;
       if (found.records.size() > 1) ++at.item;
@@ -234,6 +237,7 @@ class TableImport {
     const bool is_change = !record.key.empty();
     std::string canonical = CanonicalValue(record.item);
     std::string key = is_change ? CanonicalValue(record.key) : KeyOfItem(canonical);
+    if (record.item.empty()) claims_.Release(key);
     if (is_change ? key != KeyOfItem(key) : !key.empty() && !claims_.Claim(key, canonical)) {
       ++collisions_;
       return Reject(at, {Code::kInvalidArgument,
@@ -361,8 +365,9 @@ class TableImport {
     for (const std::string& line : account_.Advice()) output_.Aside(line);
     if (collisions_ > 0) {
       output_.Aside(fmt::format(
-          "The key of table {} ({}) does not tell the items of this export apart. Create the table "
-          "again with the partition key and sort key of the original, and run: {}",
+          "The key of table {} ({}) does not tell the items of this export apart. If they are "
+          "versions of one item, keep only the last. Otherwise create the table again with the "
+          "partition key and sort key of the original. Then run: {}",
           options_.table, fmt::join(key_names_, ", "), FromTheStart().Text()));
     } else if (rejected() > 0 && !stopped_at_) {
       output_.Aside("Correct the rejected lines, and run: " + FromTheStart().Text());
@@ -420,6 +425,7 @@ class TableImport {
   uint64_t superseded_ = 0;
   bool has_pages_ = false;
   bool has_last_page_ = false;
+  bool ends_with_page_ = false;  // that names a next one
   KeyClaims claims_;
   KeyAccount account_;
   uint64_t collisions_ = 0;  // rejected because another item has their key

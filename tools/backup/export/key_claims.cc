@@ -14,16 +14,25 @@ bool KeyClaims::Claim(std::string_view key, std::string_view owner) {
       if (moved.owner != 0) Find(moved) = moved;
     }
   }
-  const Digest digest = Hash128(key);
-  const Slot claim{.key_high = digest.high,
-                   .key_low = static_cast<uint32_t>(digest.low),
-                   .owner = static_cast<uint32_t>(Hash64(owner)) | 1U};
+  const Slot claim = SlotOf(key, static_cast<uint32_t>(Hash64(owner)) | 1U);
   Slot& slot = Find(claim);
+  if (slot.owner == kReleased) slot = claim;
   if (slot.owner != 0) return slot.owner == claim.owner;
   if (is_crowded()) return true;
   slot = claim;
   ++used_;
   return true;
+}
+
+void KeyClaims::Release(std::string_view key) {
+  if (slots_.empty()) return;
+  const Slot released = SlotOf(key, kReleased);
+  if (Slot& slot = Find(released); slot.owner != 0) slot = released;
+}
+
+KeyClaims::Slot KeyClaims::SlotOf(std::string_view key, uint32_t owner) {
+  const Digest digest = Hash128(key);
+  return {.key_high = digest.high, .key_low = static_cast<uint32_t>(digest.low), .owner = owner};
 }
 
 KeyClaims::Slot& KeyClaims::Find(const Slot& wanted) {

@@ -13,9 +13,12 @@ class KeyClaims {
  public:
   // False if the key was claimed before by another `owner`.
   [[nodiscard]] bool Claim(std::string_view key, std::string_view owner);
+  // The key was deleted, so any owner may claim it next.
+  void Release(std::string_view key);
 
  private:
   static constexpr size_t kSlotsMax = size_t{1} << 26;
+  static constexpr uint32_t kReleased = 2;  // the hashes of owners are odd
 
   struct Slot {
     uint64_t key_high = 0;
@@ -23,6 +26,7 @@ class KeyClaims {
     uint32_t owner = 0;  // 0: the slot is free
   };
 
+  static Slot SlotOf(std::string_view key, uint32_t owner);
   // The slot with that key, or a free one.
   Slot& Find(const Slot& wanted);
   bool is_crowded() const { return 4 * used_ >= 3 * slots_.size(); }
