@@ -188,8 +188,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "that holds the vote."},
     {kBucketSection, "w_regions", "Regions that must have a write before it is acknowledged."},
     {kBucketSection, "point_in_time",
-     "Keeps replaced and deleted values for undo_hours, so that a later backup can be restored to "
-     "any second of that time."},
+     "Keeps replaced and deleted values for the cluster-wide setting undo_hours, so that a later "
+     "backup can be restored to any second of that time."},
 });
 
 Json Description(std::string_view section, std::string_view key, std::string_view variable,
