@@ -261,6 +261,18 @@ def measure_statements(options: Options) -> Iterator[Json]:
     return bench_statements.measure(options)
 
 
+def measure_other_build(options: Options) -> Iterator[Json]:
+    other = argparse.Namespace(**{**vars(options), "bin": options.build})
+    with cluster(options) as ours, cluster(other) as theirs:
+        cells: dict[str, tuple[Servers, Requests]] = {}
+        for label, eddy in ((" in the other build", theirs), (" in this build", ours)):
+            table = Table(options, eddy, "plain", options.items)
+            operations: dict[str, Requests] = {"GetItem": table.get, "PutItem": table.put, "UpdateItem": table.update, "Query": table.query}
+            cells.update({name + label: (eddy, requests) for name, requests in operations.items()})
+        costs = costs_of(options, cells)
+    yield from cost_rows(costs, {name + " in this build": (name + " in the other build", None) for name in operations})
+
+
 def measure_members(options: Options) -> Iterator[Json]:
     get, query = (f"{name}, {options.members} members" for name in ("GetItem", "Query of 100 on an index"))
     with cluster(options, options.members) as eddy:
@@ -569,6 +581,7 @@ def parse_options(arguments: list[str]) -> Options:
                         help="[all but memory, ttl and streams]")
     parser.add_argument("--durability", choices=("os", "sync"), default="os", help="[os]")
     parser.add_argument("--dynalite", metavar="DIR", help="the folder of npm's package dynalite [the one in NODE_PATH]")
+    parser.add_argument("--build", metavar="DIR", help="instead, compare a table without a stream with the build whose programs are in DIR")
     parser.add_argument("--ttl-no-index", action="store_true", help="give the table of the part ttl no index")
     for name, about, full, _ in SIZES:
         parser.add_argument("--" + name, type=positive, metavar="N", help=f"{about} [{full}]")
@@ -578,7 +591,8 @@ def parse_options(arguments: list[str]) -> Options:
         setattr(options, name, getattr(options, name) or (quick if options.quick else full))
     if options.items % PAGE_ITEMS or options.partition_items % PAGE_ITEMS:
         fail(f"--items and --partition-items must be multiples of {PAGE_ITEMS}")
-    check_programs(options, "eddyd", "eddyctl")
+    for folder in filter(None, (options.bin, options.build)):
+        check_programs(argparse.Namespace(bin=folder, dir=options.dir), "eddyd", "eddyctl")
     options.dynalite = options.dynalite or os.path.join(os.environ.get("NODE_PATH", ""), "dynalite")
     if not (os.path.exists(os.path.join(options.dynalite, "cli.js")) and shutil.which("node")):
         options.dynalite = None
@@ -589,8 +603,8 @@ def parse_options(arguments: list[str]) -> Options:
 def main(arguments: list[str]) -> None:
     options = parse_options(arguments)
     rows = []
-    for part in options.only:
-        for each in PARTS[part](options):
+    for measure in [measure_other_build] if options.build else [PARTS[part] for part in options.only]:
+        for each in measure(options):
             say(options, f"{each['name']}: {each['value']} {each['unit']}")
             rows.append(each)
     if options.json:
