@@ -193,6 +193,7 @@ std::optional<std::string> TakeKey(const tables::KeySchema& keys,
   if (equality_on(keys.partition) == conditions->end()) return std::nullopt;
   if (keys.sort && equality_on(*keys.sort) == conditions->end()) return std::nullopt;
   std::vector<std::pair<std::string_view, Value>> attributes;
+  attributes.reserve(2);
   ForEachKey(keys, [&](const tables::KeyAttribute& attribute, size_t bytes_max) {
     const Value value(equality_on(attribute)->operands.back().value);
     CheckKeyValue(attribute, bytes_max, value, validation);

@@ -30,6 +30,7 @@ Checked<GivenStatement> ReadStatement(Json entry) {
   Validation validation;
   uint64_t fingerprint = Hash64(text);
   std::vector<std::string> parameters;
+  parameters.reserve(std::min(given.size(), text.size()));
   size_t bytes = 0;
   for (const Json parameter : given.elements()) {
     // These are too many already, and the parser will say so.
@@ -277,6 +278,7 @@ Checked<TransactionRequest> DecodeTransaction(Json request, const TableMap& know
 
 Checked<ParsedBatch> ParseBatch(Json request) {
   ParsedBatch batch{.statements = {}, .capacity = CapacityReportOf(request)};
+  batch.statements.reserve(request["Statements"].size());
   bool reads = false;
   for (const Json entry : request["Statements"].elements()) {
     const auto& statement = batch.statements.emplace_back(ReadOutsideTransaction(entry));
@@ -295,6 +297,7 @@ Checked<ParsedBatch> ParseBatch(Json request) {
 
 Checked<std::vector<BatchPart>> PlanBatch(ParsedBatch batch, const TableMap& known) {
   std::vector<BatchPart> parts;
+  parts.reserve(batch.statements.size());
   NamedItems named;
   for (Checked<GivenStatement>& statement : batch.statements) {
     if (!statement) {

@@ -146,6 +146,7 @@ Expression TermReader::Junction(Operator op) {
     const bool continues = tokens_.next().Is(keyword);
     if (!continues && junction.operands.empty()) return part;
     if (continues) CountOperator();
+    junction.operands.reserve(2);
     RequireCondition(first, part);
     if (part.op == op) {
       std::ranges::move(part.operands, std::back_inserter(junction.operands));
