@@ -591,7 +591,7 @@ def parse_options(arguments: list[str]) -> Options:
         setattr(options, name, getattr(options, name) or (quick if options.quick else full))
     if options.items % PAGE_ITEMS or options.partition_items % PAGE_ITEMS:
         fail(f"--items and --partition-items must be multiples of {PAGE_ITEMS}")
-    for folder in filter(None, (options.bin, options.build)):
+    for folder in (options.bin, options.build or options.bin):
         check_programs(argparse.Namespace(bin=folder, dir=options.dir), "eddyd", "eddyctl")
     options.dynalite = options.dynalite or os.path.join(os.environ.get("NODE_PATH", ""), "dynalite")
     if not (os.path.exists(os.path.join(options.dynalite, "cli.js")) and shutil.which("node")):
