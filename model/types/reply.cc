@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "base/string_growth.h"
 
 namespace eddy::types {
 
@@ -28,6 +29,7 @@ void ReplyWriter::Text(ReplyKind kind, std::string_view text) {
     bytes_max_ = 0;
     return;
   }
+  ReserveNearLimit(out_, bytes_max_);
   Tag(kind);
   AppendBytes(out_, text);
 }

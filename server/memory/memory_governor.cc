@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/limits.h"
+
 namespace eddy::server {
 
 namespace {
@@ -12,6 +14,9 @@ constexpr size_t kCopiesAtPeak = 5;
 // Outside RocksDB's cache. A compaction holds a block of each of about five input files, and two of
 // its output, and a flush holds two more. A block is at least one record.
 constexpr size_t kCopiesInEngine = 9;
+// One short command can build a reply of the largest size before the governor looks again, and the
+// buffers that the reply outgrows would be kept too.
+constexpr size_t kRoomForReplyBytes = 2 * kRecordBytesMax;
 // From this size of a record on, the next request waits as long as it may.
 constexpr size_t kFullWaitMib = 16;
 // Returning memory takes milliseconds.
@@ -68,8 +73,8 @@ bool MemoryGovernor::Tick(MonotonicTime now, const std::function<bool()>& is_com
     return true;
   }
   const uint64_t resident_bytes = parts_.resident_bytes();
-  KeepBuffers(record_bytes_ > 0 &&
-              Excess(resident_bytes + borrowed_bytes_ + kCopiesInEngine * record_bytes_) == 0);
+  const size_t may_come = borrowed_bytes_ + kCopiesInEngine * record_bytes_ + kRoomForReplyBytes;
+  KeepBuffers(record_bytes_ > 0 && Excess(resident_bytes + may_come) == 0);
   bool fits = Excess(resident_bytes) == 0;
   if (now >= relieved_at_ + kRelieveEvery ||
       resident_bytes >= resident_after_relief_ + kRelieveAfterGrowthBytes) {

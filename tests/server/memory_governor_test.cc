@@ -37,7 +37,9 @@ TEST_F(MemoryGovernorTest, KeepsLargeBuffersOnlyWhileTheyAreInUseAndThereIsAmple
     EXPECT_TRUE(AllowsAfter(ms));
     return keeps_;
   };
-  governor_.NoteRecord(5 * kMegabyte, now_);
+  governor_.NoteRecord(kMegabyte, now_);
+  EXPECT_FALSE(keeps_after(1)) << "the record would fit, but a reply of 64 MiB would not";
+  used_ = 30 * kMegabyte;
   EXPECT_TRUE(keeps_after(1));
   freed_ = 40 * kMegabyte;
   EXPECT_FALSE(keeps_after(1));

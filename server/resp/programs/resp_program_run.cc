@@ -15,6 +15,7 @@
 #include "base/base64.h"
 #include "base/glob.h"
 #include "base/limits.h"
+#include "base/string_growth.h"
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/bucket.h"
@@ -60,6 +61,7 @@ class RespProgramDoor final : public Front, public Outlet {
       asked_.pop_front();
       // The values of an MGET are appended one by one.
       is_cut = reply_.size() > kRecordBytesMax;
+      ReserveNearLimit(&reply_, kRecordBytesMax + kValueBytesMax);
       wire::ClientReply reply = is_cut ? Refusal("too large") : Do(request);
       if (events_->any() && !reply.error) {
         std::ranges::move(events_->Of(request, reply.result), std::back_inserter(published_));
@@ -529,6 +531,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   AppendDigests(program, input.keys, &digests);
   for (const std::string& command : program.commands) {
     const std::string reply = run.Run(*UnpackWords(command));
+    ReserveNearLimit(&output.reply, kRecordBytesMax + kValueBytesMax);
     output.reply += reply;
     if (run.lacks_script()) return undone(is_batch ? kRespOneByOne : kRespLacksScript);
     if (is_batch &&

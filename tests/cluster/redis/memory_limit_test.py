@@ -122,6 +122,7 @@ class MemoryLimitTest(unittest.TestCase):
                 with self.assertRaisesRegex(harness.RespError, "nothing written.*64 MiB"):
                     client.ask("EXEC")
                 self.assertEqual(client.ask("EXISTS", "{t}1"), 0)
+                self.assertLess(peak_mib(nodes[0]), LIMIT_MIB, "a refused reply was in memory more than once")
 
     def test_commands_on_many_keys_take_them_one_at_a_time(self):
         with self.nodes(1) as nodes, nodes[0].resp() as client:

@@ -32,6 +32,19 @@ TEST(Reply, ComesBackAsItWasWritten) {
   }
 }
 
+TEST(Reply, IsNotCopiedOnceItHasHalfOfItsLimit) {
+  constexpr size_t kBytesMax = 1 << 16;
+  for (size_t value_bytes = 500; value_bytes < 2100; value_bytes += 97) {
+    std::string bytes;
+    ReplyWriter writer(&bytes, kBytesMax);
+    const std::string value(value_bytes, 'x');
+    while (bytes.size() < kBytesMax / 2) writer.Bulk(value);
+    const size_t capacity = bytes.capacity();
+    while (!writer.has_overflowed()) writer.Bulk(value);
+    EXPECT_EQ(bytes.capacity(), capacity) << value_bytes;
+  }
+}
+
 TEST(Words, ArePackedAndUnpacked) {
   const std::vector<std::string_view> words = {"SET", "", "a b", std::string_view("\0", 1)};
   EXPECT_EQ(UnpackWords(PackWords(words)), words);
