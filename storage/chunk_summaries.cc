@@ -1,7 +1,6 @@
 #include "storage/chunk_summaries.h"
 
 #include <utility>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -22,15 +21,10 @@ std::string WithRecordKind(std::string_view key, RecordKind kind) {
   return other;
 }
 
-// nullopt: the record is malformed.
-std::optional<types::ChunkSummary> Summarize(std::string_view record) {
-  const Result<lattice::Excerpt> excerpt = DecodeExcerpt(record);
-  if (!excerpt.has_value()) return std::nullopt;
-  if (excerpt->whole()) return types::SummaryOfRecord(excerpt->record());
-  std::vector<lattice::SiblingView> siblings;
-  siblings.reserve(SiblingsIn(record));
-  excerpt->Skim([&](const lattice::SiblingView& sibling) { siblings.push_back(sibling); });
-  return types::SummaryOf(siblings, excerpt->record().marks());
+// Encoded; empty if the record is malformed. The row then counts as corrupt, and its chunk is read.
+std::string Summarize(std::string_view record) {
+  const Result<RecordView> view = ViewRecord(record);
+  return view ? types::EncodeSummary(types::SummaryOf(view->siblings, view->marks)) : "";
 }
 
 }  // namespace
@@ -98,11 +92,12 @@ bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows,
   Write& row = rows->emplace_back(Write{Space::kData, KeyOfSummary(write.key), std::nullopt});
   if (!write.value.has_value()) return true;
   const Digest digest = known_digest ? *known_digest : RecordDigest(*write.value);
+  const std::string summary = Summarize(*write.value);
   std::string& value = row.value.emplace();
+  value.reserve(sizeof(digest) + summary.size() + kRecordSealBytes);
   AppendU64(&value, digest.high);
   AppendU64(&value, digest.low);
-  // Without a summary the row counts as corrupt, and its chunk is read.
-  if (const auto summary = Summarize(*write.value)) value += types::EncodeSummary(*summary);
+  value += summary;
   SealRow(row.key, &value);
   return true;
 }

@@ -490,6 +490,23 @@ Result<Succession> CompareRecords(std::string_view later, std::string_view earli
   return Succession{.context = std::move(head->context), .includes = *includes};
 }
 
+Result<RecordView> ViewRecord(std::string_view encoded) {
+  if (encoded.empty()) return RecordView();
+  if (IsVoted(encoded)) {
+    const Result<Voted> voted = DecodeVoted(encoded);
+    if (!voted.has_value()) return std::unexpected(voted.error());
+    return ViewRecord(voted->record);
+  }
+  const Result<RecordHead> head = ReadRecordHead(encoded);
+  if (!head.has_value()) return std::unexpected(head.error());
+  std::vector<SiblingView> siblings;
+  siblings.reserve(head->siblings);
+  auto marks = ReadSiblings(
+      *head, [&](const SiblingView& sibling, std::string_view) { siblings.push_back(sibling); });
+  if (!marks) return Malformed();
+  return RecordView{std::move(siblings), *std::move(marks)};
+}
+
 Result<Excerpt> DecodeExcerpt(std::string_view encoded) {
   if (encoded.empty() || IsVoted(encoded)) {
     Result<Record> record = DecodeRecord(encoded);

@@ -23,6 +23,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/hash.h"
 #include "base/status.h"
@@ -43,6 +44,13 @@ std::string EncodeRecord(const lattice::Record& record);
 
 // Borrows the siblings that have fields, and reads the others. Refuses what DecodeRecord refuses.
 [[nodiscard]] Result<lattice::Excerpt> DecodeExcerpt(std::string_view encoded);
+
+// All siblings, borrowed, and the marks. Refuses what DecodeRecord refuses.
+struct RecordView {
+  std::vector<lattice::SiblingView> siblings;
+  std::vector<lattice::Mark> marks;
+};
+[[nodiscard]] Result<RecordView> ViewRecord(std::string_view encoded);
 // The patch (storage/record_patch.h) that makes of `encoded` what an excerpt of it has become.
 // nullopt: nothing of it can stay as it is.
 std::optional<std::string> EncodePatch(const lattice::Excerpt& excerpt, std::string_view encoded);

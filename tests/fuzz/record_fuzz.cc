@@ -23,7 +23,10 @@ Result<lattice::Record> DecodeEveryWay(std::string_view encoded) {
   auto excerpt = storage::DecodeExcerpt(encoded);
   CHECK(excerpt.has_value() == record.has_value());
   CHECK(storage::DecodeOutline(encoded).has_value() == record.has_value());
+  const auto view = storage::ViewRecord(encoded);
+  CHECK(view.has_value() == record.has_value());
   if (!record) return record;
+  CHECK(view->siblings.size() == record->siblings().size() && view->marks == record->marks());
 
   const auto voted = storage::DecodeVoted(encoded);
   CHECK(voted && storage::EncodeVoted(*voted) == encoded);

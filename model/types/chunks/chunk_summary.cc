@@ -67,17 +67,21 @@ double ScoreOfMember(Views member, std::span<const lattice::Mark> marks) {
 }
 
 ScoreBounds ScoreBoundsOf(std::span<const lattice::SiblingView> siblings,
-                          std::span<const lattice::Mark> marks) {
+                          std::span<const lattice::Mark> marks, size_t distinct_members) {
   std::vector<const lattice::SiblingView*> members;
   members.reserve(siblings.size());
   for (const lattice::SiblingView& sibling : siblings) {
     if (CollectionOf(sibling.field) == Type::kSortedSet) members.push_back(&sibling);
   }
-  std::ranges::sort(members, {}, [](const auto* one) { return std::pair(one->field, one); });
+  const bool are_distinct = members.size() == distinct_members;
+  if (!are_distinct) {
+    std::ranges::sort(members, {}, [](const auto* one) { return std::pair(one->field, one); });
+  }
   constexpr double kInfinity = std::numeric_limits<double>::infinity();
   ScoreBounds bounds{kInfinity, -kInfinity};
   for (auto begin = members.begin(), end = begin; begin != members.end(); begin = end) {
-    while (end != members.end() && (*end)->field == (*begin)->field) ++end;
+    ++end;
+    while (!are_distinct && end != members.end() && (*end)->field == (*begin)->field) ++end;
     const double score = ScoreOfMember({begin, end}, marks);
     bounds = {std::min(bounds.lowest, score), std::max(bounds.highest, score)};
   }
@@ -97,8 +101,9 @@ ChunkSummary SummaryOf(std::span<const lattice::SiblingView> siblings,
     if (summary.fingerprints.empty()) summary.fingerprints.reserve(siblings.size());
     summary.fingerprints.push_back(FingerprintOf(sibling.field));
   }
-  if (summary.contents.counts[Type::kSortedSet] > 0)
-    summary.scores = ScoreBoundsOf(siblings, marks);
+  if (const size_t members = summary.contents.counts[Type::kSortedSet]; members > 0) {
+    summary.scores = ScoreBoundsOf(siblings, marks, members);
+  }
   return summary;
 }
 
@@ -113,7 +118,10 @@ ChunkSummary SummaryOfRecord(const lattice::Record& record) {
 
 std::string EncodeSummary(const ChunkSummary& summary) {
   const Contents& contents = summary.contents;
+  constexpr size_t kHeadBytesUsual = 80;
+  const size_t fingerprint_bytes = summary.fingerprints.size() * sizeof(uint32_t);
   std::string encoded(1, kSummaryFormat);
+  encoded.reserve(kHeadBytesUsual + fingerprint_bytes);
   for (const size_t count : contents.counts.counts) AppendVarint(&encoded, count);
   AppendVarint(&encoded, contents.siblings);
   AppendVarint(&encoded, contents.bytes);
@@ -125,8 +133,8 @@ std::string EncodeSummary(const ChunkSummary& summary) {
   AppendU64(&encoded, std::bit_cast<uint64_t>(summary.scores.lowest));
   AppendU64(&encoded, std::bit_cast<uint64_t>(summary.scores.highest));
   AppendPendingCounts(&encoded, contents.pending);
-  encoded.reserve(encoded.size() + summary.fingerprints.size() * sizeof(uint32_t));
-  for (const uint32_t fingerprint : summary.fingerprints) AppendU32(&encoded, fingerprint);
+  static_assert(std::endian::native == std::endian::little);
+  encoded.append(reinterpret_cast<const char*>(summary.fingerprints.data()), fingerprint_bytes);
   return encoded;
 }
 
