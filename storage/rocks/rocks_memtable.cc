@@ -44,6 +44,7 @@ struct Row {
 // its stop, however many versions it has.
 struct Stop {
   Row* row = nullptr;
+  uint64_t token = 0;  // the row's, so that a search passes other tokens without loading their rows
   std::array<std::atomic<Stop*>, kLanes> next{};  // by lane
 };
 using StopsBefore = std::array<Stop*, kLanes>;
@@ -178,23 +179,33 @@ class TokenMemtable final : public rocksdb::MemTableRep {
     int steps = 0;
     return Walk(Find(token).first, token, key, &steps);
   }
-  // From `row` on.
-  Row* Walk(Row* row, uint64_t token, const rocksdb::Slice& key, int* steps) const {
+  // From `row` on. `passed`, unless null, gets the stop that it has used, if any.
+  Row* Walk(Row* row, uint64_t token, const rocksdb::Slice& key, int* steps,
+            const Stop** passed = nullptr) const {
     while (ComesBefore(*row, token, key)) {
       if (++*steps == kStepsMax && row->token == token) {
         const Stop* const stop = FindStops(token, key, nullptr);
-        if (stop != &first_stop_ && stop->row->token == token) row = stop->row;
+        if (stop != &first_stop_ && stop->token == token) {
+          row = stop->row;
+          if (passed != nullptr) *passed = stop;
+        }
       }
       row = row->next.load(std::memory_order_acquire);
     }
     return row;
   }
+  // A batch writes the chunks of a collection in order, so the last stop before the key is mostly
+  // a few steps behind `recent_stop_`. Moves that there if so. For the writer only.
+  bool AdvanceRecentStop(uint64_t token, const rocksdb::Slice& key);
   // The last stop before the key; on each lane, if `before` is not null.
   const Stop* FindStops(uint64_t token, const rocksdb::Slice& key, StopsBefore* before) const;
   void MakeStop(Row* row, StopsBefore* before);
   bool ComesBefore(const Row& row, uint64_t token, const rocksdb::Slice& key) const {
     if (&row == &ends_) return false;
     return row.token != token ? row.token < token : compare_(row.entry(), key) < 0;
+  }
+  bool ComesBefore(const Stop& stop, uint64_t token, const rocksdb::Slice& key) const {
+    return stop.token != token ? stop.token < token : compare_(stop.row->entry(), key) < 0;
   }
   void MakeWays(const Place& place);
 
@@ -205,6 +216,7 @@ class TokenMemtable final : public rocksdb::MemTableRep {
   // The list is a ring, and this is where it is open.
   mutable Row ends_{};
   mutable Stop first_stop_{};  // at no row
+  const Stop* recent_stop_ = nullptr;
   uint32_t draws_ = 1;
 };
 
@@ -249,7 +261,10 @@ bool TokenMemtable::InsertKey(rocksdb::KeyHandle handle) {
 
   const Place place = Find(row->token);
   int steps = 0;
-  Row* const next = Walk(place.first, row->token, key, &steps);
+  Row* const from = AdvanceRecentStop(row->token, key)
+                        ? recent_stop_->row->next.load(std::memory_order_relaxed)
+                        : place.first;
+  Row* const next = Walk(from, row->token, key, &steps, &recent_stop_);
   if (next != &ends_ && next->token == row->token && compare_(next->entry(), key) == 0) {
     return false;
   }
@@ -281,13 +296,27 @@ bool TokenMemtable::InsertKey(rocksdb::KeyHandle handle) {
   return true;
 }
 
+bool TokenMemtable::AdvanceRecentStop(uint64_t token, const rocksdb::Slice& key) {
+  constexpr int kStopsPassedMax = 6;
+  const Stop* stop = recent_stop_;
+  if (stop == nullptr || stop->token != token || !ComesBefore(*stop, token, key)) return false;
+  for (int passed = 0; passed < kStopsPassedMax; ++passed) {
+    const Stop* const next = stop->next[0].load(std::memory_order_relaxed);
+    if (next == nullptr || !ComesBefore(*next, token, key)) {
+      recent_stop_ = stop;
+      return true;
+    }
+    stop = next;
+  }
+  return false;
+}
+
 const Stop* TokenMemtable::FindStops(uint64_t token, const rocksdb::Slice& key,
                                      StopsBefore* before) const {
   Stop* at = &first_stop_;
   for (size_t lane = kLanes; lane-- > 0;) {
     const auto next = [&] { return at->next[lane].load(std::memory_order_acquire); };
-    for (Stop* stop = next(); stop != nullptr && ComesBefore(*stop->row, token, key);
-         stop = next()) {
+    for (Stop* stop = next(); stop != nullptr && ComesBefore(*stop, token, key); stop = next()) {
       at = stop;
     }
     if (before != nullptr) (*before)[lane] = at;
@@ -303,6 +332,7 @@ void TokenMemtable::MakeStop(Row* row, StopsBefore* before) {
   };
   Stop* const stop = new (TakeFrom(this, sizeof(Stop))) Stop;
   stop->row = row;
+  stop->token = row->token;
   for (size_t lane = 0; lane < kLanes; ++lane) {
     if (lane > 0 && !is_on_next_lane()) break;
     std::atomic<Stop*>& link = (*before)[lane]->next[lane];

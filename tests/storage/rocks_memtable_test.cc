@@ -174,6 +174,24 @@ TEST_F(Memtable, FindsItsWayAmongManyRowsOfOneToken) {
   EXPECT_LT(comparator_.comparisons, 60u * rows_.size());
 }
 
+TEST_F(Memtable, NeedsFewComparisonsForRowsOfOneTokenThatAreRewrittenInOrder) {
+  constexpr uint64_t kRows = 5'000;
+  for (int pass = 0; pass < 3; ++pass) {
+    comparator_.comparisons = 0;
+    for (uint64_t i = 0; i < kRows; ++i) {
+      std::string rest;
+      AppendBigEndian64(&rest, i);
+      Put(KeyOf(7, rest), std::to_string(pass));
+    }
+  }
+  EXPECT_LT(comparator_.comparisons, 8 * kRows);
+  for (const auto& [key, unused] : rows_) {
+    std::string value;
+    ASSERT_TRUE(db_->Get({}, key, &value).ok());
+    ASSERT_EQ(value, "2");
+  }
+}
+
 TEST_F(Memtable, KeepsVersionsForThoseWhoReadOlderOnes) {
   Random random(2);
   std::vector<std::pair<const rocksdb::Snapshot*, SortedRows>> moments;
