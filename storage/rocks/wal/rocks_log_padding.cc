@@ -4,10 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <filesystem>
 #include <map>
 #include <mutex>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -71,7 +73,9 @@ class LogPadding {
  private:
   void Extend() {
     padding_end_ = (records_end_ / kPaddingBytes + 1) * kPaddingBytes;
-    const std::string zeros(padding_end_ - records_end_, '\0');
+    // Never written, so all its pages are the kernel's one page of zeros.
+    static std::array<char, kPaddingBytes> all_zeros;
+    const std::span<const char> zeros(all_zeros.data(), padding_end_ - records_end_);
     const int fd = ::open(path_.c_str(), O_WRONLY | O_CLOEXEC);
     // The log works without padding, and a failing disk shows in its own writes and syncs.
     has_ended_ = fd < 0 || ::pwrite(fd, zeros.data(), zeros.size(),
