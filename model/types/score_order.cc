@@ -154,10 +154,14 @@ std::optional<std::set<std::string>> ScoreOrder::NextDeferred(AtEnds chunks) con
   return helps ? std::optional(std::move(names)) : std::nullopt;
 }
 
+bool ScoreOrder::Holds(const std::string& chunk) const {
+  return tree_ != nullptr && tree_->rows.contains(chunk);
+}
+
 void ScoreOrder::Set(const std::string& chunk, const std::vector<Ranked>& members) {
   if (tree_ != nullptr) tree_->EndDeferral(chunk);
   std::vector<Ranked> before;
-  if (tree_ != nullptr && tree_->rows.contains(chunk)) {
+  if (Holds(chunk)) {
     std::ranges::transform(tree_->rows[chunk], std::back_inserter(before), Tree::RankedOf);
   }
   Replace(chunk, before, members);

@@ -60,6 +60,8 @@ class ScoreOrder {
   // would make no more members known.
   std::optional<std::set<std::string>> NextDeferred(AtEnds chunks) const;
 
+  // Whether it knows a member of this record.
+  bool Holds(const std::string& chunk) const;
   // This record holds just these members, which are in order.
   void Set(const std::string& chunk, const std::vector<Ranked>& members);
   // Of its members it has `after` in place of `before`; both are in order. Requires that it is

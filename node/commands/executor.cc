@@ -101,6 +101,7 @@ Result<Run> Executor::RunFor(const Run::Request& program) {
   coordination.op = runs_.NextId();
   Run run(Run::Kind::kProgram, std::move(coordination), &commits_.For(program.edit.coordination));
   run.record_bytes_max = node_.options.program_record_bytes_max;
+  run.ReserveKeys(program.keys.size());
   for (const std::string& key : program.keys) {
     if (Status ok = run.AddKey(key); !ok) return std::unexpected(ok.error());
   }

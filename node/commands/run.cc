@@ -88,6 +88,7 @@ Run::Key& Run::KeyOf(std::string_view encoded) {
 }
 
 Run::Key& Run::KeyNamed(std::string_view client_key) {
+  if (keys_.front().client_key == client_key) return keys_.front();
   return keys_[places_.at(Encode(client_key))];
 }
 

@@ -37,6 +37,7 @@ class ChangedRecords {
   }
   // Null: the key has none.
   const Change* Find(std::string_view key) const {
+    if (empty()) return nullptr;
     const auto change = by_key_.find(key);
     return change == by_key_.end() ? nullptr : &change->second;
   }

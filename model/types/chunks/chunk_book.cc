@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "model/types/chunks/chunks.h"
 
 namespace eddy::types {
@@ -50,19 +51,37 @@ std::set<std::string> ChunkBook::ChunksToRefresh() const {
   return chunks;
 }
 
-void ChunkBook::Set(const std::string& chunk, const Contents& contents) {
-  const auto known = chunks_.find(chunk);
-  const Contents before = known == chunks_.end() ? Contents() : known->second;
-  if (before == contents) return;
-  before_.emplace_back(chunk, before);
-  Replace(chunk, contents);
+ChunkBook::Place ChunkBook::PlaceOf(Type type, size_t rank) {
+  if (!ranks_ || ranks_->type() != type) {
+    ranks_.emplace(type);
+    for (const auto& [chunk, contents] : chunks_) ranks_->Change(chunk, {}, contents.counts);
+  }
+  const ChunkRanks::Start start = ranks_->StartOf(rank);
+  rank -= start.elements_before;
+  for (auto chunk = chunks_.lower_bound(start.chunk);; ++chunk) {
+    CHECK(chunk != chunks_.end());
+    if (rank < chunk->second.counts[type]) return {chunk->first, rank};
+    rank -= chunk->second.counts[type];
+  }
 }
 
-void ChunkBook::Replace(const std::string& chunk, const Contents& contents) {
+void ChunkBook::Set(const std::string& chunk, const Contents& contents) {
+  const auto [entry, is_new] = chunks_.try_emplace(chunk);
+  if (entry->second != contents) {
+    before_.emplace_back(chunk, Replace(entry, contents));
+  } else if (is_new) {
+    chunks_.erase(entry);
+  }
+}
+
+Contents ChunkBook::Replace(Chunks::iterator entry, const Contents& contents) {
+  const std::string& chunk = entry->first;
+  const bool is_of_stream = IsOfStream(chunk);
   expiring_.erase(chunk);
   overlapping_.erase(chunk);
-  auto entry = chunks_.try_emplace(chunk).first;
-  totals_.Subtract(std::exchange(entry->second, contents));
+  Contents before = std::exchange(entry->second, contents);
+  totals_.Subtract(before);
+  if (ranks_) ranks_->Change(chunk, before.counts, contents.counts);
   if (contents.empty()) {
     entry = chunks_.erase(entry);
   } else {
@@ -71,7 +90,8 @@ void ChunkBook::Replace(const std::string& chunk, const Contents& contents) {
     if (contents.until != lattice::Sibling::kNever) expiring_.insert(chunk);
     NoteOverlap(entry);
   }
-  if (IsOfStream(chunk) && entry != chunks_.begin()) NoteOverlap(std::prev(entry));
+  if (is_of_stream && entry != chunks_.begin()) NoteOverlap(std::prev(entry));
+  return before;
 }
 
 void ChunkBook::NoteOverlap(Chunks::const_iterator chunk) {
@@ -156,7 +176,7 @@ void ChunkBook::TakeBack() {
   pending_settled_ = kept_pending_settled_;
   if (foreign_) foreign_->are_counted = false;
   for (; !before_.empty(); before_.pop_back()) {
-    Replace(before_.back().first, before_.back().second);
+    Replace(chunks_.try_emplace(before_.back().first).first, before_.back().second);
   }
 }
 

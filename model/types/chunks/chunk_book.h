@@ -17,6 +17,7 @@
 
 #include "base/time.h"
 #include "model/record/dot.h"
+#include "model/types/chunks/chunk_ranks.h"
 #include "model/types/contents.h"
 #include "model/types/score_order.h"
 
@@ -90,7 +91,7 @@ class ChunkBook {
   // About what it takes.
   size_t bytes() const {
     const size_t checked = checked_ ? checked_->size() * sizeof(lattice::Dot) : 0;
-    return 270 * (chunks_.size() + 1) + order_.bytes() + checked;
+    return 270 * (chunks_.size() + 1) + order_.bytes() + checked + (ranks_ ? ranks_->bytes() : 0);
   }
   // Names of elements that lie in several chunks, as replicas that were apart have made them.
   std::set<std::string>& doubled() { return doubled_; }
@@ -98,6 +99,14 @@ class ChunkBook {
   std::map<std::string, std::vector<uint32_t>>& suspects() { return suspects_; }
   // Those in which elements have expired since they were counted.
   std::vector<std::string> Outdated(WallTime now) const;
+
+  struct Place {
+    std::string chunk;
+    size_t rank = 0;  // among the elements of that chunk
+  };
+  // Of the element of this type that has `rank` others before it, in the order of
+  // the chunks. Requires that there is one.
+  Place PlaceOf(Type type, size_t rank);
 
   // Chunks of a stream that hold all its entries of that range, and few others.
   std::set<std::string> ChunksOf(const StreamRange& range) const;
@@ -125,7 +134,8 @@ class ChunkBook {
   }
 
  private:
-  void Replace(const std::string& chunk, const Contents& contents);
+  // Returns what the chunk held before.
+  Contents Replace(Chunks::iterator entry, const Contents& contents);
   // Whether it reaches into the next one is noted anew.
   void NoteOverlap(Chunks::const_iterator chunk);
   // `count(Contents)`: how many of the wanted entries a chunk of the series holds.
@@ -146,7 +156,8 @@ class ChunkBook {
   Chunks chunks_;
   Contents totals_;
   ScoreOrder order_;
-  std::set<std::string> expiring_;  // those with elements that do
+  std::optional<ChunkRanks> ranks_;  // from the first PlaceOf on
+  std::set<std::string> expiring_;   // those with elements that do
   std::set<std::string> doubled_;
   std::map<std::string, std::vector<uint32_t>> suspects_;
   // Of a stream: those with entries that belong to a later chunk, which another replica began.

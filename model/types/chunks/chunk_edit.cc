@@ -1,6 +1,7 @@
 #include "model/types/chunks/chunk_edit.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -101,7 +102,11 @@ ChunkEdit EditBetween(std::span<const lattice::Dot> before, const lattice::Recor
 }
 
 std::string PackChunkEdit(const ChunkEdit& edit) {
+  constexpr size_t kBytesAroundUsual = 24;
+  size_t bytes = kBytesAroundUsual * (1 + edit.dropped.size() + edit.added.size());
+  for (const ChunkEdit::Added& added : edit.added) bytes += added.field.size() + added.value.size();
   std::string packed;
+  packed.reserve(bytes);
   AppendVarint(&packed, edit.levels);
   AppendVarint(&packed, edit.dropped.size());
   for (const lattice::Dot& dot : edit.dropped) AppendEditedDot(&packed, dot);
@@ -124,7 +129,7 @@ std::string PackChunkEdit(const ChunkEdit& edit) {
     AppendU64(&packed, static_cast<uint64_t>(expires_at.time_since_epoch().count()));
   }
   const std::string dots = std::to_string(edit.spends_dot ? size_t{1} : edit.added.size());
-  return PackWords(std::vector<std::string_view>{kChunkEdit, dots, packed});
+  return PackWords(std::array<std::string_view, 3>{kChunkEdit, dots, packed});
 }
 
 uint64_t DotsOfChunkEdit(std::span<const std::string_view> words) {

@@ -301,6 +301,7 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
   FinishSlices();
   Mark();
   std::vector<Edit> edits;
+  edits.reserve(rows_.size());
   for (const auto& [chunk, row] : rows_) {
     Edit edit{.chunk = chunk,
               .edit = {.dropped = row.dropped, .expiry_changes = row.expiry_changes}};

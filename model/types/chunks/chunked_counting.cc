@@ -144,7 +144,8 @@ void ChunkedKey::CheckMergedElements() {
 }
 
 bool ChunkedKey::CountForeignChanges() {
-  CheckMergedElements();
+  // After that, only this object's commands change the key's own record.
+  if (!std::exchange(checked_merges_, true)) CheckMergedElements();
   ChunkBook::ForeignChanges* const foreign = book_->foreign();
   if (foreign == nullptr) return true;
   const size_t doubled = book_->doubled().size();

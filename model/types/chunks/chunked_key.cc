@@ -336,9 +336,10 @@ void ChunkedKey::Finish(Elements* key) {
 
 std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,
                                                   uint64_t random) {
-  if (!root_index().by_score)
-    root_index_->by_score = ByScore(Elements(root().record(), terms_.now));
-  book_->order().Set("", *root_index().by_score);
+  if (!root_index().is_ordered || !book_->order().Holds("")) {
+    book_->order().Set("", ByScore(Elements(root().record(), terms_.now)));
+    root_index_->is_ordered = true;
+  }
   OrderedKey ordered{book_->order()};
   std::string reply;
   for (;;) {

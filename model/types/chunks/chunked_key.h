@@ -166,10 +166,10 @@ class ChunkedKey {
   // Of the key's own record, which every command looks into; made anew when that changes.
   struct RootIndex {
     std::vector<Seen> others;     // that are no elements, and consumers
-    std::vector<uint64_t> names;  // the hashes of those that have one, by place
+    std::vector<uint64_t> names;  // the hashes of those that have one
     std::vector<Seen> ends;       // of a list: the first and the last
-    uint64_t renewals = 0;  // by how much the fingerprints of its elements exceed their states
-    std::optional<std::vector<Ranked>> by_score;  // once a command has needed ranks
+    uint64_t renewals = 0;    // by how much the fingerprints of its elements exceed their states
+    bool is_ordered = false;  // its members were given to the order of the sorted set
   };
   struct Changes {
     std::vector<lattice::Dot> dropped = {};
@@ -332,6 +332,7 @@ class ChunkedKey {
   std::set<std::string> trimmed_;              // that the current command is going to clear
   std::optional<DuplicateFinder> duplicates_;  // while chunks are counted
   bool changed_uncounted_ = false;
+  bool checked_merges_ = false;
   bool settled_ = false;
   bool moved_pending_ = false;
   bool moved_consumers_ = false;

@@ -126,6 +126,7 @@ void ChunkedKey::GatherLastEntry(std::vector<Seen>* seen) {
         continue;
       last = Seen{&sibling, row};
       last_id = IdOfEntry(sibling.field);
+      if (last_id == row->second.contents.last_entry) return;
     }
   };
   for (const std::string& chunk : book_->ChunksOf(kLastEntry)) take(RowOf(chunk));

@@ -69,12 +69,16 @@ const ChunkedKey::RootIndex& ChunkedKey::root_index() {
   RootIndex& index = root_index_.emplace(RootIndex{});
   index.names.reserve(root().record().siblings().size());
   for (const Sibling& sibling : root().record().siblings()) {
+    if (IsStreamEntry(sibling.field)) continue;
     const Seen one{&sibling, own_row()};
-    index.names.push_back(HasName(sibling) ? Hash64(NameIn(sibling)) : 0);
-    if (IsElement(sibling) ? IsStreamConsumer(sibling.field) : !IsOfBook(sibling))
+    if (HasName(sibling)) {
+      index.names.push_back(Hash64(NameIn(sibling)));
+      index.renewals += FingerprintOf(sibling) - StateOf(sibling.dot);
+    } else if (HasPosition(sibling)) {
+      index.ends.push_back(one);
+    } else if (IsElement(sibling) ? IsStreamConsumer(sibling.field) : !IsOfBook(sibling)) {
       index.others.push_back(one);
-    if (HasPosition(sibling)) index.ends.push_back(one);
-    index.renewals += FingerprintOf(sibling) - StateOf(sibling.dot);
+    }
   }
   KeepEnds(1, 1, &index.ends);
   return index;
@@ -102,6 +106,7 @@ bool ChunkedKey::GatherName(std::string_view name, std::vector<Seen>* seen) {
 }
 
 bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
+  if (names.empty()) return true;
   if (names.size() == 1) return GatherName(names.front(), seen);
   std::set<std::string> chunks;
   for (const std::string_view name : names) {
@@ -207,17 +212,11 @@ bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* se
   std::set<uint64_t> ranks;
   while (ranks.size() < count) ranks.insert(draws.Below(total.counts[type]));
   std::map<std::string, std::vector<size_t>> places;  // of those elements, by chunk
-  auto rank = ranks.begin();
-  size_t before = 0;
-  const auto pass = [&](const std::string& chunk, const Contents& contents) {
-    const size_t behind = before + contents.counts[type];
-    for (; rank != ranks.end() && *rank < behind; ++rank) places[chunk].push_back(*rank - before);
-    before = behind;
-  };
-  pass({}, root().contents);
-  for (auto chunk = book_->chunks().begin(); rank != ranks.end(); ++chunk) {
-    CHECK(chunk != book_->chunks().end());
-    pass(chunk->first, chunk->second);
+  const size_t in_root = root().contents.counts[type];
+  for (const uint64_t rank : ranks) {
+    const auto place =
+        rank < in_root ? ChunkBook::Place{{}, rank} : book_->PlaceOf(type, rank - in_root);
+    places[place.chunk].push_back(place.rank);
   }
   const auto chunks = std::views::keys(places);
   if (!HasAll({chunks.begin(), chunks.end()})) return false;
@@ -275,6 +274,7 @@ void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& 
     std::ranges::stable_sort(seen, {}, dot_of);
   }
   origins_.clear();
+  origins_.reserve(seen.size());
   std::vector<Sibling> siblings;
   siblings.reserve(seen.size() + 1);
   for (const Seen& one : seen) {
