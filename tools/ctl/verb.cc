@@ -15,6 +15,7 @@
 
 #include "base/figures.h"
 #include "base/nearest.h"
+#include "base/text.h"
 
 namespace eddy::tools {
 
@@ -164,6 +165,11 @@ Option& Option::Within(uint64_t least, uint64_t most) {
 }
 
 Option& Option::OneOf(std::vector<std::string> names) {
+  // In any case, because users copy names such as KEYS_ONLY from other tools.
+  option_->transform([names](const std::string& typed) {
+    const auto name = std::ranges::find(names, LowerCase(typed));
+    return name == names.end() ? typed : *name;
+  });
   return Check([names = std::move(names)](const std::string& name) {
     if (std::ranges::find(names, name) != names.end()) return std::string();
     const auto nearest = name.size() > 1 ? Nearest(name, names) : std::nullopt;

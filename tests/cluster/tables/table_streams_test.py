@@ -331,6 +331,7 @@ class OperatorTest(StreamsCase):
     def test_a_restore_does_not_replace_the_records_of_a_stream_that_is_closing(self):
         name, arn = self.table("KEYS_ONLY")
         self.assertIn("stream=keys_only", self.ctl("table", "set", name, "stream=on"))
+        self.assertIn("stream=keys_only", self.ctl("table", "set", name, "stream=KEYS_ONLY"))
         self.put(name, id="a")
         folder = os.path.join(self.cluster.folder, "before-closing")
         self.ctl("backup", "create", folder)

@@ -148,10 +148,12 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
       ++empty_databases;
       continue;
     }
-    output.Line(fmt::format(
-        "{}: n = {} (was {}){}", name.empty() ? "all other buckets" : name,
-        bucket.at("n").get<uint64_t>(), bucket.at("n_before").get<uint64_t>(),
-        keys.is_number() ? fmt::format("; about {} keys", FormatCount(keys.get<uint64_t>())) : ""));
+    output.Line(fmt::format("{}: n = {} (was {}){}", name.empty() ? "all other buckets" : name,
+                            bucket.at("n").get<uint64_t>(), bucket.at("n_before").get<uint64_t>(),
+                            keys.is_number()
+                                ? fmt::format("; about {} key{}", FormatCount(keys.get<uint64_t>()),
+                                              keys == 1 ? "" : "s")
+                                : ""));
     if (bucket.contains("regions")) {
       output.Line(fmt::format("regions = \"{}\" (was \"{}\")", bucket.value("regions", ""),
                               bucket.value("regions_before", "")));
