@@ -234,6 +234,12 @@ class ExportTest(TableCase):
         self.fails(("table", "import", table, "-"), PARTIAL, "DeleteRequest", stdin=json.dumps({"Keys": key}).encode())
         self.assertEqual(self.items(table), [order(1)])
 
+    def test_a_batch_for_another_table_deletes_nothing(self):
+        table, key = self.create("unnamed", [order(1)]), {name: order(1)[name] for name in ("customer", "number")}
+        text = json.dumps({"other": [{"DeleteRequest": {"Key": key}}]}).encode()
+        self.fails(("table", "import", table, "-"), PARTIAL, 'an item of table "other"', stdin=text)
+        self.assertEqual(self.items(table), [order(1)])
+
     def test_a_batch_may_put_an_item_that_an_earlier_one_has_deleted(self):
         key = {name: order(1)[name] for name in ("customer", "number")}
         requests = {"PutRequest": {"Item": order(1)}}, {"DeleteRequest": {"Key": key}}, {"PutRequest": {"Item": order(1, "new")}}

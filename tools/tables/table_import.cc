@@ -219,12 +219,21 @@ class TableImport {
   }
 
   // Accounts for a request that is not admitted.
-  bool AdmitRequest(ImportPosition at, const std::string& table) {
+  bool AdmitRequest(ImportPosition at, const ImportRecord& request) {
+    const std::string table = CanonicalValue(request.table);
     if (batch_tables_.contains(table_name_)) {
       if (table != table_name_) ++for_other_tables_;
       return table == table_name_;
     }
-    if (batch_tables_.size() == 1 && batch_tables_.contains(table)) return true;
+    if (batch_tables_.size() == 1 && batch_tables_.contains(table)) {
+      // The table may have had another name, but the wrong file must not delete anything.
+      if (!request.item.empty()) return true;
+      Reject(at, {Code::kInvalidArgument,
+                  fmt::format("this deletes an item of table {}. To delete it here, change that "
+                              "name in the file to {}",
+                              table, table_name_)});
+      return false;
+    }
     Reject(at, {Code::kInvalidArgument,
                 fmt::format("the requests are for several tables, and this one is for {}. Import "
                             "each table from a file of its own",
@@ -233,7 +242,7 @@ class TableImport {
   }
 
   void Apply(ImportPosition at, const ImportRecord& record) {
-    if (!record.table.empty() && !AdmitRequest(at, CanonicalValue(record.table))) return;
+    if (!record.table.empty() && !AdmitRequest(at, record)) return;
     const bool is_change = !record.key.empty();
     std::string canonical = CanonicalValue(record.item);
     std::string key = is_change ? CanonicalValue(record.key) : KeyOfItem(canonical);
