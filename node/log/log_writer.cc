@@ -292,6 +292,9 @@ void LogWriter::Look(OpContext& context, DatabaseLog& log, const EditQueue::Edit
   OpContext at_log_time = context;
   at_log_time.now.wall = log.TimeAt(context.now.wall);
   ShowRecord(at_log_time, {coordination, *edit.look, opened.record, *record}, &waiting.reply);
+  if (IsOversizedRead(origin, waiting.reply.result.size())) {
+    return HandBackRead(context, coordination, *edit.look, waiting.reply.result.size());
+  }
   expiry_.AfterRead(context, log, opened.record);
   log.OpenEntry().replies.push_back(std::move(waiting));
 }

@@ -87,6 +87,9 @@ void GetOp::AnswerJoin(OpContext& context) {
   reply.answered = static_cast<uint8_t>(CountOf(State::kAnswered));
   reply.primaries = coordination_.placement.Fewest(HoldingPlaces(), &Placement::WriteSet::r);
   ShowRecord(context, {coordination_, action_, encoded_, *join_}, &reply);
+  if (IsOversizedRead(coordination_.origin, reply.result.size())) {
+    return HandBackRead(context, coordination_, action_, reply.result.size());
+  }
   AnswerAndCount(context, coordination_.origin, std::move(reply));
 }
 

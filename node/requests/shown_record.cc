@@ -112,6 +112,13 @@ void ShowRecord(OpContext& context, const RecordRead& read, wire::ClientReply* r
   ShowValues(context, read, types::WithNotesApplied(read.record, one_wins), reply);
 }
 
+bool IsOversizedRead(const Origin& origin, size_t bytes) {
+  // Below that, a second turn costs more than the memory is worth.
+  constexpr size_t kAllowedBytesMin = size_t{1} << 20;
+  return bytes > kAllowedBytesMin && origin.read_bytes_max > 0 && bytes > origin.read_bytes_max &&
+         origin.has_client();
+}
+
 Error HoldsAnotherType(types::Type type) {
   return {Code::kInvalidArgument,
           fmt::format("WRONGTYPE Operation against a key holding the wrong kind of value: it is a "

@@ -1,6 +1,7 @@
 // What a read answers, given the record of a key without chunks.
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
 #include "model/record/record.h"
@@ -19,6 +20,10 @@ struct RecordRead {
 
 // Sets the values, the context and the result of the reply, or its error.
 void ShowRecord(OpContext& context, const RecordRead& read, wire::ClientReply* reply);
+
+// Whether a read must be handed back (Node::LimitReads), because its reply or its chunks have so
+// many bytes. A reply can be far larger than its record, as HRANDFIELD repeats elements.
+bool IsOversizedRead(const Origin& origin, size_t bytes);
 
 // For a client that wants a string.
 Error HoldsAnotherType(types::Type type);

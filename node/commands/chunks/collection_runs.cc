@@ -1,6 +1,5 @@
 #include "node/commands/chunks/collection_runs.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -8,6 +7,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "node/commands/chunks/large_command.h"
+#include "node/requests/shown_record.h"
 
 namespace eddy::node {
 
@@ -18,13 +18,8 @@ constexpr size_t kChunksWithoutIndex = 64;
 
 // Node::LimitReads, for a read of a large collection that needs `bytes`.
 bool HandBackIfOversized(OpContext& context, Run::Request* request, size_t bytes) {
-  // A few elements may lie in many chunks, and a second turn costs more than they do.
-  constexpr size_t kAllowedBytesMin = 1024 * 1024;
   Origin& origin = request->edit.coordination.origin;
-  const bool is_limited = request->edit.look && origin.read_bytes_max > 0 && origin.has_client();
-  if (!is_limited || bytes <= std::max<size_t>(origin.read_bytes_max, kAllowedBytesMin)) {
-    return false;
-  }
+  if (!request->edit.look || !IsOversizedRead(origin, bytes)) return false;
   HandBackRead(context, request->edit.coordination, *request->edit.look, bytes);
   origin = {.to = ToNobody{}, .since = origin.since};
   request->reply = wire::ClientReply();

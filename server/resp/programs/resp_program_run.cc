@@ -531,12 +531,10 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   AppendDigests(program, input.keys, &digests);
   for (const std::string& command : program.commands) {
     const std::string reply = run.Run(*UnpackWords(command));
-    ReserveNearLimit(&output.reply, kRecordBytesMax + kValueBytesMax);
-    output.reply += reply;
+    const size_t reply_bytes = output.reply.size() + reply.size();
     if (run.lacks_script()) return undone(is_batch ? kRespOneByOne : kRespLacksScript);
-    if (is_batch &&
-        (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
-         output.reply.size() > kValueBytesMax || lua.now() > began + kRespBatchTimeMax)) {
+    if (is_batch && (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
+                     reply_bytes > kValueBytesMax || lua.now() > began + kRespBatchTimeMax)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));
@@ -544,9 +542,11 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
     if (const std::string& refusal = input.keys->refusal(); !refusal.empty()) {
       return undone(fmt::format("-{}\r\n", refusal));
     }
-    if (output.reply.size() > kRecordBytesMax) return undone(kReplyTooLarge);
+    if (reply_bytes > kRecordBytesMax) return undone(kReplyTooLarge);
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);
+    ReserveNearLimit(&output.reply, kRecordBytesMax);
+    output.reply += reply;
   }
   RespQuoteScriptReply(&output.reply);
   AppendDigests(program, input.keys, &digests);

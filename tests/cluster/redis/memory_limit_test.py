@@ -30,7 +30,7 @@ class MemoryLimitTest(unittest.TestCase):
                 # A hedged read may still wait after its client has been answered.
                 harness.wait_until(lambda: figures(node)["eddy_requests_parked"] == 0, "no request to wait", 60)
 
-    def assert_all_read(self, nodes, command, is_right, clients=24):
+    def assert_all_read(self, nodes, command, is_right, clients=24, port=harness.RESP):
         """After small reads, so that the nodes expect small ones."""
         for node in nodes:
             with node.resp() as client:
@@ -38,7 +38,7 @@ class MemoryLimitTest(unittest.TestCase):
                     client.ask("GET", "small")
 
         def reads_right(number):
-            with nodes[number % len(nodes)].resp() as client:
+            with nodes[number % len(nodes)].resp(port) as client:
                 return is_right(client.ask(*command))
 
         with concurrent.futures.ThreadPoolExecutor(clients) as pool:
@@ -50,6 +50,13 @@ class MemoryLimitTest(unittest.TestCase):
             for first in range(0, len(elements), 50):
                 client.ask("RPUSH", "list", *elements[first:first + 50])
             self.assert_all_read(nodes, ("LRANGE", "list", 0, -1), lambda reply: reply == elements)
+
+    def test_many_clients_get_large_replies_from_a_small_key(self):
+        pair = [b"field", VALUE[:3_000]]
+        for port in (harness.STANDALONE, harness.RESP):
+            with self.subTest(port), self.nodes(1, BOOTSTRAP) as nodes, nodes[0].resp(port) as client:
+                client.ask("HSET", "hash", *pair)
+                self.assert_all_read(nodes, ("HRANDFIELD", "hash", -2000, "WITHVALUES"), lambda reply: reply == pair * 2000, 48, port)
 
     def test_many_clients_read_large_siblings_through_replicas_and_through_another_node(self):
         with self.nodes(4) as nodes, nodes[0].resp() as client:
