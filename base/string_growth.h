@@ -6,8 +6,8 @@
 
 namespace eddy {
 
-// Call it before each append. A string that doubles just below its limit is in memory twice while
-// it is copied, so this makes its last move early. Pages that are never written take no memory.
+// Reserves `bytes_max` once the string has a quarter of that; call it before each append. Otherwise
+// the string may be copied just below its limit, and be in memory twice. Unused pages cost nothing.
 inline void ReserveNearLimit(std::string* text, size_t bytes_max) {
   if (text->size() > bytes_max / 4 && text->capacity() < bytes_max) text->reserve(bytes_max);
 }

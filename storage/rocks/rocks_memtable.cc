@@ -194,8 +194,8 @@ class TokenMemtable final : public rocksdb::MemTableRep {
     }
     return row;
   }
-  // A batch writes the chunks of a collection in order, so the last stop before the key is mostly
-  // a few steps behind `recent_stop_`. Moves that there if so. For the writer only.
+  // Moves `recent_stop_` to the last stop before the key, and returns true, if that is a few steps
+  // ahead. It usually is, because a batch writes chunks in order. For the writer only.
   bool AdvanceRecentStop(uint64_t token, const rocksdb::Slice& key);
   // The last stop before the key; on each lane, if `before` is not null.
   const Stop* FindStops(uint64_t token, const rocksdb::Slice& key, StopsBefore* before) const;

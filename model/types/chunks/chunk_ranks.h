@@ -20,6 +20,7 @@ class ChunkRanks {
   Type type() const { return type_; }
   size_t bytes() const { return blocks_.capacity() * sizeof(Block); }
 
+  // Call it for every change of a chunk. `before` is the last `after`, or zero for a new chunk.
   void Change(std::string_view chunk, const TypeCounts& before, const TypeCounts& after);
 
   struct Start {

@@ -144,7 +144,7 @@ void ChunkedKey::CheckMergedElements() {
 }
 
 bool ChunkedKey::CountForeignChanges() {
-  // After that, only this object's commands change the key's own record.
+  // Once is enough, because no merge reaches this object's copy of the key's own record.
   if (!std::exchange(checked_merges_, true)) CheckMergedElements();
   ChunkBook::ForeignChanges* const foreign = book_->foreign();
   if (foreign == nullptr) return true;
