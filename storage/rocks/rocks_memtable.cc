@@ -1,5 +1,7 @@
 #include "storage/rocks/rocks_memtable.h"
 
+#include <sys/mman.h>
+
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -7,6 +9,7 @@
 #include <cstdint>
 #include <cstring>
 #include <new>
+#include <utility>
 
 #include "base/prefetch.h"
 
@@ -34,6 +37,7 @@ struct Row {
   std::atomic<Row*> next;
   std::atomic<Row*> previous;
   uint64_t token;
+  Row* oldest;  // version of its key, which is the last of them in the list
 
   char* entry() { return reinterpret_cast<char*>(this + 1); }
   const char* entry() const { return reinterpret_cast<const char*>(this + 1); }
@@ -98,6 +102,27 @@ void* TakeFrom(rocksdb::MemTableRep* memtable, size_t bytes) {
   return memory + (-reinterpret_cast<uintptr_t>(memory) & (kAlign - 1));
 }
 
+// Has the kernel map the fresh pages of a memtable many at a time, because a fault for each page
+// costs more than filling it with rows.
+class PageMapper {
+ public:
+  // These bytes are written next, and then probably their neighbours.
+  void Prepare(void* memory, size_t bytes) {
+    const auto first = reinterpret_cast<uintptr_t>(memory);
+    if (first >= begin_ && first + bytes <= end_) return;
+    begin_ = first / kStepBytes * kStepBytes;
+    end_ = (first + bytes + kStepBytes - 1) / kStepBytes * kStepBytes;
+    // It changes no byte. Where it fails, as before Linux 5.14, the pages fault as usual.
+    madvise(reinterpret_cast<void*>(begin_), end_ - begin_, MADV_POPULATE_WRITE);
+  }
+
+ private:
+  static constexpr size_t kStepBytes = size_t{64} << 10;
+
+  uintptr_t begin_ = 0;
+  uintptr_t end_ = 0;
+};
+
 // The base class of memtables does two things for which RocksDB installs no headers: it takes
 // memory from arenas, which are allocators, and looks into a LookupKey. This one is made for a
 // moment to have that done.
@@ -133,7 +158,9 @@ class TokenMemtable final : public rocksdb::MemTableRep {
   void Expect(std::span<const rocksdb::Slice> keys) const;
 
   rocksdb::KeyHandle Allocate(size_t bytes, char** entry) override {
-    Row* row = new (TakeFrom(this, sizeof(Row) + bytes)) Row;
+    void* const memory = TakeFrom(this, sizeof(Row) + bytes);
+    pages_.Prepare(memory, sizeof(Row) + bytes);
+    Row* row = new (memory) Row;
     *entry = row->entry();
     return row;
   }
@@ -179,16 +206,22 @@ class TokenMemtable final : public rocksdb::MemTableRep {
     int steps = 0;
     return Walk(Find(token).first, token, key, &steps);
   }
-  // From `row` on. `passed`, unless null, gets the stop that it has used, if any.
+  // From `row` on. `passed`, unless null, gets the stop that it has used, if any. After a few steps
+  // it skips the versions of a key and the keys of a token, of which there may be any number.
   Row* Walk(Row* row, uint64_t token, const rocksdb::Slice& key, int* steps,
             const Stop** passed = nullptr) const {
+    bool has_searched = false;
     while (ComesBefore(*row, token, key)) {
-      if (++*steps == kStepsMax && row->token == token) {
+      // Rows of other tokens are mostly passed sooner than the stops are searched.
+      const int steps_to_search = row->token == token ? kStepsMax : 3 * kStepsMax;
+      if (++*steps >= steps_to_search && !std::exchange(has_searched, true)) {
         const Stop* const stop = FindStops(token, key, nullptr);
-        if (stop != &first_stop_ && stop->token == token) {
+        if (stop != &first_stop_ && stop->token >= row->token) {
           row = stop->row;
           if (passed != nullptr) *passed = stop;
         }
+      } else if (*steps > kStepsMax && ComesBefore(*row->oldest, token, key)) {
+        row = row->oldest;
       }
       row = row->next.load(std::memory_order_acquire);
     }
@@ -218,6 +251,7 @@ class TokenMemtable final : public rocksdb::MemTableRep {
   mutable Stop first_stop_{};  // at no row
   const Stop* recent_stop_ = nullptr;
   uint32_t draws_ = 1;
+  PageMapper pages_;
 };
 
 TokenMemtable::Place TokenMemtable::Find(uint64_t token) const {
@@ -265,9 +299,13 @@ bool TokenMemtable::InsertKey(rocksdb::KeyHandle handle) {
                         ? recent_stop_->row->next.load(std::memory_order_relaxed)
                         : place.first;
   Row* const next = Walk(from, row->token, key, &steps, &recent_stop_);
-  if (next != &ends_ && next->token == row->token && compare_(next->entry(), key) == 0) {
-    return false;
-  }
+  const auto is_neighbour = [&](const Row* other) {
+    return other != &ends_ && other->token == row->token;
+  };
+  const bool is_new_version =
+      is_neighbour(next) && UserKeyOf(compare_.decode_key(next->entry())) == UserKeyOf(key);
+  if (is_new_version && compare_(next->entry(), key) == 0) return false;
+  row->oldest = is_new_version ? next->oldest : row;
 
   const uint64_t group = uint64_t{1} << (IndexAt(0, row->token) / kWaysPerGroup);
   used_groups_.store(used_groups_.load(std::memory_order_relaxed) | group,
@@ -282,13 +320,7 @@ bool TokenMemtable::InsertKey(rocksdb::KeyHandle handle) {
   if (next == place.first) place.way->store(Way(row), std::memory_order_release);
 
   if (steps > kStepsMax && place.first->token != row->token) MakeWays(place);
-  const auto is_neighbour = [&](const Row* other) {
-    return other != &ends_ && other->token == row->token;
-  };
-  if (is_neighbour(next) && UserKeyOf(compare_.decode_key(next->entry())) == UserKeyOf(key)) {
-    return true;  // a new version
-  }
-  if (!is_neighbour(next) && !is_neighbour(previous)) return true;
+  if (is_new_version || (!is_neighbour(next) && !is_neighbour(previous))) return true;
   StopsBefore before;
   FindStops(row->token, key, &before);
   if (is_neighbour(previous) && before[0]->row != previous) MakeStop(previous, &before);

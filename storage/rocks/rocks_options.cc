@@ -59,6 +59,8 @@ rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSize
   options.manual_wal_flush = false;
   options.wal_bytes_per_sync = kMiB / 2;
   options.bytes_per_sync = kMiB;
+  // Large values pass through this buffer in pieces, which then stay in the processor's cache.
+  options.writable_file_max_buffer_size = kMiB / 4;
   options.max_total_wal_size = 256 * kMiB;
   // What is recovered is a prefix of what was written, and is flushed before the store opens.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
@@ -146,6 +148,9 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   CompactFirstLevelBySize(DataMemtableBytes(memory_limit_bytes, sizes), &space(Space::kData));
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
+  // A false positive costs little in these memtables, and every write updates the filter, so it is
+  // small enough for the processor's cache.
+  space(Space::kData).memtable_prefix_bloom_size_ratio = 0.005;
   space(Space::kData).merge_operator = MakePatchOperator();
   space(Space::kData).table_properties_collector_factories = {MakeFileContentsCollector(),
                                                               MakeRunCollector()};

@@ -192,6 +192,28 @@ TEST_F(Memtable, NeedsFewComparisonsForRowsOfOneTokenThatAreRewrittenInOrder) {
   }
 }
 
+TEST_F(Memtable, SkipsTheVersionsOfAHotKey) {
+  for (int i = 0; i < 5'000; ++i) Put(KeyOf(7, "hot"), std::to_string(i));
+  comparator_.comparisons = 0;
+  std::string value;
+  EXPECT_TRUE(db_->Get({}, KeyOf(7, "later"), &value).IsNotFound());
+  EXPECT_LT(comparator_.comparisons, 60u);
+}
+
+TEST_F(Memtable, FindsWhatLiesBehindHotKeysAndLargeCollections) {
+  Random random(4);
+  const auto any_key = [&](uint64_t tokens, uint64_t names) {
+    const uint64_t token = random.Below(tokens);
+    return KeyOf(token, std::to_string(random.Below(token % 2 == 0 ? 1 : names)));
+  };
+  std::vector<std::string> probes;
+  for (int i = 0; i < 200; ++i) probes.push_back(any_key(8, 80));
+  for (uint64_t tokens = 1; tokens <= 6; ++tokens) {
+    for (int i = 0; i < 500; ++i) Put(any_key(tokens, 40), std::to_string(i));
+    ExpectReadsAsWritten(probes);
+  }
+}
+
 TEST_F(Memtable, KeepsVersionsForThoseWhoReadOlderOnes) {
   Random random(2);
   std::vector<std::pair<const rocksdb::Snapshot*, SortedRows>> moments;
