@@ -19,20 +19,24 @@ namespace eddy::storage {
 
 namespace {
 
-void SkipContext(ByteReader* reader) {
+void SkipVarint(ByteReader* reader) {
+  while (reader->U8() >= 0x80) continue;
+}
+
+[[gnu::flatten]] void SkipContext(ByteReader* reader) {
   for (uint64_t actors = reader->Varint(); actors > 0 && reader->ok(); --actors) {
     reader->Raw(sizeof(ActorId));
     for (uint64_t intervals = reader->Varint(); intervals > 0 && reader->ok(); --intervals) {
-      reader->Varint();
-      reader->Varint();
+      SkipVarint(reader);
+      SkipVarint(reader);
     }
   }
 }
 
 // Of the only sibling of a record without fields, which is what a plain SET makes.
-Lifetime LifetimeOfValue(ByteReader reader) {
-  reader.Varint();  // its actor
-  reader.Varint();  // its counter
+[[gnu::flatten]] Lifetime LifetimeOfValue(ByteReader reader) {
+  SkipVarint(&reader);  // its actor
+  SkipVarint(&reader);  // its counter
   const Timestamp written{reader.U64()};
   const auto expiry = static_cast<int64_t>(reader.Varint() & INT64_MAX);
   const WallTime until =

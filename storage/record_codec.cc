@@ -372,6 +372,8 @@ size_t EqualBytes(std::string_view a, std::string_view b) {
   }
   const auto marks = ahead.End();
   if (!marks) return std::nullopt;
+  // The rest of the earlier record is only read to reach its marks.
+  if (earlier.format == kPlainFormat) return includes;
   for (SiblingView replaced; cursor.Next(&replaced);) continue;
   const auto before = cursor.End();
   return includes && before && (before->empty() || before == marks);

@@ -135,7 +135,7 @@ void Store::Expect(std::span<const StoreVerb> verbs) const {
     keys[count++] = verb.key;
     if (std::holds_alternative<ReadVerb>(verb.action)) continue;
     written[writes++] = verb.key;
-    turn_records_[static_cast<size_t>(Space::kData)].Expect(verb.key);
+    turn_.Expect(verb.key);
   }
   cache_.Fetch(std::span(keys).first(count));
   if (trees_ != nullptr) trees_->Fetch(std::span(written).first(writes));
@@ -257,7 +257,7 @@ std::optional<std::string> Store::PeekExactly(std::string_view key, Tier tier) {
 
 std::optional<std::string_view> Store::AtHand(std::string_view key, std::string* row) {
   if ((damage_.any() && damage_.Holds(TokenOfKey(key))) || AwaitsSync(key) ||
-      turn_records_[static_cast<size_t>(Space::kData)].contains(key)) {
+      turn_.HasRecord(Space::kData, key)) {
     return std::nullopt;
   }
   Fetch lacking;
@@ -316,7 +316,7 @@ Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
 void Store::NoteIfAbsent(const Found& found, Fetch* fetch) const {
   const Place& place = found.place;
   if (place.space != Space::kData || !fetch->rows.empty() || !found.stored.record.empty() ||
-      found.damage || turn_records_[static_cast<size_t>(Space::kData)].contains(place.key)) {
+      found.damage || turn_.HasRecord(Space::kData, place.key)) {
     return;
   }
   fetch->rows.push_back({.name = {place.space, std::string(place.key)},
@@ -527,10 +527,9 @@ Result<bool> Store::JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* 
 
 Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetch, std::string* row,
                                                  const StoreVerb* verb) {
-  if (const size_t* const found = turn_records_[static_cast<size_t>(place.space)].Find(place.key)) {
-    const StagedWrite& staged = turn_[*found];
-    const auto& value = staged.write.value;
-    return Stored{value ? *value : std::string_view(), staged.remembered_since};
+  if (const StagedWrite* const staged = turn_.FindRecord(place.space, place.key)) {
+    const auto& value = staged->write.value;
+    return Stored{value ? *value : std::string_view(), staged->remembered_since};
   }
   if (last_row_.Has(place.key) && place.space == Space::kData && verb != nullptr &&
       std::holds_alternative<JoinVerb>(verb->action)) {
@@ -583,9 +582,8 @@ Result<std::optional<Store::Stored>> Store::Load(const Place& place, Fetch* fetc
 
 bool Store::ReadsStaged(const StoreVerb& verb) const {
   if (turn_.empty()) return false;
-  return std::ranges::any_of(RowsOf(verb), [&](const RowName& row) {
-    return turn_records_[static_cast<size_t>(row.space)].contains(row.key);
-  });
+  return std::ranges::any_of(
+      RowsOf(verb), [&](const RowName& row) { return turn_.HasRecord(row.space, row.key); });
 }
 
 void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_view record) {
@@ -604,8 +602,7 @@ void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_vie
 }
 
 void Store::StageMeta(std::string key, std::optional<std::string> value) {
-  turn_.push_back(
-      StagedWrite{Write{Space::kMeta, std::move(key), std::move(value)}, Logging::kLogged});
+  turn_.AddMeta({Space::kMeta, std::move(key), std::move(value)});
 }
 
 void Store::NeedFormat(uint32_t format) {
@@ -641,36 +638,33 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);
   if (!chunk.empty())
     NeedFormat(types::IsOfStream(chunk) ? kFormatOfStreamChunks : kFormatOfChunks);
-  std::optional<std::string> value;
-  if (!record.empty()) value = std::move(record);
-  auto& records = turn_records_[static_cast<size_t>(place.space)];
-  const size_t* const found = records.Find(place.key);
-  if (found == nullptr) {
-    const size_t hint_bytes = place.space == Space::kHints ? bytes_before : size_t{0};
-    turn_.push_back(StagedWrite{Write{place.space, std::string(place.key), std::move(value)},
-                                logging, remembered_since, hint_bytes, background, died_at});
-    if (!patch.empty()) turn_.back().patch = patch;
-    turn_.back().digest = digest;
-    records[turn_.back().write.key] = turn_.size() - 1;
-    return;
+  StagedWrite* staged = turn_.FindRecord(place.space, place.key);
+  if (staged == nullptr) {
+    staged = &turn_.AddRecord(place.space, place.key);
+    staged->logging = logging;
+    staged->background = background;
+    if (place.space == Space::kHints) staged->hint_bytes_before = bytes_before;
+    if (!patch.empty()) staged->patch = patch;
+  } else {
+    // The record holds what both verbs wrote, so it is logged if one of them asks for it.
+    if (logging == Logging::kLogged) staged->logging = Logging::kLogged;
+    staged->background &= background;
+    if (!staged->patch.empty())
+      staged->patch = patch.empty() ? "" : ComposePatches(staged->patch, patch);
+    staged->write.value.reset();
   }
-  StagedWrite& staged = turn_[*found];
-  staged.write.value = std::move(value);
-  if (!staged.patch.empty())
-    staged.patch = patch.empty() ? "" : ComposePatches(staged.patch, patch);
-  staged.remembered_since = remembered_since;
-  staged.died_at = died_at;
-  staged.digest = digest;
-  staged.background = staged.background && background;
-  // The record holds what both verbs wrote, so it is logged if one of them asks for it.
-  if (logging == Logging::kLogged) staged.logging = Logging::kLogged;
+  if (!record.empty()) staged->write.value = std::move(record);
+  staged->remembered_since = remembered_since;
+  staged->died_at = died_at;
+  staged->digest = digest;
 }
 
 void Store::ExpectWrites(size_t first) const {
   std::array<std::string_view, kExpectedMax> keys;
   size_t count = 0;
   for (size_t i = first; i < turn_.size() && i - first < kExpectedMax; ++i) {
-    if (turn_[i].write.space == Space::kData) keys[count++] = turn_[i].write.key;
+    const Write& write = turn_.all()[i].write;
+    if (write.space == Space::kData) keys[count++] = write.key;
   }
   cache_.Fetch(std::span(keys).first(count));
 }
@@ -684,8 +678,8 @@ Status Store::WriteTurn() {
   StageSummaries();
   for (size_t i = 0; i < turn_.size(); ++i) {
     StagedWrite& staged = turn_[i];
-    turn_records_[static_cast<size_t>(staged.write.space)].Erase(staged.write.key);
-    if (i % kExpectedMax == 0) ExpectWrites(i);
+    // The cache entries of a short turn were just read.
+    if (i % kExpectedMax == 0 && turn_.size() > 2 * kExpectedMax) ExpectWrites(i);
     if (staged.write.space == Space::kHints) {
       const std::string_view record = staged.write.value ? *staged.write.value : std::string_view();
       hint_changes_.push_back({.owner = DecodeHintKey(staged.write.key)->owner,
@@ -695,9 +689,11 @@ Status Store::WriteTurn() {
     }
     if (staged.write.space != Space::kMeta) FinishWrite(&staged);
     WriteBatch& batch = staged.logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;
-    batch.push_back(std::move(staged.write));
+    batch.push_back(turn_.Take(i));
+    // Last, because it may add a write, which moves `staged`.
+    if (batch.back().is_patch) NeedFormat(kFormatOfPatches);
   }
-  turn_.clear();
+  turn_.Clear();
   Status status;
   if (!logged_batch_.empty()) status = engine_->Write(logged_batch_, Logging::kLogged);
   if (writes_undo) undo_.Written(status.has_value());
@@ -746,7 +742,6 @@ void Store::FinishWrite(StagedWrite* staged) {
   if (!left) return;
   write.value = StoredPatchOf(staged->patch, std::string_view(*write.value).substr(record_bytes));
   write.is_patch = true;
-  NeedFormat(kFormatOfPatches);
 }
 
 // The cache forgets the count when it drops a record or the engine refuses a write. The next write

@@ -46,6 +46,7 @@
 #include "storage/log/last_log_row.h"
 #include "storage/record_cache.h"
 #include "storage/record_sizes.h"
+#include "storage/staged_writes.h"
 #include "storage/trees/tree_keeper.h"
 #include "storage/undo/undo_log.h"
 #include "storage/verb.h"
@@ -167,16 +168,6 @@ class Store {
     std::optional<Digest> outlined = {};
     size_t outlined_bytes = 0;  // of the record itself
   };
-  struct StagedWrite {
-    Write write;  // a record not yet sealed
-    Logging logging;
-    uint64_t remembered_since = 0;
-    size_t hint_bytes_before = 0;  // of a hint: the row before this turn
-    bool background = false;       // as in the verb
-    std::optional<WallTime> died_at = {};
-    std::string patch = {};  // that makes the record of the engine's; empty: none is known
-    std::optional<Digest> digest = {};  // of the record, if it has been hashed
-  };
   // A hint of the batches that are being written, for the ledger.
   struct HintChange {
     NodeId owner;
@@ -219,10 +210,6 @@ class Store {
     uint64_t remembered_since = 0;
   };
   enum class Step : uint8_t { kReady, kRefused, kLacksRow };
-
-  struct KeyHash {
-    size_t operator()(std::string_view key) const { return Hash64(key); }
-  };
 
   // One for each verb, all as the public one.
   bool Execute(const Call& call, PutMetaVerb* meta);
@@ -338,12 +325,8 @@ class Store {
   RowObserver table_rows_;        // likewise
   EventObserver events_;          // likewise
 
-  // The turn under way: what it writes, one write a record, and which write is whose, for verbs
-  // that follow on the same key; and the verbs that wait for it.
-  std::deque<StagedWrite> turn_;
-  // By the key in the write, which a deque leaves where it is.
-  using TurnRecords = FlatMap<std::string_view, size_t, KeyHash>;
-  std::array<TurnRecords, kSpaces> turn_records_;
+  // The turn under way: what it writes, and the verbs that wait for that.
+  StagedWrites turn_;
   std::vector<Waiting> staged_;
 
   // Committed, waiting for a sync; in commit order.

@@ -21,11 +21,12 @@ bool Store::SaveRecord(const StoreVerb& verb, const Found& found) {
 
 void Store::SaveMetaRow(const std::string& key) {
   if (key != SettingsRowKey() && key != LayoutsRowKey()) return;
-  const auto staged = std::find_if(turn_.rbegin(), turn_.rend(), [&](const StagedWrite& each) {
+  const std::span<const StagedWrite> writes = turn_.all();
+  const auto staged = std::find_if(writes.rbegin(), writes.rend(), [&](const StagedWrite& each) {
     return each.write.space == Space::kMeta && each.write.key == key;
   });
   std::string before;
-  if (staged != turn_.rend()) {
+  if (staged != writes.rend()) {
     before = staged->write.value.value_or("");
   } else if (!engine_->Get(Space::kMeta, key, Tier::kDisk, &before).has_value()) {
     return undo_.DropAll();

@@ -52,7 +52,7 @@ Status Store::Build(const BuildVerb& build, std::optional<FoundDamage>* damage) 
     case BuildVerb::Step::kBegin: {
       // What this turn has staged, a scan does not see yet.
       TreeKeeper::Changes changing;
-      for (const StagedWrite& staged : turn_) {
+      for (const StagedWrite& staged : turn_.all()) {
         if (staged.write.space != Space::kData) continue;
         changing.emplace(staged.write.key,
                          staged.write.value ? DigestOf(*staged.write.value) : std::nullopt);
@@ -92,7 +92,7 @@ std::optional<WallTime> Store::CountWrite(const StoreVerb& verb, const Stored& b
 
 bool Store::Execute(const Call& call, const CensusVerb* census) {
   std::vector<Census::Staged> staged;
-  for (const StagedWrite& each : turn_) {
+  for (const StagedWrite& each : turn_.all()) {
     const Write& write = each.write;
     if (write.space != Space::kData) continue;
     staged.push_back({write.key, write.value ? *write.value : std::string_view()});
@@ -175,7 +175,7 @@ bool Store::Execute(const Call& call, const SummaryVerb* summary) {
   }
   if (summary->step == SummaryVerb::Step::kFinish) {
     NeedFormat(kFormatOfSummaries);
-    turn_.push_back({ChunkSummaries::Finish(), Logging::kLogged});
+    turn_.AddMeta(ChunkSummaries::Finish());
   } else {
     const Place place{Space::kData, verb.key};
     std::string row;
@@ -232,8 +232,8 @@ std::optional<FoundDamage> Store::NoteBad(std::string_view key) {
 bool Store::LookAgain(const std::string& key, Fetch* fetch, std::optional<Digest>* sound,
                       std::optional<FoundDamage>* damage) {
   // What this turn has written takes the row's place, and is newer than what the cache has.
-  if (const size_t* const found = turn_records_[static_cast<size_t>(Space::kData)].Find(key)) {
-    const auto& value = turn_[*found].write.value;
+  if (const StagedWrite* const staged = turn_.FindRecord(Space::kData, key)) {
+    const auto& value = staged->write.value;
     if (value.has_value()) *sound = RecordDigest(*value);
     return true;
   }

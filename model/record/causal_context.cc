@@ -69,6 +69,11 @@ void CausalContext::Add(const Interval& interval) {
       return;
     }
   }
+  if (end == intervals_.begin() || std::prev(end)->actor != interval.actor ||
+      std::prev(end)->last < interval.after) {
+    intervals_.insert(end, interval);
+    return;
+  }
   CausalContext one;
   one.intervals_.push_back(interval);
   Join(one);
@@ -115,6 +120,7 @@ Result<CausalContext> CausalContext::ReadFrom(ByteReader* reader) {
   CausalContext context;
   const uint64_t actors = reader->Varint();
   if (actors > kIntervalsMax) return malformed();
+  context.intervals_.reserve(actors);
   for (uint64_t a = 0; a < actors; ++a) {
     ActorId actor;
     actor.high = reader->BigEndian64();

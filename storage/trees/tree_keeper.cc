@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 
@@ -27,9 +28,17 @@ uint64_t TreeKeeper::ReplicasOf(std::string_view key) const {
 void TreeKeeper::Fetch(std::span<const std::string_view> keys) const {
   for (const std::string_view key : keys) {
     const Partition& partition = partitions_[PartitionOf(key)];
-    __builtin_prefetch(&partition.rotten);
-    for (const auto& [n, tree] : partition.trees) {
-      tree.Fetch(LeafOf(TokenOfKey(key), options_.partition_bits));
+    PrefetchObject(partition.trees);
+    PrefetchObject(partition.rotten);
+  }
+  for (const std::string_view key : keys) {
+    const Trees& trees = partitions_[PartitionOf(key)].trees;
+    // Most partitions have one tree, and advancing past it would wait for its memory.
+    auto tree = trees.begin();
+    for (size_t i = 0; i < trees.size(); ++i) {
+      if (i > 0) ++tree;
+      __builtin_prefetch(&tree->first);
+      tree->second.Fetch(LeafOf(TokenOfKey(key), options_.partition_bits));
     }
   }
 }
