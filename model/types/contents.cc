@@ -26,16 +26,17 @@ struct Field {
   }
 };
 
-// The siblings by field; those of lists and the entries of streams each for itself.
+// The siblings by field.
 template <class Sibling>
 class Fields {
  public:
-  explicit Fields(size_t siblings) : slots_(std::bit_ceil(4 * siblings + 4)) {
-    fields_.reserve(siblings);
-  }
+  explicit Fields(size_t siblings) : siblings_(siblings) {}
 
-  void Take(const Sibling& sibling, bool by_itself) {
-    if (by_itself) return fields_.emplace_back().Take(sibling);
+  void Take(const Sibling& sibling) {
+    if (slots_.empty()) {
+      slots_.resize(std::bit_ceil(4 * siblings_ + 4));
+      fields_.reserve(siblings_);
+    }
     for (size_t slot = Hash64(sibling.field);; ++slot) {
       uint32_t& found = slots_[slot & (slots_.size() - 1)];
       if (found == 0) {
@@ -50,6 +51,7 @@ class Fields {
   const std::vector<Field<Sibling>>& all() const { return fields_; }
 
  private:
+  const size_t siblings_;
   std::vector<Field<Sibling>> fields_;
   std::vector<uint32_t> slots_;  // counted from 1
 };
@@ -57,24 +59,9 @@ class Fields {
 template <class Sibling>
 Contents CountContents(std::span<const Sibling> siblings, WallTime now) {
   Contents contents;
-  const auto is_element = [](const Sibling& sibling) { return IsElementField(sibling.field); };
-  if (std::ranges::none_of(siblings, is_element)) return contents;
-  Fields<Sibling> fields(siblings.size());
-  for (const Sibling& sibling : siblings) {
-    if (!is_element(sibling)) continue;
-    const Type type = CollectionOf(sibling.field);
-    const bool is_consumer = type == Type::kNone && IsStreamConsumer(sibling.field);
-    if (type == Type::kNone && !is_consumer) {
-      contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
-    }
-    if (!is_consumer) fields.Take(sibling, type == Type::kList || IsStreamEntry(sibling.field));
-    ++contents.siblings;
-    contents.bytes += kBytesAroundSibling + sibling.field.size() + sibling.value.size();
-    contents.state += StateOf(sibling.dot);
-    contents.written_at = std::max(contents.written_at, sibling.timestamp);
-  }
-  for (const auto& [first, base] : fields.all()) {
-    if (base != nullptr && base->expires_at <= now) continue;
+  const auto count = [&](const Field<Sibling>& field) {
+    const auto& [first, base] = field;
+    if (base != nullptr && base->expires_at <= now) return;
     if (base != nullptr) contents.until = std::min(contents.until, base->expires_at);
     if (IsPendingEntry(first->field)) {
       const std::string_view consumer = ConsumerOfPending((base != nullptr ? base : first)->value);
@@ -82,7 +69,27 @@ Contents CountContents(std::span<const Sibling> siblings, WallTime now) {
     } else {
       ++contents.counts[IsStreamEntry(first->field) ? Type::kStream : CollectionOf(first->field)];
     }
+  };
+  Fields<Sibling> fields(siblings.size());
+  for (const Sibling& sibling : siblings) {
+    if (!IsElementField(sibling.field)) continue;
+    const Type type = CollectionOf(sibling.field);
+    const bool is_consumer = type == Type::kNone && IsStreamConsumer(sibling.field);
+    if (type == Type::kNone && !is_consumer) {
+      contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
+    }
+    if (type == Type::kList || IsStreamEntry(sibling.field)) {
+      // Each sibling is an element, even if another one has the same field.
+      count({.first = &sibling, .base = sibling.chain == 0 ? &sibling : nullptr});
+    } else if (!is_consumer) {
+      fields.Take(sibling);
+    }
+    ++contents.siblings;
+    contents.bytes += kBytesAroundSibling + sibling.field.size() + sibling.value.size();
+    contents.state += StateOf(sibling.dot);
+    contents.written_at = std::max(contents.written_at, sibling.timestamp);
   }
+  std::ranges::for_each(fields.all(), count);
   return contents;
 }
 

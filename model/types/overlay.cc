@@ -93,6 +93,7 @@ std::string Overlay::RunOnSmall(std::string_view key, std::span<const std::strin
   Used& used = Use(key);
   if (manner != Manner::kLooks && !used.dots_before) {
     std::vector<lattice::Dot>& dots = used.dots_before.emplace();
+    dots.reserve(used.record.siblings().size());
     for (const lattice::Sibling& sibling : used.record.siblings()) dots.push_back(sibling.dot);
     used.bytes = BytesIn(used.record);
   }

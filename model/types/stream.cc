@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include <fmt/format.h>
+#include <fmt/compile.h>
 
 #include "base/bytes.h"
 #include "base/words.h"
@@ -58,7 +58,7 @@ std::string NameWith(char tag, std::string_view group) {
 
 }  // namespace
 
-std::string TextOf(StreamId id) { return fmt::format("{}-{}", id.ms, id.sequence); }
+std::string TextOf(StreamId id) { return fmt::format(FMT_COMPILE("{}-{}"), id.ms, id.sequence); }
 
 std::optional<StreamId> ParseStreamId(std::string_view text, uint64_t missing) {
   const size_t dash = text.find('-');

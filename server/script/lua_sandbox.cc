@@ -88,7 +88,7 @@ std::string NumberAt(lua_State* lua, int index) {
   const lua_Number number = lua_tonumber(lua, index);
   constexpr lua_Number kWholeMax = 1e17;
   if (std::abs(number) < kWholeMax && number == std::floor(number)) {
-    return fmt::format("{}", static_cast<int64_t>(number));
+    return std::to_string(static_cast<int64_t>(number));
   }
   return fmt::format("{:.17g}", number);
 }

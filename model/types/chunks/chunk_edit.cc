@@ -91,6 +91,7 @@ ChunkEdit EditBetween(std::span<const lattice::Dot> before, const lattice::Recor
       edit.dropped.push_back(dot);
     }
   }
+  edit.added.reserve(after.siblings().size() + edit.dropped.size() - before.size());
   for (const Sibling& sibling : after.siblings()) {
     if (sibling.dot.actor != author) continue;
     edit.added.push_back({sibling.field, sibling.value, sibling.expires_at, sibling.chain != 0});

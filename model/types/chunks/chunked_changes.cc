@@ -24,10 +24,20 @@ constexpr size_t kListRootBytes = 4096;
 // fill so many records, that one takes only a part of its usual number.
 constexpr size_t kLargeFromRecords = 4;
 constexpr size_t kLargeRootPart = 16;
+// If a record loses more siblings, counting the rest is cheaper than subtracting each.
+constexpr size_t kSubtractedMax = 8;
 
 // Whether adding it cannot change how the other siblings of its record count.
 bool CountsByItself(const Sibling& sibling) {
   return !IsElement(sibling) || HasPosition(sibling) || IsStreamEntry(sibling.field);
+}
+
+// Whether subtracting it from the contents of its record gives what counting the rest would.
+bool IsSubtractable(const Sibling& sibling, const Contents& contents) {
+  if (!IsElement(sibling)) return true;
+  return CountsByItself(sibling) && sibling.expires_at == Sibling::kNever &&
+         sibling.timestamp < contents.written_at &&
+         (HasPosition(sibling) || IdOfEntry(sibling.field) < contents.last_entry);
 }
 
 void AddToRecordContents(const Contents& more, Contents* contents) {
@@ -57,17 +67,23 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   std::vector<size_t> places;
   uint64_t difference = 0;  // zero if members are only renewed
   for (const Sibling& sibling : changes.added) difference += FingerprintOf(sibling);
-  bool only_appends =
-      changes.expiry_changes.empty() && std::ranges::all_of(changes.added, CountsByItself);
+  bool counts_changes = changes.expiry_changes.empty() &&
+                        changes.dropped.size() <= kSubtractedMax &&
+                        std::ranges::all_of(changes.added, CountsByItself);
   for (const Dot& dot : changes.dropped) {
     const auto place = std::ranges::lower_bound(record.siblings(), dot, {}, &Sibling::dot);
     places.push_back(static_cast<size_t>(place - record.siblings().begin()));
     difference -= FingerprintOf(*place);
-    only_appends &= !IsElement(*place);
+    counts_changes &= IsSubtractable(*place, contents);
     if (dot.actor != terms_.author.actor) dropped.push_back(dot);
   }
   bytes_added_ += changes.bytes;
-  if (only_appends) AddToRecordContents(ContentsOf(changes.added, terms_.now), &contents);
+  if (counts_changes) {
+    for (const size_t place : places) {
+      contents.Subtract(ContentsOf({&record.siblings()[place], 1}, terms_.now));
+    }
+    AddToRecordContents(ContentsOf(changes.added, terms_.now), &contents);
+  }
   const Record before = excerpt.whole() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
   for (const lattice::ExpiryChange& change : changes.expiry_changes) {
@@ -81,7 +97,7 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
   }
   if (!changes.expiry_changes.empty() && book_ != nullptr) book_->NoteChange();
   changed_uncounted_ |= row != own_row() && !book_->whole();
-  if (only_appends) {
+  if (counts_changes) {
     if (row != own_row() && book_->whole()) book_->Set(row->first, contents);
     return;
   }

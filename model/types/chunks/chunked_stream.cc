@@ -6,9 +6,11 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
+#include "model/types/number.h"
 #include "model/types/reply.h"
 #include "model/types/stream.h"
 
@@ -24,6 +26,13 @@ std::string TooManyEntries(size_t bytes) {
       ChunkedKey::kWholeBytesMax >> 20, bytes >> 20));
 }
 
+// Whether it is an XADD to a stream that has reached its MAXLEN, which removes the first entry.
+bool AddsToFullStream(std::span<const std::string_view> words, size_t entries) {
+  if (words.size() < 5 || !WordIs(words[0], "XADD") || !WordIs(words[2], "MAXLEN")) return false;
+  const bool has_sign = words[3] == "~" || words[3] == "=";
+  return ParseInteger(words[has_sign ? 4 : 3]) == static_cast<int64_t>(entries);
+}
+
 }  // namespace
 
 std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_view> words,
@@ -36,8 +45,12 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
   std::optional<std::string> consumer =
       words.size() > 3 ? NameOfConsumer(words[2], words[3]) : std::string();
   std::set<std::string> consumer_chunks;
-  // Every command asks for that one.
-  for (std::set<StreamRange> ranges = {kLastEntry};;) {
+  // Each range that is foreseen saves a run. Every command asks for the last entry.
+  std::set<StreamRange> ranges = {kLastEntry};
+  const size_t entries =
+      root().contents.counts[Type::kStream] + book_->totals().counts[Type::kStream];
+  if (AddsToFullStream(words, entries)) ranges.insert(kFirstEntry);
+  for (;;) {
     std::set<std::string> chunks = consumer_chunks;
     for (const StreamRange& range : ranges) chunks.merge(book_->ChunksOf(range));
     for (const PendingRange& range : pending) chunks.merge(book_->ChunksOf(range));
@@ -95,11 +108,21 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
 void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen) {
   if (range == kLastEntry) return GatherLastEntry(seen);
   std::vector<Seen> within;
+  const auto comes_first = [&](const Seen& a, const Seen& b) {
+    return range.backwards ? a.sibling->field > b.sibling->field
+                           : a.sibling->field < b.sibling->field;
+  };
   const auto take = [&](Rows::value_type* row) {
     for (const lattice::Sibling& sibling : row->second.record().siblings()) {
       if (!IsStreamEntry(sibling.field)) continue;
       const StreamId id = IdOfEntry(sibling.field);
-      if (id >= range.first && id <= range.last) within.push_back({&sibling, row});
+      if (id < range.first || id > range.last) continue;
+      const Seen one{&sibling, row};
+      if (range.count != 1 || within.empty()) {
+        within.push_back(one);
+      } else if (comes_first(one, within.front())) {
+        within.front() = one;
+      }
     }
   };
   take(own_row());
@@ -108,10 +131,7 @@ void ChunkedKey::GatherEntries(const StreamRange& range, std::vector<Seen>* seen
   }
   const auto end =
       within.begin() + static_cast<std::ptrdiff_t>(std::min(range.count, within.size()));
-  std::ranges::nth_element(within, end, [&](const Seen& a, const Seen& b) {
-    return range.backwards ? a.sibling->field > b.sibling->field
-                           : a.sibling->field < b.sibling->field;
-  });
+  std::ranges::nth_element(within, end, comes_first);
   seen->insert(seen->end(), within.begin(), end);
 }
 

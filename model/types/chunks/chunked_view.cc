@@ -261,6 +261,7 @@ bool ChunkedKey::GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* se
 void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& consumer) {
   Rows::value_type* const own = own_row();
   std::set<Rows::value_type*> rows = {own};
+  seen.reserve(seen.size() + root_index().others.size());
   for (const Seen& one : seen) rows.insert(one.row);
   std::ranges::copy_if(root_index().others, std::back_inserter(seen), [&](const Seen& one) {
     return !consumer || !IsStreamConsumer(one.sibling->field) || NameIn(*one.sibling) == *consumer;

@@ -337,7 +337,7 @@ std::span<const Command> KeyCommands() {
   static constexpr auto kCommands = std::to_array<Command>({
       Step("DEL", 1, kWrite, Scope::kSize, kNoGrowth, Event('g', "del", kUnlessZero), RunDel),
       Step("EDDY.EXPIRED", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunExpired),
-      Step("EXISTS", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunExists),
+      Step("EXISTS", 1, kReadOnly | kSharesView, Scope::kSize, kNoGrowth, kNoEvent, RunExists),
       {"EXPIRE", -3, kWrite | kFast, kOneKey, Scope::kSize, kNoGrowth,
        Event('g', "expire", kUnlessZero), RunExpire, "generic", "1.0.0",
        "Sets the time to live of a key, in seconds."},
@@ -386,8 +386,8 @@ std::span<const Command> KeyCommands() {
        "Returns the time to live of a key, in milliseconds."},
       {"TTL", 2, kRead, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunTtl, "generic", "1.0.0",
        "Returns the time to live of a key, in seconds."},
-      {"TYPE", 2, kRead, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunType, "generic", "1.0.0",
-       "Returns the type of a key."},
+      {"TYPE", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunType,
+       "generic", "1.0.0", "Returns the type of a key."},
   });
   return kCommands;
 }

@@ -90,6 +90,7 @@ class ChunkedReplica {
     return replies;
   }
 
+  const ChunkBook& book() const { return *book_; }
   Timestamp booked_written_at() const { return book_->totals().written_at; }
 
   // Every record for itself, some of them.
@@ -112,6 +113,7 @@ class ChunkedReplica {
   bool marks_removals = false;
   std::map<std::string, Record> rows = {{"", Record()}};
   size_t reads = 0;
+  size_t fetches = 0;  // rounds of reads
   size_t edits = 0;
   size_t bytes = 0;  // of the records that were read or written
   size_t counts = 0;
@@ -135,6 +137,7 @@ class ChunkedReplica {
     return *storage::DecodeExcerpt(encoded);
   }
   void Bring(ChunkedKey* key) {
+    ++fetches;
     if (key->lacking().count) {
       ++(key->lacking().records ? full_scans : counts);
       for (const auto& [chunk, record] : rows) {
@@ -390,6 +393,41 @@ TEST(ChunkedKey, AStreamAnswersWhatOneRecordWouldAlsoAfterReplicasWereApart) {
           << "seed " << seed << ", step " << step << ": " << testing::PrintToString(words);
     }
   }
+}
+
+TEST(ChunkedKey, TheIndexAgreesWithACountAfterRemovalsFromListsAndStreams) {
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    Random random(seed);
+    ChunkedReplica replica(1);
+    for (uint64_t step = 1; step < 300; ++step) {
+      const std::string value = std::to_string(random.Below(9));
+      const std::vector<Words> on_list = {
+          {"LPUSH", value, "a"}, {"RPUSH", value, "b"}, {"LPOP"}, {"RPOP"},
+          {"LREM", "1", value},  {"LSET", value, "c"}};
+      replica.Run(seed % 2 == 0 ? on_list[random.Below(on_list.size())]
+                                : RandomStreamCommand(&random, step));
+      for (const auto& [chunk, indexed] : replica.book().chunks()) {
+        ASSERT_TRUE(indexed == ContentsOf(replica.rows[chunk].siblings(), kChunkedNow))
+            << "seed " << seed << ", step " << step;
+      }
+    }
+  }
+}
+
+TEST(ChunkedKey, AddingToAFullStreamFetchesBothEndsAtOnce) {
+  ChunkedReplica replica(1);
+  const Words add = {"XADD", "s", "MAXLEN", "~", "20", "*", "f", "v"};
+  for (int i = 0; i < 50; ++i) replica.Run(add);
+  replica.fetches = replica.reads = 0;
+  replica.Run(add);
+  EXPECT_EQ(replica.fetches, 1U);
+  EXPECT_EQ(replica.reads, 2U);
+  EXPECT_EQ(IntegerIn(replica.Run({"XLEN", "s"})), 20);
+
+  // A stream with room needs only its end.
+  replica.reads = 0;
+  replica.Run({"XADD", "s", "MAXLEN", "~", "21", "*", "f", "v"});
+  EXPECT_EQ(replica.reads, 1U);
 }
 
 TEST(ChunkedKey, ClaimsAndDeletesWithRegardToGroupsAsOneRecordWould) {

@@ -43,7 +43,7 @@ class EditSeriesTest : public ::testing::Test {
   Words Draw() {
     const std::string name(1, static_cast<char>('a' + random_.Below(4)));
     const std::string number = std::to_string(random_.Below(9));
-    switch (random_.Below(26)) {
+    switch (random_.Below(27)) {
       case 0:
         return {"HSET", name, number};
       case 1:
@@ -94,6 +94,8 @@ class EditSeriesTest : public ::testing::Test {
         return {"HGET", name};
       case 24:
         return {"ZSCORE", name};
+      case 25:
+        return {"EXISTS"};
       default:
         return {"PTTL"};
     }
