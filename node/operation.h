@@ -168,6 +168,9 @@ void AnswerError(OpContext& context, const Origin& origin, Error error, uint8_t 
 // Either of the two.
 void AnswerAndCount(OpContext& context, const Origin& origin, wire::ClientReply&& reply);
 
+// What the error of an unknown outcome proposes. A protocol without request ids shows other advice.
+inline constexpr std::string_view kReadOrRetry = "read it, or retry with the same request id";
+
 // Only words the text; nothing decides by it. A cause that says as much already stays as it is.
 inline Error NothingWritten(Error cause) {
   if (!cause.text.starts_with("nothing ")) cause.text.insert(0, "nothing written: ");

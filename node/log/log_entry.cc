@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/core.h>
+
 #include "storage/record_codec.h"
 
 namespace eddy::node {
@@ -12,10 +14,9 @@ namespace {
 void AnswerUndecided(OpContext& context, const LogReply& waiting, Error cause, bool may_be_stored) {
   if (waiting.effect == LogReply::Effect::kInEarlierEntry ||
       (waiting.effect == LogReply::Effect::kInThisEntry && may_be_stored)) {
-    cause = {
-        Code::kUnknownOutcome,
-        "the write may be stored: read it, or retry with the same request id (" + cause.text + ")",
-        cause.reason == Reason::kSuperseded ? cause.reason : Reason{}};
+    cause = {Code::kUnknownOutcome,
+             fmt::format("the write may be stored: {} ({})", kReadOrRetry, cause.text),
+             cause.reason == Reason::kSuperseded ? cause.reason : Reason{}};
   } else {
     cause.text.insert(0, "nothing done: ");
   }

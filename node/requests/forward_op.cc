@@ -34,7 +34,8 @@ Error LeaderFailed() {
   return {
       Code::kUnknownOutcome,
       "the connection to the replica that was writing broke, or that replica hangs; the write may "
-      "be stored: read it, or retry with the same request id"};
+      "be stored: " +
+          std::string(kReadOrRetry)};
 }
 
 bool MayTry(const OpContext& context, PeerIndex member, std::span<const PeerIndex> excluded) {

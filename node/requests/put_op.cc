@@ -487,8 +487,8 @@ bool PutOp::OnTick(OpContext& context) {
         context,
         Error{Code::kUnknownOutcome,
               fmt::format("the deadline passed with {} of w = {} replicas durable{}; the write "
-                          "may be stored: read it, or retry with the same request id",
-                          answered(), needed(), placement().MachinesNote())});
+                          "may be stored: {}",
+                          answered(), needed(), placement().MachinesNote(), kReadOrRetry)});
   }
   if (replicated_) TellStaleness(context);
   return replicated_;
@@ -518,9 +518,9 @@ bool PutOp::Progress(OpContext& context) {
     AnswerAll(context,
               Error{Code::kUnknownOutcome,
                     fmt::format("{} of w = {} replicas are durable{}{} and no other can be "
-                                "reached; the write may be stored: read it, or retry with "
-                                "the same request id",
-                                answered(), needed(), placement().MachinesNote(), own_failure_)});
+                                "reached; the write may be stored: {}",
+                                answered(), needed(), placement().MachinesNote(), own_failure_,
+                                kReadOrRetry)});
   }
   if (outcome_ == Outcome::kOpen || (owners_.asked | stand_ins_.asked) != 0) return false;
   TellStaleness(context);

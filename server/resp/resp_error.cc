@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "model/types/run.h"
+#include "node/operation.h"
 #include "node/regions/regions_report.h"
 
 namespace eddy::server {
@@ -50,6 +51,11 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
   }
   std::string text =
       fmt::format("{} {}", RespErrorPrefix(reply.error->code, starting), reply.error->text);
+  // Redis commands have no request ids.
+  if (const size_t advice = text.find(node::kReadOrRetry); advice != std::string::npos) {
+    text.replace(advice, node::kReadOrRetry.size(),
+                 "read the key, or retry if the command is safe to run twice");
+  }
   if (reply.needed > 0) {
     text += fmt::format(" (needed {}, answered {})", reply.needed, reply.answered);
   }

@@ -364,6 +364,14 @@ TEST_F(RespSessionTest, TellsTheClassesOfFailureApart) {
   }
 }
 
+TEST_F(RespSessionTest, ProposesNoRequestIdAfterAnUnknownOutcome) {
+  // These are also the words of a leader that runs version 0.3.
+  front_.AnswerNext(Failure(Code::kUnknownOutcome, "read it, or retry with the same request id"));
+  EXPECT_EQ(Ask({"INCR", "a"}),
+            "-EDDYUNKNOWN write outcome unknown: read the key, or retry if the command is safe to "
+            "run twice (needed 2, answered 1)\r\n");
+}
+
 TEST_F(RespSessionTest, AStartingNodeSaysThatItIsLoading) {
   front_.set_ready(false);
   front_.AnswerNext(Failure(Code::kUnavailable, "nothing done: this node is starting"));
