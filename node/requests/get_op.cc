@@ -613,7 +613,8 @@ bool GetOp::Progress(OpContext& context) {
               Code::kUnavailable,
               fmt::format(
                   "r = {} (pr = {}) replicas are needed, {} answered ({} of them primary replicas) "
-                  "and no other of {} can be reached{}; start the others or ask for a smaller r",
+                  "and no other of {} can be reached{}; start the others, or ask for a smaller r "
+                  "if your client can",
                   needed, coordination_.quorum.pr, CountOf(State::kAnswered),
                   OwnersOf(State::kAnswered), heirs_begin_,
                   coordination_.placement.MachinesNote())});

@@ -170,7 +170,8 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
                     slow.observers.size() == 1 ? "s" : "", fmt::join(waits, " and ")),
         one_way ? Advice("no other node finds it slow: check the network between {} and {}", first,
                          name)
-                : Advice("clients wait for it only when a quorum needs it; check its disk, load "
+                : Advice("clients wait for it when it leads their key or a quorum needs it; check "
+                         "its disk, load "
                          "and network, and if that does not help, move data to other nodes: {}",
                          Command("eddyctl cluster set-weight {} 50", name)));
   }
