@@ -8,6 +8,7 @@
 #include "node/requests/inbox.h"
 #include "node/requests/item_list.h"
 #include "node/requests/key_list.h"
+#include "node/requests/key_page_size.h"
 #include "storage/key.h"
 #include "storage/trees/hash_tree.h"
 
@@ -73,16 +74,18 @@ void RangePage::Ask(OpContext& context, size_t place) {
     context.effects.verbs.push_back(storage::StoreVerb{
         .id = coordination_.op,
         .key = range_.from,
-        .action = storage::ScanVerb{.end = range_.end,
-                                    .rows_max = range_.rows_max,
-                                    .digests_only = range_.kind == Kind::kKeys,
-                                    .summaries = range_.kind == Kind::kChunkSummaries
-                                                     ? Summaries::kInstead
-                                                     : Summaries::kLeftOut,
-                                    .record_bytes_max = is_typed ? kTypedRecordBytesMax : SIZE_MAX,
-                                    .bucket = IsOfChunks() ? std::string() : coordination_.bucket,
-                                    .is_strict = IsOfTable(),
-                                    .descends = range_.descends}});
+        .action = storage::ScanVerb{
+            .end = range_.end,
+            .rows_max = range_.rows_max,
+            .bytes_max = is_typed || range_.kind == Kind::kKeys ? kKeyPageReadBytes
+                                                                : storage::ScanVerb().bytes_max,
+            .digests_only = range_.kind == Kind::kKeys,
+            .summaries =
+                range_.kind == Kind::kChunkSummaries ? Summaries::kInstead : Summaries::kLeftOut,
+            .record_bytes_max = is_typed ? kTypedRecordBytesMax : SIZE_MAX,
+            .bucket = IsOfChunks() ? std::string() : coordination_.bucket,
+            .is_strict = IsOfTable(),
+            .descends = range_.descends}});
     return;
   }
   const uint64_t token = storage::TokenOfKey(range_.from);

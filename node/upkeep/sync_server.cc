@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/requests/key_page_size.h"
 #include "node/upkeep/segment.h"
 #include "storage/key.h"
 #include "storage/trees/hash_tree.h"
@@ -74,6 +75,8 @@ class SyncServer::Segment final : public Errand {
       scan.end = request_.end;
       scan.is_strict = true;
       scan.descends = request_.descends;
+    } else if (!scan.bucket.empty() && scan.digests_only) {
+      scan.bytes_max = kKeyPageReadBytes;
     }
     context.effects.verbs.push_back(
         storage::StoreVerb{.id = id(),

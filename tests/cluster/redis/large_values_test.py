@@ -158,6 +158,16 @@ class LargeValuesTest(unittest.TestCase):
         self.assertEqual(ended.returncode, OK, ended)
         self.assert_like_redis(STANDALONE, 2)
 
+    def test_a_page_of_a_scan_spans_many_large_values(self):
+        clients = [self.enterContext(Client(node.address, STANDALONE)) for node in self.cluster.nodes]
+        keys = [b"key%d" % number for number in range(14)]
+        for client in clients:
+            client.ask("SELECT", 3)
+        for key in keys:
+            clients[0].ask("SET", key, NOISE[:1_100_000])
+        for client in clients:
+            self.assertCountEqual(client.ask("SCAN", 0, "COUNT", 100)[1], keys)
+
 
 class OversizedReplyTest(unittest.TestCase):
     """No message between nodes can carry a reply of more than 64 MiB."""
