@@ -28,6 +28,8 @@ using Json = nlohmann::ordered_json;
 // A node is slow if its usual reply takes this long, and this many times as long as is typical.
 constexpr uint64_t kSlowMicroseconds = 10'000;
 constexpr uint64_t kSlowTimes = 4;
+// Where UDP is blocked, TCP answers every probe. Fewer than so many are just late datagrams.
+constexpr uint64_t kTcpAnswersMin = 5;
 
 // What one node's reads, or writes, usually take another one, in microseconds, and those of the
 // typical other node.
@@ -100,7 +102,9 @@ void ExamineNetwork(Diagnosis* diagnosis, std::string& good) {
   uint64_t answers = 0;
   for (const NodeFacts& node : nodes) {
     const uint64_t own = CounterOf(node.view, "gossip_answers_by_connection").value_or(0);
-    if (own > 0) by_tcp.push_back(node.view.member.name);
+    // A tunnel carries no datagrams, and has its own finding.
+    if (own < kTcpAnswersMin || CounterOf(node.view, "now_tunnels") > 0U) continue;
+    by_tcp.push_back(node.view.member.name);
     answers += own;
   }
   if (answers == 0) return;

@@ -410,6 +410,14 @@ TEST(Doctor, SeesNodesThatDoNotReachEachOther) {
   EXPECT_THAT(Complaints(nodes, "network"), HasSubstr("7 answers to probes by TCP"));
 }
 
+TEST(Doctor, TakesNeitherALateDatagramNorATunnelForBlockedUdp) {
+  auto nodes = GoodNodes();
+  nodes[0].view.status->counters.push_back({"gossip_answers_by_connection", 1});
+  nodes[1].view.status->counters.push_back({"gossip_answers_by_connection", 7});
+  nodes[1].view.status->counters.push_back({"now_tunnels", 1});
+  EXPECT_EQ(Complaints(nodes, "network"), "");
+}
+
 TEST(Doctor, NamesTheNodeThatIsSlowAndTheWayThatIs) {
   const auto times = [](std::array<uint64_t, 3> read_us) {
     Json members = Json::array();
