@@ -40,13 +40,13 @@ if(EDDY_TESTS)
 endif()
 
 # Ninja begins in this order, so the large units come first and no core is idle at the end.
-foreach(folder tools server node storage ${client_folders} client/library model/rdb gossip)
-  add_subdirectory(${folder})
-endforeach()
-# The image is built without this folder.
+# The image is built without the tests' folder.
 if(EXISTS ${PROJECT_SOURCE_DIR}/tests)
   add_subdirectory(tests)
 endif()
+foreach(folder tools server node storage ${client_folders} client/library model/rdb gossip)
+  add_subdirectory(${folder})
+endforeach()
 include(tools/cmake/package.cmake)
 # A project of its own, which finds the library where it is installed (tests/cluster/clients/library_test.py).
 install(DIRECTORY client/examples DESTINATION share/doc/libeddy-dev COMPONENT development)

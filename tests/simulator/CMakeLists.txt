@@ -12,6 +12,8 @@ add_custom_command(
   COMMAND flatbuffers::flatc --cpp --scoped-enums --gen-object-api -o ${CMAKE_CURRENT_BINARY_DIR} ${next_schema}
   DEPENDS ${next_schema}
   COMMENT "Compiling the next version's schema")
+# As a source of eddy_sim, the header would wait for all its libraries, and the largest unit would then compile alone.
+add_custom_target(eddy_next_schema DEPENDS ${generated})
 
 eddy_library(eddy_sim
   SOURCES checkers/checker.cc checkers/checker_replies.cc checkers/claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc cluster_machines.cc checkers/edit_judge.cc event_queue.cc faults.cc checkers/lock_judge.cc machines.cc minimize.cc mutants.cc network.cc next_version.cc plan.cc checkers/queue_judge.cc checkers/register_judge.cc replica_changes.cc scenario.cc scenario_conditions.cc scenario_finding.cc scenario_run.cc scenario_steps.cc checkers/session_judge.cc checkers/settings_judge.cc sim_node.cc sim_node_bugs.cc sim_node_disk.cc sim_node_store.cc trace.cc checkers/transaction_judge.cc
@@ -32,8 +34,9 @@ eddy_library(eddy_sim
           tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc
           rewind/ledger.cc rewind/page_bugs.cc rewind/rewind_judge.cc rewind/rewind_plan.cc rewind/row_history.cc rewind/sim_undo.cc
-          workload.cc ${generated}
+          workload.cc
   LINKS eddy_admission eddy_backup_reader eddy_route_policy eddy_resp eddy_tables eddy_changes eddy_cluster eddy_node eddy_storage eddy_wire eddy_ring eddy_lattice eddy_types eddy_base fmt::fmt)
+add_dependencies(eddy_sim eddy_next_schema)
 
 find_package(CLI11 CONFIG REQUIRED)
 find_package(nlohmann_json REQUIRED)
