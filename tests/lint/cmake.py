@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import tree
 
 CALL = re.compile(r"\beddy_(library|program|test)\s*\(([^)]*)\)")
-KEYWORDS = {"SOURCES", "LINKS", "OPTIMISED", "APART"}
+KEYWORDS = {"SOURCES", "LINKS", "OPTIMISED", "GATE", "DEEP"}
 
 
 @dataclass

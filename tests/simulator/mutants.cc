@@ -98,7 +98,8 @@ std::string FormatCatchingSeeds(const CatchingSeeds& seeds) {
   return text;
 }
 
-Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known) {
+Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known,
+                  uint32_t tries_max) {
   Mutant mutant{.bug = bug};
   uint64_t first = 1;
   if (const auto seed = known.find(bug); seed != known.end()) {
@@ -107,7 +108,8 @@ Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known
       if (seed->second >= begin) first = begin;
     }
   }
-  for (uint64_t seed = first; seed <= seeds_max && mutant.violation.empty(); ++seed) {
+  const uint64_t last = std::min(seeds_max, first + tries_max - 1);
+  for (uint64_t seed = first; seed <= last && mutant.violation.empty(); ++seed) {
     mutant = RunMutant(bug, seed);
   }
   return mutant;

@@ -29,7 +29,9 @@ std::string FormatCatchingSeeds(const CatchingSeeds& seeds);
 RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed);
 
 // Tries the known seed, and then the seeds up to `seeds_max`, until the bug is caught. The search
-// begins where the known seed's kind of world does, because earlier seeds have no such world.
-Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known = {});
+// begins where the known seed's kind of world does, because earlier seeds have no such world. It
+// ends after `tries_max` seeds.
+Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known = {},
+                  uint32_t tries_max = UINT32_MAX);
 
 }  // namespace eddy::sim

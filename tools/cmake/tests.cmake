@@ -1,8 +1,12 @@
-# How a folder declares its tests. Each test has the label of one tier: quick (`./dev test`), extended (the rest of CI) or long.
+# How a folder declares its tests. Each test has the label of one tier: quick (`./dev test`), gate (the rest of CI), deep or long.
+# The label extended selects gate and deep together.
 
 function(eddy_add_test name tier)
   add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/record_cpu_time ${name} ${ARGN})
   set_property(TEST ${name} PROPERTY LABELS ${tier})
+  if(tier MATCHES "gate|deep")
+    set_property(TEST ${name} APPEND PROPERTY LABELS extended)
+  endif()
 endfunction()
 
 # What the quick tier needs to be built.
@@ -24,40 +28,47 @@ function(eddy_test_program name)
   endif()
 endfunction()
 
-# eddy_test(NAME IN program SOURCES ... LINKS ... [APART suite ...]): the unit tests of a folder. Folders share programs
-# (tests/CMakeLists.txt), because each program compiles the templates of GoogleTest and the standard library again.
-# Each suite after APART is a ctest entry of its own, NAME.SUITE, in the extended tier. The other suites are in the quick tier.
+# eddy_test(NAME IN program SOURCES ... LINKS ... [GATE suite ...] [DEEP suite ...]): the unit tests of a folder. Folders share
+# programs (tests/CMakeLists.txt), because each program compiles the templates of GoogleTest and the standard library again.
+# Each suite after GATE or DEEP is a ctest entry of its own, NAME.SUITE, in that tier. The other suites are in the quick tier.
 function(eddy_test name)
-  cmake_parse_arguments(ARG "" "IN" "SOURCES;LINKS;APART" ${ARGN})
+  cmake_parse_arguments(ARG "" "IN" "SOURCES;LINKS;GATE;DEEP" ${ARGN})
   eddy_sources(${ARG_IN} ${ARG_SOURCES})
   target_link_libraries(${ARG_IN} PRIVATE ${ARG_LINKS})
   add_dependencies(eddy_quick_tier ${ARG_IN})
 
   file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
-  list(TRANSFORM ARG_APART APPEND ".*" OUTPUT_VARIABLE apart)
+  set(apart ${ARG_GATE} ${ARG_DEEP})
+  list(TRANSFORM apart APPEND ".*")
   list(JOIN apart ":" apart)
   eddy_add_test(${name} quick $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=*-${apart} ${folder}/)
   set_tests_properties(${name} PROPERTIES TIMEOUT 900 COST 30 ENVIRONMENT RC_PARAMS=seed=1)
-  foreach(suite ${ARG_APART})
+  foreach(suite ${ARG_GATE} ${ARG_DEEP})
+    set(tier deep)
+    if(suite IN_LIST ARG_GATE)
+      set(tier gate)
+    endif()
     # Long computations yield the CPU to tests with real processes, which have deadlines.
-    eddy_add_test(${name}.${suite} extended nice $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=${suite}.*)
+    eddy_add_test(${name}.${suite} ${tier} nice $<TARGET_FILE:${ARG_IN}> --gtest_brief=1 --gtest_filter=${suite}.*)
     set_tests_properties(${name}.${suite} PROPERTIES TIMEOUT 1800 COST 300 ENVIRONMENT RC_PARAMS=seed=1)
   endforeach()
 endfunction()
 
-# eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [QUICK | LONG]): a test in Python 3
+# eddy_python_test(NAME SCRIPT file.py [ARGS ...] [TIMEOUT seconds] [COST seconds] [PROCESSORS n] [QUICK | DEEP | LONG]): a test in Python 3
 # (standard library, python3-redis). It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The
 # interpreter is Debian's, since another one in the PATH does not see Debian's python3-redis.
 # COST is the usual duration, by which ctest starts long tests first. PROCESSORS is the number of ctest's jobs that the test
-# takes. A test is in the extended tier unless it is QUICK or LONG. A LONG test finds EDDY_LONG set.
+# takes. A test is in the gate tier unless it is QUICK, DEEP or LONG. A LONG test finds EDDY_LONG set.
 function(eddy_python_test name)
-  cmake_parse_arguments(ARG "QUICK;LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
+  cmake_parse_arguments(ARG "QUICK;DEEP;LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)
   endif()
-  set(tier extended)
+  set(tier gate)
   if(ARG_QUICK)
     set(tier quick)
+  elseif(ARG_DEEP)
+    set(tier deep)
   elseif(ARG_LONG)
     set(tier long)
   endif()

@@ -196,7 +196,6 @@ up() {
   size=${nodes:-$((size > 0 ? size : 3))}
 
   ! is_supported_system || install "${build_packages[@]}" curl redis-tools  # the last two for the README's examples
-  [[ -x build/$preset/bin/eddyd ]] || say "Compiling eddyd and eddyctl. The first time, this takes a few minutes."
   compile eddyd eddyctl
   local standalone
   standalone=$(standalone_port 1)

@@ -4,24 +4,25 @@ eddy_test(simulator_test IN simulator_test
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc large_ring_test.cc page_races_test.cc sequence_history_test.cc table_snapshot_test.cc
           rewind_test.cc stream_history_test.cc stream_races_test.cc table_writer_test.cc
   LINKS eddy_sim eddy_wire
-  APART Seeds ChosenSeeds LogSeeds TableSeeds StreamSeeds SeedsBySize PlantedBugs All/PlantedBugs)
+  GATE PinnedSeeds
+  DEEP Seeds ChosenSeeds LogSeeds TableSeeds StreamSeeds SeedsBySize PlantedBugs All/PlantedBugs)
 target_compile_definitions(simulator_test PRIVATE EDDY_SCENARIOS="${CMAKE_SOURCE_DIR}/tests/simulator/scenarios"
   EDDY_CATCHING_SEEDS="${CMAKE_SOURCE_DIR}/tests/simulator/catching_seeds.txt")
 eddy_add_test(simulator_long_test long $<TARGET_FILE:simulator_test> tests/simulator/tests/seeds_test.cc)
 set_tests_properties(simulator_long_test PROPERTIES TIMEOUT 3600 COST 900 ENVIRONMENT EDDY_LONG=1)
 eddy_python_test(log_model_test SCRIPT log_model_test.py)
-# Both builds must be of the same sources: `./dev test --extended` sees to it.
+# Both builds must be of the same sources: `./dev test --deep` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The simulator runs seeds on every core. Machines with several cores begin at seed 1601.
-  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..30 TIMEOUT 900 COST 100 PROCESSORS 2)
-  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1630 TIMEOUT 900 COST 100 PROCESSORS 2)
+  eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..30 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
+  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1630 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   foreach(mode linearizable log)
-    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
+    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   endforeach()
   foreach(mode admission regions streams tables)  # their seeds take twice as long
-    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2)
+    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   endforeach()
-  eddy_python_test(sim_compilers_rewind_test SCRIPT compilers_test.py ARGS 1..20 --rewind TIMEOUT 900 COST 20 PROCESSORS 2)
+  eddy_python_test(sim_compilers_rewind_test SCRIPT compilers_test.py ARGS 1..20 --rewind TIMEOUT 900 COST 20 PROCESSORS 2 DEEP)
   # g++ 12 destroys some temporaries of a co_await twice (server/task.h), which clang's sanitizers cannot see.
   foreach(mode log streams tables)
     eddy_add_test(sim_asan_${mode}_test long ${PROJECT_SOURCE_DIR}/build/asan/bin/eddy-sim --${mode} --seeds 1..20)

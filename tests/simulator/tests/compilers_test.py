@@ -16,7 +16,7 @@ def run(program, seeds, modes):
 
 def compare(seeds, *modes):
     if not os.path.exists(THEIRS):
-        sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test --extended does")
+        sys.exit(f"{THEIRS} is missing: ./dev build --preset clang eddy-sim makes it, as ./dev test --deep does")
     ours, theirs = run(OURS, seeds, modes), run(THEIRS, seeds, modes)
     first, last = map(int, seeds.split(".."))
     # "operations" counts only native clients, and in these modes other clients do most of the work.

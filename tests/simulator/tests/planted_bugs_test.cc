@@ -31,8 +31,10 @@ class PlantedBugs : public ::testing::TestWithParam<PlantedBug> {};
 TEST_P(PlantedBugs, AreFound) {
   std::ifstream file(EDDY_CATCHING_SEEDS);
   const std::string known{std::istreambuf_iterator<char>(file), {}};
-  const Mutant mutant = HuntMutant(GetParam(), 5'000, ParseCatchingSeeds(known));
-  EXPECT_NE(mutant.violation, "") << "not found in " << mutant.seeds << " seeds";
+  const Mutant mutant = HuntMutant(GetParam(), 5'000, ParseCatchingSeeds(known), /*tries_max=*/50);
+  EXPECT_NE(mutant.violation, "")
+      << "neither the recorded seed nor 50 others catch it; run ./dev mutants --record "
+         "tests/simulator/catching_seeds.txt";
   const RunOptions without_bug = OptionsOfHunt(GetParam(), mutant.seeds);
   // Many bugs are found by the same few seeds.
   static std::set<
@@ -100,7 +102,7 @@ TEST(PlantedBugs, AnOverflowAtAFallbackNodeFindsAFalseLag) {
   ExpectScheduleFinds("dropped-hints", PlantedBug::kDroppedHintsForgotten, "lag: ");
 }
 
-TEST(PlantedBugs, TheSplitsThatOnceGaveTwoHomesOrAFalseLagHold) {
+TEST(PinnedSeeds, TheSplitsThatOnceGaveTwoHomesOrAFalseLagHold) {
   const auto violation_of = [](uint64_t seed, bool restarts) {
     RunOptions options;
     options.plan.seed = seed;

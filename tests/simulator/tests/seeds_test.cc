@@ -18,7 +18,8 @@ Report RunSeed(uint64_t seed, std::optional<uint32_t> nodes = std::nullopt) {
   return RunWorld(options);
 }
 
-// The long tier runs whole sweeps, and CI runs three of every ten seeds.
+// The long tier runs whole sweeps, and the deep tier three of every ten seeds. CI runs
+// TenSeeds, and PinnedSeeds, each of which has found a fault.
 bool IsLong() { return std::getenv("EDDY_LONG") != nullptr; }
 bool IsSwept(uint64_t run) { return IsLong() || run % 10 == 1 || run % 10 == 6 || run % 10 == 8; }
 // The part of a whole sweep's count that this tier must reach.
@@ -110,33 +111,42 @@ TEST(ChosenSeeds, KeepEveryPromiseWithAWrongClockOrAFrozenNode) {
   }
 }
 
-TEST(ChosenSeeds, KeepEveryPromiseWhenAFullDiskRefusesTheSecondRoundOfAnOverwrite) {
+TEST(PinnedSeeds, KeepEveryPromiseWhenAFullDiskRefusesTheSecondRoundOfAnOverwrite) {
   RunOptions options;
   options.plan.seed = 102'655;
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
-TEST(ChosenSeeds, KeepEveryPromiseWhenAFailedSyncRefusesTheSecondRoundOfAnOverwrite) {
+TEST(PinnedSeeds, KeepEveryPromiseWhenAFailedSyncRefusesTheSecondRoundOfAnOverwrite) {
   EXPECT_EQ(RunSeed(207'374).violation, "");
 }
 
-TEST(ChosenSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
+TEST(PinnedSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
   RunOptions options;
   options.plan.seed = 600'485;
   options.plan.linearizable = true;
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, KeepEveryPromiseAcrossRegions) {
+  for (const uint64_t seed : {
+           21'015U,     // a clock is set back across a restart
+           700'323U,    // a node is frozen while its region hands a bucket over
+           800'131U,    // an outbox for a draining region overflows
+           4'001'181U,  // a cut divides regions, and one side notices it first
+           4'001'184U,  // two regions add one element, and only one has begun a chunk
+           4'004'923U,  // retries arrive after their client has confirmed the reply
+       }) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.regions = true;
+    EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --regions --seed " << seed;
+  }
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseAcrossRegions) {
   std::map<std::string, uint64_t> counters;
-  std::vector<uint64_t> seeds = Sweep(1, 60);
-  seeds.push_back(21'015);     // a clock is set back across a restart
-  seeds.push_back(700'323);    // a node is frozen while its region hands a bucket over
-  seeds.push_back(800'131);    // an outbox for a draining region overflows
-  seeds.push_back(4'001'181);  // a cut divides regions, and one side notices it first
-  seeds.push_back(4'001'184);  // two regions add one element, and only one has begun a chunk
-  seeds.push_back(4'004'923);  // retries arrive after their client has confirmed the reply
-  for (const uint64_t seed : seeds) {
+  for (const uint64_t seed : Sweep(1, 60)) {
     RunOptions options;
     options.plan.seed = seed;
     options.plan.regions = true;
@@ -169,7 +179,7 @@ TEST(ChosenSeeds, StayAvailableUnderLastingFaults) {
   }
 }
 
-TEST(ChosenSeeds, StayAvailableWhenAHangingDiskAnswersOnlySomeReads) {
+TEST(PinnedSeeds, StayAvailableWhenAHangingDiskAnswersOnlySomeReads) {
   RunOptions options;
   options.plan.seed = 700088;
   options.plan.availability = true;
@@ -178,7 +188,7 @@ TEST(ChosenSeeds, StayAvailableWhenAHangingDiskAnswersOnlySomeReads) {
 }
 
 // An election misses the deadline of a command that has waited for a lock.
-TEST(ChosenSeeds, KeepTheLeaderAfterOneLateVote) {
+TEST(PinnedSeeds, KeepTheLeaderAfterOneLateVote) {
   RunOptions options;
   options.plan.seed = 182;
   options.plan.availability = options.plan.tables = true;
@@ -257,7 +267,7 @@ TEST(StreamSeeds, KeepEveryPromise) {
   }
 }
 
-TEST(TableSeeds, ThatHaveFoundFaultsPass) {
+TEST(PinnedSeeds, OfTablesThatHaveFoundFaultsPass) {
   // A tombstone was removed with the outcome of a delayed attempt, and a page's own reads
   // left it no room. Readers in another region asked for rounds faster than those could end.
   // A query ended with a partial page when its index was deleted.
@@ -271,7 +281,7 @@ TEST(TableSeeds, ThatHaveFoundFaultsPass) {
   }
 }
 
-TEST(TableSeeds, ThatHaveMisledACheckerPass) {
+TEST(PinnedSeeds, OfTablesThatHaveMisledACheckerPass) {
   // A leave and a join were decided instead of a takeover. A node set an expiry time by a late
   // reading of a peer's clock.
   for (const uint64_t seed : {3'001'791U, 3'002'905U}) {
