@@ -36,8 +36,10 @@ RUN ./dev setup --for-build
 COPY . .
 # pgo compiles eddyd twice more, and runs a benchmark on loopback in between. --build-arg PRESET=release skips that.
 ARG PRESET=pgo
+RUN tools/dev/notices.sh >third-party.txt
 RUN ./dev build --preset "$PRESET" --programs \
  && install -s -D -t /programs "build/$PRESET/bin/eddyd" "build/$PRESET/bin/eddyctl"
 
 FROM runtime AS eddy
 COPY --from=build /programs/ /usr/local/bin/
+COPY --from=build /src/LICENSE /src/third-party.txt /usr/share/doc/eddy/

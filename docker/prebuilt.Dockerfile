@@ -2,3 +2,4 @@
 # puts them into build/image. It saves compiling everything a second time; docker/Dockerfile builds from source.
 FROM eddy-runtime
 COPY build/image/eddyd build/image/eddyctl /usr/local/bin/
+COPY LICENSE build/image/third-party.txt /usr/share/doc/eddy/

@@ -37,6 +37,13 @@ file(WRITE ${package_dir}/changelog "eddy (${PROJECT_VERSION}) unstable; urgency
  -- ${EDDY_PACKAGE_MAINTAINER}  ${package_date}
 ")
 execute_process(COMMAND gzip -9nf ${package_dir}/changelog COMMAND_ERROR_IS_FATAL ANY)
+# The licences come from Debian's packages. A build with other libraries goes without them, and ./dev release refuses it.
+set(notices ${package_dir}/third-party.txt)
+execute_process(COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/notices.sh OUTPUT_FILE ${notices} RESULT_VARIABLE notices_failed ERROR_QUIET)
+if(notices_failed)
+  file(REMOVE ${notices})
+  unset(notices)
+endif()
 add_custom_target(package_files ALL DEPENDS ${package_files})
 add_dependencies(package_files eddy)
 
@@ -52,11 +59,11 @@ install(FILES ${package_dir}/eddyctl.bash DESTINATION share/bash-completion/comp
 install(FILES ${package_dir}/_eddyctl DESTINATION share/zsh/vendor-completions)
 install(FILES ${package_dir}/eddyctl.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES README.md CHANGELOG.md docker/alerts.yml docker/grafana.json DESTINATION share/doc/eddy)
-set(legal_files tools/packaging/copyright ${package_dir}/changelog.gz)
+set(legal_files tools/packaging/copyright ${package_dir}/changelog.gz ${notices})
 install(FILES ${legal_files} DESTINATION share/doc/eddy)
 install(FILES ${legal_files} DESTINATION share/doc/libeddy0 COMPONENT library)
 install(FILES ${legal_files} DESTINATION share/doc/libeddy-dev COMPONENT development)
-install(DIRECTORY docs DESTINATION share/doc/eddy FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.webp")
+install(DIRECTORY docs DESTINATION share/doc/eddy FILES_MATCHING PATTERN "*.md" PATTERN "*.svg" PATTERN "*.webp" PATTERN "*.yaml")
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME eddy)

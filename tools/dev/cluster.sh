@@ -1,6 +1,8 @@
-# shellcheck shell=bash disable=SC2154  # ./dev sets root and preset, and then sources this file
-# The cluster on loopback: ./dev up, link and down.
+# shellcheck shell=bash disable=SC2154  # ./dev sets root, caller_dir and preset, and then sources this file
+# The cluster on loopback: ./dev up, link and down. A release's archive runs it too (tools/packaging/archive/cluster).
 
+script=./dev  # as messages name it
+programs=''   # the directory of eddyd and eddyctl; if it is empty, `up` compiles them
 cluster_dir=$root/.eddy  # node k lives in .eddy/nk
 region_names=(eu us ap)
 round_trip_ms=80
@@ -8,12 +10,12 @@ ready_seconds=30
 stop_seconds=20
 
 # node_pid K: the process of node K if it runs. A pid file that outlived its process may name somebody else's: ours runs
-# an eddyd of this tree with this node's configuration.
+# an eddyd with this node's configuration.
 node_pid() {
   local dir=$cluster_dir/n$1 pid exe
   pid=$(cat "$dir/eddyd.pid" 2>/dev/null) && [[ $pid =~ ^[0-9]+$ ]] || return 1
   exe=$(readlink "/proc/$pid/exe") || return 1
-  [[ ${exe% (deleted)} == "$root"/build/*/bin/eddyd ]] || return 1
+  [[ ${exe% (deleted)} == */eddyd ]] || return 1
   tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | grep -qxF "$dir/eddy.toml" || return 1
   printf '%s' "$pid"
 }
@@ -54,7 +56,7 @@ write_config() {
   mkdir -p "$dir"
   {
     cat <<TOML
-# Written by ./dev up, which keeps it once it is there: change what you like and start the node again.
+# Written by $script up, which keeps it once it is there: change what you like and start the node again.
 cluster = "eddy"
 seeds = [
 $(for ((k = 1; k <= $2; k++)); do printf '  "n%s@127.0.0.%s:7401/%s",\n' "$k" "$k" "$(node_zone "$k")"; done)
@@ -95,7 +97,7 @@ start_node() {
   local dir=$cluster_dir/n$1 region
   region=$(node_region "$1")
   # shellcheck disable=SC2086  # several flags
-  setsid "build/$preset/bin/eddyd" --config "$dir/eddy.toml" ${region:+--enable-fault-injection} ${EDDYD_FLAGS:-} \
+  setsid "$programs/eddyd" --config "$dir/eddy.toml" ${region:+--enable-fault-injection} ${EDDYD_FLAGS:-} \
     </dev/null >>"$dir/eddyd.log" 2>&1 &
   started[$1]=$!
 }
@@ -109,20 +111,20 @@ wait_ready() {
       if [[ -n ${started[k]:-} ]] && ! kill -0 "${started[k]}" 2>/dev/null; then
         say "n$k ended as soon as it was started. The end of .eddy/n$k/eddyd.log:" >&2
         tail -n 5 "$cluster_dir/n$k/eddyd.log" | sed 's/^/  | /' >&2
-        die "n$k is not up. Fix the cause and run ./dev up again; ./dev down stops the others"
+        die "n$k is not up. Fix the cause and run this command again; $script down stops the others"
       fi
       # Its pid file too: where ours could not take a port, it is somebody else's node that answers.
       if node_pid "$k" >/dev/null; then running=$((running + 1)); fi
     done
     # Each for itself: those that join are no members yet, and those that have left will never be ready.
     for ((k = 1; running == $1 && k <= $1; k++)); do
-      said=$("build/$preset/bin/eddyctl" health --node "127.0.0.$k" 2>&1) ||
+      said=$("$programs/eddyctl" health --node "127.0.0.$k" 2>&1) ||
         [[ $said == *"removed from the cluster"* ]] || running=0
     done
     if ((running == $1)); then return 0; fi
     sleep 0.1
   done
-  "build/$preset/bin/eddyctl" status --node 127.0.0.1 >&2 || true
+  "$programs/eddyctl" status --node 127.0.0.1 >&2 || true
   die "not all nodes were ready within $ready_seconds s; their logs are .eddy/n*/eddyd.log"
 }
 
@@ -142,39 +144,47 @@ set_links() {
         rules+=",{\"peer\": \"127.0.0.$peer:7401\", \"way\": \"out\", \"delay_ms\": $(($1 / 2))}"
       fi
     done
-    "build/$preset/bin/eddyctl" faults set "[${rules#,}]" --node "127.0.0.$k" >/dev/null
+    "$programs/eddyctl" faults set "[${rules#,}]" --node "127.0.0.$k" >/dev/null
   done
 }
 
 link() {
-  [[ -n $(node_region 1) ]] || die "there is no cluster with regions: ./dev up --regions 2 --fresh starts one"
+  [[ -n $(node_region 1) ]] || die "there is no cluster with regions: $script up --regions 2 --fresh starts one"
+  programs=$(cat "$cluster_dir/programs" 2>/dev/null) || programs=build/$preset/bin
   if [[ $# == 2 && $1 == cut ]]; then
     grep -qxF "region = \"$2\"" "$cluster_dir"/n*/eddy.toml || die "there is no region '$2'; eddyctl region list shows the regions"
     set_links "$round_trip_ms" "$2"
-    say "Region $2 is cut off. ./dev link $round_trip_ms connects it again."
+    say "Region $2 is cut off. $script link $round_trip_ms connects it again."
   elif [[ $# == 1 && $1 =~ ^(0|[1-9][0-9]{0,2})$ ]]; then
     set_links "$1"
     say "All regions are connected, with a round trip of $1 ms."
   else
-    die "link takes a round trip of 0 to 999 ms, or a region to cut off: ./dev link 80, ./dev link cut us"
+    die "link takes a round trip of 0 to 999 ms, or a region to cut off: $script link 80, $script link cut us"
   fi
 }
 
 up() {
-  local nodes='' regions='' fresh='' size k
+  local nodes='' regions='' fresh='' compiles='' size k
   while (($#)); do
     case $1 in
       --nodes) nodes=${2:?"--nodes needs a number"}; shift 2 ;;
       --nodes=*) nodes=${1#*=}; shift ;;
       --regions) regions=${2:?"--regions needs a number"}; shift 2 ;;
       --regions=*) regions=${1#*=}; shift ;;
+      --bin) programs=$(cd "$caller_dir" && realpath "${2:?"--bin needs a directory"}"); shift 2 ;;
+      --bin=*) set -- --bin "${1#*=}" "${@:2}" ;;
       --fresh) fresh=1; shift ;;
-      *) die "up does not know '$1'; it takes --nodes N, --regions N, --fresh and --preset P" ;;
+      *) die "up does not know '$1'; $script help lists its options" ;;
     esac
   done
   [[ -z $nodes || $nodes =~ ^[1-9][0-9]?$ ]] || die "--nodes takes a number from 1 to 99, not '$nodes'"
   [[ -z $regions || ($regions == [23] && -z $nodes) ]] || die "--regions takes 2 or 3, and starts three nodes in each: leave --nodes out"
-  is_supported_system || check_other_system
+  if [[ -z $programs ]]; then
+    is_supported_system || check_other_system
+    programs=build/$preset/bin compiles=1
+  elif ! "$programs/eddyd" --version >/dev/null || ! "$programs/eddyctl" --version >/dev/null; then
+    die "$programs has no eddyd and eddyctl that run here. Use the directory bin of a build, or of an archive for this processor"
+  fi
   [[ -z $fresh ]] || down --wipe
   size=$(cluster_size)
   local made
@@ -187,7 +197,7 @@ up() {
   regions=${regions:-$made}
   if ((size > 0)) && [[ -n $nodes ]] && ((nodes < size)); then
     die "this cluster has $size nodes. To have fewer, let nodes leave while all of them run:
-     build/$preset/bin/eddyctl cluster leave n$size --yes --wait"
+     $programs/eddyctl cluster leave n$size --yes --wait"
   fi
   # The first ones are the seeds of all; the others join them.
   local seeds
@@ -195,8 +205,10 @@ up() {
   ((${seeds:-0} > 0)) || seeds=${nodes:-3}
   size=${nodes:-$((size > 0 ? size : 3))}
 
-  ! is_supported_system || install "${build_packages[@]}" curl redis-tools  # the last two for the README's examples
-  compile eddyd eddyctl
+  if [[ -n $compiles ]]; then
+    ! is_supported_system || install "${build_packages[@]}" curl redis-tools  # the last two for the README's examples
+    compile eddyd eddyctl
+  fi
   local standalone
   standalone=$(standalone_port 1)
   if [[ ! -e $cluster_dir/n1/eddy.toml ]]; then
@@ -214,6 +226,7 @@ up() {
       write_config "$k" "$seeds" "${standalone:-0}" "$( ((regions == 0)) || printf '%s' "${region_names[(k - 1) / 3 % regions]}")"
     start_node "$k"
   done
+  say "$programs" >"$cluster_dir/programs"  # for `link`
   wait_ready "$size"
   ((regions == 0)) || set_links "$round_trip_ms"
 
@@ -226,16 +239,16 @@ up() {
   cat <<TXT
 
 Try (any node takes any request):
-  build/$preset/bin/eddyctl put greeting "hello, ring"
-  build/$preset/bin/eddyctl get greeting --node 127.0.0.$size
+  $programs/eddyctl put greeting "hello, ring"
+  $programs/eddyctl get greeting --node 127.0.0.$size
   redis-cli -h 127.0.0.1 -p 7379 set shop:cart:7 "two apples"
 TXT
   ((regions == 0)) || cat <<TXT
 n1 to n3 are in region eu, and n4 to n6 in us, $round_trip_ms ms away:
-  build/$preset/bin/eddyctl region list
-  ./dev link cut us     # both regions go on; ./dev link $round_trip_ms connects them again
+  $programs/eddyctl region list
+  $script link cut us     # both regions go on; $script link $round_trip_ms connects them again
 TXT
-  echo "Stop it with ./dev down."
+  echo "Stop it with $script down."
 }
 
 down() {

@@ -108,6 +108,7 @@ docker_image() {
     mkdir -p build/image
     strip -o build/image/eddyd "$1/eddyd"
     strip -o build/image/eddyctl "$1/eddyctl"
+    tools/dev/notices.sh >build/image/third-party.txt
     say "Making the image eddy of $1"
     docker_build --target runtime -t eddy-runtime -f docker/Dockerfile
     docker_build -t eddy -f docker/prebuilt.Dockerfile
