@@ -2,12 +2,13 @@
 #
 #   docker compose up -d                        # the first run compiles Eddy
 #   docker compose exec node1 eddyctl status
-#   docker compose down                         # -v also deletes the data
+#   docker compose run --rm eddyctl chaos --seconds 60
+#   docker compose down                         # -v also deletes the data and the backups
 #
 # node1 has Eddy's usual ports, node2 adds 100 to each, and node3 adds 200. STANDALONE_PORT replaces 6379, if Redis has taken it.
 # The cluster has no login, so its ports are published only on 127.0.0.1.
 #
-# Services and volumes are named differently from those of docker/compose.yml, because both projects may be called "eddy".
+# Nodes and volumes are named differently from those of docker/compose.yml, because both projects may be called "eddy".
 
 x-environment: &environment
   EDDY_SEEDS: n1@node1:7401/z1,n2@node2:7401/z2,n3@node3:7401/z3
@@ -18,6 +19,7 @@ x-environment: &environment
   EDDY_LISTENERS_STANDALONE: 6379
   EDDY_LISTENERS_INSECURE: "true"
   EDDY_LOG_FORMAT: text
+  TMPDIR: /var/lib/eddy  # for eddyctl, because the root file system is read-only
   # Clients on the host are told the published ports, because macOS and Windows cannot reach a container's address.
   EDDY_ANNOUNCE_HOST: 127.0.0.1
   EDDY_ANNOUNCE_TO: external
@@ -56,6 +58,9 @@ services:
       - 127.0.0.1:7480:7480
     volumes:
       - node1:/var/lib/eddy
+      # Also here, because `docker compose cp` needs a container that exists.
+      - backups:/backups
+      - reports:/reports
 
   node2:
     <<: *node
@@ -95,7 +100,49 @@ services:
     volumes:
       - node3:/var/lib/eddy
 
+  # Starts only when named: docker compose up -d node4
+  node4:
+    <<: *node
+    profiles: [more]
+    environment:
+      <<: *environment
+      EDDY_NODE_NAME: n4
+      EDDY_NODE_HOST: node4
+      EDDY_NODE_ZONE: z4
+      EDDY_ANNOUNCE_NATIVE: 7700
+      EDDY_ANNOUNCE_RESP: 7679
+      EDDY_ANNOUNCE_STANDALONE: 6679
+      EDDY_ANNOUNCE_SHARD: 17679
+      EDDY_ANNOUNCE_HTTP: 7780
+    ports:
+      - 127.0.0.1:7700:7400
+      - 127.0.0.1:7679:7379
+      - 127.0.0.1:6679:6379
+      - 127.0.0.1:17679:17379
+      - 127.0.0.1:7780:7480
+    volumes:
+      - node4:/var/lib/eddy
+
+  # For `run --rm eddyctl COMMAND`. `chaos` and `demo` need this container, because their nodes use the same ports as ours.
+  eddyctl:
+    <<: *node
+    profiles: [tools]
+    entrypoint: [tini, --, eddyctl]
+    command: [help]
+    working_dir: /reports
+    environment:
+      EDDY_NODE: node1,node2,node3
+      TMPDIR: /var/lib/eddy  # the image's anonymous volume, which --rm deletes
+    healthcheck:
+      disable: true
+    volumes:
+      - backups:/backups
+      - reports:/reports
+
 volumes:
   node1:
   node2:
   node3:
+  node4:
+  backups:
+  reports:

@@ -200,8 +200,11 @@ services:
       EDDY_NODE: n1,n2,n3,n4,n5
       EDDY_USER: ${EDDY_USER:-}
       EDDY_PASSWORD: ${EDDY_PASSWORD:-}
+      TMPDIR: /var/lib/eddy  # the image's anonymous volume, which --rm deletes
     healthcheck:
       disable: true
+    volumes:
+      - cluster-backups:/backups
 
   # These two have no login, so PUBLISH does not apply to them.
   prometheus:
@@ -237,3 +240,4 @@ volumes:
   n3:
   n4:
   n5:
+  cluster-backups:

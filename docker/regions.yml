@@ -88,6 +88,7 @@ services:
     command: [help]
     environment:
       EDDY_NODE: eu1,eu2,eu3,us1,us2,us3
+      TMPDIR: /var/lib/eddy  # the image's anonymous volume, which --rm deletes
     healthcheck:
       disable: true
 

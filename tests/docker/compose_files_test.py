@@ -45,6 +45,18 @@ class ComposeFilesTest(unittest.TestCase):
     def test_the_first_node_of_the_root_file_has_the_usual_ports(self):
         self.assertCountEqual(published(services("compose.yaml")["node1"]), [("127.0.0.1", port, port) for port in LISTENERS])
 
+    def test_eddyctl_can_write_its_files_although_the_root_is_read_only(self):
+        image = (ROOT / "docker/Dockerfile").read_text(encoding="utf-8")
+        # A new volume gets the owner of the image's directory, and belongs to root if the image has none.
+        owned = set(re.search(r"install -d -o eddy -g eddy (.*)", image)[1].split())
+        for path in FILES:
+            with self.subTest(path):
+                service = services(path)["eddyctl"]
+                mounted = {volume.split(":")[1] for volume in service.get("volumes", ())} | set(re.findall(r"(?m)^VOLUME (.*)", image))
+                self.assertLessEqual(mounted, owned)
+                self.assertIn(service["environment"].get("TMPDIR"), mounted)
+                self.assertIn(service.get("working_dir", "/var/lib/eddy"), mounted)
+
     def test_the_clusters_can_run_side_by_side_and_only_on_loopback(self):
         names = [name for path in FILES for name, service in services(path).items() if published(service)]
         self.assertCountEqual(names, set(names))

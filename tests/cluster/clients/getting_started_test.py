@@ -28,7 +28,8 @@ class GettingStartedTest(unittest.TestCase):
         # Anti-entropy could repair the replica that the tour leaves to read repair.
         cls.cluster = cls.enterClassContext(harness.Cluster(
             flags=("--enable-fault-injection",), start=False, environment={"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}))
-        for node, service in zip(cls.cluster.nodes, compose_files.services("compose.yaml").values(), strict=True):
+        started = [service for service in compose_files.services("compose.yaml").values() if "profiles" not in service]
+        for node, service in zip(cls.cluster.nodes, started, strict=True):
             node.environment = {name: str(value) for name, value in service["environment"].items()}
         cls.cluster.start()
 
