@@ -19,6 +19,7 @@ import bench_against
 import bench_apps
 import bench_backup
 import bench_cache
+import bench_catch_up
 import bench_commands
 import bench_cores
 import bench_fault
@@ -40,7 +41,8 @@ OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "-
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
           "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main,
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
-          "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main}
+          "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main,
+          "--catch-up": bench_catch_up.main}
 
 
 def kinds_of(options, durability):
@@ -108,7 +110,7 @@ def parse_options(arguments):
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
 filled, --backup how fast import, backup and restore are, --large what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
---ring what many members cost,
+--ring what many members cost, --catch-up how the replicas of a large logged database recover under writes,
 --tables what DynamoDB tables cost, --redis-benchmark how Eddy compares with Redis and Kvrocks, and --cores what more cores give;
 each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")

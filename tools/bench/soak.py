@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Runs a temporary cluster with ten times as much data as it has memory: clients write, replace, delete, set expiries and
-create siblings, while nodes are stopped, killed and started again, and one comes back without its disk. In the end every node
-is asked alone for every key, and must show what was acknowledged. Prints what reads, writes, restarts and rebuilds cost at that
-size. `./dev soak` builds and calls this."""
+"""Runs a temporary cluster with ten times as much data as it has memory. In a bucket, clients write, replace, delete, set expiries and
+create siblings. Others use a logged database with a queue and expiring sessions, and an indexed table. They keep writing while nodes
+are stopped, killed and started again, and one comes back without its disk. In the end all that was acknowledged must be there, an
+operation may read and write at most twice as many bytes as before the faults, and the nodes must fall idle. Prints what reads, writes,
+restarts and rebuilds cost at that size. `./dev soak` builds and calls this."""
 
+import contextlib
 import json
 import os
 import random
@@ -18,7 +20,10 @@ sys.dont_write_bytecode = True
 import soak_cache
 from bench_console import check_programs, count, fail, folder_of, parser_of, run, say, show, show_json
 from bench_servers import Eddy, cpu_seconds, settle
+from soak_applications import Applications
 from soak_clients import DEPTH, DEPTH_OF_LIFE, EXPIRES_AFTER_SECONDS, Clients
+from soak_costs import Phase, judge_growth, judge_idleness, metrics_of, usage_of
+from soak_database import DATABASE, DATABASE_SETTINGS, SESSION_SECONDS
 from soak_queue import QueueSoak
 from soak_records import Records
 
@@ -38,8 +43,13 @@ MIXED = (50, 20, 12, 8, 10)
 ONLY_READS, ONLY_WRITES = (1,), (0, 1)
 MEASURED_SHARE = 0.1  # of the time, for reads and writes each
 AWAY_SECONDS, QUIET_SECONDS = 2, 3
-# So long clients go on while a node catches up. Then they stand still, since nodes let clients go first, and it may take very long.
-TOGETHER_SECONDS = 5
+# The mixed load has a fixed pace, because background work gives way to clients that saturate the nodes.
+TURN_SECONDS = 0.05
+# Before a healthy phase is measured. Nodes look for an expired key ten seconds after its time.
+WARM_UP_SECONDS = SESSION_SECONDS + 12
+HEALTHY_SECONDS_MIN = 10
+IDLE_SECONDS, IDLE_PATIENCE_SECONDS = 10, 300
+REAPING_SECONDS_MAX = 3 * 3600  # the third replica's wait for a tombstone
 FIRST_READS = 100
 PATIENCE_SECONDS = 3600  # for what a node has to catch up with
 ANSWER_SECONDS = 60
@@ -85,7 +95,7 @@ class Cluster(Eddy):
 
     def __init__(self, options, folder):
         self.memory_bytes_max = {}
-        settings = {"EDDY_STORAGE_MEMORY_LIMIT": str(options.memory), **(soak_cache.SETTINGS if options.cache else {})}
+        settings = {"EDDY_STORAGE_MEMORY_LIMIT": str(options.memory), **(soak_cache.SETTINGS if options.cache else DATABASE_SETTINGS)}
         if options.nodes > 3:
             # Where stand-ins count, a read may miss what they took.
             settings["EDDY_BUCKET_soak_SLOPPY"] = "false"
@@ -119,13 +129,50 @@ class Cluster(Eddy):
             self.memory_bytes_max[k] = max(most, self.memory_bytes_max.get(k, 0))
 
     def disk_bytes(self, k):
-        names = os.listdir(self.directory(k))
-        return sum(os.path.getsize(path) for path in (os.path.join(self.directory(k), name) for name in names)
-                   if os.path.isfile(path))
+        total = 0
+        for entry in os.scandir(self.directory(k)):
+            with contextlib.suppress(FileNotFoundError):  # a compaction has removed it
+                total += entry.stat().st_size if entry.is_file() else 0
+        return total
 
     def eddyctl(self, k, *words):
         return subprocess.Popen([os.path.join(self.bin, "eddyctl"), *words, "--node", self.host(k)], stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+
+    def until(self, k, *words):
+        """Yields until eddyctl succeeds at the node. The caller limits the time."""
+        while True:
+            asked = self.eddyctl(k, *words)
+            try:
+                yield
+                while asked.poll() is None:
+                    yield
+                if asked.returncode == 0:
+                    return
+            finally:
+                asked.kill()
+                asked.communicate()
+            for process in self.processes:
+                if process.poll() is not None:
+                    fail(self.end_of(process))
+
+    def wait_for_leader(self):
+        """The node that leads the logged database."""
+        metric, leaders = 'database_leader{database="redis:%d"}' % DATABASE, []
+
+        def find():
+            leaders.extend(k for k, process in self.running.items() if process in self.processes and metrics_of(self.host(k)).get(metric))
+            return leaders
+
+        self.wait_until(find, "the logged database had no leader")
+        return leaders[0]
+
+    def has_trees(self, k):
+        status = self.group.nodes[k - 1].admin("repair.status")
+        return 0 < len(status["partitions"]) <= status["trees_known"]
+
+    def is_scrubbing(self):
+        return any(task["kind"] == "scrub" for node in self.group.nodes for task in node.admin("tasks.show")["tasks"])
 
     def complaints(self):
         """What nodes say of their disks, though nobody has touched those."""
@@ -138,11 +185,14 @@ class Soak:
     def __init__(self, options, cluster):
         self.options = options
         self.cluster = cluster
-        self.records = Records(options.seed, options.data)
+        self.records = Records(options.seed, options.data // 2)
+        self.applications = Applications(list(cluster.hosts().values()), options.data // 2, options.seed)
         self.clients = Clients(self.records, cluster.hosts(), options.seed)
         self.random = random.Random(options.seed)
         self.costs = []
         self.restarts = []
+        self.healthy_phases = {}
+        self.idle_after = None
         self.complaints = []
 
     def say(self, text):
@@ -157,14 +207,17 @@ class Soak:
 
     # --- What things cost
 
+    def operations(self):
+        return self.clients.operations + self.applications.operations()
+
     def measure(self, what, turns):
         """Lets the turns pass; a row of what they cost."""
         clients, processes = self.clients, list(self.cluster.processes)
-        before = clients.operations, clients.written_bytes, cpu_seconds(processes)
+        before = self.operations(), clients.written_bytes, cpu_seconds(processes)
         began = time.monotonic()
         alone = [sample for took in turns for sample in took or ()]
         seconds = time.monotonic() - began
-        operations = max(clients.operations - before[0], 1)
+        operations = max(self.operations() - before[0], 1)
         row = {"what": what, "operations": operations, "ops_per_s": round(operations / seconds),
                "written_mib_per_s": round((clients.written_bytes - before[1]) / seconds / MIB, 1),
                # Of processes that have ended nobody knows.
@@ -193,6 +246,43 @@ class Soak:
             self.clients.turn(weights)
             yield self.clients.read_alone(self.random.choice(list(self.cluster.running)), 2)
 
+    def healthy(self, name, seconds):
+        """Measures the mixed load, once the nodes have ended the scrub that follows each start."""
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while self.cluster.is_scrubbing():
+            if time.monotonic() > deadline:
+                self.complain(["the nodes still scrub their data after %d s" % PATIENCE_SECONDS])
+                break
+            self.live_for(1)
+        self.live_for(WARM_UP_SECONDS)
+        pids = [process.pid for process in self.cluster.processes]
+        operations, usage = self.operations(), usage_of(pids)
+        self.live_for(max(seconds, HEALTHY_SECONDS_MIN))
+        phase = self.healthy_phases[name] = Phase(self.operations() - operations, usage_of(pids) - usage)
+        cost = phase.per_operation()
+        self.say("%s healthy phase: %s bytes read and %s written for each operation" % (name, count(cost.read), count(cost.written)))
+        return phase
+
+    def busy_nodes(self):
+        before = [(k, process, usage_of([process.pid]), cpu_seconds([process])) for k, process in self.cluster.running.items()]
+        time.sleep(IDLE_SECONDS)
+        verdicts = [judge_idleness("n%d" % k, usage_of([process.pid]) - usage, cpu_seconds([process]) - cpu, IDLE_SECONDS)
+                    for k, process, usage, cpu in before]
+        return [verdict for verdict in verdicts if verdict]
+
+    def fall_idle(self):
+        """Tombstones are removed long after their writes, so the nodes get more time while they remove any."""
+        began = reaped_at = time.monotonic()
+        reaped = 0
+        while busy := self.busy_nodes():
+            before, reaped = reaped, sum(metrics_of(host)["tombstones_reaped_total"] for host in self.cluster.hosts().values())
+            if reaped > before:
+                reaped_at = min(time.monotonic(), began + REAPING_SECONDS_MAX)
+            if time.monotonic() > reaped_at + IDLE_PATIENCE_SECONDS:
+                self.complain(busy)
+                return
+        self.idle_after = round(time.monotonic() - began - IDLE_SECONDS)
+
     # --- Restarts. Steps end at once, so that clients go on between them; what they give says nothing.
 
     def pause(self, seconds):
@@ -203,18 +293,8 @@ class Soak:
     def until(self, k, *words):
         """Asks again and again until the node says yes."""
         deadline = time.monotonic() + PATIENCE_SECONDS
-        while True:
-            asked = self.cluster.eddyctl(k, *words)
-            try:
-                while asked.poll() is None:
-                    yield
-                if asked.returncode == 0:
-                    return
-            finally:
-                asked.kill()
-                asked.communicate()
-            if self.cluster.running[k].poll() is not None:
-                fail(self.cluster.end_of(self.cluster.running[k]))
+        for _ in self.cluster.until(k, *words):
+            yield
             if time.monotonic() > deadline:
                 fail("n%d: 'eddyctl %s' has not succeeded for %d s" % (k, " ".join(words), PATIENCE_SECONDS))
 
@@ -227,8 +307,8 @@ class Soak:
         """`how`: stopped, killed, or lost, of which the disk is replaced."""
         self.complain(self.cluster.complaints())
         if how == "lost":
-            # What is acknowledged is on two disks at least, and one is about to go. Nobody writes meanwhile, or it would not end.
-            self.wait_for(k, ("repair", "--all", "--wait"))
+            # What is acknowledged is on two disks at least, and one is about to go.
+            yield from self.until(k, "repair", "--all", "--wait")
         self.say("n%d is %s" % (k, how))
         process = self.cluster.end(k, subprocess.Popen.terminate if how == "stopped" else subprocess.Popen.kill)
         while process.poll() is None:
@@ -241,13 +321,9 @@ class Soak:
         yield from self.until(k, "health")
         ready = time.monotonic() - began
         first = self.clients.read_alone(k, FIRST_READS)
-        together = time.monotonic() + TOGETHER_SECONDS
-        for words in (("hints", "wait"), ("cluster", "wait")):
-            for _ in self.until(k, *words):
-                if time.monotonic() < together:
-                    yield
-                else:
-                    time.sleep(0.05)  # poll
+        # A logged database has no hints, so only a comparison shows that its replica has caught up.
+        for words in (("hints", "wait"), ("cluster", "wait"), ("repair", "--all", "--wait")):
+            yield from self.until(k, *words)
         whole = time.monotonic() - began
         row = {"node": "n%d" % k, "what": how, "ready_s": round(ready, 1), "whole_s": round(whole, 1),
                "first_reads_p50_ms": milliseconds(first, 50), "first_reads_p99_ms": milliseconds(first, 99)}
@@ -266,10 +342,19 @@ class Soak:
             how = kinds.pop() if kinds else self.random.choice(("stopped", "killed"))
             yield from self.restart(self.random.choice(list(self.cluster.running)), how)
 
-    def live(self, seconds):
-        for _ in self.faults(seconds):
+    def live(self, steps):
+        """A turn of all clients after each step."""
+        for _ in steps:
+            next_at = time.monotonic() + TURN_SECONDS
             self.clients.turn(MIXED, DEPTH_OF_LIFE)
+            self.applications.turn()
+            self.complain(self.applications.complaints())
+            time.sleep(max(0, next_at - time.monotonic()))
             yield
+
+    def live_for(self, seconds):
+        for _ in self.live(self.pause(seconds)):
+            pass
 
     # --- The end
 
@@ -293,7 +378,9 @@ class Soak:
         self.records.expire()
         for k in self.cluster.running:
             self.measure("every key at n%d" % k, self.read_all(k))
-        self.complain(self.cluster.complaints())
+        self.applications.check()
+        self.complain(self.applications.complaints() + self.cluster.complaints())
+        self.fall_idle()
         self.cluster.look_at_memory()
 
     def queue(self, seconds):
@@ -305,14 +392,20 @@ class Soak:
 
     def run(self):
         seconds = 60 * self.options.minutes
-        self.say("%s keys, %s in all, at each of %d nodes with %s of memory" % (
+        self.say("a bucket of %s keys, a logged database and a table, %s in all, at each of %d nodes with %s of memory" % (
             count(self.records.keys), size(self.options.data), self.options.nodes, size(self.options.memory)))
+        self.cluster.wait_for_leader()
+        self.applications.load()
+        settle(self.cluster)
         self.measure("new keys", self.fill())
         settle(self.cluster)
         self.measure("reads", self.turns(ONLY_READS, MEASURED_SHARE * seconds))
         self.measure("reads with a write", self.turns(ONLY_WRITES, MEASURED_SHARE * seconds))
         self.measure("a queue, with slow consumers", self.queue(MEASURED_SHARE * seconds))
-        self.measure("all kinds, with restarts", self.live((1 - 2 * MEASURED_SHARE) * seconds))
+        first = self.healthy("first", MEASURED_SHARE * seconds)
+        self.measure("all kinds, with restarts", self.live(self.faults((1 - 4 * MEASURED_SHARE) * seconds)))
+        last = self.healthy("last", MEASURED_SHARE * seconds)
+        self.complain(judge_growth(first, last, sum(self.cluster.disk_bytes(k) for k in self.cluster.running)))
         self.check()
 
     def report(self):
@@ -321,7 +414,9 @@ class Soak:
         return {"kept": not broken, "broken": broken, "wrong_replies": clients.wrongs, "seed": self.options.seed,
                 "keys": self.records.keys, "data_bytes": self.options.data, "memory_limit_bytes": self.options.memory,
                 "operations": clients.operations, "unknown_outcomes": clients.unknown, "refusals": dict(clients.refusals),
-                "costs": self.costs, "restarts": self.restarts,
+                "costs": self.costs, "restarts": self.restarts, "idle_after_s": self.idle_after,
+                "applications": [client.report() for client in self.applications.clients],
+                "healthy_phases": [{"what": name, **phase.report()} for name, phase in self.healthy_phases.items()],
                 "nodes": [{"name": "n%d" % k, "disk_bytes": self.cluster.disk_bytes(k),
                            "memory_bytes_max": self.cluster.memory_bytes_max.get(k)} for k in self.cluster.running]}
 
@@ -339,9 +434,18 @@ def show_report(report):
          [["%s %s" % (row["node"], row["what"]), text(row["ready_s"]), text(row["whole_s"]), text(row.get("filled_mib_per_s")),
            text(row["first_reads_p50_ms"]), text(row["first_reads_p99_ms"])] for row in report["restarts"]])
     print()
+    show(["application", "operations", "failures", "wrong replies"],
+         [[row["what"], count(row["operations"]), count(row["failures"]), count(row["wrong_replies"])] for row in report["applications"]])
+    print()
+    show(["healthy phase", "bytes read per operation", "written", "read by compactions", "written by compactions"],
+         [[row["what"], *(count(row[name + "_bytes_per_op"]) for name in ("read", "written", "compaction_read", "compaction_written"))]
+          for row in report["healthy_phases"]])
+    print()
     show(["node", "disk", "memory at most"],
          [[node["name"], size(node["disk_bytes"]), size(node["memory_bytes_max"] or 0)] for node in report["nodes"]])
     print()
+    if report["idle_after_s"] is not None:
+        print("the nodes were idle %d s after the last request" % report["idle_after_s"])
     for broken in report["broken"]:
         print(broken)
     print("%s: seed %d, %s keys, %s operations, %s of unknown outcome" % (
@@ -395,6 +499,7 @@ def run_soak(options, cluster):
         return soak.report()
     finally:
         soak.clients.close()
+        soak.applications.close()
 
 
 def main(arguments):

@@ -51,7 +51,11 @@ class Connection:
         line = self.file.readline()
         kind = line[:1]
         if kind == b"$":
-            return self.file.read(int(line[1:]) + 2)[:-2]
+            length = int(line[1:])
+            if length < 0:
+                return None
+            if len(bulk := self.file.read(length + 2)) == length + 2:
+                return bulk[:-2]
         if kind == b"*":
             return [self.receive() for _ in range(int(line[1:]))]
         if kind == b"-":

@@ -2,6 +2,7 @@ eddy_python_test(apps_bench_test SCRIPT apps_bench_test.py TIMEOUT 750 COST 60 P
 eddy_python_test(redis_benchmark_test SCRIPT redis_benchmark_test.py TIMEOUT 250 COST 15 PROCESSORS 2 LONG)
 eddy_python_test(backup_bench_test SCRIPT backup_bench_test.py COST 10 PROCESSORS 2 LONG)
 eddy_python_test(bench_test SCRIPT bench_test.py COST 15 PROCESSORS 2 LONG)
+eddy_python_test(catch_up_bench_test SCRIPT catch_up_bench_test.py COST 60 PROCESSORS 2 LONG)
 eddy_python_test(commands_bench_test SCRIPT commands_bench_test.py COST 20 PROCESSORS 2 LONG)
 eddy_python_test(fault_bench_test SCRIPT fault_bench_test.py COST 40 PROCESSORS 2 LONG)
 eddy_python_test(floor_test SCRIPT floor_test.py LONG)
@@ -9,7 +10,8 @@ eddy_python_test(moves_bench_test SCRIPT moves_bench_test.py COST 35 PROCESSORS 
 eddy_python_test(regions_bench_test SCRIPT regions_bench_test.py COST 25 PROCESSORS 2 LONG)
 eddy_python_test(scaling_bench_test SCRIPT scaling_bench_test.py COST 20 PROCESSORS 2 LONG)
 eddy_python_test(soak_cache_test SCRIPT soak_cache_test.py TIMEOUT 900 COST 370 LONG)
-eddy_python_test(soak_test SCRIPT soak_test.py COST 80 PROCESSORS 2 LONG)
+eddy_python_test(soak_checkers_test SCRIPT soak_checkers_test.py)
+eddy_python_test(soak_test SCRIPT soak_test.py TIMEOUT 600 COST 170 PROCESSORS 2 LONG)
 eddy_python_test(store_bench_test SCRIPT store_bench_test.py COST 10 PROCESSORS 2 LONG)
 eddy_python_test(tables_bench_test SCRIPT tables_bench_test.py COST 25 PROCESSORS 2 LONG)
 # What is counted depends on how it was compiled.

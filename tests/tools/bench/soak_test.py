@@ -15,7 +15,7 @@ from soak_records import Records
 
 def soak(*words):
     """The ended process. One that takes too long is told to end, and not killed, so that its nodes end with it."""
-    command = ["timeout", "270", sys.executable, os.path.join(ROOT, "tools", "bench", "soak.py"), os.environ["EDDY_BIN"], *words]
+    command = ["timeout", "570", sys.executable, os.path.join(ROOT, "tools", "bench", "soak.py"), os.environ["EDDY_BIN"], *words]
     return subprocess.run(command, capture_output=True, text=True)
 
 
@@ -33,6 +33,13 @@ class SoakTest(unittest.TestCase):
                           "every key at n1", "every key at n2", "every key at n3"])
         for row in report["costs"]:
             self.assertGreater(row["ops_per_s"], 0, row)
+        self.assertEqual([row["what"] for row in report["applications"]], ["logged database", "indexed table"])
+        for row in report["applications"]:
+            self.assertGreater(row["operations"], row["failures"], row)
+        self.assertEqual([row["what"] for row in report["healthy_phases"]], ["first", "last"])
+        for row in report["healthy_phases"]:
+            self.assertGreater(row["written_bytes_per_op"], 0, row)
+        self.assertIsNotNone(report["idle_after_s"])
 
     def test_bad_input_is_refused_with_what_to_do(self):
         for words, says in ((("--minutes", "0"), "--minutes"), (("--data", "1M"), "--data must be"), (("--data", "much"), "--data"),
