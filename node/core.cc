@@ -94,8 +94,7 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
   background.caches().SetLogs(&logs_);
   topology.Follow(buckets);
-  may_have_returned_ = view.member && view.common_format >= storage::kFormatOfCandidacy &&
-                       !identity.common_format.empty();
+  may_have_returned_ = view.member && !identity.common_format.empty();
   Follow(Now{}, std::move(view));
 }
 
@@ -140,7 +139,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   }
   if (const auto* const list = std::get_if<wire::ListAction>(&request.action)) {
     const bool awaits_log = origin.has_client() && buckets.Find(request.bucket).log;
-    if (list->step != wire::ListAction::Step::kPage && !(awaits_log && services_.HasClearings())) {
+    if (list->step != wire::ListAction::Step::kPage && !awaits_log) {
       return Answer(context, origin, {});
     }
     return awaits_log ? logs_.List(context, origin, std::move(request))

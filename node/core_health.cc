@@ -15,12 +15,9 @@ void Node::Core::UpdateStanding() {
   Leadership::Standing standing{.fitness = no_room ? wire::Fitness::kFull : wire::Fitness::kFit,
                                 .layout = reading_};
   if (std::string_view reason; stops_ || !Ready(&reason)) standing.fitness = wire::Fitness::kAbsent;
-  router.leadership().UseReports(view_.common_format >= storage::kFormatOfCandidacy);
-  if (router.leadership().uses_reports()) {
-    standing.candidacy = {.penalty = is_avoided_ ? wire::Penalty::kAvoided : health.penalty(),
-                          .store_failed = health.store_failed(),
-                          .moved_here = moved_here_};
-  }
+  standing.candidacy = {.penalty = is_avoided_ ? wire::Penalty::kAvoided : health.penalty(),
+                        .store_failed = health.store_failed(),
+                        .moved_here = moved_here_};
   router.leadership().Want(standing);
 }
 
@@ -52,7 +49,7 @@ void Node::Core::NoteMissedBy(MonotonicTime now, PeerIndex peer) {
 
 void Node::Core::JudgeReach(MonotonicTime now) {
   std::erase_if(missed_until_, [&](const auto& each) { return now >= each.second; });
-  if (!ready_at_ || !router.leadership().uses_reports()) return;
+  if (!ready_at_) return;
   const std::span<const PeerIndex> others =
       topology.neighbours().size() >= 2 ? topology.neighbours() : topology.others();
   const auto lost = static_cast<size_t>(std::ranges::count_if(others, [&](PeerIndex peer) {

@@ -28,7 +28,6 @@ Duration DiskGeneration::Interval() const {
 }
 
 void DiskGeneration::Announce(OpContext& context, PeerIndex to) {
-  if (!IsEnabled()) return;
   witnesses_[to].announce_at = context.now.monotonic + Interval();
   context.Send(to, wire::LeaseAnnouncement{.op = AnnouncementOp(),
                                            .actor = held_.actor,
@@ -81,7 +80,7 @@ void DiskGeneration::Stored(OpContext& context, const storage::Lease& row, bool 
 
 void DiskGeneration::Tick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
-  const bool has_witnesses = IsEnabled() && !node_.topology.others().empty();
+  const bool has_witnesses = !node_.topology.others().empty();
   if ((is_unmarked() || (has_witnesses && steps_due_ > 0)) && now >= step_at_) Step(context);
   for (const PeerIndex member : node_.topology.others()) {
     const Witness& witness = witnesses_[member];

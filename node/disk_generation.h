@@ -22,8 +22,8 @@ class DiskGeneration {
   DiskGeneration(const Services& services, NodeId self,
                  const std::map<ActorId, storage::Lease>& witnessed);
 
-  // Whether the directory was used before this start, and the members can tell if it is current.
-  bool NeedsCheck() const { return has_restarted_ && IsEnabled(); }
+  // Whether the directory was used before this start, so that it may be outdated.
+  bool NeedsCheck() const { return has_restarted_; }
   bool Awaits(PeerIndex member) const;
   // The disk is outdated, and its records are not durably marked as damaged yet.
   bool is_unmarked() const { return known_elsewhere_ > held_.begin; }
@@ -44,7 +44,6 @@ class DiskGeneration {
     MonotonicTime announce_at;
   };
 
-  bool IsEnabled() const { return node_.view.common_format >= storage::kFormatOfGenerations; }
   // One for the whole run, because even a late refusal counts.
   uint64_t AnnouncementOp() const { return ~held_.boot; }
   Duration Interval() const;

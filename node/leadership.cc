@@ -190,7 +190,7 @@ bool Leadership::HasMajority(const Placement& placement, PlaceMask passed_over) 
 
 std::optional<PeerIndex> Leadership::LeaderOf(const Placement& placement,
                                               PlaceMask passed_over) const {
-  if (IsByMajority(placement)) {
+  if (placement.linearizable) {
     if (const auto candidate = CandidateOf(placement, passed_over)) return candidate;
   }
   std::optional<PeerIndex> best;
@@ -207,7 +207,7 @@ PlaceMask Leadership::GivenUp(const Placement& placement) const {
   PlaceMask places = 0;
   for (size_t place = 0; place < placement.readers; ++place) {
     const PeerIndex replica = placement.replicas[place];
-    if (IsByMajority(placement) ? peers_.IsHung(replica) : !IsPresent(replica))
+    if (placement.linearizable ? peers_.IsHung(replica) : !IsPresent(replica))
       places |= PlaceBit(place);
   }
   return places;
@@ -221,7 +221,7 @@ bool Leadership::AwaitsAcknowledgement(PeerIndex peer) const {
 
 bool Leadership::MayLead(const Placement& placement, PlaceMask passed_over) const {
   if (wanted_.fitness != announced_.fitness || wanted_.layout != announced_.layout) return false;
-  if (IsByMajority(placement) &&
+  if (placement.linearizable &&
       (wanted_.candidacy != announced_.candidacy || !HasMajority(placement, passed_over))) {
     return false;
   }
@@ -254,7 +254,7 @@ void Leadership::End(uint64_t ticket) {
 
 void Leadership::Tell(const wire::NodeTimes& times) {
   const bool lagged = std::exchange(times_, times).sync_lags;
-  if (!uses_reports_ || lagged == times.sync_lags) return;
+  if (lagged == times.sync_lags) return;
   for (PeerState& state : states_) state.sent_at.reset();
 }
 
@@ -272,11 +272,11 @@ void Leadership::Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNo
   }
   news_ = true;
 
-  // A sender that does not know of the upgrade yet has made no report.
+  // A new node of version 0.4 makes no report until it has heard from every member.
   std::vector<wire::MemberReport>& reports = state.heard->reports;
   if (reports.empty()) reports.push_back({.node = peers_.IdOf(from)});
   reports.front().fitness = notice.fitness;
-  if (!uses_reports_ || (before && before->reports.front() == reports.front())) return;
+  if (before && before->reports.front() == reports.front()) return;
   reports_changed_ = true;
   is_intact_ = false;
   // The members that lack another one get its report through this node.
@@ -345,7 +345,6 @@ void Leadership::UpdateReport(std::span<const PeerIndex> members) {
   }
   if (report == report_) return;
   report_ = std::move(report);
-  if (!uses_reports_) return;
   for (PeerState& state : states_) state.sent_at.reset();
   news_ = reports_changed_ = true;
 }
@@ -383,7 +382,7 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
                             .layout = announced_.layout,
                             .acknowledged = state.acknowledged,
                             .wants_reply = awaits};
-  if (uses_reports_) AddReports(now, peer, &notice);
+  AddReports(now, peer, &notice);
   sends->push_back({.to = peers_.IdOf(peer), .message = std::move(notice)});
 }
 

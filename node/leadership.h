@@ -51,13 +51,10 @@ class Leadership {
 
   // nullopt: no replica is connected, apart from the places in `passed_over`.
   std::optional<PeerIndex> LeaderOf(const Placement& placement, PlaceMask passed_over = 0) const;
-  // The replica that a majority chooses, as this node hears from them. Requires IsByMajority.
+  // The replica that a majority chooses, as this node hears from them. For linearizable keys.
   std::optional<PeerIndex> ElectedOf(const Placement& placement) const;
-  bool IsByMajority(const Placement& placement) const {
-    return uses_reports_ && placement.linearizable;
-  }
   // The places of the replicas that the receiver of a command shall not count on: those that this
-  // node cannot reach or, if IsByMajority, only those that a majority has found to hang.
+  // node cannot reach or, for a linearizable key, only those that a majority has found to hang.
   PlaceMask GivenUp(const Placement& placement) const;
   // The member's own, if this node reaches it. Valid until the next call that changes this.
   const wire::MemberReport* ReportOf(PeerIndex peer) const;
@@ -85,9 +82,6 @@ class Leadership {
   // These take effect on the others with the next Advance.
   void Want(const Standing& standing) { wanted_ = standing; }
   void Tell(const wire::NodeTimes& times);
-  // Whether all members understand reports.
-  void UseReports(bool uses) { uses_reports_ = uses; }
-  bool uses_reports() const { return uses_reports_; }
   void Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNotice& notice);
   // This node has stood still, so others may have taken over its keys. It takes them back as if it
   // had become fit again.
@@ -151,7 +145,6 @@ class Leadership {
   bool gains_votes_ = false;       // likewise, but only linearizable keys
   std::vector<PeerState> states_;  // by peer index
 
-  bool uses_reports_ = false;
   std::vector<PeerIndex> members_;  // as of the last Advance, like the next two
   wire::MemberReport report_;
   bool is_intact_ = false;  // all members reach each other, and their stores work

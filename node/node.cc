@@ -187,11 +187,9 @@ std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
   for (size_t place = 0; place < placed->placement.readers; ++place) {
     leaders.replicas.push_back(core_->peers.IdOf(placed->placement.replicas[place]));
   }
-  const auto elected = leadership.uses_reports() ? leadership.ElectedOf(placed->placement)
-                                                 : leadership.LeaderOf(placed->placement);
+  const auto elected = leadership.ElectedOf(placed->placement);
   if (!elected) return leaders;
   leaders.elected = core_->peers.IdOf(*elected);
-  if (!leadership.uses_reports()) return leaders;
   const auto next =
       leadership.LeaderOf(placed->placement, PlaceBit(placed->placement.PlaceOf(*elected)));
   const wire::MemberReport* const report = next ? leadership.ReportOf(*next) : nullptr;

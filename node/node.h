@@ -267,8 +267,7 @@ class Node {
     NodeId successor;  // none: no other replica is fit to lead
     std::vector<NodeId> replicas;
   };
-  // nullopt: the database has no log. During an upgrade `elected` is this node's own choice, and
-  // there is no successor.
+  // nullopt: the database has no log.
   std::optional<Leaders> LeadersOf(std::string_view database) const;
 
   // Moves the effects out; `*effects` is cleared first, and its capacity reused.

@@ -45,22 +45,9 @@ struct Services {
   DatabaseLogs& logs;
   Random& random;
 
-  // Whether the entries of replicated logs hold their time, messages and long replies.
-  bool HasCompleteEntries() const { return view.common_format >= storage::kFormatOfLogSections; }
-  bool HasConsumerChunks() const { return view.common_format >= storage::kFormatOfConsumerChunks; }
-  bool HasClearings() const { return view.common_format >= storage::kFormatOfClearings; }
   // Whether the command may delete by a clearing, which only a log can honour.
   bool MayClear(const Coordination& command) const {
-    return command.logged && HasClearings() && buckets.Find(command.bucket).keeps_log();
-  }
-  // For types::EditTerms.
-  bool AllowsNotes() const { return view.common_format >= storage::kFormatOfNotes; }
-  bool WritesNotes(const BucketProperties& bucket) const {
-    return !bucket.one_order() && AllowsNotes();
-  }
-  bool WritesItemReceipts() const { return view.common_format >= storage::kFormatOfReceipts; }
-  bool ArchivesItemReceipts() const {
-    return view.common_format >= storage::kFormatOfReceiptArchives;
+    return command.logged && buckets.Find(command.bucket).keeps_log();
   }
 };
 

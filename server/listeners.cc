@@ -155,7 +155,7 @@ class Listeners::PortFront final : public Front {
     const ring::Member* const next = node.layout().Find(chosen->successor);
     if (next == nullptr) {
       return Fail(Code::kUnavailable,
-                  "NOGOODSLAVE No suitable replica to promote, or an upgrade is not complete; see "
+                  "NOGOODSLAVE No suitable replica to promote; see "
                   "'eddyctl status'");
     }
     ring::LeaderSettings settings = node.buckets().leaders();
@@ -383,10 +383,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
   }
 }
 
-void Listeners::Follow(const cluster::View& view) {
-  view_ = view;
-  resp_clients_.leaders_know_batches = view.common_format >= storage::kFormatOfBatches;
-}
+void Listeners::Follow(const cluster::View& view) { view_ = view; }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
   native_.ReviewConnections(revoked);

@@ -56,6 +56,7 @@ cluster::Options ClusterOptionsOf(const Config& config, unsigned partition_bits)
       .found_after = *config.peer == 0 ? Duration{} : kFoundAloneAfter,
       .replaces = config.replaces,
       .auto_join = config.auto_join,
+      .hold_upgrade = config.hold_upgrade,
       .partition_bits = partition_bits,
       .first_settings = *FirstSettingsOf(config)};
   for (const Seed& seed : seeds) {
@@ -396,7 +397,7 @@ void Process::ExchangeViews() {
 
 void Process::UpdateUndoPolicy() {
   shard_->undo().Advance(now().wall);
-  if (cluster_->common_format() < storage::kFormatOfUndo) return;
+  if (cluster_->layouts() == nullptr) return;
   shard_->undo().Follow(UndoPolicyOf(*cluster_, shard_->buckets()));
 }
 

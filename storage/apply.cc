@@ -212,10 +212,7 @@ void UpdateReceipts(const EditVerb& edit, const tables::ItemHeader& header, cons
   // A command that changes nothing should need no vote, unless values are due to leave the disk.
   const std::optional<WallTime> trim_at = tables::Receipts::TrimTimeIn(outcomes->receipts());
   const bool is_due = trim_at && edit.terms.now > *trim_at;
-  if (is_due || reply || record != before.record) {
-    if (!edit.terms.archives_receipts) receipts.DropExcessImages(new_item.size());
-    receipts.Trim(edit.terms.now);
-  }
+  if (is_due || reply || record != before.record) receipts.Trim(edit.terms.now);
   if (is_due) outcomes->DropExpired(edit.terms.now);
   outcomes->SetReceipts(receipts.Encode());
 }
@@ -431,7 +428,7 @@ Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
 // Whether the write has to wait for an archive of its item's receipts. Then `*reply` asks for that.
 bool AwaitsArchive(const EditVerb& edit, const tables::ItemHeader& header, const Voted& before,
                    std::string* reply) {
-  if (header.invocation.IsNone() || !edit.terms.archives_receipts || !before.holder.empty() ||
+  if (header.invocation.IsNone() || !edit.terms.writes_receipts || !before.holder.empty() ||
       before.outcomes.size() <= tables::Receipts::kInlineBytes) {
     return false;
   }

@@ -79,7 +79,7 @@ bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows,
                             std::optional<Digest> known_digest) {
   if (write.space != Space::kData || ChunkIn(write.key).empty()) return false;
   if (!writes_.has_value()) {
-    const Result<uint32_t> format = FormatOf(engine_);
+    const Result<uint32_t> format = FormatOfRows(engine_);
     if (!format.has_value()) {
       // Safe in any format: the summaries that may exist are not used until they are built again.
       rows->push_back({Space::kMeta, std::string(kSummariesRow), std::nullopt});

@@ -26,6 +26,7 @@ constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
 constexpr std::string_view kMaskedRow = "masked";
 constexpr std::string_view kLayoutLogRow = "layout-log";
+constexpr std::string_view kRowsFormatRow = "rows-format";
 constexpr std::string_view kCommonFormatRow = "common-format";
 constexpr std::string_view kRoundFloorRow = "round-floor";
 constexpr std::string_view kWitnessRows = "witness/";
@@ -226,6 +227,14 @@ Result<uint32_t> FormatOf(Engine* engine) {
   return format;
 }
 
+Result<uint32_t> FormatOfRows(Engine* engine) {
+  Result<uint32_t> format = FormatOf(engine);
+  if (!format.has_value() || *format < kFormatOfFinishedUpgrades) return format;
+  const Result<std::optional<std::string>> row = ReadRow(engine, kRowsFormatRow);
+  if (!row.has_value()) return std::unexpected(row.error());
+  return row->has_value() ? ByteReader(**row).U32() : *format;
+}
+
 Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random) {
   const Result<uint32_t> founded_as = FormatOf(engine);
   if (!founded_as.has_value()) return std::unexpected(founded_as.error());
@@ -411,6 +420,13 @@ std::string RoundFloorRowValue(uint64_t floor) {
 }
 std::string LayoutLogRowKey() { return std::string(kLayoutLogRow); }
 std::string LayoutLogRowValue(std::string log) { return Sealed(kLayoutLogRow, std::move(log)); }
+std::string RowsFormatRowKey() { return std::string(kRowsFormatRow); }
+std::string RowsFormatRowValue(uint32_t format) {
+  std::string value;
+  AppendU32(&value, format);
+  return Sealed(kRowsFormatRow, std::move(value));
+}
+
 std::string FormatRowKey() { return std::string(kFormatRow); }
 std::string FormatRowValue(uint32_t format) {
   std::string value;

@@ -4,6 +4,7 @@
 // Rows of Space::kMeta (values in the canonical encoding, sealed as records are):
 //
 //   format            u32: version of everything on disk, up to kFormatVersion
+//   rows-format       u32: see FormatOfRows
 //   cluster           bytes: the cluster's name
 //   node              two u64: NodeId
 //   name              bytes: the node's name
@@ -14,7 +15,7 @@
 //   settings          what was decided beside the layouts (node/cluster/settings_book.h)
 //   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
 //   upgraded          written by version 0.2, and ignored
-//   common-format     the newest format that all members read (node/cluster/common_format.h)
+//   common-format     the newest format that may be written (node/cluster/common_format.h)
 //   round-floor       u64: the greatest Paxos round of any removed key (node/actor_lease.h)
 //   witness/<actor>   a lease that another node announced (node/actor_lease.h)
 //   witness/<node>    the generation of a member's disk, or of this one (node/disk_generation.h)
@@ -44,8 +45,10 @@
 
 namespace eddy::storage {
 
-// The newest that is read. A directory has the least that its rows need.
-inline constexpr uint32_t kFormatVersion = 18;
+// The newest that is read.
+inline constexpr uint32_t kFormatVersion = 19;
+// That of the previous release, which is the oldest that may be a member.
+inline constexpr uint32_t kCommonFormatMin = 18;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
@@ -73,20 +76,12 @@ inline constexpr uint32_t kFormatOfTables = 13;
 inline constexpr uint32_t kFormatOfLogs = 14;
 // With a row that is stored as a patch (storage/record_patch.h).
 inline constexpr uint32_t kFormatOfPatches = 15;
-// Older versions would skip these commands in a transaction (types::IsOfRedis8).
-inline constexpr uint32_t kFormatOfRedis8Commands = 16;
 // Older versions let clients write to a key that is being restored (wire/restore_request.h).
 inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 // With a setting that places the tables that name no bucket (base/ordered_bucket.h).
 inline constexpr uint32_t kFormatOfTablePlacement = 16;
-// Members report their progress without the layouts (ring::ProgressNote).
-inline constexpr uint32_t kFormatOfProgressNotes = 16;
 // A change of n can be cancelled (cluster::Settings::kReplicasFromName).
 inline constexpr uint32_t kFormatOfCancelledReplicas = 16;
-// Older versions do not say which generation they have witnessed (node/disk_generation.h).
-inline constexpr uint32_t kFormatOfGenerations = 16;
-// The leaders of logs run batches (server/resp/programs/resp_batch.h).
-inline constexpr uint32_t kFormatOfBatches = 16;
 // Leader notices carry reports, and the settings may name leaders (node/leadership.h).
 inline constexpr uint32_t kFormatOfCandidacy = 16;
 // With a setting by which a database gives up its log (base/database_properties.h).
@@ -105,6 +100,11 @@ inline constexpr uint32_t kFormatOfClearings = 16;
 inline constexpr uint32_t kFormatOfUndo = 17;
 // With the stream of a table: its setting, its batches, or events in items.
 inline constexpr uint32_t kFormatOfTableStreams = 18;
+// From this format on, a directory has the cluster's common format even if no row needs it, so
+// that the previous release refuses to start once the upgrade is finished.
+inline constexpr uint32_t kFormatOfFinishedUpgrades = 19;
+// With the saved finer Merkle trees of colocated databases.
+inline constexpr uint32_t kFormatOfSubtrees = 19;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.
@@ -185,6 +185,8 @@ WriteBatch MaskIdentity(uint32_t format, const std::string& settings);
 
 // The format that the directory says it has; 0: nobody has founded it. Fails as OpenIdentity does.
 [[nodiscard]] Result<uint32_t> FormatOf(Engine* engine);
+// The least format that its rows need, which may be lower (kFormatOfFinishedUpgrades).
+[[nodiscard]] Result<uint32_t> FormatOfRows(Engine* engine);
 
 // The rows that the running node writes through PutMetaVerb.
 std::string ActorRowKey();
@@ -199,6 +201,8 @@ std::string RoundFloorRowKey();
 std::string RoundFloorRowValue(uint64_t floor);
 std::string FormatRowKey();
 std::string FormatRowValue(uint32_t format);
+std::string RowsFormatRowKey();
+std::string RowsFormatRowValue(uint32_t format);
 std::string SettingsRowKey();
 std::string SettingsRowValue(std::string settings);
 std::string VotesRowKey();

@@ -166,6 +166,10 @@ bool Store::Execute(StoreVerb* verb, Fetch* fetch, std::vector<StoreResult>* res
 bool Store::Execute(const Call& call, PutMetaVerb* meta) {
   if (!meta->actor.IsNone()) actor_ = meta->actor;
   NeedFormat(meta->format);
+  if (meta->directory_format > directory_format_) {
+    directory_format_ = meta->directory_format;
+    StageFormats();
+  }
   if (undo_.active()) SaveMetaRow(call.verb->key);
   StageMeta(std::move(call.verb->key),
             meta->value.empty() ? std::nullopt : std::optional(std::move(meta->value)));
@@ -607,10 +611,22 @@ void Store::StageMeta(std::string key, std::optional<std::string> value) {
 
 void Store::NeedFormat(uint32_t format) {
   if (format <= std::max(format_, kFormatFounded)) return;
+  format_ = format;
+  StageFormats();
+}
+
+void Store::StageFormats() {
   const Result<uint32_t> said = FormatOf(engine_);
-  // A row that cannot be read may name any format, and a lower one would let older versions in.
-  format_ = std::max(format, said.value_or(kFormatVersion));
-  if (format_ != said) StageMeta(FormatRowKey(), FormatRowValue(format_));
+  // A row that cannot be read may name any format in use, and a lower one would let older versions
+  // in.
+  const uint32_t stored = said.value_or(common_format_);
+  const bool has_both = stored >= kFormatOfFinishedUpgrades;
+  format_ = std::max(format_, has_both ? FormatOfRows(engine_).value_or(stored) : stored);
+  directory_format_ = std::max({directory_format_, format_, stored});
+  if (directory_format_ != said) StageMeta(FormatRowKey(), FormatRowValue(directory_format_));
+  if (directory_format_ >= kFormatOfFinishedUpgrades) {
+    StageMeta(RowsFormatRowKey(), RowsFormatRowValue(format_));
+  }
 }
 
 static std::string_view RecordKeyIn(Space space, std::string_view row_key) {
@@ -705,7 +721,7 @@ Status Store::WriteTurn() {
   hint_changes_.clear();
   // What was written then, and what not, only the engine can tell.
   if (!status.has_value()) {
-    format_ = 0;
+    format_ = directory_format_ = 0;
     cache_.Clear();
     last_row_.Clear();
     damage_.BatchLost();
@@ -749,9 +765,9 @@ void Store::FinishWrite(StagedWrite* staged) {
 std::optional<uint8_t> Store::PatchesLeftAfter(const StagedWrite& staged) {
   const Write& write = staged.write;
   RecordCache::Found cached;
-  if (!stores_patches_ || staged.logging != Logging::kLogged || write.space != Space::kData ||
-      !write.value || staged.patch.size() >= write.value->size() ||
-      !cache_.Find(write.key, &cached) || cached.patches_left == 0) {
+  if (staged.logging != Logging::kLogged || write.space != Space::kData || !write.value ||
+      staged.patch.size() >= write.value->size() || !cache_.Find(write.key, &cached) ||
+      cached.patches_left == 0) {
     return std::nullopt;
   }
   return static_cast<uint8_t>(cached.patches_left - 1);

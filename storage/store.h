@@ -128,9 +128,8 @@ class Store {
     return verb.uses_reserve || (spares_caches_ && census_.IsInCache(verb.key));
   }
 
-  // The newest disk format that all members read. From kFormatOfPatches on, the engine gets a small
-  // change of a collection as a patch.
-  void UseFormat(uint32_t common_format) { stores_patches_ = common_format >= kFormatOfPatches; }
+  // The newest disk format that may be written (node/cluster/common_format.h).
+  void UseFormat(uint32_t common_format) { common_format_ = common_format; }
 
   // Keeps `sizes` current from now on, which must outlive the store.
   void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
@@ -278,6 +277,8 @@ class Store {
   void StageMeta(std::string key, std::optional<std::string> value);
   // What this turn writes is of this format.
   void NeedFormat(uint32_t format);
+  // Raises the stored formats to format_ and directory_format_.
+  void StageFormats();
   // What ends the damage of a row that nobody else holds: it goes, unless it reads well after all.
   void DropIfBad(const std::string& key);
   // A row of Space::kData is bad. nullopt: nobody else has what it had, so there is nothing to do.
@@ -320,7 +321,7 @@ class Store {
   UndoLog undo_;
   std::optional<Error> refuse_new_values_;
   bool spares_caches_ = false;
-  bool stores_patches_ = false;
+  uint32_t common_format_ = kCommonFormatMin;
   RecordSizes* sizes_ = nullptr;  // null: nobody asks
   RowObserver table_rows_;        // likewise
   EventObserver events_;          // likewise
@@ -348,6 +349,7 @@ class Store {
 
   // What the directory is known to say of its format; 0: it was not looked at yet.
   uint32_t format_ = 0;
+  uint32_t directory_format_ = 0;  // at least format_, which is that of the rows
   // Something was written that is not in the log, so a sync does not cover every stored record.
   bool wrote_unlogged_ = false;
 

@@ -167,7 +167,7 @@ bool Store::Execute(const Call& call, const CheckVerb* /*check*/) {
 bool Store::Execute(const Call& call, const SummaryVerb* summary) {
   const StoreVerb& verb = *call.verb;
   if (summary->step == SummaryVerb::Step::kBegin) {
-    const Result<uint32_t> stored = FormatOf(engine_);
+    const Result<uint32_t> stored = FormatOfRows(engine_);
     if (!stored.has_value()) return call.Refuse(stored.error());
     const Result<bool> missing = summaries_.Begin(std::max(*stored, format_));
     if (!missing.has_value()) return call.Refuse(missing.error());

@@ -259,6 +259,8 @@ struct PutMetaVerb {
   ActorId actor = {};
   // The least that the directory must have for this row; 0: any.
   uint32_t format = 0;
+  // Likewise, but only to keep older programs out (kFormatOfFinishedUpgrades).
+  uint32_t directory_format = 0;
   // Atomically with this row, every range of tokens becomes damaged (storage/damage.h).
   bool damages_all = false;
 };

@@ -139,13 +139,4 @@ struct NodeStatus {
   friend bool operator==(const NodeStatus&, const NodeStatus&) = default;
 };
 
-// Nodes before version 0.3 are refused as peers, because they cannot read what this version sends.
-// Their protocol version is the same as ours, so only Hello::software shows it.
-inline bool IsTooOldToJoin(std::string_view software) {
-  return software.starts_with("eddyd 0.1.") || software.starts_with("eddyd 0.2.");
-}
-inline constexpr std::string_view kUpgradeAdvice =
-    "upgrade every node to 0.3 first, one release at a time, or stop all nodes and upgrade them "
-    "together";
-
 }  // namespace eddy::wire

@@ -307,7 +307,8 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto log = ToBytes(builder, news.log);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
                                 news.settings_format, /*reads_outcomes=*/true,
-                                /*counts_machines=*/true, news.disk_format, news.settings_stored);
+                                /*counts_machines=*/true, news.disk_format, news.settings_stored,
+                                news.common_format, news.holds_upgrade);
 }
 Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket& packet) {
   const auto bytes = ToBytesAlways(builder, packet.bytes);
@@ -698,7 +699,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LayoutNews& flat) {
                     .log = std::string(log),
                     .settings_format = std::max(flat.settings_format(), uint8_t{1}),
                     .disk_format = flat.disk_format(),
-                    .settings_stored = flat.settings_stored()};
+                    .settings_stored = flat.settings_stored(),
+                    .common_format = flat.common_format(),
+                    .holds_upgrade = flat.holds_upgrade()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
   const std::string_view packet = FromBytes(flat.packet());

@@ -292,6 +292,9 @@ struct LayoutNews {
   uint32_t disk_format = 0;     // the newest that the sender reads; 0: 11 or older
   // The version of the settings on the sender's disk; 0 if the cluster has never had a table.
   uint64_t settings_stored = 0;
+  // As in node/cluster/common_format.h. Version 0.4 sends neither.
+  uint32_t common_format = 0;
+  bool holds_upgrade = false;
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };

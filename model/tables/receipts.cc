@@ -297,19 +297,6 @@ void Receipts::NoteArchive(uint64_t archive) {
   }
 }
 
-void Receipts::DropExcessImages(size_t item_bytes) {
-  size_t bytes = 0;
-  bool is_full = false;
-  for (size_t place = kept_.size(); place-- > 0;) {
-    std::optional<std::string>& delta = kept_[place].delta;
-    if (!delta) continue;
-    bytes += delta->size();
-    item_bytes = std::max(item_bytes, delta->size());  // it may have been deleted since
-    is_full = is_full || bytes > kDeltasBytesMin + 2 * item_bytes;
-    if (is_full) delta.reset();
-  }
-}
-
 void Receipts::Trim(WallTime now) {
   auto first = kept_.begin();
   for (size_t left = kept_.size(); left > 0; --left, ++first) {

@@ -79,8 +79,6 @@ class Receipts {
   void Forget(RequestId invocation);
   // Drops the oldest receipts beyond the limits.
   void Trim(WallTime now);
-  // Drops the oldest images beyond the limit, for as long as some nodes know no archives.
-  void DropExcessImages(size_t item_bytes);
 
   // The encoded ItemReply that refuses a write with this header, if an archive is due first.
   std::optional<std::string> DemandArchive(const ItemHeader& header, std::string_view item,

@@ -91,23 +91,6 @@ Manner MannerOf(std::span<const std::string_view> words) {
   return manner;
 }
 
-bool IsOfRedis8(std::span<const std::string_view> words) {
-  const auto is_among = [](std::string_view word, std::initializer_list<std::string_view> names) {
-    return std::ranges::any_of(names, [&](std::string_view name) { return WordIs(word, name); });
-  };
-  if (WordIs(words[0], "XREADGROUP"))
-    return words.size() > 4 && words[4].starts_with('>') && words[4] != ">";
-  for (size_t at = 2; is_among(words[0], {"XADD", "XTRIM"}) && at < words.size(); ++at) {
-    if (is_among(words[at], {"KEEPREF", "DELREF", "ACKED"})) return true;
-    const auto takes_value = [&](size_t word) {
-      return word >= 2 && is_among(words[word], {"MAXLEN", "MINID", "LIMIT", "~", "="});
-    };
-    // The options end at the id.
-    if (!takes_value(at) && !takes_value(at - 1) && !WordIs(words[at], "NOMKSTREAM")) break;
-  }
-  return is_among(words[0], {"HGETDEL", "HGETEX", "HSETEX", "XACKDEL", "XDELEX"});
-}
-
 uint64_t DotsFor(std::span<const std::string_view> words) {
   if (words.front() == kChunkEdit) return DotsOfChunkEdit(words);
   if (words.front() == kSeveral) {

@@ -31,9 +31,6 @@ inline constexpr std::string_view kSeveral = "EDDY.ALL";
 // new round.
 inline constexpr std::string_view kLock = "EDDY.LOCK";
 
-// Whether a write uses a command or option that nodes before format 16 lack.
-bool IsOfRedis8(std::span<const std::string_view> words);
-
 // How many fresh dots an edit takes at most.
 uint64_t DotsFor(std::span<const std::string_view> words);
 

@@ -63,10 +63,9 @@ struct EditTerms {
   bool is_provisional = false;
   // An earlier command of the same transaction or script has looked at the key.
   bool has_read = false;
-  // All nodes read model/tables/receipts.h.
+  // Invocations are recorded as in model/tables/receipts.h.
   bool writes_receipts = false;
-  bool archives_receipts = false;  // and know their archives
-  // All nodes read model/types/string_notes.h, even if this key needs no notes.
+  // A long string may get notes to save bytes, even if this key needs none.
   bool allows_notes = false;
   // A removal that could hide an addition from WATCH also writes the key's expiry again.
   // Only for a replicated log: elsewhere it could override a concurrent EXPIRE.

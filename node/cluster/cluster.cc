@@ -8,6 +8,7 @@
 #include "base/database_properties.h"
 #include "base/ordered_bucket.h"
 #include "ring/leader_settings.h"
+#include "wire/releases.h"
 
 namespace eddy::cluster {
 
@@ -34,17 +35,12 @@ Cluster::Cluster(Options options, ring::Member self, const storage::Identity& id
     : members_max_(options.swim.members_max),
       membership_(options, self, identity, random.Fork()),
       gossiper_(options, self, random.Fork()),
-      format_(identity.common_format) {
+      format_(identity.common_format, options.newest_format),
+      owes_hold_(options.hold_upgrade && membership_.IsMember()) {
   Publish();
 }
 
 // --- What comes in
-
-// It could not read the records that the members write, and would ignore their replicated logs.
-static Error JoinerIsTooOld() {
-  return {Code::kUnsupported,
-          "it runs an older version than every member: install the cluster's version on it"};
-}
 
 bool Cluster::IsStranger(NodeId peer) const {
   return !membership_.IsMember() || membership_.history()->newest().Find(peer) == nullptr;
@@ -65,17 +61,15 @@ void Cluster::Receive(Now now, NodeId from, wire::PeerMessage message) {
         } else if constexpr (kIsVote) {
           if (IsStranger(from)) return counters_.Add(Count::kRefusedStranger);
           membership_.Receive(context, from, body);
-        } else if constexpr (kIsOfCluster<Body>) {
-          if constexpr (std::is_same_v<Body, wire::JoinRequest>) {
-            if (body.disk_format < format_.value() && membership_.IsMember() && IsStranger(from)) {
-              return context.Send(from, wire::JoinReply{.op = body.op, .error = JoinerIsTooOld()});
-            }
-          }
+        } else if constexpr (std::is_same_v<Body, wire::LayoutNews>) {
+          const bool was_member = membership_.IsMember();
           membership_.Receive(context, from, body);
-          if constexpr (std::is_same_v<Body, wire::LayoutNews>) {
-            format_.Note(from, body.disk_format);
-            UpdateFormat();
-          }
+          format_.Note(from, {.reads = body.disk_format, .holds_upgrade = body.holds_upgrade});
+          const bool admits = !was_member && membership_.IsMember();
+          if (admits || !IsStranger(from)) format_.Adopt(body.common_format);
+          UpdateFormat();
+        } else if constexpr (kIsOfCluster<Body>) {
+          membership_.Receive(context, from, body);
         } else {
           counters_.Add(Count::kRefusedMalformed);
         }
@@ -116,6 +110,7 @@ void Cluster::PeerUp(Now now, NodeId peer) {
 
 void Cluster::PeerDown(NodeId peer) {
   connected_.erase(peer);
+  format_.Forget(peer);
   gossiper_.PeerDown(peer);
 }
 
@@ -125,6 +120,7 @@ void Cluster::Tick(Now now) {
   gossiper_.CompareClocks(now, layouts());
   GoWhenEmptied(now);
   membership_.Tick(context);
+  KeepHold(context);
   WriteRows();
   Publish();
 }
@@ -197,6 +193,59 @@ Status Cluster::ClearStage(Now now) {
   return {};
 }
 
+// --- Upgrades
+
+void Cluster::UpdateFormat() {
+  if (format_.is_newest() || !membership_.IsMember()) return;
+  if (!IsUpgradeHeld() && !format_.IsHeldByPeer() && MayFinishUpgrade()) format_.Raise();
+}
+
+const LayoutNote* Cluster::FindHold() const {
+  return log().Find(wire::UpgradeHoldEntry(common_format()));
+}
+
+void Cluster::KeepHold(Context& context) {
+  if (!context.holds_upgrade || !membership_.IsMember()) return;
+  owes_hold_ = false;
+  const LayoutNote* const hold = FindHold();
+  if (hold != nullptr && !log().IsAging(*hold)) return;
+  const Orderer orderer{
+      .by = hold != nullptr ? hold->by : "hold_upgrade of " + membership_.self().name,
+      .at = hold != nullptr ? hold->at : context.now.wall};
+  membership_.Announce(context, orderer, wire::UpgradeHoldEntry(common_format()));
+}
+
+Status Cluster::HoldUpgrade(Now now, const Orderer& orderer) {
+  if (format_.is_newest()) {
+    return Fail(Code::kConflict,
+                fmt::format("there is no upgrade to hold: the cluster already uses format {}. To "
+                            "return to the previous release, restore a backup of that release "
+                            "into a new cluster",
+                            common_format()));
+  }
+  if (IsUpgradeHeld()) return {};
+  Context context = ContextAt(now);
+  context.holds_upgrade = true;
+  membership_.Announce(context, orderer, wire::UpgradeHoldEntry(common_format()));
+  WriteRows();
+  return {};
+}
+
+Status Cluster::MayFinishUpgrade() const {
+  return format_.is_newest() ? Status() : format_.MayRaise(layouts()->newest(), id());
+}
+
+Status Cluster::FinishUpgrade(Now now, const Orderer& orderer) {
+  if (Status ok = MayFinishUpgrade(); !ok || format_.is_newest()) return ok;
+  format_.Raise();
+  Context context = ContextAt(now);
+  membership_.Announce(context, orderer,
+                       fmt::format("the upgrade to format {} is finished", common_format()));
+  WriteRows();
+  Publish();
+  return {};
+}
+
 // --- What goes out
 
 void Cluster::WriteRows() {
@@ -206,6 +255,14 @@ void Cluster::WriteRows() {
         .key = std::move(key),
         .action = storage::PutMetaVerb{.value = std::move(row), .format = format}});
   };
+  // First, so that a new member does not store its layout without it.
+  if (auto row = membership_.IsMember() ? format_.NextRow() : std::nullopt) {
+    storage::PutMetaVerb put{.value = storage::CommonFormatRowValue(*std::move(row))};
+    if (common_format() >= storage::kFormatOfFinishedUpgrades)
+      put.directory_format = common_format();
+    effects_.verbs.push_back(storage::StoreVerb{
+        .id = kFormatVerb, .key = storage::CommonFormatRowKey(), .action = std::move(put)});
+  }
   if (auto settings = membership_.NextRow(Membership::Row::kSettings)) {
     // An older version of Eddy would take one decision for another.
     write(kSettingsVerb, storage::SettingsRowKey(), storage::SettingsRowValue(*std::move(settings)),
@@ -218,17 +275,9 @@ void Cluster::WriteRows() {
   if (auto log = membership_.NextRow(Membership::Row::kLog)) {
     write(kLogVerb, storage::LayoutLogRowKey(), storage::LayoutLogRowValue(*std::move(log)));
   }
-  if (auto format = format_.NextRow()) {
-    write(kFormatVerb, storage::CommonFormatRowKey(),
-          storage::CommonFormatRowValue(*std::move(format)));
-  }
   if (auto votes = membership_.NextRow(Membership::Row::kVotes)) {
     write(kVotesVerb, storage::VotesRowKey(), storage::VotesRowValue(*std::move(votes)));
   }
-}
-
-void Cluster::UpdateFormat() {
-  if (membership_.IsMember()) format_.Update(layouts()->newest(), id());
 }
 
 void Cluster::Publish() {

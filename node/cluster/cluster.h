@@ -97,6 +97,14 @@ class Cluster {
   Status Stage(Now now, std::span<const ring::LayoutChange> changes);
   Status Commit(Now now, Digest plan, const Orderer& orderer = {});
   Status ClearStage(Now now);
+  // Holds and finishes an upgrade (node/cluster/common_format.h). All three require a member, and
+  // may be repeated. A hold fails with kConflict once the upgrade is finished.
+  Status HoldUpgrade(Now now, const Orderer& orderer);
+  Status MayFinishUpgrade() const;
+  Status FinishUpgrade(Now now, const Orderer& orderer);
+  bool IsUpgradeHeld() const {
+    return !format_.is_newest() && (owes_hold_ || FindHold() != nullptr);
+  }
   // Who has ordered the layouts that there were.
   const LayoutLog& log() const { return membership_.log(); }
   // What is decided beside the layouts, and has a change of it made: see Membership::Order.
@@ -136,12 +144,17 @@ class Cluster {
   static constexpr uint64_t kLogVerb = kLayoutsVerb + 3;
   static constexpr uint64_t kFormatVerb = kLayoutsVerb + 4;
 
-  Context ContextAt(Now now) { return {now, connected_, counters_, effects_, format_.value()}; }
+  Context ContextAt(Now now) {
+    return {now, connected_, counters_, effects_, format_.value(), IsUpgradeHeld()};
+  }
   bool IsStranger(NodeId peer) const;
   // After anything that may have changed what is to be written, or the view.
   void WriteRows();
   void Publish();
   void UpdateFormat();
+  const LayoutNote* FindHold() const;
+  // Notes the hold that the options ask for, and renews one before it drops out of the log.
+  void KeepHold(Context& context);
   // Whoever leaves goes when nothing is left with it.
   void GoWhenEmptied(Now now);
 
@@ -152,6 +165,7 @@ class Cluster {
   Membership membership_;
   Gossiper gossiper_;
   CommonFormat format_;
+  bool owes_hold_;  // Options::hold_upgrade, until the log has the hold
   Report report_;
   bool has_asked_to_go_ = false;
 

@@ -1,37 +1,59 @@
 #include "node/cluster/common_format.h"
 
 #include <algorithm>
-#include <utility>
+
+#include <fmt/core.h>
 
 #include "base/bytes.h"
 #include "storage/identity.h"
+#include "wire/releases.h"
 
 namespace eddy::cluster {
 
-CommonFormat::CommonFormat(std::string_view row) : value_(ByteReader(row).U32()) {}
+static_assert(wire::kReleases.back().format == storage::kFormatVersion &&
+              wire::kPreviousRelease.format == storage::kCommonFormatMin);
 
-void CommonFormat::Update(const ring::Layout& layout, NodeId self) {
-  uint32_t least = storage::kFormatVersion;
+CommonFormat::CommonFormat(std::string_view row, uint32_t newest)
+    : newest_(newest),
+      stored_(ByteReader(row).U32()),
+      value_(std::clamp(stored_, storage::kCommonFormatMin, newest)) {}
+
+void CommonFormat::Adopt(uint32_t format) { value_ = std::clamp(format, value_, newest_); }
+
+Status CommonFormat::MayRaise(const ring::Layout& layout, NodeId self) const {
   for (const ring::Member& member : layout.members()) {
     if (member.id == self) continue;
-    const auto said = formats_.find(member.id);
-    least = std::min(least, said == formats_.end() ? value_ : said->second);
+    const auto peer = peers_.find(member.id);
+    if (peer == peers_.end()) {
+      return Fail(Code::kUnavailable,
+                  fmt::format("nothing was changed: {} is unreachable, so it may run the previous "
+                              "release. Start it, or remove it from the cluster",
+                              member.name));
+    }
+    if (peer->second.reads < newest_) {
+      return Fail(Code::kUnavailable,
+                  fmt::format("nothing was changed: {} runs the previous release. Upgrade it first",
+                              member.name));
+    }
   }
-  is_due_ |= std::exchange(value_, least) != least;
+  return {};
+}
+
+bool CommonFormat::IsHeldByPeer() const {
+  return std::ranges::any_of(peers_, [](const auto& peer) { return peer.second.holds_upgrade; });
 }
 
 std::optional<std::string> CommonFormat::NextRow() {
-  if (!is_due_ || is_writing_) return std::nullopt;
-  is_due_ = false;
-  is_writing_ = true;
+  if (stored_ == value_ || writing_) return std::nullopt;
+  writing_ = value_;
   std::string row;
   AppendU32(&row, value_);
   return row;
 }
 
 void CommonFormat::RowWritten(bool done) {
-  is_writing_ = false;
-  is_due_ |= !done;
+  if (done) stored_ = writing_.value_or(stored_);
+  writing_.reset();
 }
 
 }  // namespace eddy::cluster

@@ -1,6 +1,8 @@
-// The newest disk format that every member reads. A node writes records of a new format only once
-// that is so. The number is stored, and stands for the members that have not been heard since, so
-// that neither a restart nor a joining node lowers it. Pure.
+// The common format: the newest disk format that the members may write, on disk and to each other.
+// It belongs to the cluster and never falls. A member raises it when it is connected with all the
+// others and all of them read the new format. While the upgrade is held, only an operator does.
+// Every other member, and every new one, adopts the highest that it hears of
+// (docs/internals/decisions/upgrade-hold.md). Pure.
 //
 //   row = format(u32)
 #pragma once
@@ -12,30 +14,44 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "base/status.h"
 #include "ring/layout.h"
 
 namespace eddy::cluster {
 
 class CommonFormat {
  public:
-  explicit CommonFormat(std::string_view row);
+  struct Peer {
+    uint32_t reads = 0;
+    bool holds_upgrade = false;
+  };
 
-  // What a peer has said that it reads.
-  void Note(NodeId peer, uint32_t format) { formats_[peer] = format; }
-  // Call it when a peer was noted or the layout has changed.
-  void Update(const ring::Layout& layout, NodeId self);
-  // 0: not known.
+  // `newest`: the newest format that this program reads.
+  CommonFormat(std::string_view row, uint32_t newest);
+
   uint32_t value() const { return value_; }
+  bool is_newest() const { return value_ == newest_; }
+
+  void Note(NodeId id, Peer peer) { peers_[id] = peer; }
+  // The connection is lost, and the peer may come back with another program.
+  void Forget(NodeId id) { peers_.erase(id); }
+  void Adopt(uint32_t format);
+
+  // kUnavailable names a member that is not known to read the newest format.
+  [[nodiscard]] Status MayRaise(const ring::Layout& layout, NodeId self) const;
+  bool IsHeldByPeer() const;
+  void Raise() { value_ = newest_; }
 
   // The row to store, if it has changed and no write is under way. Report the end of that write.
   std::optional<std::string> NextRow();
   void RowWritten(bool done);
 
  private:
-  std::map<NodeId, uint32_t> formats_;
+  const uint32_t newest_;
+  uint32_t stored_;
   uint32_t value_;
-  bool is_due_ = false;
-  bool is_writing_ = false;
+  std::optional<uint32_t> writing_;
+  std::map<NodeId, Peer> peers_;
 };
 
 }  // namespace eddy::cluster

@@ -20,6 +20,7 @@ struct Context {
   Counters& counters;
   Effects& effects;
   uint32_t common_format = 0;  // node/cluster/common_format.h
+  bool holds_upgrade = false;
 
   // `message`: any that a wire::PeerMessage can hold.
   template <class Message>

@@ -15,6 +15,18 @@ constexpr uint64_t kLogFormat = 1;
 
 }  // namespace
 
+const LayoutNote* LayoutLog::Find(std::string_view change) const {
+  const auto found = std::find_if(notes_.rbegin(), notes_.rend(), [&](const LayoutNote& note) {
+    return std::ranges::count(note.changes, change) > 0;
+  });
+  return found == notes_.rend() ? nullptr : &*found;
+}
+
+bool LayoutLog::IsAging(const LayoutNote& note) const {
+  const auto is_later = [&](const LayoutNote& each) { return each.version > note.version; };
+  return std::cmp_greater_equal(std::ranges::count_if(notes_, is_later), kNotesMax / 2);
+}
+
 void LayoutLog::Add(LayoutNote note) {
   if (note.changes.size() > kChangesMax) {
     const size_t more = note.changes.size() - (kChangesMax - 1);

@@ -1,6 +1,7 @@
-// Who has ordered the layouts, when, and from where: for people, nothing goes by it. The member
+// Who has ordered the layouts, when, and from where. The member
 // that was ordered to make a change notes it once it is made. What members have noted joins as a
-// set, of which the latest are kept. A value.
+// set, of which the latest are kept. The log is for people, except that it also carries the
+// hold of an upgrade. A value.
 #pragma once
 
 #include <compare>
@@ -42,6 +43,10 @@ class LayoutLog {
 
   // By version.
   const std::set<LayoutNote>& notes() const { return notes_; }
+  // The latest note with this change; null if there is none.
+  const LayoutNote* Find(std::string_view change) const;
+  // Whether later layouts have made half of the notes that would push this one out.
+  bool IsAging(const LayoutNote& note) const;
   void Add(LayoutNote note);
   // True: some were new.
   bool Join(const LayoutLog& other);

@@ -108,16 +108,6 @@ Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& o
 
 Status Membership::Order(MonotonicTime now, SettingsOrder order) {
   if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
-  const auto next = older_settings_.empty() ? Settings() : settings_.now().With(order);
-  if (!next) return std::unexpected(next.error());
-  for (const ring::Member& member : history_->newest().members()) {
-    const auto older = older_settings_.find(member.id);
-    if (older == older_settings_.end() || older->second >= next->format()) continue;
-    return Fail(Code::kUnsupported,
-                fmt::format("nothing was changed: {} runs a version of Eddy that cannot read such "
-                            "settings of the cluster; upgrade it first",
-                            member.name));
-  }
   const bool cancels = order.cancels_move() && MayCancelMove();
   if (Status ok = MayMoveData(); order.moves_data() && !cancels && !ok) return ok;
   return settings_.Order(now, std::move(order));
@@ -386,7 +376,7 @@ void Membership::AskToJoin(Context& context) {
   wire::JoinRequest request{.member = self_,
                             .replaces = options_.replaces,
                             .waits = !options_.auto_join,
-                            .disk_format = storage::kFormatVersion};
+                            .disk_format = options_.newest_format};
   // All of them, until one has told of a cluster; then those who have, for others would count this
   // node among those that know of none. One after the other, or they would all set about it.
   if (tellers_.empty()) return context.SendToAll(std::move(request));
@@ -474,7 +464,7 @@ void Membership::Receive(Context&, NodeId from, const wire::JoinReply& reply) {
 
 // --- What is known, spread
 
-wire::LayoutNews Membership::News(Detail detail) const {
+wire::LayoutNews Membership::News(const Context& context, Detail detail) const {
   const Settings& settings = settings_.now();
   const bool with_settings = detail == Detail::kWhole && settings.version() > 0;
   const bool is_note = detail == Detail::kProgress;
@@ -485,8 +475,10 @@ wire::LayoutNews Membership::News(Detail detail) const {
           .settings = with_settings ? settings.Encode() : "",
           .log = is_note ? "" : log_told_,
           .settings_format = Settings::kFormat,
-          .disk_format = storage::kFormatVersion,
-          .settings_stored = SettingsStoredBy(self_.id)};
+          .disk_format = options_.newest_format,
+          .settings_stored = SettingsStoredBy(self_.id),
+          .common_format = context.common_format,
+          .holds_upgrade = context.holds_upgrade};
 }
 
 uint64_t Membership::SettingsStoredBy(NodeId member) const {
@@ -503,11 +495,11 @@ bool Membership::AllAreAmong(const std::set<NodeId>& some) const {
 }
 
 void Membership::Tell(Context& context, NodeId peer, Detail detail) const {
-  if (IsTold()) context.Send(peer, News(detail));
+  if (IsTold()) context.Send(peer, News(context, detail));
 }
 
 void Membership::TellAll(Context& context, Detail detail) const {
-  if (IsTold()) context.SendToAll(News(detail));
+  if (IsTold()) context.SendToAll(News(context, detail));
 }
 
 void Membership::ApplyProgressNotes() {
@@ -520,12 +512,6 @@ void Membership::ApplyProgressNotes() {
 }
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
-  const uint8_t reads = news.settings_next == 0 ? 0 : news.settings_format;
-  if (reads < Settings::kFormat) {
-    older_settings_[from] = reads;
-  } else {
-    older_settings_.erase(from);
-  }
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
@@ -569,6 +555,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
     history_ = *std::move(theirs);
     reached_ = history_->ProgressOf(self_.id);
     askers_.clear();
+    JoinLog(context, news.log);
     return Changed();
   }
   // All of what was decided or nothing: see node/cluster/decided.h.
@@ -578,12 +565,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
   history_->DropUnread();
   if (newer) settings_.Learn(*std::move(newer));
   if (*learnt) Changed();
-  if (const auto log = LayoutLog::Decode(news.log); !log) {
-    context.counters.Add(Count::kRefusedMalformed);
-  } else if (log_.Join(*log)) {
-    log_told_ = log_.Encode();
-    log_due_ = true;
-  }
+  JoinLog(context, news.log);
   const bool among_members = IsMember() && history_->newest().Find(from) != nullptr;
   const bool stage_missing = among_members && JoinStage(context, news.stage);
   const auto missing = theirs->Join(*history_);

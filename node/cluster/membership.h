@@ -106,10 +106,11 @@ class Membership {
   const std::vector<ring::LayoutChange>& orders() const { return orders_; }
   // Who has ordered what was done.
   const LayoutLog& log() const { return log_; }
+  // Adds a note for the newest layout, and tells all peers. Requires IsMember.
+  void Announce(Context& context, const Orderer& orderer, std::string change);
 
   // What is decided beside the layouts. Has a change of it made: kUnavailable at no member,
-  // kUnsupported while a member runs a version of Eddy that cannot read them, and what
-  // SettingsBook::Order says.
+  // and what SettingsBook::Order says.
   const SettingsBook& settings() const { return settings_; }
   // As wire::LayoutNews::settings_stored.
   uint64_t SettingsStoredBy(NodeId member) const;
@@ -163,6 +164,7 @@ class Membership {
   // Notes who has ordered what the newest layout has, and forgets what is not to be any more.
   void ReviewNotes();
   void AddNote(LayoutNote note);
+  void JoinLog(Context& context, const std::string& encoded);
   void ReviewStage(Context& context);
   void StageAsker(Context& context, const ring::Member& asker);
   // What another member has staged. True: it lacks something that is staged here.
@@ -187,7 +189,7 @@ class Membership {
   // Whether the settings go with the news: who lacks them asks by telling what it knows.
   // kProgress is only a ring::ProgressNote.
   enum class Detail : uint8_t { kProgress, kBrief, kWhole };
-  wire::LayoutNews News(Detail detail) const;
+  wire::LayoutNews News(const Context& context, Detail detail) const;
   void Tell(Context& context, NodeId peer, Detail detail = Detail::kBrief) const;
   void TellAll(Context& context, Detail detail = Detail::kBrief) const;
   // Applies those of unmatched_notes_ that are about the newest layout.
@@ -242,8 +244,6 @@ class Membership {
   uint64_t stage_reviewed_ = 0;  // at which changes_
   Voting voting_;
   SettingsBook settings_;
-  // Whose version of Eddy reads only settings of an older format than ours; 0: none.
-  std::map<NodeId, uint8_t> older_settings_;
   std::map<NodeId, uint64_t> settings_stored_;  // as each member has said
   // Who counts votes by machine: all that were heard since this start. The others may run 0.1.
   std::set<NodeId> machine_counters_;

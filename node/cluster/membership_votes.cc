@@ -21,6 +21,22 @@ void Membership::AddNote(LayoutNote note) {
   log_due_ = true;
 }
 
+void Membership::Announce(Context& context, const Orderer& orderer, std::string change) {
+  LayoutNote note{.version = history_->newest().version(), .at = orderer.at, .by = orderer.by};
+  note.changes.push_back(std::move(change));
+  AddNote(std::move(note));
+  TellAll(context);
+}
+
+void Membership::JoinLog(Context& context, const std::string& encoded) {
+  if (const auto log = LayoutLog::Decode(encoded); !log) {
+    context.counters.Add(Count::kRefusedMalformed);
+  } else if (log_.Join(*log)) {
+    log_told_ = log_.Encode();
+    log_due_ = true;
+  }
+}
+
 void Membership::ReviewNotes() {
   const ring::Layout& newest = history_->newest();
   while (!order_notes_.empty()) {
@@ -227,8 +243,7 @@ void Membership::RowWritten(Context& context, Row row, bool done) {
     layouts_durable_ = std::move(written);
     const bool further = history_->Advance(self_.id, reached_writing_);
     if (further) Changed();
-    const bool note_suffices = !first && context.common_format >= storage::kFormatOfProgressNotes;
-    if (further || first) TellAll(context, note_suffices ? Detail::kProgress : Detail::kBrief);
+    if (further || first) TellAll(context, first ? Detail::kBrief : Detail::kProgress);
     return;
   }
   voting_.RowWritten(context, done,

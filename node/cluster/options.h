@@ -9,6 +9,7 @@
 #include "gossip/swim.h"
 #include "node/cluster/settings.h"
 #include "ring/partition.h"
+#include "storage/identity.h"
 
 namespace eddy::cluster {
 
@@ -26,6 +27,10 @@ struct Options {
   std::string replaces;
   // Whether those who ask are let in without an order; and whether this node wants to be.
   bool auto_join = true;
+  // Whether a member that starts during an upgrade holds it.
+  bool hold_upgrade = false;
+  // Lower only to simulate the previous release.
+  uint32_t newest_format = storage::kFormatVersion;
   // Of the cluster that it belongs to, or of one that is founded here.
   unsigned partition_bits = ring::kPartitionBitsDefault;
   uint32_t replicas = 3;  // that layouts are balanced for

@@ -28,8 +28,8 @@ struct View {
   std::optional<ring::LayoutHistory> layouts;
   // Of the newest one.
   bool member = false;
-  // The newest disk format that every member reads; 0: not known. Whatever
-  // an older version would not understand waits for this number.
+  // The newest disk format that may be written (node/cluster/common_format.h). Whatever the
+  // previous release would not understand waits for this number.
   uint32_t common_format = 0;
   // This node's wall clock may be wrong, so it removes nothing (node/cluster/cluster_clock.h).
   bool doubts_time = false;

@@ -123,10 +123,9 @@ Result<storage::EditVerb> KeyWriter::VerbOf(OpContext& context, const Coordinati
                                    .ttl = bucket.ttl,
                                    .random = node_.random.Next(),
                                    .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
-                                   .writes_notes = node_.WritesNotes(bucket),
-                                   .writes_receipts = node_.WritesItemReceipts(),
-                                   .archives_receipts = node_.ArchivesItemReceipts(),
-                                   .allows_notes = node_.AllowsNotes(),
+                                   .writes_notes = !bucket.one_order(),
+                                   .writes_receipts = true,
+                                   .allows_notes = true,
                                    .marks_removals = coordination.logged},
                          .patch_bytes_min = node_.options.patch_bytes_min};
   if (opened == nullptr) return verb;

@@ -69,8 +69,8 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
                                .now = run.time,
                                .ttl = bucket.ttl,
                                .last_writer_wins = bucket.conflict == Conflict::kLastWriter,
-                               .writes_notes = node_.WritesNotes(bucket),
-                               .allows_notes = node_.AllowsNotes(),
+                               .writes_notes = !bucket.one_order(),
+                               .allows_notes = true,
                                .marks_removals = run.coordination().logged};
   types::Overlay overlay(*std::move(records), terms, run.requests.front().random);
   overlay.LimitGrowth(node_.options.chunks.bytes_in_memory_max());

@@ -149,7 +149,7 @@ void DatabaseLog::AddOutcome(const storage::LogOutcomes::Request& request, std::
                              WallTime now, LogEntry* entry) {
   const bool fits =
       reply.size() <= node_.options.row_reply_bytes_max && outcomes_.HasRoomFor(reply);
-  if (!fits && !request.shows_key && node_.HasCompleteEntries()) {
+  if (!fits && !request.shows_key) {
     reply_records_.Write(request.id, reply, now, entry);
     reply = storage::LogOutcomes::kInRecord;
   }
@@ -176,7 +176,6 @@ void DatabaseLog::AnswerFromRecord(OpContext& context, RequestId request,
 }
 
 WallTime DatabaseLog::TimeAt(WallTime clock) {
-  if (!node_.HasCompleteEntries()) return clock;
   // A clock that was far ahead must not stop all expiries until its time has come.
   if (clock > time_ || clock + HybridClock::kMaxDrift < time_) time_ = clock;
   voted_time_ = std::min(voted_time_, time_);
@@ -433,9 +432,8 @@ std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
 
 bool DatabaseLog::AppliesAlone(const LogEntry& entry) const {
   // An entry with many values delays many clients, so it must save more to be worth the sync.
-  const bool is_large =
-      entry.largest_change > kRepeatedBytesMax || entry.large_changes_bytes > 4 * kRepeatedBytesMax;
-  return is_large && node_.HasCompleteEntries();
+  return entry.largest_change > kRepeatedBytesMax ||
+         entry.large_changes_bytes > 4 * kRepeatedBytesMax;
 }
 
 void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
@@ -445,7 +443,7 @@ void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
     voting_->last_entry = open_.empty() ? entries_begun_ : open_.front().number - 1;
     rows->push_back({key_, NextRow(voting_->entry, voting_->last_entry)});
   }
-  if (decided_.large_changes_bytes > 0 && node_.HasCompleteEntries()) {
+  if (decided_.large_changes_bytes > 0) {
     PatchVote(row_, decided_.changes.size(), *rows);
   }
   // Assigning would keep the memory of the largest row.
@@ -476,7 +474,7 @@ void DatabaseLog::Vote(OpContext& context) {
       !decided_.changes.empty() && (writes || finishes || decided_.bytes > kRepeatedBytesMax);
   // Any other vote only shows that no later round has been promised.
   const bool syncs = voting.applies || writes || row_.empty();
-  if (writes && node_.HasCompleteEntries()) voted_time_ = TimeAt(context.now.wall);
+  if (writes) voted_time_ = TimeAt(context.now.wall);
   const bool grows = entry.grows || (voting.applies && decided_.grows);
   AppendOp::Terms terms{
       .op = op_ = node_.operations.NextId(),

@@ -166,7 +166,7 @@ void DatabaseLogs::EndConversions(const Leadership& leadership) {
 
 LoggedEvents DatabaseLogs::LoggedEventsOf(std::string_view bucket) const {
   const BucketProperties& properties = node_.buckets.Find(bucket);
-  if (!properties.log || !node_.HasCompleteEntries()) return LoggedEvents::kNone;
+  if (!properties.log) return LoggedEvents::kNone;
   // The leader cannot tell an eviction from a client's delete.
   return properties.is_cache() ? LoggedEvents::kExpiries : LoggedEvents::kAll;
 }

@@ -40,7 +40,7 @@ class DatabaseLogs {
   void SetReader(ReplicaReader reader) { read_replica_ = std::move(reader); }
   void set_key_events(KeyEvents* events) { key_events_ = events; }
   // Null: entries hold no keyspace events.
-  KeyEvents* key_events() const { return node_.HasCompleteEntries() ? key_events_ : nullptr; }
+  KeyEvents* key_events() const { return key_events_; }
   LoggedEvents LoggedEventsOf(std::string_view bucket) const;
 
   DatabaseLog& Of(std::string_view database);

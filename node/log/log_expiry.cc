@@ -31,7 +31,7 @@ std::string TombstoneOfExpired(std::string_view encoded) {
 }  // namespace
 
 bool LogExpiry::HasExpired(std::string_view record, WallTime now) const {
-  if (!node_.HasCompleteEntries() || node_.view.doubts_time || ExpiryOfKey(record) > now) {
+  if (node_.view.doubts_time || ExpiryOfKey(record) > now) {
     return false;
   }
   const auto decoded = storage::DecodeRecord(record);
@@ -58,14 +58,13 @@ void LogExpiry::BeforeCommand(OpContext& context, DatabaseLog& log, OpenedKey* o
 
 void LogExpiry::AfterRead(const OpContext& context, DatabaseLog& log,
                           std::string_view record) const {
-  if (!storage::HasFields(record) || !node_.HasCompleteEntries()) return;
+  if (!storage::HasFields(record)) return;
   const WallTime now = log.TimeAt(context.now.wall);
   if (storage::HasExpiryBetween(record, log.voted_time(), now)) log.OpenEntry().has_outcomes = true;
 }
 
 LogExpiry::Found LogExpiry::FindIn(const Run& run) const {
   Found found;
-  if (!node_.HasCompleteEntries()) return found;
   const WallTime voted = node_.logs.Of(run.coordination().bucket).voted_time();
   const auto has_new_expiry = [&](std::string_view record) {
     return storage::HasExpiryBetween(record, voted, run.time);

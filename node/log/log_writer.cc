@@ -144,7 +144,7 @@ bool LogWriter::AddEvents(const OpContext& context, const EditQueue::Edit& edit,
 }
 
 bool LogWriter::AddMessages(const OpContext& context, node::Run& run, LogEntry* entry) {
-  if (!node_.HasCompleteEntries() || run.stage != node::Run::Stage::kWriting) return false;
+  if (run.stage != node::Run::Stage::kWriting) return false;
   bool has_messages = false;
   for (node::Run::Request& each : run.requests) {
     if (!each.reply || each.reply->error) continue;

@@ -258,8 +258,7 @@ bool ForwardOp::OnTick(OpContext& context) {
   }
   if (patient_) context.peers.LeftUnanswered(asked);
   // The link or the leader may have failed without being given up yet.
-  if (routing_.is_recorded && origin_.patient && !origin_.command.repeated &&
-      context.router.leadership().uses_reports()) {
+  if (routing_.is_recorded && origin_.patient && !origin_.command.repeated) {
     context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
                           true);
     return true;

@@ -23,7 +23,7 @@ struct Routing {
   uint64_t round = 0;
   // Coordinators that have refused it, and the last refusal.
   std::vector<PeerIndex> refused_by = {};
-  bool is_by_majority = false;  // as in Leadership::IsByMajority
+  bool is_by_majority = false;  // a majority chooses the leader
   std::optional<wire::ClientReply> refusal = {};
   bool redirected = false;   // by a node that does not lead the key
   uint64_t leader_life = 0;  // of the node that it is forwarded to, if the write has an id

@@ -146,7 +146,7 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
                     &origin->position);
     }
     // A retry belongs to the node that has its first try, whichever replica leads by now.
-    const bool is_retry = WasTakenHere(target) && leadership_.IsByMajority(target.placement);
+    const bool is_retry = WasTakenHere(target) && target.placement.linearizable;
     const bool may_run =
         (!needs_leader || *to != kSelf || is_retry ||
          leadership_.MayLead(target.placement, routing->passed_over.value_or(0))) &&
@@ -228,7 +228,7 @@ std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing
     passed_over |= PlaceBit(placement.PlaceOf(kSelf));
   }
   routing->passed_over = passed_over;
-  routing->is_by_majority = leadership_.IsByMajority(placement);
+  routing->is_by_majority = placement.linearizable;
   return leadership_.LeaderOf(placement, passed_over);
 }
 

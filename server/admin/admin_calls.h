@@ -88,6 +88,9 @@ AdminAnswer OrderCluster(const AdminSubject& subject, const nlohmann::ordered_js
 AdminAnswer ForceCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // Who has ordered the layouts, when and from where: `made`, oldest first.
 AdminAnswer ShowLayoutLog(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+// Both return the common `format`. With `plan`, FinishUpgrade only checks that it could finish.
+AdminAnswer HoldUpgrade(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+AdminAnswer FinishUpgrade(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // A cluster, though seeds are missing: `members`, the names of those who begin it.
 AdminAnswer FoundCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 

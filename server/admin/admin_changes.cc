@@ -488,6 +488,24 @@ AdminAnswer ShowLayoutLog(const AdminSubject& subject, const Json& /*none*/) {
   return Json{{"made", std::move(made)}};
 }
 
+AdminAnswer HoldUpgrade(const AdminSubject& subject, const Json& arguments) {
+  Status ok = CheckIsMember(subject.cluster);
+  if (ok) ok = subject.cluster.HoldUpgrade(subject.now, OrdererOf(subject, arguments));
+  if (!ok) return std::unexpected(ok.error());
+  return Json{{"format", subject.cluster.common_format()}};
+}
+
+AdminAnswer FinishUpgrade(const AdminSubject& subject, const Json& arguments) {
+  Status ok = CheckIsMember(subject.cluster);
+  if (ok) {
+    ok = arguments.value("plan", Json(false)) != false
+             ? subject.cluster.MayFinishUpgrade()
+             : subject.cluster.FinishUpgrade(subject.now, OrdererOf(subject, arguments));
+  }
+  if (!ok) return std::unexpected(ok.error());
+  return Json{{"format", subject.cluster.common_format()}};
+}
+
 AdminAnswer FoundCluster(const AdminSubject& subject, const Json& /*none*/) {
   if (Status ok = subject.cluster.Found(subject.now); !ok) return std::unexpected(ok.error());
   Json members = Json::array();

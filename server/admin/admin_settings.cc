@@ -28,7 +28,6 @@
 #include "server/insight/undo_default.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/pubsub/resp_events.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -220,10 +219,7 @@ Status CheckLogRemoval(const ProcessSubject& process, std::string_view database,
 Status CheckStartOfLogRemoval(const ProcessSubject& process, const node::BucketTable& after) {
   for (const auto& [name, wanted] : after.named()) {
     if (!wanted.gives_up_log || process.buckets.Find(name).gives_up_log) continue;
-    std::string_view obstacle = wanted.log ? process.node.WhyUnhealthy() : std::string_view();
-    if (process.cluster.View().common_format < storage::kFormatOfLogRemoval) {
-      obstacle = "a member runs an older release";
-    }
+    const std::string_view obstacle = wanted.log ? process.node.WhyUnhealthy() : std::string_view();
     if (obstacle.empty()) continue;
     return Fail(Code::kUnavailable,
                 fmt::format("nothing was changed: {} cannot give up its log while {}. Check "
@@ -503,7 +499,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     const Status fits = CheckRegionsOfBuckets(layouts->newest(), process.buckets, *buckets);
     if (!fits) return std::unexpected(fits.error());
   }
-  if (Status ok = CheckUndoSettings(process, order, *buckets); !ok) {
+  if (Status ok = CheckUndoSettings(process, *buckets); !ok) {
     return std::unexpected(ok.error());
   }
   if (Status ok = CheckLeaders(process, buckets->leaders()); !ok)
@@ -526,8 +522,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   answer.update(*amendments);
   const auto changed = ReplicasChanged(process.buckets, *buckets, unused);
   if (!changed.empty() && !renames) {
-    if (process.cluster.common_format() >= storage::kFormatOfCancelledReplicas &&
-        process.cluster.MayCancelMove() && RestoresReplicas(process.buckets, *buckets, unused)) {
+    if (process.cluster.MayCancelMove() && RestoresReplicas(process.buckets, *buckets, unused)) {
       order.changes.push_back(settings.CancelOfMove());
     } else if (Status ok = process.cluster.MayMoveData(); !ok) {
       return std::unexpected(ok.error());

@@ -50,6 +50,7 @@ constexpr std::array kTable = {
               {{{"id"},
                 {"supersede", ArgumentKind::kOther},
                 {"tick", ArgumentKind::kNumber},
+                {"format", ArgumentKind::kNumber},
                 {"existing", ArgumentKind::kOther}}},
               Reveals::kAnyKey},
     AdminCall{"backup.digest",
@@ -277,6 +278,16 @@ constexpr std::array kTable = {
     AdminCall{
         "undo.show", ShowUndo, kLooks,
         "shows how far back each bucket can be restored, and the seconds with the most deletes"},
+    AdminCall{"upgrade.finish",
+              FinishUpgrade,
+              kChangesIt,
+              "begins the new disk format, after which no node can return to the previous release",
+              {{{"plan", ArgumentKind::kOther}, {"by"}}}},
+    AdminCall{"upgrade.hold",
+              HoldUpgrade,
+              kChangesIt,
+              "keeps the disk format of the previous release until upgrade.finish",
+              {{{"by"}}}},
 };
 static_assert(std::ranges::is_sorted(kTable, {}, &AdminCall::name));
 

@@ -68,12 +68,6 @@ Json ShowUndoOfBucket(const storage::UndoState& state, const std::string& bucket
   return shown;
 }
 
-bool MentionsUndo(const cluster::SettingsChange& change) {
-  return change.value &&
-         (change.name == kUndoHoursName || change.name == insight::kDefaultUndoHoursSetting ||
-          Json::parse(*change.value, nullptr, false).contains("point_in_time"));
-}
-
 std::set<std::string> BucketsAndTables(const node::BucketTable& buckets) {
   std::set<std::string> names = DistinctBuckets(buckets);
   for (const auto& [name, items] : buckets.item_buckets()) names.insert(name);
@@ -115,14 +109,13 @@ bool IsLeavingSomeRegion(const cluster::Cluster& cluster, const node::BucketTabl
 AdminAnswer SaveForBackup(const ProcessSubject& process, const Json& arguments) {
   const std::string id = BackupIdIn(arguments);
   if (id.empty()) return Fail(Code::kInvalidArgument, "id must be given, as for backup.begin");
-  if (process.undo == nullptr || process.cluster.common_format() < storage::kFormatOfUndo) {
-    return Fail(Code::kUnsupported,
-                "a member runs an older release: use backup.pause until all are upgraded");
+  if (process.undo == nullptr) {
+    return Fail(Code::kUnsupported, "this node has no undo log: use backup.pause");
   }
   process.undo->Advance(process.now.wall);
   const Status begun = process.undo->BeginBackup(id, process.now.monotonic);
   if (!begun) return std::unexpected(begun.error());
-  return Json{{"tick", process.undo->tick()}};
+  return Json{{"tick", process.undo->tick()}, {"format", storage::kFormatVersion}};
 }
 
 AdminAnswer ShowUndo(const ProcessSubject& process, const Json& /*arguments*/) {
@@ -173,14 +166,7 @@ Status EndCheckpoint(const CheckpointCut& cut, storage::UndoLog* undo) {
   return {};
 }
 
-Status CheckUndoSettings(const ProcessSubject& process, const cluster::SettingsOrder& order,
-                         const node::BucketTable& after) {
-  if (process.cluster.common_format() < storage::kFormatOfUndo &&
-      std::ranges::any_of(order.changes, MentionsUndo)) {
-    return Fail(Code::kUnavailable,
-                "nothing was changed: point_in_time and undo_hours need this release on every "
-                "member. Finish the upgrade, and run the command again");
-  }
+Status CheckUndoSettings(const ProcessSubject& process, const node::BucketTable& after) {
   const auto is_impossible = [&](const node::BucketTable& buckets, const std::string& name) {
     return buckets.KeepsHistory(name) &&
            buckets.Find(name).durability.value_or(process.config.durability) ==

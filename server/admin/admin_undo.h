@@ -15,7 +15,7 @@
 
 namespace eddy::server {
 
-// Saves every bucket for the backup `id`, and returns the node's `tick`.
+// Saves every bucket for the backup `id`, and returns the node's `tick` and newest `format`.
 AdminAnswer SaveForBackup(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 AdminAnswer ShowUndo(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
@@ -32,7 +32,6 @@ struct CheckpointCut {
 
 // Refuses settings that ask for a history which the members cannot keep.
 [[nodiscard]] Status CheckUndoSettings(const ProcessSubject& process,
-                                       const cluster::SettingsOrder& order,
                                        const node::BucketTable& after);
 
 // For this node.

@@ -10,7 +10,6 @@
 
 #include "node/cluster/cluster.h"
 #include "node/node.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -52,9 +51,8 @@ Status CheckLeaderMove(const ProcessSubject& process, const ring::LeaderSettings
 Status CheckLeaders(const ProcessSubject& process, const ring::LeaderSettings& after) {
   const ring::LeaderSettings& before = process.buckets.leaders();
   if (after.moved == before.moved && after.avoided == before.avoided) return {};
-  if (process.cluster.layouts() == nullptr ||
-      process.cluster.View().common_format < storage::kFormatOfCandidacy) {
-    return RefuseLeaders("some members run an older version; complete the upgrade first");
+  if (process.cluster.layouts() == nullptr) {
+    return RefuseLeaders("this node is not a member of a cluster; ask one that is");
   }
   for (const std::string& name : after.avoided) {
     const auto is_named = [&](const ring::Member& each) {

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/table_definition.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -48,11 +47,6 @@ Status CheckBuiltInParent(const ProcessSubject& process, const node::BucketTable
                     "restore its defaults: eddyctl bucket set '{0}' n= regions=",
                     kBuiltInParent));
   }
-  if (process.cluster.View().common_format < storage::kFormatOfTablePlacement) {
-    return Fail(Code::kUnavailable,
-                "nothing was changed: n and regions of tables can change only when all members run "
-                "this release. Finish the upgrade first; 'eddyctl status' shows the versions");
-  }
   // The tables must not take part in a move of an ordinary bucket with that name.
   return process.buckets.Find(kBuiltInParent).n_before ? process.cluster.MayMoveData() : Status();
 }
@@ -74,17 +68,10 @@ Status CheckStreamOf(const insight::Table& table, const cluster::Settings& next,
                           table.name, name));
 }
 
-Status CheckStreams(const ProcessSubject& process, const cluster::Settings& next,
-                    std::set<std::string>* unused) {
+Status CheckStreams(const cluster::Settings& next, std::set<std::string>* unused) {
   size_t count = 0;
   for (const auto& [name, value] : next.values()) {
     if (!name.starts_with(insight::kStreamSettingPrefix)) continue;
-    if (process.cluster.settings().Find(name) == nullptr &&
-        process.cluster.common_format() < storage::kFormatOfTableStreams) {
-      return Fail(Code::kUnavailable,
-                  "nothing was changed: a stream needs this release on every member. Finish the "
-                  "upgrade first; 'eddyctl status' shows the versions");
-    }
     if (++count > insight::kStreamsMax) {
       return Fail(Code::kTooLarge,
                   fmt::format("a cluster has at most {} streams that are not yet disabled: wait "
@@ -111,7 +98,7 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
   if (PlacesTables(buckets) && process.buckets.uses_built_in_parent()) {
     unused->erase(std::string(kBuiltInParent));
   }
-  if (Status ok = CheckStreams(process, next, unused); !ok) return ok;
+  if (Status ok = CheckStreams(next, unused); !ok) return ok;
   size_t count = 0;
   for (const auto& [name, value] : next.values()) {
     if (!name.starts_with(insight::kTableSettingPrefix)) continue;

@@ -292,6 +292,7 @@ std::vector<Section> SectionsOf(Config* config) {
   return {
       {"",
        {TextField("cluster", &config->cluster), SwitchField("auto_join", &config->auto_join),
+        SwitchField("hold_upgrade", &config->hold_upgrade),
         PartitionsField("partitions", &config->partition_bits, &config->partitions_given)}},
       {"node",
        {TextField("name", &config->name), TextField("zone", &config->zone),

@@ -35,6 +35,7 @@ struct Config {
   std::string cluster = "eddy";
   std::vector<Seed> seeds;  // where other nodes may be found; empty: a cluster of one
   bool auto_join = true;    // whether nodes that ask are let in without an order
+  bool hold_upgrade = false;
   unsigned partition_bits = ring::kPartitionBitsDefault;  // of a cluster that is founded here
   // Of the colocated databases of a cluster that this node bootstraps.
   node::Consistency first_databases = node::Consistency::kEventual;

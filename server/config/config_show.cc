@@ -26,6 +26,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"", "cluster", "Name of the cluster. Nodes refuse peers that have a different cluster name."},
     {"", "seeds", "Nodes to contact at startup. The first seed bootstraps a new cluster."},
     {"", "auto_join", "Whether new nodes join without waiting for 'eddyctl cluster commit'."},
+    {"", "hold_upgrade",
+     "Whether a node that starts with a new release holds the upgrade, as 'eddyctl upgrade hold' "
+     "does."},
     {"", "partitions",
      "Number of ring partitions. Fixed when the cluster is bootstrapped. With several cores per "
      "node, the default is about 32 for each core of the seeds."},

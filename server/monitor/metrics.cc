@@ -222,7 +222,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_damaged_partitions",
      "Partitions with corrupt data on this node that are not repaired yet."},
     {"now_outdated_disk", "1 while this node catches up after a start from an old disk snapshot."},
-    {"now_common_format", "Newest disk format that every member reads; 0 if not known yet."},
+    {"now_common_format", "Newest disk format that the members may write."},
+    {"now_newest_format", "Newest disk format that this node reads."},
+    {"now_upgrade_held", "1 while an upgrade waits for 'eddyctl upgrade finish'."},
     {"now_lost_buckets",
      "Buckets with data that was lost with all its replicas, until it is restored or the loss is "
      "accepted."},

@@ -331,6 +331,8 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_damaged_partitions", shard.node().damaged_partitions());
   add("now_outdated_disk", shard.node().has_outdated_disk() ? 1 : 0);
   add("now_common_format", parts_.cluster.common_format());
+  add("now_newest_format", storage::kFormatVersion);
+  add("now_upgrade_held", parts_.cluster.IsUpgradeHeld() ? 1 : 0);
   add("now_lost_buckets", shard.node().buckets().CountLost());
   const storage::UndoLog& undo = shard.undo();
   const storage::HistoryClock& history = undo.state().clock;

@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "wire/releases.h"
+
 namespace eddy::server {
 
 namespace {
@@ -35,7 +37,7 @@ Status JudgeClient(const wire::Hello& own, const wire::Hello& theirs) {
   return JudgeCluster(own, theirs);
 }
 
-Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
+Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs, uint32_t common_format) {
   if (auto ok = JudgeVersion(own, theirs); !ok) return ok;
   if (auto ok = JudgeCluster(own, theirs); !ok) return ok;
   if (theirs.node.IsNone()) {
@@ -49,9 +51,10 @@ Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs) {
                             "copied? give every node a directory of its own",
                             own.node_name));
   }
-  if (wire::IsTooOldToJoin(theirs.software)) {
-    return Fail(Code::kUnsupported, fmt::format("{} runs a version before 0.3: {}",
-                                                theirs.node_name, wire::kUpgradeAdvice));
+  if (wire::FormatReadBy(theirs.software) < common_format) {
+    return Fail(Code::kUnsupported,
+                fmt::format("{} runs {}, which is too old for {}: {}", theirs.node_name,
+                            theirs.software, own.node_name, wire::AdviceForOldNode(common_format)));
   }
   if (FoundedApart(own, theirs)) {
     return Fail(Code::kWrongCluster,

@@ -13,7 +13,9 @@ namespace eddy::server {
 
 // What a node at the other end of a peer connection said; beyond the client's: it must be another
 // node (kConflict), and of no cluster yet or of the same (kWrongCluster), where we are of one.
-[[nodiscard]] Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs);
+// It must also read `common_format` (kUnsupported).
+[[nodiscard]] Status JudgePeer(const wire::Hello& own, const wire::Hello& theirs,
+                               uint32_t common_format);
 
 // Both belong to a cluster of the same name, and these are two.
 bool FoundedApart(const wire::Hello& own, const wire::Hello& theirs);

@@ -87,6 +87,7 @@ void PeerNetwork::Close() {
 }
 
 void PeerNetwork::FollowLayouts() {
+  transport_.RequireFormat(cluster_->common_format());
   const uint64_t changes = cluster_->layout_changes();
   if (std::exchange(layouts_seen_, changes) == changes && changes != 0) return;
   const ring::LayoutHistory* layouts = cluster_->layouts();

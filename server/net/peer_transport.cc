@@ -251,6 +251,15 @@ void PeerTransport::SetCluster(Digest origin, const std::vector<ring::Member>& m
   relay_.KeepOnly([this](NodeId node) { return links_.at(node).is_neighbour; });
 }
 
+void PeerTransport::RequireFormat(uint32_t common_format) {
+  if (std::exchange(options_.common_format, common_format) == common_format) return;
+  for (auto& [id, link] : links_) {
+    if (link.connection != nullptr && link.format < common_format) {
+      link.connection->Close("it runs the previous release, and the upgrade is finished");
+    }
+  }
+}
+
 void PeerTransport::Learn(NodeId node, const std::string& host, uint16_t port) {
   const auto found = links_.find(node);
   if (found == links_.end() || !found->second.target.is_member) return;
@@ -516,7 +525,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
                       NodeOfCore(theirs.node_name), named.error().text));
     }
   }
-  if (auto ok = JudgePeer(options_.hello, theirs); !ok) {
+  if (auto ok = JudgePeer(options_.hello, theirs, options_.common_format); !ok) {
     if (server::FoundedApart(options_.hello, theirs) &&
         (apart_.size() < kStrangersMax || apart_.contains(theirs.node_name))) {
       apart_.insert_or_assign(theirs.node_name, Apart{theirs.doors, handler_->clock()});
@@ -590,6 +599,7 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
   link.doors = theirs.doors;
   link.announced = theirs.announced;
   link.gossip_key = connection->sealed() ? theirs.gossip_key : "";
+  link.format = wire::FormatReadBy(theirs.software);
   link.answers_nodes = theirs.answers_nodes;
   link.payload_bytes_max = std::clamp<size_t>(theirs.payload_bytes_max, wire::kPayloadBytesMax,
                                               wire::kPeerPayloadBytesMax);
@@ -609,7 +619,8 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
 
 bool PeerTransport::IsMeant(const Target& dialled, const wire::Hello& theirs) const {
   if (dialled.is_member) return theirs.node == dialled.node;
-  return theirs.node != options_.hello.node && JudgePeer(options_.hello, theirs).has_value();
+  return theirs.node != options_.hello.node &&
+         JudgePeer(options_.hello, theirs, options_.common_format).has_value();
 }
 
 std::map<std::string, ring::Doors> PeerTransport::FoundedApart(MonotonicTime now) const {

@@ -50,6 +50,7 @@
 #include "wire/codec.h"
 #include "wire/hello.h"
 #include "wire/peer_message.h"
+#include "wire/releases.h"
 
 namespace eddy::server {
 
@@ -72,8 +73,9 @@ class PeerHandler {
 };
 
 struct PeerOptions {
-  wire::Hello hello;  // what this node says of itself
-  std::string host;   // of the peer door
+  wire::Hello hello;                                       // what this node says of itself
+  uint32_t common_format = wire::kPreviousRelease.format;  // peers must read it
+  std::string host;                                        // of the peer door
   uint16_t port = 0;
   Duration redial_min = std::chrono::milliseconds(50);
   Duration redial_max = std::chrono::milliseconds(500);
@@ -132,6 +134,8 @@ class PeerTransport {
   // The cluster that it belongs to from now on (ring/layout.h, origin), and its members, this node
   // included or not.
   void SetCluster(Digest origin, const std::vector<ring::Member>& members);
+  // Refuses peers that do not read this format, including those that are connected.
+  void RequireFormat(uint32_t common_format);
   // Where a member is found now, if it is not connected: it may have moved.
   void Learn(NodeId node, const std::string& host, uint16_t port);
   // Queues a message; it leaves with Flush, or is dropped where there is no way to the receiver.
@@ -224,6 +228,7 @@ class PeerTransport {
     std::optional<ring::Doors> announced;
     std::string gossip_key;
     size_t payload_bytes_max = 0;  // of the largest message that it takes
+    uint32_t format = 0;           // the newest that it reads
     bool answers_nodes = false;    // takes admin calls of nodes
     bool is_neighbour = false;     // it and this node are members in one region
     // This node has dialled a tunnel that the peer may adopt, even if the dial fails at this end.

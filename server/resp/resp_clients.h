@@ -133,11 +133,10 @@ class RespClients {
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> logged_databases;
   // Those whose replicas acknowledge a write before they have synced it.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
-  bool leaders_know_batches = false;  // storage::kFormatOfBatches
   RespBatchLimits batch_limits;
   // Of a logged database; null if it takes no batches. Eviction has to see a request for each key.
   const RespBatchLimits* BatchingOf(uint32_t database) const {
-    return leaders_know_batches && !size_limits_.Of(database).evicts() ? &batch_limits : nullptr;
+    return size_limits_.Of(database).evicts() ? nullptr : &batch_limits;
   }
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   // Scripts from this size on are sent to their key leader by name.

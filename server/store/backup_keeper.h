@@ -3,7 +3,8 @@
 //
 //   backup.begin    id, supersede (false if it is missing): makes the checkpoint, and gives its
 //                   files (name, bytes); again with the same id: gives them again. With `existing`,
-//                   it makes none. Without `tick`, see storage/rocks/rocks_old_checkpoint.h
+//                   it makes none. `format` is the newest that the caller reads; for older ones,
+//                   see storage/rocks/rocks_old_checkpoint.h
 //   backup.digest   id, file: the XXH3-128 of the file
 //   backup.read     id, file, offset: the bytes from there on as the reply's data, as many as it
 //                   holds; fewer at the file's end
@@ -54,7 +55,7 @@ class BackupKeeper {
   static bool IsId(std::string_view id);
 
   // Makes a checkpoint in a directory that does not exist; see RocksEngine::Checkpoint.
-  using Make = std::function<Status(const std::string& directory, bool for_old_tool)>;
+  using Make = std::function<Status(const std::string& directory, uint32_t tool_format)>;
   // `make`: null where the node has nothing on disk.
   BackupKeeper(const std::string& data_dir, Make make);
   BackupKeeper(const BackupKeeper&) = delete;

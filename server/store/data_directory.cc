@@ -73,9 +73,9 @@ Status DataDirectory::Open(const MemoryPlan& memory, const FilePlan& files, Rand
   if (!(*engine)->news().empty()) {
     context_.log.Log(LogLevel::kError, fmt::format("{}: {}", config.data_dir, (*engine)->news()));
   }
-  checkpoint_ = [rocks = engine->get()](const std::string& directory, bool for_old_tool) {
-    return for_old_tool ? storage::CheckpointForOldTool(rocks, directory, KeysOfAllLogRows())
-                        : rocks->Checkpoint(directory);
+  checkpoint_ = [rocks = engine->get()](const std::string& directory, uint32_t tool_format) {
+    if (tool_format >= storage::kFormatVersion) return rocks->Checkpoint(directory);
+    return storage::CheckpointForOldTool(rocks, directory, KeysOfAllLogRows(), tool_format);
   };
   compactor_ = (*engine)->compactor();
   shrink_cache_ = std::bind_front(&storage::RocksEngine::ShrinkCache, &*(*engine));

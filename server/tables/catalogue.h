@@ -32,8 +32,7 @@ class Catalogue {
   //
   // An edit enables a stream by setting `stream` to one with the id 0, and disables it by resetting
   // or replacing that, or by deleting the table. A new table's stream is enabled at once. Change
-  // refuses a stream of a global table with kInvalidArgument, and any stream with kUnavailable
-  // until all members read storage::kFormatOfTableStreams.
+  // refuses a stream of a global table with kInvalidArgument.
   using Edit = std::function<Status(std::optional<insight::Table>* table)>;
   static constexpr uint64_t kNewId = UINT64_MAX;
 

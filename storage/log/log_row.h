@@ -40,7 +40,7 @@ struct LogRow {
   std::string_view outcomes = {};  // storage/log/log_outcomes.h
   std::vector<Change> changes = {};
 
-  // The sections, which must be empty until all members read kFormatOfLogSections.
+  // The sections, which need kFormatOfLogSections.
   WallTime time = {};               // no later command runs at an earlier time
   std::string_view messages = {};   // node/log/log_messages.h
   std::string_view clearings = {};  // storage/log/clearings.h

@@ -1,6 +1,7 @@
 #include "storage/rocks/rocks_old_checkpoint.h"
 
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -17,7 +18,7 @@ namespace eddy::storage {
 
 namespace {
 
-static_assert(kFormatVersion == kFormatOfTableStreams,
+static_assert(kFormatVersion == kFormatOfSubtrees,
               "can the old tool restore the new format's rows?");
 
 // Adds the log's row without its sections to `rows`. False: a restore needs them, or it is damaged.
@@ -39,15 +40,26 @@ bool RewriteLogForOldTool(Families* families, const std::string& key, WriteBatch
   return true;
 }
 
-Status MaskCheckpoint(const std::string& directory, uint32_t format,
-                      const std::vector<std::string>& log_keys) {
+Result<std::unique_ptr<Families>> OpenCheckpoint(const std::string& directory) {
   RocksOptions options = MakeRocksOptions(RocksEngine::kMemoryLimitBytesMin);
   // The tool pauses transactions meanwhile, so read and write as little as possible.
   options.database.max_open_files = 20;
   options.database.skip_stats_update_on_db_open = true;
   options.database.allow_fallocate = false;
   for (rocksdb::ColumnFamilyOptions& space : options.spaces) space.disable_auto_compactions = true;
-  const auto opened = Families::Open(directory, options, Families::Access::kWrite);
+  return Families::Open(directory, options, Families::Access::kWrite);
+}
+
+Status SetFormatOfCheckpoint(const std::string& directory, uint32_t format) {
+  const auto opened = OpenCheckpoint(directory);
+  if (!opened) return std::unexpected(opened.error());
+  return ToStatus((*opened)->db()->Put(rocksdb::WriteOptions(), (*opened)->Of(Space::kMeta),
+                                       FormatRowKey(), FormatRowValue(format)));
+}
+
+Status MaskCheckpoint(const std::string& directory, uint32_t format,
+                      const std::vector<std::string>& log_keys) {
+  const auto opened = OpenCheckpoint(directory);
   if (!opened) return std::unexpected(opened.error());
   Families& families = **opened;
   if (families.Of(Space::kUndo) != nullptr) {
@@ -84,12 +96,15 @@ Status MaskCheckpoint(const std::string& directory, uint32_t format,
 }  // namespace
 
 Status CheckpointForOldTool(RocksEngine* engine, const std::string& directory,
-                            const std::vector<std::string>& log_keys) {
+                            const std::vector<std::string>& log_keys, uint32_t tool_format) {
   if (Status made = engine->Checkpoint(directory); !made) return made;
   const Result<uint32_t> format = FormatOf(engine);
   if (!format) return std::unexpected(format.error());
-  if (*format <= kFormatOfMask) return {};
-  Status masked = MaskCheckpoint(directory, *format, log_keys);
+  if (*format <= tool_format) return {};
+  const Result<uint32_t> needed = FormatOfRows(engine);
+  if (!needed) return std::unexpected(needed.error());
+  Status masked = tool_format <= kFormatOfMask ? MaskCheckpoint(directory, *needed, log_keys)
+                                               : SetFormatOfCheckpoint(directory, *needed);
   for (const char* name : {"LOCK", "LOG"}) {
     std::error_code ignored;
     std::filesystem::remove(std::filesystem::path(directory) / name, ignored);

@@ -1,5 +1,7 @@
-// A checkpoint for the eddyctl of version 0.3, which opens each one to verify its checksums, and
-// refuses a format above 15 or an unknown column family. So the checkpoint claims format 15, and
+// A checkpoint for the eddyctl of an earlier release, which opens each one to verify its checksums,
+// and refuses a newer format. For version 0.4, it claims only the format that its rows need.
+//
+// Version 0.3 refuses a format above 15 or an unknown column family. So it claims format 15, and
 // loses its undo pages and the sections of its logs' rows. While a clearing is open, that tool
 // would restore deleted keys, so the identity is then masked (MaskIdentity in storage/identity.h).
 #pragma once
@@ -13,8 +15,9 @@
 namespace eddy::storage {
 
 // As RocksEngine::Checkpoint. The files that it shares with the engine do not change.
-// `log_keys` are the encoded keys of all logs' rows.
+// `log_keys` are the encoded keys of all logs' rows. `tool_format`: the newest that the tool reads.
 [[nodiscard]] Status CheckpointForOldTool(RocksEngine* engine, const std::string& directory,
-                                          const std::vector<std::string>& log_keys);
+                                          const std::vector<std::string>& log_keys,
+                                          uint32_t tool_format);
 
 }  // namespace eddy::storage

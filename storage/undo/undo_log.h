@@ -44,7 +44,6 @@ class UndoLog {
   void Advance(WallTime now, uint64_t least = 0) {
     if (now != now_ || least > tick()) MoveClock(now, least);
   }
-  // Requires that all members read kFormatOfUndo, as BeginBackup does.
   void Follow(UndoPolicy policy);
   // Gives up the pages that no window or backup needs. None ages while the node `doubts_time`.
   void Expire(MonotonicTime now, bool doubts_time);

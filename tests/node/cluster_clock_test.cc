@@ -9,7 +9,6 @@
 
 #include <gtest/gtest.h>
 
-#include "node/cluster/common_format.h"
 #include "ring/planner.h"
 #include "storage/identity.h"
 
@@ -110,24 +109,6 @@ TEST_F(ClusterClockTest, AMessageThatHasWaitedOnlyMakesItAskAgain) {
   Compare();
   EXPECT_EQ(clock_.TimeAt(now_), now_.wall);
   EXPECT_TRUE(clock_.IsToBeAsked(ClockMember(2)) && clock_.IsToBeAsked(ClockMember(3)));
-}
-
-TEST(CommonFormat, RisesWithTheLastMemberAndSurvivesRestartsAndJoins) {
-  const ring::Layout layout = LayoutOfNames({"a", "b", "c"});
-  CommonFormat format("");
-  format.Note(ClockMember(2), storage::kFormatVersion);
-  format.Update(layout, ClockMember(1));
-  EXPECT_EQ(format.value(), 0U);
-  format.Note(ClockMember(3), storage::kFormatVersion);
-  format.Update(layout, ClockMember(1));
-
-  CommonFormat restarted(format.NextRow().value_or(""));
-  const ring::Layout larger = LayoutOfNames({"a", "b", "c", "d"});
-  restarted.Update(larger, ClockMember(1));
-  EXPECT_EQ(restarted.value(), storage::kFormatVersion);
-  restarted.Note(ClockMember(4), 0);
-  restarted.Update(larger, ClockMember(1));
-  EXPECT_EQ(restarted.value(), 0U) << "the new member runs an older version";
 }
 
 }  // namespace

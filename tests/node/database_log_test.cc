@@ -537,16 +537,6 @@ TEST_F(DatabaseLogTest, ACacheIsCountedOnlyOnceItsAcknowledgedWritesAreApplied) 
 
 class CompleteEntryTest : public DatabaseLogTest {
  protected:
-  CompleteEntryTest() {
-    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
-      bench_.Receive(peer,
-                     wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
-                                      .stage = {},
-                                      .settings = {},
-                                      .disk_format = storage::kFormatVersion});
-    }
-  }
-
   wire::ClientRequest RequestOf(const Words& words) const {
     wire::ClientRequest request = IncrementRequest();
     request.action = wire::EditAction{PackWords(words)};

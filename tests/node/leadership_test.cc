@@ -195,7 +195,6 @@ class LeadershipOfALog : public LeadershipOfAKey {
     now_ += std::chrono::seconds(1);
     for (size_t i = 0; i < kReplicas; ++i) {
       replicas_[i]->placement.linearizable = true;
-      At(i).UseReports(true);
       Advance(i);
     }
     DeliverAll();

@@ -107,22 +107,6 @@ TEST_F(MemberTest, WhoIsNoMemberMayAskToJoinAndNothingElse) {
   EXPECT_EQ(bench_.cluster().orders().size(), 1u);
 }
 
-TEST_F(MemberTest, RefusesANodeThatIsOlderThanEveryMember) {
-  for (const NodeId member : {Bench::Peer(2), Bench::Peer(3)}) {
-    bench_.Receive(member, wire::LayoutNews{.history = NewsOf(layouts()),
-                                            .disk_format = storage::kFormatVersion});
-  }
-  const NodeId stranger = Bench::Peer(4);
-  bench_.PeerUp(stranger);
-  wire::JoinRequest request{.member = NumberedMember(4), .replaces = {}};
-  bench_.Receive(stranger, request);
-  EXPECT_TRUE(bench_.cluster().orders().empty());
-  EXPECT_THAT(bench_.Sent<wire::JoinReply>(stranger).at(0).error->text, HasSubstr("older version"));
-  request.disk_format = storage::kFormatVersion;
-  bench_.Receive(stranger, request);
-  EXPECT_EQ(bench_.cluster().orders().size(), 1u);
-}
-
 TEST_F(MemberTest, RefusesToLetInWhoCannotBe) {
   const NodeId stranger = Bench::Peer(4);
   bench_.PeerUp(stranger);
@@ -353,26 +337,6 @@ TEST_F(MemberTest, ServesNoMoreOnceItIsOut) {
 }
 
 // --- Before there is a cluster
-
-// It could not go by them, and its requests would miss what others have written.
-TEST_F(MemberTest, SettingsThatAnOlderMemberCannotReadWaitForItsUpgrade) {
-  const auto order = [&](std::string name) {
-    return bench_.cluster().Order(
-        bench_.now(),
-        cluster::SettingsOrder{
-            .id = name, .by = "ann", .at = {}, .changes = {{.name = name, .value = "3"}}});
-  };
-  const std::string moves(cluster::Settings::kReplicasBeforeName);
-  wire::LayoutNews news{.history = NewsOf(layouts()), .settings_next = 1, .settings_format = 1};
-  bench_.Receive(Bench::Peer(2), news);
-  const Status refused = order(moves);
-  ASSERT_FALSE(refused.has_value());
-  EXPECT_THAT(refused.error().text, HasSubstr("n2 runs a version"));
-  EXPECT_TRUE(order("a").has_value()) << "that can be said as it knows it";
-  news.settings_format = cluster::Settings::kFormat;
-  bench_.Receive(Bench::Peer(2), news);
-  EXPECT_TRUE(order(moves).has_value());
-}
 
 class StrangerTest : public ::testing::Test {
  protected:

@@ -24,7 +24,7 @@ class BackupKeeperTest : public ::testing::Test {
   BackupKeeperTest()
       : large_(3 * wire::kAdminDataBytesMax / 2, 'x'),
         keeper_(directory_.path().string(),
-                [this](const std::string& path, bool) { return Make(path); }) {
+                [this](const std::string& path, uint32_t) { return Make(path); }) {
     large_.back() = 'y';
   }
 
@@ -168,7 +168,7 @@ TEST_F(BackupKeeperTest, LeavesNothingOfOneThatCouldNotBeMade) {
 TEST_F(BackupKeeperTest, RemovesWhatAnEarlierLifeLeft) {
   Ask("backup.begin", {{"id", "b1"}});
   BackupKeeper next(directory_.path().string(),
-                    [this](const std::string& path, bool) { return Make(path); });
+                    [this](const std::string& path, uint32_t) { return Make(path); });
   next.RemoveLeftovers();
   EXPECT_FALSE(Lies("b1"));
   EXPECT_FALSE(next.holds());

@@ -417,18 +417,27 @@ TEST_F(PeerTransportTest, RefusesANodeOfAnotherClusterAndBothSidesSayWhy) {
 
 TEST_F(PeerTransportTest, RefusesAPeerThatIsTooOldAndNamesTheWayForward) {
   PeerOptions old;
-  EXPECT_TRUE(wire::IsTooOldToJoin("eddyd 0.1.0+8c54374"));
-  EXPECT_FALSE(wire::IsTooOldToJoin("eddyd 0.3.0+d5a3df8"));
-  old.hello.software = "eddyd 0.2.0+7bfe9be";
+  old.hello.software = "eddyd 0.3.0+d5a3df8";
   for (const size_t self : {0u, 1u}) {  // the one that dials, and the one that is dialled
     Peer* current = Start(self);
     Peer* other = Start(1 - self, old);
     ASSERT_TRUE(loop_.Until([&] { return current->transport->counters().refusals > 0; }));
-    EXPECT_THAT(current->log.all, HasSubstr("before 0.3: upgrade every node to 0.3 first"));
+    EXPECT_THAT(current->log.all, HasSubstr("upgrade every node to 0.4 first"));
     EXPECT_TRUE(current->up.empty());
     Stop(current);
     Stop(other);
   }
+}
+
+TEST_F(PeerTransportTest, DropsThePreviousReleaseWhenTheUpgradeIsFinished) {
+  PeerOptions old;
+  old.hello.software = "eddyd 0.4.0+57d099b";
+  Peer* current = Start(0);
+  Start(1, old);
+  ASSERT_TRUE(loop_.Until([&] { return !current->up.empty(); }));
+  current->transport->RequireFormat(wire::kReleases.back().format);
+  ASSERT_TRUE(loop_.Until([&] { return current->transport->counters().refusals > 0; }));
+  EXPECT_THAT(current->log.all, HasSubstr("install the cluster's version on that node"));
 }
 
 TEST_F(PeerTransportTest, RefusesANodeOfAClusterThatWasFoundedApart) {

@@ -240,7 +240,7 @@ struct Plan {
   // or all nodes are set so.
   enum class Joining : uint8_t { kFreely, kWaiting, kOrdered };
   Joining joining = Joining::kFreely;
-  uint32_t common_format_max = UINT32_MAX;  // lower: as during a rolling upgrade
+  bool omits_link_reports = false;  // so that one broken link gives a key two leaders
   uint32_t zones = 1;
   // By node, the machine of which it is a core. Empty: each has its own. The cores of a machine are
   // in one zone, and lose their power, their disk and their network together.
@@ -291,7 +291,7 @@ struct Plan {
   }
   // Whether processes are killed, one at a time, and nothing else goes wrong.
   bool OnlyKills() const { return focus == "kill"; }
-  // Whether the first life of node 0 reports no disk format.
+  // Whether the first life of node 0 stands for the previous release.
   bool MixesVersions() const { return OnlyKills() && seed % 4 == 0; }
   // One judge has RedisPlan::kFlushedDatabase to itself.
   bool FlushesDatabase() const {

@@ -86,6 +86,7 @@ enum class PlantedBug : uint8_t {
   kChecksUnheard,     // who is asked for a digest again before it answers is taken to say the same
   kCoresAreMachines,  // each core of a machine counts as a machine, for quorums and for votes
   kScriptUnvoted,     // a script that only reads is answered without a vote on what it has read
+  kFormatUntold,      // a new member does not learn the common format from the others
   kHolderHidden,   // a read is not told who holds a key while a round is promised and not voted in
   kAbsentIsBlind,  // the context of an absent key is no condition in a linearizable bucket
   kDeleteUnnoticed,  // nor does a write with the context of a value notice that the value has gone
@@ -331,6 +332,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "checks-unheard",
                         "cores-are-machines",
                         "script-unvoted",
+                        "format-untold",
                         "holder-hidden",
                         "absent-is-blind",
                         "delete-unnoticed",
@@ -527,7 +529,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kAckBeforeSync,       PlantedBug::kLeadsByOwnView,
     PlantedBug::kLogUnsynced,         PlantedBug::kLogReadUnconfirmed,
     PlantedBug::kLeaveUnheard,        PlantedBug::kGroupRepeats,
-    PlantedBug::kLogReadTorn,         PlantedBug::kLogDroppedAtOnce};
+    PlantedBug::kLogReadTorn,         PlantedBug::kLogDroppedAtOnce,
+    PlantedBug::kFormatUntold};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -104,9 +104,8 @@ bool ScenarioParser::ParseSetting(Words& words, uint32_t line) {
     words.Need("by");
     words.Need("order");
     scenario_.joining_by_order = true;
-  } else if (words.Accept("format")) {
-    scenario_.common_format_max =
-        static_cast<uint32_t>(words.TakeNumber("the common format", 1, storage::kFormatVersion));
+  } else if (words.Accept("no-link-reports")) {
+    scenario_.omits_link_reports = true;
   } else if (words.Accept("bucket")) {
     ParseBucket(words);
   } else if (words.Accept("place")) {

@@ -3,7 +3,7 @@
 // its grammar, a line a setting or step, words between spaces, '#' to the end of the line a
 // comment:
 //
-//   setting = "nodes" N | "spares" NAME.. | "zones" N | "joining by order" | "format" N
+//   setting = "nodes" N | "spares" NAME.. | "zones" N | "joining by order" | "no-link-reports"
 //           | "bucket" NAME [n N] [r N] [w N] [pr N] [pw N] [lww] [strict] [ttl TIME]
 //                      [siblings-max N] [linearizable] [log]
 //           | "machine" NODE NODE..         cores of one machine; each is n0, n1, .. or a spare
@@ -268,7 +268,7 @@ struct Scenario {
   std::vector<uint32_t> machine_of;  // as in Plan
   uint32_t zones = 1;
   bool joining_by_order = false;
-  uint32_t common_format_max = UINT32_MAX;
+  bool omits_link_reports = false;
   std::vector<BucketPlan> buckets;  // at least one
   std::vector<Placement> placements;
   Duration anti_entropy_period{};  // zero: never

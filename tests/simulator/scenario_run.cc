@@ -41,7 +41,7 @@ Plan PlanOf(const Scenario& scenario, uint64_t seed) {
   plan.founders = scenario.founders;
   plan.joining = scenario.joining_by_order ? Plan::Joining::kOrdered : Plan::Joining::kFreely;
   plan.zones = scenario.zones;
-  plan.common_format_max = scenario.common_format_max;
+  plan.omits_link_reports = scenario.omits_link_reports;
   plan.machine_of = scenario.machine_of;
   plan.node.partition_bits = plan.partition_bits;
   plan.node.anti_entropy_period = scenario.anti_entropy_period;

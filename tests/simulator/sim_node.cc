@@ -182,6 +182,7 @@ void SimNode::MakeCluster(const storage::Identity& identity) {
       options.seeds.push_back(MemberName(*setting_.plan, i, setting_.bug));
   }
   if (setting_.bug == PlantedBug::kFoundUnasked && births_ > 0) options.seeds.clear();
+  if (IsOld()) options.newest_format = storage::kCommonFormatMin;
   if (replaces_) options.replaces = member_.name;
   cluster_ =
       std::make_unique<cluster::Cluster>(std::move(options), member_, identity, random_.Fork());
@@ -213,7 +214,6 @@ void SimNode::MakeServer() {
                                                  setting_.index),
                          .bug = setting_.bug},
       Random(life_));
-  if (!IsOld()) server_->UseFormat(cluster_->View().common_format);
   node_->SetProgramRunner([this](const node::ProgramInput& input) { return Run(input); });
   const std::optional<TablePlan>& tables = setting_.plan->tables;
   if (!tables) return;
@@ -435,9 +435,15 @@ void SimNode::ReceiveAdmin(NodeId from, AdminMessage message) {
 
 void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
   CHECK(running());
+  const auto* const news = std::get_if<wire::LayoutNews>(&message);
+  const uint32_t admitted_at = news != nullptr && layouts() == nullptr ? news->common_format : 0;
   PlantInMessage(from, &message);
   if (cluster::IsOfCluster(message)) {
     cluster_->Receive(MachineNow(), from, std::move(message));
+    if (layouts() != nullptr && cluster_->common_format() < admitted_at) {
+      setting_.listener->CheckerFailed(
+          setting_.index, "has a lower common format than the member that admitted it");
+    }
   } else if (server_->admission() && std::holds_alternative<wire::ForwardRequest>(message)) {
     server_->admission()->Receive(from, std::get<wire::ForwardRequest>(std::move(message)));
   } else {
@@ -526,8 +532,6 @@ void SimNode::ExchangeViews() {
     views_.push_back({.view = cluster_->View(), .buckets = {}});
     // A leader that doubts its clock deletes nothing.
     views_.back().view.doubts_time |= setting_.bug == PlantedBug::kReadKeepsExpired;
-    uint32_t& format = views_.back().view.common_format;
-    format = IsOld() ? 0 : std::min(format, setting_.plan->common_format_max);
     if (other_buckets) views_.back().buckets = BucketsNow();
     ScheduleMine(Draw(setting_.plan->views), Event::Kind::kView);
   }
@@ -553,7 +557,6 @@ void SimNode::TakeView() {
     node_->Follow(ProcessNow(), buckets_);
   }
   turns_->UseFormat(news.view.common_format);
-  server_->UseFormat(news.view.common_format);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }
@@ -569,8 +572,10 @@ void SimNode::TakeReport() {
 void SimNode::SendAll(std::vector<wire::Send>* sends) {
   for (wire::Send& send : *sends) {
     std::move(send).Unfold([&](NodeId to, wire::PeerMessage&& message) {
-      if (auto* news = std::get_if<wire::LayoutNews>(&message); news != nullptr && IsOld()) {
-        news->disk_format = 0;
+      if (auto* notice = std::get_if<wire::LeaderNotice>(&message);
+          notice != nullptr && setting_.plan->omits_link_reports) {
+        notice->reports.clear();
+        notice->clock = {};
       }
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);

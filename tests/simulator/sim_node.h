@@ -154,7 +154,7 @@ class SimNode {
   bool Settled() const;
   // The node has heard that all members run this version.
   bool KnowsVersions() const {
-    return running() && views_.empty() && cluster_->View().common_format != 0;
+    return running() && views_.empty() && cluster_->View().common_format == storage::kFormatVersion;
   }
   // The process has found that the other one is well.
   bool Believes(NodeId other) const;
@@ -329,7 +329,7 @@ class SimNode {
   void PlantInMessage(NodeId from, wire::PeerMessage* message);
   bool PlantInAnswer(uint64_t ticket, wire::ClientReply* reply);
 
-  // It reports no disk format, so no node writes a newer format.
+  // It stands for the previous release, so no node writes a newer format.
   bool IsOld() const {
     return setting_.plan->MixesVersions() && setting_.index.value == 0 && life_ == 1;
   }

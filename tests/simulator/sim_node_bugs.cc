@@ -423,6 +423,10 @@ void SimNode::PlantInMessage(NodeId from, wire::PeerMessage* message) {
       failure != nullptr && setting_.bug == PlantedBug::kBeaconVouchesForDisk) {
     node_->PeerBusy(ProcessNow(), failure->node);
   }
+  if (auto* const news = std::get_if<wire::LayoutNews>(message);
+      news != nullptr && setting_.bug == PlantedBug::kFormatUntold) {
+    news->common_format = 0;
+  }
   PlantInLeaderNotice(setting_.bug, message);
   PlantInLogMessage(setting_.bug, message);
   if (auto reply = region_bugs_.PlantInMessage(world_->now, from, buckets_, message)) {

@@ -134,10 +134,6 @@ void SimServer::Tick() {
   change_hub_.Tick(at);
 }
 
-void SimServer::UseFormat(uint32_t common_format) {
-  clients_.leaders_know_batches = common_format >= storage::kFormatOfBatches;
-}
-
 void SimServer::Evict() {
   const auto submit = [this](wire::ClientRequest&& request, Done done) {
     if (setting_.bug == PlantedBug::kEvictNever) return done({});

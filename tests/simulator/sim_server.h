@@ -56,7 +56,6 @@ class SimServer final : public server::Front, server::ChangeHost {
   // Lets the sessions run. True: they have called the node, which may have effects now.
   bool Serve();
   void Tick();
-  void UseFormat(uint32_t common_format);
   // Reads no more commands, and ends the subscriptions.
   void BeginStop();
   bool idle() const { return tickets_.empty() && (!admission_ || admission_->idle()); }

@@ -177,9 +177,7 @@ class PatchCountingEngine final : public Engine {
 // Edits and replicated patches on one key, some of them unlogged, with failed writes and crashes.
 class PatchedStore {
  public:
-  PatchedStore(uint64_t seed, uint32_t format) : random_(seed), type_(seed % 4), format_(format) {
-    Start();
-  }
+  explicit PatchedStore(uint64_t seed) : random_(seed), type_(seed % 4) { Start(); }
 
   void Step() {
     for (uint64_t left = random_.Between(1, 3); left > 0; --left) Change();
@@ -199,10 +197,7 @@ class PatchedStore {
   PatchCountingEngine engine;
 
  private:
-  void Start() {
-    store_.emplace(&engine, Lease{{0, 9}, 0, 1, 0}, nullptr, size_t{1} << 20);
-    store_->UseFormat(format_);
-  }
+  void Start() { store_.emplace(&engine, Lease{{0, 9}, 0, 1, 0}, nullptr, size_t{1} << 20); }
   void Change() {
     const CommandWords command = DrawCommand(&random_, type_);
     const std::vector<std::string_view> words(command.begin(), command.end());
@@ -233,7 +228,6 @@ class PatchedStore {
   const std::string key_ = EncodeKey({.token = 5, .bucket = "b", .key = "k"});
   Random random_;
   const size_t type_;
-  const uint32_t format_;
   std::optional<Store> store_;
   std::set<std::string> versions_ = {""};
   uint64_t step_ = 0;
@@ -242,19 +236,13 @@ class PatchedStore {
 TEST(StoredPatches, LeaveASoundRowAfterEveryWriteAndCrash) {
   size_t most_in_a_row = 0;
   for (uint64_t seed = 0; seed < 200; ++seed) {
-    PatchedStore store(seed, kFormatOfPatches);
+    PatchedStore store(seed);
     for (int step = 0; step < 200; ++step) {
       ASSERT_NO_FATAL_FAILURE(store.Step()) << "seed " << seed << ", step " << step;
     }
     most_in_a_row = std::max(most_in_a_row, store.engine.most_in_a_row);
   }
   EXPECT_EQ(most_in_a_row, 31U);
-}
-
-TEST(StoredPatches, AreNotWrittenWhileAMemberRunsAnOlderVersion) {
-  PatchedStore store(1, kFormatOfPatches - 1);
-  for (int step = 0; step < 200; ++step) store.Step();
-  EXPECT_EQ(store.engine.most_in_a_row, 0U);
 }
 
 TEST(RecordDifference, BothFormsMakeTheLaterRecordOfTheEarlierOne) {

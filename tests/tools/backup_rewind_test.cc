@@ -257,14 +257,14 @@ TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {
     return stored;
   };
   Commit(engine.get(), {{Space::kData, logs[0], log_row("message", "")}});
-  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "plain", logs));
+  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "plain", logs, 15));
   const auto plain = storage::RocksEngine::OpenToRead(directory / "plain").value();
   EXPECT_EQ(RowsIn(plain.get(), Space::kData).at(logs[0]), log_row("", ""));
   EXPECT_EQ(storage::PeekIdentity(plain.get()).value().format, 15U);
   EXPECT_EQ(storage::PeekIdentity(plain.get()).value().settings, "real");
 
   Commit(engine.get(), {{Space::kData, logs[0], log_row("", "clearing")}});
-  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "copy", logs));
+  ASSERT_TRUE(storage::CheckpointForOldTool(engine.get(), directory / "copy", logs, 15));
   EXPECT_EQ(RowsIn(engine.get(), Space::kUndo).size(), 1U);
 
   const auto copy = storage::RocksEngine::OpenToRead(directory / "copy").value();

@@ -15,7 +15,7 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
             "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
-            "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set, table set",
+            "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set, table set, upgrade finish",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
@@ -28,7 +28,7 @@ COMMANDS = {
                 "repair status, compact status, hints, hints wait, wait, tasks, tasks list, tasks wait, tasks cancel, explain, "
                 "siblings top, export, backup create, backup list, backup verify, backup keygen, inspect, faults show, shell, completion, "
                 "man, version, help, table list, table show, table get, table query, table reindex, table tail, user key list, "
-                "leader list, leader move, leader avoid, leader reset",
+                "leader list, leader move, leader avoid, leader reset, upgrade status, upgrade hold",
 }
 PROPERTIES = {
     "asks if stored keys are affected": "bytes_max, conflict, eviction, n, regions",
@@ -40,13 +40,13 @@ PROPERTIES = {
 }
 # An API cannot ask, so each dangerous call has a preview, which eddyctl shows. Calls that accept GET change nothing.
 ADMIN_CALLS = {
-    "has the argument plan": "cluster.cancel, settings.change",
+    "has the argument plan": "cluster.cancel, settings.change, upgrade.finish",
     "is previewed by cluster.plan": "cluster.commit, cluster.force, cluster.order",
     "is refused by a node that belongs to a cluster": "cluster.found",
     "changes no stored data, and is refused by a node that holds the vote": "region.promote",
     "needs a node that was started for tests": "fault.set",
     "deletes history only with purge, which undo.show previews": "compact.start",
-    "harmless": "backup.pause, cluster.clear, cluster.stage, log.level, repair.start, tasks.cancel, undo.save",
+    "harmless": "backup.pause, cluster.clear, cluster.stage, log.level, repair.start, tasks.cancel, undo.save, upgrade.hold",
 }
 
 

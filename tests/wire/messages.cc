@@ -304,7 +304,9 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                         MakeBytes(random, 0, 300),
                         static_cast<uint8_t>(random->Between(1, 255)),
                         static_cast<uint32_t>(op % 20),
-                        op % 7};
+                        op % 7,
+                        static_cast<uint32_t>(op % 21),
+                        op % 2 == 0};
     case 15:
       return LayoutBallot{op, MakeNumber(random), MakeBallot(random), MakeBytes(random, 0, 3000)};
     case 16:

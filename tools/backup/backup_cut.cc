@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "storage/identity.h"
 #include "tools/backup/history_summary.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/interrupt.h"
@@ -47,8 +48,11 @@ Result<std::optional<BackupHistory>> AttemptCut(GlobalOptions global, const Back
   }
   // A node writes all its memory to disk first.
   global.timeout = global.member_timeout = std::chrono::minutes(10);
-  const auto begun = AskMembersOfCut(
-      global, cut, "backup.begin", {{"id", cut.id}, {"supersede", cut.supersede}, {"tick", tick}});
+  nlohmann::ordered_json arguments = {{"id", cut.id}, {"supersede", cut.supersede}, {"tick", tick}};
+  // Nodes of version 0.4 refuse the argument.
+  const auto takes_format = [](const ShownHistory& each) { return each.answer.contains("format"); };
+  if (std::ranges::all_of(*saving, takes_format)) arguments["format"] = storage::kFormatVersion;
+  const auto begun = AskMembersOfCut(global, cut, "backup.begin", arguments);
   if (!begun) return std::unexpected(begun.error());
   auto shown = AskMembersOfCut(global, cut, "undo.show", nlohmann::ordered_json::object());
   if (!shown) return std::unexpected(shown.error());

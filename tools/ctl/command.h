@@ -72,6 +72,7 @@ void AddBenchCommand(Verb app);
 void AddChaosCommand(Verb app);
 void AddConfigCommands(Verb app);    // config .., log-level
 void AddLeaderCommands(Verb app);    // leader list, move, avoid, reset
+void AddUpgradeCommands(Verb app);   // upgrade status, hold, finish
 void AddSettingsCommands(Verb app);  // settings show, history
 void AddHistoryCommand(Verb app);    // history
 void AddSlowCommand(Verb app);       // slow

@@ -319,6 +319,7 @@ void AddVerbs(CommandLine* line) {
   AddBucketCommands(program);
   AddTableCommands(program);
   AddLeaderCommands(program);
+  AddUpgradeCommands(program);
   AddSettingsCommands(program);
   AddHistoryCommand(program);
   AddUserCommands(program);

@@ -131,12 +131,12 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
                          .ttl = properties.ttl,
                          .random = node_.random.Next(),
                          .last_writer_wins = properties.conflict == Conflict::kLastWriter,
-                         .writes_notes = node_.WritesNotes(properties),
-                         .allows_notes = node_.AllowsNotes(),
+                         .writes_notes = !properties.one_order(),
+                         .allows_notes = true,
                          .marks_removals = run.coordination().logged};
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
-  limits.chunks_consumers = node_.HasConsumerChunks();
+  limits.chunks_consumers = true;
   limits.trims_unread = node_.MayClear(run.coordination());
   if (linearizable) AdaptToVotes(run, *key, &terms);
   if (run.coordination().logged && run.coordination().new_round) {

@@ -271,14 +271,6 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     }
     return transaction.LookOn();
   }
-  const auto is_new = [](const types::Overlay::Edit& edit) {
-    return types::IsOfRedis8(*UnpackWords(edit.words));
-  };
-  if (node_.view.common_format < storage::kFormatOfRedis8Commands &&
-      std::ranges::any_of(overlay.edits(), is_new)) {
-    return transaction.Refuse(
-        {Code::kUnsupported, "some nodes lack a command of this transaction; finish the upgrade"});
-  }
   if (BeginTrialsOfOutgrown(&overlay, node_.options.chunks, &transaction)) return;
   const auto is_guessed = [](const auto& key) { return key.trial && !key.trial->IsExact(); };
   if (std::ranges::none_of(transaction.keys(), is_guessed)) {

@@ -17,7 +17,9 @@
 #include "ring/machine.h"
 #include "ring/partition.h"
 #include "server/insight/doctor/doctor_regions.h"
+#include "server/insight/upgrade.h"
 #include "wire/hello.h"
+#include "wire/releases.h"
 
 namespace eddy::insight {
 
@@ -203,23 +205,46 @@ void ExamineClusters(Diagnosis* diagnosis, std::string&) {
        Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
 }
 
+// A node of version 0.4 that has joined while a member was down.
+static void ExamineUnknownFormats(Diagnosis* diagnosis) {
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.ready() || CounterOf(node.view, "now_common_format") != uint64_t{0}) continue;
+    diagnosis->Problem(
+        fmt::format("{} does not know the cluster's disk format, so it keeps no history for "
+                    "point-in-time recovery",
+                    node.view.member.name),
+        "upgrade it, or start or remove the members that are down");
+  }
+}
+
 void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string& good) {
   std::map<std::string, std::vector<std::string>> nodes;  // by software
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (node.view.status) nodes[ReleaseOf(node.view)].push_back(node.view.member.name);
   }
+  std::vector<NodeView> views;
+  views.reserve(diagnosis->nodes().size());
+  for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
+  const Upgrade upgrade = UpgradeOf(views);
+  size_t newest = 0;
+  for (const auto& [software, names] : nodes)
+    newest = std::max(newest, wire::ReleaseIndexOf(software));
   std::vector<std::string> too_old;
   for (const auto& [software, names] : nodes) {
-    if (wire::IsTooOldToJoin(software)) too_old.insert(too_old.end(), names.begin(), names.end());
+    if (wire::ReleaseIndexOf(software) + (upgrade.is_finished() ? 0 : 1) < newest) {
+      too_old.insert(too_old.end(), names.begin(), names.end());
+    }
   }
-  const auto refuses_them = [&](const std::string& software) {
-    if (software.starts_with("eddyd 0.3.")) return nodes.begin()->first.starts_with("eddyd 0.1.");
-    return !wire::IsTooOldToJoin(software);
-  };
-  if (!too_old.empty() && std::ranges::any_of(nodes | std::views::keys, refuses_them)) {
-    diagnosis->Problem(fmt::format("{} {} a version before 0.3, which the newer nodes refuse",
+  ExamineUnknownFormats(diagnosis);
+  if (too_old.empty() && upgrade.is_under_way()) {
+    diagnosis->Warning(
+        fmt::format("the upgrade to {} is {}", nodes.rbegin()->first, SayUpgrade(upgrade)),
+        {"{}", AdviseOnUpgrade(upgrade)});
+  }
+  if (!too_old.empty()) {
+    diagnosis->Problem(fmt::format("{} {} an old version, which the newer nodes refuse",
                                    Listed(too_old), too_old.size() == 1 ? "runs" : "run"),
-                       {"{}", wire::kUpgradeAdvice});
+                       {"{}", wire::AdviceForOldNode(upgrade.common_format)});
   } else if (nodes.size() > 1) {
     std::vector<std::string> parts;
     for (const auto& [software, names] : nodes) {
@@ -227,7 +252,7 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
     }
     diagnosis->Warning(
         fmt::format("{}", fmt::join(parts, "; ")),
-        "mixed versions are supported only during a rolling upgrade: finish the upgrade");
+        "mixed versions are supported only during a rolling upgrade: upgrade the remaining nodes");
   } else if (!nodes.empty()) {
     good = fmt::format("all nodes run {}", nodes.begin()->first);
     if (!nodes.begin()->first.ends_with(fmt::format(" {}", version))) {

@@ -177,9 +177,7 @@ RespSteps PopFromFirst(Way way, Keys keys, std::string command, std::string coun
 }
 
 void RespRunRename(const RespCall& call) {
-  // Batches and clearings begin with the same format.
-  const bool has_clearings =
-      call.clients.leaders_know_batches && call.clients.logged_databases.test(call.client.database);
+  const bool has_clearings = call.clients.logged_databases.test(call.client.database);
   RunAtomically(
       call, Rename, std::string(call.arguments[1]), std::string(call.arguments[2]),
       RenameOptions{.if_absent = call.command.name == "RENAMENX", .has_clearings = has_clearings});

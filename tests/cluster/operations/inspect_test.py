@@ -50,8 +50,7 @@ class InspectTest(unittest.TestCase):
             before = contents(n1.directory), contents(n3.directory)
             shown = json.loads(inspect(n1.directory, "--json").stdout)
             self.assertEqual((shown["cluster"], shown["name"]), ("test", "n1"))
-            # Tombstones get their time, which needs format 9, within a second of all members having met.
-            self.assertIn(shown["format"], (1, 9))
+            self.assertGreaterEqual(shown["format"], 19)
             self.assertTrue(shown["stopped_cleanly"])
             shop = next(bucket for bucket in shown["buckets"] if bucket["bucket"] == "shop")
             self.assertEqual((shop["records"], shop["tombstones"]), (31, 10))

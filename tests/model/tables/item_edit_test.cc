@@ -76,8 +76,7 @@ class ItemEditTest : public testing::Test {
                       .dots = 5,
                       .now = now_,
                       .random = counter_,
-                      .writes_receipts = writes_receipts_,
-                      .archives_receipts = archives_receipts_},
+                      .writes_receipts = writes_receipts_},
             .round = kRound}};
     storage::Applied applied;
     Result<std::string> row = storage::Apply(&verb, row_, 0, {kLeader, counter_ + 5}, &applied);
@@ -108,7 +107,6 @@ class ItemEditTest : public testing::Test {
   }
 
   bool writes_receipts_ = true;
-  bool archives_receipts_ = false;
   std::string row_;
   WallTime now_{std::chrono::seconds(1'700'000'000)};
   uint64_t counter_ = 0;
@@ -252,7 +250,6 @@ TEST_F(ItemEditTest, RetriesGetTheirFirstRepliesFromReceiptsThatHoldNoCopies) {
 }
 
 TEST_F(ItemEditTest, OverwrittenImagesMoveToArchivesBeforeTheyLeaveTheItem) {
-  archives_receipts_ = true;
   std::map<uint64_t, std::string> archives;
   std::vector<std::pair<ItemCommand, std::string>> writes;
   for (const char letter : std::string_view("abcdefgh")) {

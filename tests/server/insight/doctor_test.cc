@@ -288,11 +288,18 @@ TEST(Doctor, TellsTheTwoReleasesOfOneVersionApart) {
 
 TEST(Doctor, SaysHowToUpgradeANodeThatTheOthersRefuse) {
   auto nodes = GoodNodes();
-  nodes[1].view.status->software = "eddyd 0.2.0";
+  nodes[1].view.status->software = "eddyd 0.3.0";
   Weight worst = Weight::kGood;
   EXPECT_THAT(Complaints(nodes, "versions", &worst),
-              HasSubstr("n2 runs a version before 0.3, which the newer nodes refuse"));
+              HasSubstr("n2 runs an old version, which the newer nodes refuse"));
   EXPECT_EQ(worst, Weight::kProblem);
+}
+
+TEST(Doctor, NamesANodeThatDoesNotKnowTheCommonFormat) {
+  auto nodes = GoodNodes();
+  nodes[1].view.status->counters.push_back({.name = "now_common_format", .value = 0});
+  EXPECT_THAT(Complaints(nodes, "versions"),
+              HasSubstr("n2 does not know the cluster's disk format"));
 }
 
 TEST(Doctor, SeesTwoVersions) {

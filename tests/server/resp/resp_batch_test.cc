@@ -26,7 +26,6 @@ class RespBatchTest : public testing::Test {
  protected:
   RespBatchTest() {
     clients_.logged_databases.set(1);
-    clients_.leaders_know_batches = true;
     Send("SELECT 1\r\n");
     front_.holds = true;
   }

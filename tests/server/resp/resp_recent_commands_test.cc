@@ -157,19 +157,6 @@ TEST_F(RespRecentCommandsTest, IntersectionsAndDifferencesReadOnlyTheSmallSet) {
   EXPECT_TRUE(Ask("SINTER few ranked").starts_with("-WRONGTYPE"));
 }
 
-TEST_F(RespRecentCommandsTest, AnUpgradeTellsNewOptionsFromData) {
-  const auto is_new = [](const std::vector<std::string_view>& words) {
-    return types::IsOfRedis8(words);
-  };
-  EXPECT_TRUE(is_new({"hgetdel", "FIELDS", "1", "f"}));
-  EXPECT_TRUE(is_new({"XADD", "s", "NOMKSTREAM", "MAXLEN", "~", "5", "acked", "*", "f", "v"}));
-  EXPECT_TRUE(is_new({"XTRIM", "s", "MINID", "5", "DELREF"}));
-  EXPECT_TRUE(is_new({"XREADGROUP", "s", "g", "c", ">100", "1", "ACK"}));
-  EXPECT_FALSE(is_new({"XREADGROUP", "s", "g", "c", ">", "1", "ACK"}));
-  EXPECT_FALSE(is_new({"XADD", "acked", "MAXLEN", "5", "*", "acked", "yes"}));
-  EXPECT_FALSE(is_new({"XADD", "limit", "*", "acked", "yes"}));
-}
-
 TEST_F(RespRecentCommandsTest, ClientKillMaxAgeSparesYoungerConnections) {
   FakeConnection older(&front_, {.clients = &clients_});
   front_.Advance(std::chrono::seconds(10));

@@ -134,8 +134,7 @@ class DatabaseJudge final : public RedisJudge {
 
   void Observe(const RedisCommand& read, const std::function<Texts(const State&)>& expected) {
     const NodeIndex asked = context_.DrawNode();
-    // Until then its listings are not serial.
-    if (!context_.node(asked).KnowsVersions()) return;
+    if (!context_.node(asked).running()) return;
     const auto check = [this, expected, name = read[0],
                         first = acknowledged_](const RedisClients::Replies& replies) {
       if (!replies[0].done()) return;

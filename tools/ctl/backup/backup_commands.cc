@@ -31,6 +31,7 @@
 #include "tools/backup/covered_times.h"
 #include "tools/backup/store/encryption.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
@@ -97,6 +98,11 @@ class Creation {
       global_.output.Aside(
           "WARNING: this backup covers no earlier points in time: allow its user the admin calls "
           "undo.save and undo.show.");
+    } else if (made && LacksWantedHistory()) {
+      global_.output.Aside(
+          "WARNING: this backup covers no earlier points in time, although a bucket or table has "
+          "point_in_time, because a node keeps no history. Follow the advice of 'eddyctl doctor', "
+          "and make another backup.");
     }
     if (made && !paused_) {
       global_.output.Aside(
@@ -116,6 +122,16 @@ class Creation {
   }
 
  private:
+  bool LacksWantedHistory() const {
+    if (manifest_.history) return false;
+    const auto keeps_history = [this](const auto& bucket) {
+      return buckets_.TextOf(bucket.first, "point_in_time") == "true";
+    };
+    // Only the settings show tables, but a backup user may not be allowed to read them.
+    return std::ranges::any_of(buckets_.OwnProperties(), keeps_history) ||
+           AnyKeepsHistory(AskSettings(global_).value_or(Json::object()));
+  }
+
   Status AskCluster() {
     auto place = OpenBackupPlace(run_.location);
     if (!place) return std::unexpected(place.error());

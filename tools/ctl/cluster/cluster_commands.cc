@@ -15,6 +15,7 @@
 #include "server/insight/leaders.h"
 #include "server/insight/regions.h"
 #include "server/insight/safety.h"
+#include "server/insight/upgrade.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
@@ -96,6 +97,9 @@ void ShowCluster(const Output& output, const ClusterView& view,
   if (const std::string leaders = insight::SayLeaders(view.members); !leaders.empty()) {
     output.Paragraph("leaders       " + leaders);
   }
+  if (const insight::Upgrade upgrade = insight::UpgradeOf(view.members); upgrade.is_under_way()) {
+    output.Paragraph("upgrade       " + insight::SayUpgrade(upgrade));
+  }
   if (!recovery.empty()) output.Paragraph("recovery      " + recovery);
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   if (!view.streams.empty()) output.Paragraph("streams       " + insight::SayStreams(view.streams));
@@ -167,6 +171,10 @@ ExitCode ShowStatus(const GlobalOptions& global) {
     Json shown = insight::ToJson(*view, verdict);
     if (table_count > 0) shown["tables"] = table_count;
     if (!recovery.empty()) shown["recovery"] = recovery;
+    if (const insight::Upgrade upgrade = insight::UpgradeOf(view->members);
+        upgrade.is_under_way()) {
+      shown["upgrade"] = insight::UpgradeToJson(upgrade);
+    }
     output.Json(shown);
   } else if (output.quiet()) {
     output.Line(health.headline);
