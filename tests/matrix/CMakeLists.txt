@@ -7,4 +7,5 @@ eddy_python_test(matrix_each_operation_test SCRIPT long_test.py ARGS EachOperati
 eddy_python_test(matrix_tls_and_cores_test SCRIPT long_test.py ARGS TlsAndCoresTest TIMEOUT 1800 COST 200 LONG)
 eddy_python_test(matrix_very_large_test SCRIPT long_test.py ARGS VeryLargeCollectionsTest TIMEOUT 1800 COST 120 LONG)
 eddy_python_test(matrix_upgrade_test SCRIPT long_test.py ARGS UpgradeTest TIMEOUT 1800 COST 60 LONG)
-eddy_python_test(matrix_older_releases_test SCRIPT long_test.py ARGS OlderReleaseTest OldestReleaseTest TIMEOUT 1800 COST 120 LONG)
+eddy_python_test(matrix_rollback_test SCRIPT long_test.py ARGS RollbackTest TIMEOUT 1800 COST 100 LONG)
+eddy_python_test(matrix_older_releases_test SCRIPT long_test.py ARGS Release03Test OlderReleaseTest OldestReleaseTest TIMEOUT 1800 COST 180 LONG)

@@ -210,7 +210,7 @@ class DataSet:
         self.tables = [Table(name, parent) for name, parent in TABLES.items()]
         for table in self.tables:
             table.create(deployment)
-        if deployment.cluster.eddyd == harness.EDDYD:
+        if deployment.has_history_and_streams():
             self.enable_streams(deployment)
         with deployment.http() as client:
             for table in self.tables:

@@ -19,6 +19,7 @@ from harness import RespError, wait_until  # noqa: E402
 SECONDS = 120
 CORE_PORT_STEP = 100
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
+PROGRAMS_OF_0_3 = os.environ.get("EDDY_0_3_BIN")
 ONE_REGION = ("",) * 3
 
 
@@ -133,6 +134,10 @@ class Deployment:
         return self.has_logs_and_tables()
 
     def has_logs_and_tables(self):
+        """Whether nodes start with version 0.3 or later."""
+        return self.has_history_and_streams() or self.cluster.eddyd == os.path.join(PROGRAMS_OF_0_3 or harness.BIN, "eddyd")
+
+    def has_history_and_streams(self):
         """Whether nodes start with this version or the previous release."""
         return self.cluster.eddyd in (harness.EDDYD, os.path.join(OLD_PROGRAMS or harness.BIN, "eddyd"))
 

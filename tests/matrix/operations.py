@@ -36,9 +36,9 @@ def create_backup(deployment):
     return folder
 
 
-def restore_into_empty_cluster(folder, data, regions=ONE_REGION):
+def restore_into_empty_cluster(folder, data, regions=ONE_REGION, programs=harness.BIN):
     """`data` is the state at the time of the backup."""
-    with Deployment(regions=regions) as target:
+    with Deployment(programs, regions) as target:
         target.ctl("backup", "restore", folder)
         log_in(target)
         wait_for_settings(target)
@@ -277,43 +277,33 @@ def tls(deployment, data):
 
 
 def upgrade_together(deployment, data):
-    """For a deployment of version 0.1 or 0.2: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
+    """For a deployment of version 0.1 to 0.3: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
     deployment.cluster.eddyd, deployment.eddyctl = harness.EDDYD, harness.EDDYCTL
     first = deployment.nodes[0]
     assert first.stop() == harness.STOPPED, first.log()
     deployment.launch(first)
-    advice = "upgrade every node to 0.3 first, one release at a time, or stop all nodes and upgrade them together"
-    wait_until(lambda: f"n2 runs a version before 0.3: {advice}" in first.log(), "the refusal")
-    wait_until(lambda: advice in " ".join(deployment.run("doctor", node=first).stdout.split()), "doctor to give the advice")
+    advice = "upgrade every node to 0.4 first, one release at a time, or stop all nodes and upgrade them together"
+    wait_until(lambda: f"which is too old for n1: {advice}" in first.log(), "the refusal")
+    wait_until(lambda: advice in " ".join(deployment.run("doctor", node=first).stdout.decode().split()), "doctor to give the advice")
     for node in deployment.nodes:
         assert node.stop() == harness.STOPPED, node.log()
     deployment.start(*deployment.nodes)
     deployment.wait_healthy()
-    data.add_tables(deployment)
+    if data.tables:
+        data.enable_streams(deployment)
+    else:
+        data.add_tables(deployment)
     verify(deployment, data)
 
 
-def refuse_stream(deployment, data):
-    with deployment.http() as client:
-        try:
-            call(client, "UpdateTable", TableName=data.tables[0].name,
-                 StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
-        except TableError as error:
-            assert "upgrade" in str(error), error
-        else:
-            raise AssertionError("a stream was enabled although some nodes are too old")
-
-
 def rolling_upgrade(deployment, data):
-    """For a deployment of older programs. As the manual says, eddyctl is upgraded last."""
+    """For a deployment of the previous release, without a hold. eddyctl is upgraded last."""
     deployment.cluster.eddyd = harness.EDDYD
     for node in deployment.nodes:
         deployment.restart(node)
         deployment.wait_healthy()
         deployment.ctl("hints", "wait")
-        if node is deployment.nodes[0]:
-            refuse_stream(deployment, data)
         verify(deployment, data)
     deployment.eddyctl = harness.EDDYCTL
-    data.enable_streams(deployment)
+    assert deployment.ctl_json("upgrade", "status")["state"] == "finished"
     verify(deployment, data)

@@ -25,19 +25,6 @@ def call(client, operation, **request):
     return json.loads(body)
 
 
-def call_after_upgrade(client, operation, **request):
-    """After an upgrade, the nodes refuse what is new until they all know each other's version."""
-    def attempt():
-        try:
-            return call(client, operation, **request)
-        except TableError as error:
-            if "version" not in str(error):
-                raise
-            return None
-
-    return wait_until(attempt, "the nodes to accept " + operation)
-
-
 def key_schema(partition, sort):
     return [{"AttributeName": partition, "KeyType": "HASH"}, {"AttributeName": sort, "KeyType": "RANGE"}]
 
@@ -67,13 +54,13 @@ class Table:
                       "LocalSecondaryIndexes": [{"IndexName": "by-rank", "KeySchema": key_schema("customer", "rank"), **whole}],
                       "Tags": [{"Key": "team", "Value": "shop"}] + ([{"Key": "eddy:bucket", "Value": self.parent}] if self.parent else [])}
         with deployment.http() as client:
-            call_after_upgrade(client, "CreateTable", **definition)
+            call(client, "CreateTable", **definition)
         self.stream = None
 
     def enable_stream(self, client):
         """Fails if the table has one."""
         wanted = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
-        changed = call_after_upgrade(client, "UpdateTable", TableName=self.name, StreamSpecification=wanted)
+        changed = call(client, "UpdateTable", TableName=self.name, StreamSpecification=wanted)
         self.stream, self.changes = changed["TableDescription"]["LatestStreamArn"], []
         wait_until(lambda: self.describe_stream(client)["StreamStatus"] == "ENABLED", "the stream to be enabled", SECONDS)
 

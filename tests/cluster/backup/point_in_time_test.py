@@ -22,13 +22,9 @@ from s3_backup_case import S3BackupCase
 from tests.cluster.regions.regions_test import stores
 
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN", "")
+PROGRAMS_OF_0_3 = os.environ.get("EDDY_0_3_BIN", "")
 FAULTS = ("--enable-fault-injection",)
-UNDO_FORMAT = 17
 PARTIAL = 7
-
-
-def wait_for_format(*nodes: Node) -> None:
-    wait_until(lambda: all(node.counter("now_common_format") >= UNDO_FORMAT for node in nodes), "the members' formats")
 
 
 def second_of(text: str) -> int:
@@ -55,7 +51,6 @@ class PastCase(unittest.TestCase):
     @classmethod
     def create(cls, *buckets: str) -> None:
         """Each is a name and its other properties."""
-        wait_for_format(*cls.cluster.nodes)
         for bucket in buckets:
             cls.ctl("bucket", "create", *bucket.split(), "point_in_time=true", "--yes", "--wait")
 
@@ -147,7 +142,6 @@ class MistakesTest(PastCase):
         self.assertCountEqual(self.database(1).ask("EDDY.GET", "carts", "key")[1], [b"apples", b"pears"])
         # A context belongs to its bucket's name, so only another cluster can show that it survives.
         with Cluster(1) as other, other.nodes[0].resp() as client:
-            wait_for_format(*other.nodes)
             done(other.nodes[0].ctl("backup", "restore", self.backups, "--bucket", "carts", "--at", str(self.moment)))
             self.assertCountEqual(client.ask("EDDY.GET", "carts", "key")[1], self.cart[1])
             client.ask("EDDY.PUT", "carts", "key", "both", "CONTEXT", self.cart[0])
@@ -343,7 +337,6 @@ class EncryptedS3Test(S3BackupCase):
         self.addCleanup(s3.close)
         self.endpoint = s3.endpoint
         key = self.new_key()
-        wait_for_format(self.node)
         done(self.node.ctl("bucket", "set", "redis", "point_in_time=true"))
         moment = mark_moment()
         client = self.enterContext(self.node.resp())
@@ -382,7 +375,6 @@ class TwoClustersTest(PastCase):
         self.use(Cluster(1))
         twin = self.enterContext(Cluster(1)).nodes[0]
         for node, value in ((self.node, "ours"), (twin, "theirs")):
-            wait_for_format(node)
             done(node.ctl("bucket", "create", "carts", "point_in_time=true", "--yes", "--wait"))
             done(node.ctl("put", "key", value, "--bucket", "carts"))
         moment = mark_moment()
@@ -397,6 +389,23 @@ class TwoClustersTest(PastCase):
 @unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
 class PreviousReleaseTest(PastCase):
     def test_its_eddyctl_backs_up_nodes_with_a_history(self) -> None:
+        self.back_up_and_restore_with(OLD_PROGRAMS)
+
+    @unittest.skipUnless(PROGRAMS_OF_0_3, "EDDY_0_3_BIN does not name the programs of version 0.3")
+    def test_so_does_the_eddyctl_of_version_0_3(self) -> None:
+        self.back_up_and_restore_with(PROGRAMS_OF_0_3)
+
+    def test_a_backup_warns_of_a_node_that_has_joined_beside_a_dead_one(self) -> None:
+        self.use(Cluster(3, start=False))
+        self.cluster.eddyd = os.path.join(OLD_PROGRAMS, "eddyd")
+        self.cluster.start()
+        self.create("default")
+        self.cluster.nodes[2].kill()
+        self.cluster.add().restart()
+        self.assertIn(b"covers no earlier points in time", self.node.ctl("backup", "create", self.backups, "--without", "n3").stderr)
+        self.assertIn(b"n4 does not know the cluster's disk format", self.node.ctl("doctor").stdout)
+
+    def back_up_and_restore_with(self, programs: str) -> None:
         self.use(Cluster(3))
         self.create("default")
         mark_moment()
@@ -406,7 +415,7 @@ class PreviousReleaseTest(PastCase):
         logged.ask("SET", "key", "logged", "EX", 3600)
 
         def run_old(verb: str, *words: str) -> None:
-            done(subprocess.run([os.path.join(OLD_PROGRAMS, "eddyctl"), "backup", verb, self.backups, "--node", self.node.address, *words],
+            done(subprocess.run([os.path.join(programs, "eddyctl"), "backup", verb, self.backups, "--node", self.node.address, *words],
                                 capture_output=True, timeout=60))
 
         for verb in ("create", "verify", "list"):
