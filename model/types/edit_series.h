@@ -21,6 +21,7 @@ class EditSeries {
   // all: the author, his first fresh dot, the times.
   EditSeries(lattice::Record* record, const EditTerms& terms) : record_(record), terms_(terms) {
     terms_.dots = 0;
+    terms_.owns_record = true;
   }
   EditSeries(const EditSeries&) = delete;
   EditSeries& operator=(const EditSeries&) = delete;

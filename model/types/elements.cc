@@ -484,6 +484,14 @@ void Elements::SetString(std::string value, std::optional<WallTime> expires_at) 
   if (is_derived) AddNote(kOriginNoteField, EncodeOriginNote(origin()), expires_at_);
 }
 
+std::string Elements::TakeText() {
+  const std::string_view value = text();
+  const bool is_stored_so = string_ != nullptr && value.data() == string_->value.data() &&
+                            value.size() == string_->value.size();
+  if (!terms_->owns_record || !is_stored_so) return std::string(value);
+  return std::move(const_cast<Sibling*>(string_)->value);
+}
+
 void Elements::Set(Type type, std::string_view name, std::string value, WallTime expires_at) {
   Begin(type);
   Element& element = Make(name);

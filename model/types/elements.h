@@ -70,6 +70,8 @@ struct EditTerms {
   // A removal that could hide an addition from WATCH also writes the key's expiry again.
   // Only for a replicated log: elsewhere it could override a concurrent EXPIRE.
   bool marks_removals = false;
+  // The record is mutable, and nobody reads it until the edit is finished.
+  bool owns_record = false;
 
   // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
   void MakeProvisional(ActorId unique) {
@@ -173,6 +175,9 @@ class Elements {
   void Overwrite() { overwrites_ = !terms_->has_read; }
   // The whole key. `expires_at`: nullopt: as long as the bucket's values live.
   void SetString(std::string value, std::optional<WallTime> expires_at);
+  // The text, to be changed and given to SetString, which must follow. With EditTerms::owns_record
+  // it is not copied, so that each SETBIT of a script does not cost the whole bitmap.
+  std::string TakeText();
   // Of a collection of this type, which the key has, or which it becomes.
   void Set(Type type, std::string_view name, std::string value,
            WallTime expires_at = lattice::Sibling::kNever);

@@ -164,27 +164,27 @@ std::optional<int64_t> NextNumber(const FieldStep& step, int64_t now) {
 
 void RunFieldSteps(const Call& call, const std::vector<FieldStep>& steps) {
   if (!call.Is(Type::kString)) return;
-  std::string value(call.key.text());
-  bool writes = false;
+  size_t bytes = call.key.text().size();
   for (const FieldStep& step : steps) {
-    if (step.action == FieldAction::kGet) continue;
-    writes = true;
-    value.resize(std::max(value.size(), (step.end() + 7) / 8));
+    if (step.action != FieldAction::kGet) bytes = std::max(bytes, (step.end() + 7) / 8);
   }
+  std::optional<std::string> changed;
+  if (bytes > call.key.text().size()) changed.emplace(call.key.TakeText()).resize(bytes);
   call.reply.Array(steps.size());
   for (const FieldStep& step : steps) {
-    const int64_t now = NumberAt(value, step);
+    const int64_t now = NumberAt(changed ? std::string_view(*changed) : call.key.text(), step);
     if (step.action == FieldAction::kGet) {
       call.reply.Integer(now);
     } else if (const auto next = NextNumber(step, now)) {
       call.reply.Integer(step.action == FieldAction::kSet ? now : *next);
-      PutNumber(*next, step, &value);
+      if (*next == now) continue;
+      if (!changed) changed = call.key.TakeText();
+      PutNumber(*next, step, &*changed);
     } else {
       call.reply.Null();
     }
   }
-  const bool changes = call.key.type() == Type::kNone || value != call.key.text();
-  if (writes && changes) ReplaceText(call, std::move(value));
+  if (changed) ReplaceText(call, *std::move(changed));
 }
 
 void RunBitField(const Call& call) {

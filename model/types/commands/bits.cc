@@ -40,7 +40,7 @@ void RunSetBit(const Call& call) {
     return call.reply.Error("ERR bit is not an integer or out of range");
   }
   if (!call.Is(Type::kString)) return;
-  std::string value(call.key.text());
+  std::string value = call.key.TakeText();
   call.reply.Integer(BitAt(value, *offset) ? 1 : 0);
   value.resize(std::max(value.size(), *offset / 8 + 1));
   const unsigned mask = 1U << (7 - *offset % 8);

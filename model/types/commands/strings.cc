@@ -232,8 +232,10 @@ void RunStrLen(const Call& call) {
 // The same with another value, as long as it would have lived.
 void RunAppend(const Call& call) {
   if (!call.Is(Type::kString)) return;
-  std::string value(call.key.text());
-  if (value.size() + call.words[1].size() > kValueBytesMax) return call.reply.Error(kTooLong);
+  if (call.key.text().size() + call.words[1].size() > kValueBytesMax) {
+    return call.reply.Error(kTooLong);
+  }
+  std::string value = call.key.TakeText();
   value += call.words[1];
   call.reply.Integer(static_cast<int64_t>(value.size()));
   ReplaceText(call, std::move(value));
@@ -260,12 +262,12 @@ void RunSetRange(const Call& call) {
   if (*offset < 0) return call.reply.Error("ERR offset is out of range");
   if (!call.Is(Type::kString)) return;
   const std::string_view part = call.words[2];
-  std::string value(call.key.text());
-  if (part.empty()) return call.reply.Integer(static_cast<int64_t>(value.size()));
+  if (part.empty()) return call.reply.Integer(std::ssize(call.key.text()));
   if (std::cmp_greater(*offset, kValueBytesMax - std::min(part.size(), kValueBytesMax))) {
     return call.reply.Error(kTooLong);
   }
   const auto at = static_cast<size_t>(*offset);
+  std::string value = call.key.TakeText();
   value.resize(std::max(value.size(), at + part.size()));
   value.replace(at, part.size(), part);
   call.reply.Integer(static_cast<int64_t>(value.size()));
