@@ -1,5 +1,5 @@
 // When to check whether keys have expired (server/key_watch.h). A key has one timer, however often
-// it is renewed. Pure.
+// it is renewed. Its owner bounds its size (server/timer_queue.h). Pure.
 #pragma once
 
 #include <algorithm>
@@ -22,29 +22,24 @@ class ExpiryTimers {
     WallTime at;
   };
 
-  // Beyond this, further keys get no timer.
-  static constexpr size_t kBytesMax = size_t{64} << 20;
   // Concurrent renewals may be answered in another order than they take effect, so a key keeps
   // this many of the last ones.
   static constexpr size_t kExpiriesPerKeyMax = 8;
 
-  // The key is checked at its expiry, but not before `not_before`. False: there is no room.
-  bool Add(const Expiry& expiry, WallTime not_before = {}) {
+  // The key is checked at its expiry, but not before `not_before`.
+  void Add(const Expiry& expiry, WallTime not_before = {}) {
     auto key = keys_.find(expiry.place);
     if (key != keys_.end()) {
       due_.erase(key->second.due);
-    } else if (bytes_ < kBytesMax) {
+    } else {
       bytes_ += BytesOf(expiry.place);
       key = keys_.try_emplace(expiry.place).first;
-    } else {
-      return false;
     }
     std::vector<WallTime>& times = key->second.times;
     std::erase(times, expiry.at);
     if (times.size() == kExpiriesPerKeyMax) times.erase(times.begin());
     times.push_back(expiry.at);
     key->second.due = due_.emplace(std::max(std::ranges::min(times), not_before), &key->first);
-    return true;
   }
 
   // Removes the earliest expiry that is due at `now`.
@@ -71,14 +66,14 @@ class ExpiryTimers {
   }
 
   bool empty() const { return keys_.empty(); }
+  size_t bytes() const { return bytes_; }
 
-  // Calls `visit(place, time)` for each expiry, beginning with the key that is due first.
-  template <class Visit>
-  void ForEach(Visit visit) const {
-    for (const auto& [due, place] : due_) {
-      for (const WallTime at : keys_.at(*place).times) visit(*place, at);
-    }
+  // Both require a timer. An expiry of the key that is checked last, and the time of that check.
+  Expiry Last() const {
+    const Place& place = *due_.rbegin()->second;
+    return {place, std::ranges::max(keys_.at(place).times)};
   }
+  WallTime last_due() const { return due_.rbegin()->first; }
 
  private:
   using Due = std::multimap<WallTime, const Place*>;

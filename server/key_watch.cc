@@ -25,9 +25,47 @@ constexpr std::chrono::milliseconds kClocksDiffer{50};
 constexpr size_t kExpiryLooksMax = 1024;
 constexpr std::chrono::milliseconds kExpiryRetryPeriod{250};
 constexpr std::chrono::hours kExpiryRetriedFor{1};
+// For the timers of keys, and again for those of fields.
 constexpr size_t kSavedBytesMax = size_t{16} << 20;
+// Every renewal adds to the file, so it could grow far beyond the keys themselves.
+constexpr uint64_t kTimerFileBytesPerMemoryByte = 128;
+
+void AppendSavedTimer(std::string* saved, const ExpiryTimers::Expiry& expiry) {
+  AppendVarint(saved, static_cast<uint64_t>(expiry.at.time_since_epoch().count()));
+  AppendBytes(saved, expiry.place.first);
+  AppendBytes(saved, expiry.place.second);
+}
 
 }  // namespace
+
+KeyWatch::KeyWatch(Front* front, RespEvents* events, const TimerSpace& space,
+                   std::function<void(wire::Publication)> tell, LoggedEventsOf logged)
+    : front_(*front),
+      events_(*events),
+      tell_(std::move(tell)),
+      logged_(std::move(logged)),
+      file_bytes_max_(kTimerFileBytesPerMemoryByte * space.memory_bytes),
+      expiries_(space.Part(2)),
+      copies_(space.Part(8)),
+      recovery_(
+          front, space.Part(8),
+          [this](std::string_view bucket) { return logged_(bucket) != node::LoggedEvents::kNone; }),
+      fields_(front, space.Part(4), [this](Key key) { TellExpiredFields(key); }) {}
+
+TimerUsage KeyWatch::usage() const {
+  return expiries_.usage() + copies_.usage() + recovery_.usage() + fields_.usage() +
+         TimerUsage{.dropped = left_to_reaper_};
+}
+
+void KeyWatch::NoteExpiry(Key key, WallTime expires_at) {
+  if (!events_.tells_expiry()) return;
+  // In a log the reaper publishes the event too, only later.
+  if (expiries_.usage().file_bytes >= file_bytes_max_ && expiries_.IsCrowdedBefore(expires_at)) {
+    ++left_to_reaper_;
+    return;
+  }
+  expiries_.Add({Place(key.bucket, key.name), expires_at});
+}
 
 void KeyWatch::Follow(const cluster::Settings& settings) {
   const auto* value = settings.Find(kEventsName);
@@ -38,7 +76,7 @@ void KeyWatch::Follow(const cluster::Settings& settings) {
   events_ = events.value_or(RespEvents());
   events_.version = value == nullptr ? 0 : value->version;
   events_.on_field_expiry = std::bind_front(&FieldExpiries::Add, &fields_);
-  if (!events_.tells_expiry()) expiries_ = ExpiryTimers();
+  if (!events_.tells_expiry()) expiries_.Clear();
 }
 
 Front::Done KeyWatch::WatchWrite(const wire::ClientRequest& request, Front::Done done) {
@@ -99,7 +137,7 @@ void KeyWatch::LookForExpiry(const Place& place) {
 }
 
 void KeyWatch::Await(const Place& place, WallTime expires_at) {
-  if (!expiries_.Add({place, expires_at})) spilled_.Add({place, expires_at});
+  expiries_.Add({place, expires_at});
   copies_.NoteSet({place, expires_at});
 }
 
@@ -129,9 +167,18 @@ void KeyWatch::Receive(const wire::Publication& notice) {
 
 void KeyWatch::Stop() {
   if (std::exchange(stopped_, true)) return;
-  // The timers are saved, so their copies would publish each event a second time.
-  expiries_.ForEach([this](const Place& place, WallTime at) { copies_.NoteEnded({place, at}); });
+  SaveKeyTimers();
   SendTimers();
+}
+
+void KeyWatch::SaveKeyTimers() {
+  while (saved_.size() < kSavedBytesMax) {
+    const std::optional<Expiry> expiry = expiries_.TakeAny();
+    if (!expiry) return;
+    AppendSavedTimer(&saved_, *expiry);
+    // Its copy would publish the event a second time.
+    copies_.NoteEnded(*expiry);
+  }
 }
 
 void KeyWatch::Tick(WallTime now) {
@@ -140,9 +187,7 @@ void KeyWatch::Tick(WallTime now) {
   if (!stopped_ && events_.tells_expiry()) recovery_.Tick(self_);
   // Counted here, because a read that fails at once may be due again at once.
   for (size_t begun = looks_; !stopped_ && begun < kExpiryLooksMax; ++begun) {
-    std::optional<Expiry> due = spilled_.TakeDue(now - kClocksDiffer);
-    if (due) expiries_.Remove(*due);  // it may have been noted twice
-    if (!due) due = expiries_.TakeDue(now - kClocksDiffer);
+    std::optional<Expiry> due = expiries_.TakeDue(now - kClocksDiffer);
     if (!due) due = copies_.TakeDue(now);
     if (!due) due = recovery_.TakeDue(now);
     if (!due) return;
@@ -151,20 +196,17 @@ void KeyWatch::Tick(WallTime now) {
   }
 }
 
-std::string KeyWatch::Save() const {
-  std::string saved;
-  const auto append = [&](const Place& place, WallTime at) {
-    AppendVarint(&saved, static_cast<uint64_t>(at.time_since_epoch().count()));
-    AppendBytes(&saved, place.first);
-    AppendBytes(&saved, place.second);
-  };
-  expiries_.ForEach([&](const Place& place, WallTime at) {
-    if (saved.size() < kSavedBytesMax) append(place, at);
-  });
-  const bool lacks_some = saved.size() >= kSavedBytesMax || !spilled_.empty() || !copies_.empty() ||
-                          !recovery_.is_done();
-  if (lacks_some && events_.tells_expiry()) append(Place(), WallTime());
-  return saved;
+std::string KeyWatch::Save() {
+  SaveKeyTimers();
+  const bool lacks_some = !expiries_.empty() || !copies_.empty() || !recovery_.is_done();
+  if (lacks_some && events_.tells_expiry()) AppendSavedTimer(&saved_, {});
+  for (const size_t start = saved_.size(); saved_.size() - start < kSavedBytesMax;) {
+    const std::optional<Expiry> expiry = fields_.TakeAny();
+    if (!expiry) break;
+    const std::array<std::string_view, 2> place = {expiry->place.first, expiry->place.second};
+    AppendSavedTimer(&saved_, {{"", PackWords(place)}, expiry->at});
+  }
+  return std::exchange(saved_, {});
 }
 
 void KeyWatch::Restore(std::string_view saved, bool has_crashed) {
@@ -172,8 +214,13 @@ void KeyWatch::Restore(std::string_view saved, bool has_crashed) {
   for (ByteReader reader(saved); reader.ok() && !reader.AtEnd();) {
     const WallTime at(std::chrono::milliseconds(static_cast<int64_t>(reader.Varint())));
     const Place place{reader.Bytes(), reader.Bytes()};
-    lacks_some |= place.first.empty();
-    if (reader.ok() && !place.first.empty()) Await(place, at);
+    if (reader.ok() && !place.first.empty()) {
+      Await(place, at);
+    } else if (const auto words = UnpackWords(place.second); words && words->size() == 2) {
+      fields_.Restore({Place(words->front(), words->back()), at});
+    } else {
+      lacks_some = true;
+    }
   }
   if (lacks_some) recovery_.Begin();
 }
@@ -192,7 +239,7 @@ void KeyWatch::LookWhetherExpired(const Expiry& expiry) {
     --looks_;
     // This node may be starting, or too few replicas may be up.
     if (const WallTime now = front_.now().wall; !ms && now < expiry.at + kExpiryRetriedFor) {
-      if (!expiries_.Add(expiry, now + kExpiryRetryPeriod)) spilled_.Add(expiry);
+      expiries_.Add(expiry, now + kExpiryRetryPeriod);
     }
     // In a log, that read has deleted the key and published the event.
     if (logged_(expiry.place.first) != node::LoggedEvents::kNone) return;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -19,8 +20,8 @@
 #include "server/front.h"
 #include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/pubsub/resp_events.h"
-#include "server/spilled_timers.h"
 #include "server/timer_copies.h"
+#include "server/timer_queue.h"
 #include "server/timer_recovery.h"
 
 namespace eddy::server {
@@ -30,9 +31,8 @@ class KeyWatch final : public node::KeyEvents {
   using LoggedEventsOf = std::function<node::LoggedEvents(std::string_view bucket)>;
 
   // `events`: goes by the settings; both outlive this.
-  KeyWatch(Front* front, RespEvents* events, std::function<void(wire::Publication)> tell,
-           LoggedEventsOf logged)
-      : front_(*front), events_(*events), tell_(std::move(tell)), logged_(std::move(logged)) {}
+  KeyWatch(Front* front, RespEvents* events, const TimerSpace& space,
+           std::function<void(wire::Publication)> tell, LoggedEventsOf logged);
 
   std::vector<wire::Publication> OfCommand(Key key, const Command& command) const override {
     return events_.OfCommand(key, command);
@@ -40,9 +40,7 @@ class KeyWatch final : public node::KeyEvents {
   std::vector<wire::Publication> OfExpiry(Key key) const override {
     return events_.OfExpired(key.bucket, key.name);
   }
-  void NoteExpiry(Key key, WallTime expires_at) override {
-    if (events_.tells_expiry()) expiries_.Add({Place(key.bucket, key.name), expires_at});
-  }
+  void NoteExpiry(Key key, WallTime expires_at) override;
 
   void Follow(const cluster::Settings& settings);
   // `done`, and what is to be told before it is called.
@@ -51,11 +49,8 @@ class KeyWatch final : public node::KeyEvents {
                                               : std::move(done);
   }
   void Tick(WallTime now);
-  void Start(NodeId self, std::string data_dir) {
-    self_ = self;
-    recovery_.set_directory(data_dir);
-    spilled_.set_directory(std::move(data_dir));
-  }
+  void Start(NodeId self) { self_ = self; }
+  TimerUsage usage() const;
   // Takes Kind::kTimers.
   void Receive(const wire::Publication& notice);
   // Tells the other members of the timers that have begun or ended since the last call.
@@ -64,9 +59,10 @@ class KeyWatch final : public node::KeyEvents {
 
   // The node is stopping, and could not publish an event to the others any more.
   void Stop();
-  // The expiries that are waited for, earliest first: (time(varint) bucket(bytes) key(bytes))*
-  // An entry without a bucket says that some are missing.
-  std::string Save() const;
+  // Takes the expiries that are waited for: (time(varint) bucket(bytes) key(bytes))*
+  // An entry without a bucket is a timer of fields, whose place is packed in the key. If it has no
+  // key either, it says that some timers are missing.
+  std::string Save();
   void Restore(std::string_view saved, bool has_crashed);
 
  private:
@@ -77,6 +73,8 @@ class KeyWatch final : public node::KeyEvents {
   Front::Done WatchWrite(const wire::ClientRequest& request, Front::Done done);
   // What a write that is done may have given an expiry.
   void NoteExpiry(const wire::ClientRequest& request);
+  // Moves the timers of keys to `saved_`, as far as they fit.
+  void SaveKeyTimers();
   void TellExpiredFields(Key key);
   void LookForExpiry(const Place& place);
   void Await(const Place& place, WallTime expires_at);
@@ -88,14 +86,14 @@ class KeyWatch final : public node::KeyEvents {
   RespEvents& events_;
   const std::function<void(wire::Publication)> tell_;
   const LoggedEventsOf logged_;
+  const uint64_t file_bytes_max_;  // beyond it, late expiries in a log get no timer
   NodeId self_;
-  ExpiryTimers expiries_;
-  SpilledTimers spilled_;
+  TimerQueue expiries_;
   TimerCopies copies_;
-  TimerRecovery recovery_{&front_, [this](std::string_view bucket) {
-                            return logged_(bucket) != node::LoggedEvents::kNone;
-                          }};
-  FieldExpiries fields_{&front_, [this](Key key) { TellExpiredFields(key); }};
+  TimerRecovery recovery_;
+  FieldExpiries fields_;
+  uint64_t left_to_reaper_ = 0;  // expiries that got no timer
+  std::string saved_;
   size_t looks_ = 0;  // for expired keys, in flight
   bool stopped_ = false;
 };

@@ -196,6 +196,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
                    }),
       key_watch_(
           own_front_.get(), &resp_clients_.events(),
+          {context.config.data_dir, options_.memory->timers()},
           [this](wire::Publication publication) { Broadcast(std::move(publication)); },
           [this](std::string_view bucket) {
             return backend_.shard->node().LoggedEventsOf(bucket);
@@ -335,7 +336,7 @@ void Listeners::Serve(const Backend& backend) {
   backend_ = backend;
   tcp_.memory = &backend.shard->memory();
   native_.SetSelf(backend.shard->node().id());
-  key_watch_.Start(backend.shard->node().id(), context_.config.data_dir);
+  key_watch_.Start(backend.shard->node().id());
   // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
   const HttpHosts hosts = HostsOfHttp(context_.config);
   http_.emplace(http_front_.get(),

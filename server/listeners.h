@@ -119,6 +119,7 @@ class Listeners {
   TableService* tables() const { return backend_.tables; }
   const HttpDoor& http() const { return *http_; }  // from Serve on
   KeyWatch& key_watch() { return key_watch_; }
+  const KeyWatch& key_watch() const { return key_watch_; }
 
  private:
   class PortFront;

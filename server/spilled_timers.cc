@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 
@@ -13,77 +14,128 @@ namespace eddy::server {
 
 namespace {
 
-constexpr size_t kSpilledRunBytes = size_t{2} << 20;
-constexpr size_t kSpilledTimerOverheadBytes = 128;
-constexpr size_t kSpilledPageBytes = 4096;
+// In memory, of a buffered timer or of a run.
+constexpr size_t kSpilledOverheadBytes = 128;
+constexpr size_t kSpilledHeaderBytes = 3 * sizeof(uint64_t);
+// Runs begin at multiples of this, so that the file system can free each by itself.
+constexpr int64_t kSpilledPageBytes = 16384;
 
-// Blocks take whole pages, so that the file system can free each by itself.
-int64_t SpaceOfSpilledBlock(size_t bytes) {
-  return static_cast<int64_t>((bytes / kSpilledPageBytes + 1) * kSpilledPageBytes);
+int64_t RoundUpToSpilledPage(int64_t offset) {
+  return (offset + kSpilledPageBytes - 1) / kSpilledPageBytes * kSpilledPageBytes;
+}
+
+size_t BytesOfBufferedTimer(const ExpiryTimers::Place& place) {
+  return place.first.size() + place.second.size() + kSpilledOverheadBytes;
 }
 
 }  // namespace
 
 void SpilledTimers::Add(const ExpiryTimers::Expiry& expiry) {
-  Insert(expiry.place, expiry.at);
-  added_bytes_ += expiry.place.second.size() + kSpilledTimerOverheadBytes;
-  if (added_bytes_ >= kSpilledRunBytes) WriteRun();
+  Insert({expiry.at, Hash64(expiry.place.second, Hash64(expiry.place.first))}, expiry.place);
+  // Larger runs would stall the event loop.
+  constexpr size_t kRunBytesMax = size_t{2} << 20;
+  if (buffer_bytes_ >= std::min(space_.memory_bytes, kRunBytesMax)) WriteRun();
 }
 
-void SpilledTimers::Insert(const ExpiryTimers::Place& place, WallTime at) {
-  in_memory_.try_emplace(Rank(at, Hash64(place.second, Hash64(place.first))), place);
+void SpilledTimers::Insert(Rank rank, ExpiryTimers::Place place) {
+  const auto [timer, is_new] = buffer_.emplace(rank, std::move(place));
+  if (is_new) buffer_bytes_ += BytesOfBufferedTimer(timer->second);
 }
 
 std::optional<SpilledTimers::Rank> SpilledTimers::PeekDue(WallTime now) {
   const auto is_next = [&](const Rank& rank) {
-    return rank.first <= now && (in_memory_.empty() || rank <= in_memory_.begin()->first);
+    return rank.first <= now && (buffer_.empty() || rank <= buffer_.begin()->first);
   };
-  while (!blocks_.empty() && is_next(blocks_.begin()->first)) {
-    Load(blocks_.extract(blocks_.begin()).mapped());
-    if (blocks_.empty()) CloseFile();
+  while (!runs_.empty() && is_next(runs_.begin()->first)) {
+    LoadNext();
+    if (runs_.empty()) CloseFile();
   }
-  if (in_memory_.empty() || in_memory_.begin()->first.first > now) return std::nullopt;
-  return in_memory_.begin()->first;
+  if (buffer_.empty() || buffer_.begin()->first.first > now) return std::nullopt;
+  return buffer_.begin()->first;
 }
 
 std::optional<ExpiryTimers::Expiry> SpilledTimers::TakeDue(WallTime now) {
   if (!PeekDue(now)) return std::nullopt;
-  auto timer = in_memory_.extract(in_memory_.begin());
+  auto timer = buffer_.extract(buffer_.begin());
+  buffer_bytes_ -= BytesOfBufferedTimer(timer.mapped());
   return ExpiryTimers::Expiry{std::move(timer.mapped()), timer.key().first};
 }
 
+void SpilledTimers::Clear() {
+  runs_.clear();
+  buffer_.clear();
+  file_bytes_ = buffer_bytes_ = 0;
+  CloseFile();
+}
+
+TimerUsage SpilledTimers::usage() const {
+  return {buffer_bytes_ + runs_.size() * kSpilledOverheadBytes, file_bytes_, dropped_};
+}
+
 void SpilledTimers::WriteRun() {
-  added_bytes_ = 0;
   if (file_ < 0) {
-    const std::string path = directory_ + "/timers.tmp";
+    const std::string path = space_.directory + "/timers.tmp";
     file_ = ::open(path.c_str(), O_CREAT | O_TRUNC | O_RDWR | O_CLOEXEC, 0600);
     ::unlink(path.c_str());
   }
-  for (auto next = in_memory_.begin(); next != in_memory_.end();) {
-    const Rank earliest = next->first;
-    std::string bytes;
-    for (; next != in_memory_.end() && bytes.size() < kSpilledPageBytes * 7 / 8; ++next) {
-      AppendVarint(&bytes, static_cast<uint64_t>(next->first.first.time_since_epoch().count()));
-      AppendBytes(&bytes, next->second.first);
-      AppendBytes(&bytes, next->second.second);
+  Run run{.offset = end_, .freed_until = end_, .timers = buffer_.size()};
+  std::string bytes;
+  for (const auto& [rank, place] : buffer_) {
+    std::string timer;
+    AppendBytes(&timer, place.first);
+    AppendBytes(&timer, place.second);
+    if (bytes.empty()) {
+      run.first_bytes = timer.size();
+    } else {
+      AppendU64(&bytes, static_cast<uint64_t>(rank.first.time_since_epoch().count()));
+      AppendU64(&bytes, rank.second);
+      AppendU64(&bytes, timer.size());
     }
-    if (::pwrite(file_, bytes.data(), bytes.size(), end_) != std::ssize(bytes)) break;
-    blocks_.emplace(earliest, Block{end_, bytes.size()});
-    end_ += SpaceOfSpilledBlock(bytes.size());
+    bytes += timer;
   }
-  in_memory_.clear();
+  run.bytes = bytes.size();
+  if (::pwrite(file_, bytes.data(), bytes.size(), end_) == std::ssize(bytes)) {
+    runs_.emplace(buffer_.begin()->first, run);
+    file_bytes_ += run.bytes;
+    end_ = RoundUpToSpilledPage(end_ + std::ssize(bytes));
+  } else {
+    dropped_ += run.timers;
+  }
+  buffer_.clear();
+  buffer_bytes_ = 0;
 }
 
-void SpilledTimers::Load(const Block& block) {
-  std::string bytes(block.bytes, '\0');
-  if (::pread(file_, bytes.data(), bytes.size(), block.offset) != std::ssize(bytes)) return;
+void SpilledTimers::LoadNext() {
+  auto next = runs_.extract(runs_.begin());
+  Run& run = next.mapped();
+  file_bytes_ -= run.bytes;
+  std::string bytes(std::min(run.first_bytes + kSpilledHeaderBytes, run.bytes), '\0');
+  const bool is_read = ::pread(file_, bytes.data(), bytes.size(), run.offset) == std::ssize(bytes);
+  ByteReader reader(bytes);
+  ExpiryTimers::Place place{reader.Bytes(), reader.Bytes()};
+  if (!is_read || !reader.ok()) {
+    dropped_ += run.timers;
+    return;
+  }
+  Insert(next.key(), std::move(place));
+  run.offset += std::ssize(bytes);
+  run.bytes -= bytes.size();
+  FreeSpace(&run);
+  if (--run.timers == 0) return;
+  next.key().first = WallTime(std::chrono::milliseconds(static_cast<int64_t>(reader.U64())));
+  next.key().second = reader.U64();
+  run.first_bytes = reader.U64();
+  file_bytes_ += run.bytes;
+  runs_.insert(std::move(next));
+}
+
+void SpilledTimers::FreeSpace(Run* run) const {
+  const int64_t until = run->bytes == 0 ? RoundUpToSpilledPage(run->offset)
+                                        : run->offset - run->offset % kSpilledPageBytes;
+  const int64_t from = std::exchange(run->freed_until, until);
   // If this fails, the space returns when the file is closed.
-  ::fallocate(file_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, block.offset,
-              SpaceOfSpilledBlock(block.bytes));
-  for (ByteReader reader(bytes); reader.ok() && !reader.AtEnd();) {
-    const WallTime at(std::chrono::milliseconds(static_cast<int64_t>(reader.Varint())));
-    const ExpiryTimers::Place place{reader.Bytes(), reader.Bytes()};
-    if (reader.ok()) Insert(place, at);
+  if (until > from) {
+    ::fallocate(file_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, from, until - from);
   }
 }
 

@@ -1,5 +1,6 @@
 // Lets `expired` events outlive the node that has their timers (server/key_watch.h). A second node
-// keeps a copy of each timer, and uses it unless it hears in time that the key was checked. Pure.
+// keeps a copy of each timer, and uses it unless it hears in time that the key was checked.
+// Loop thread only.
 //
 //   notice = (is-set(1 byte) time(varint) bucket(bytes) key(bytes))*
 #pragma once
@@ -14,7 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "server/expiry_timers.h"
+#include "server/timer_queue.h"
 
 namespace eddy::server {
 
@@ -23,6 +24,8 @@ class TimerCopies {
   using Expiry = ExpiryTimers::Expiry;
 
   static constexpr std::chrono::seconds kUsedAfter{3};
+
+  explicit TimerCopies(const TimerSpace& space) : copies_(space) {}
 
   void NoteSet(const Expiry& expiry) { Append(1, expiry); }
   void NoteEnded(const Expiry& expiry) { Append(0, expiry); }
@@ -46,6 +49,7 @@ class TimerCopies {
   }
   std::optional<Expiry> TakeDue(WallTime now) { return copies_.TakeDue(now - kUsedAfter); }
   bool empty() const { return copies_.empty(); }
+  TimerUsage usage() const { return copies_.usage(); }
 
  private:
   void Append(uint8_t is_set, const Expiry& expiry) {
@@ -56,7 +60,7 @@ class TimerCopies {
   }
 
   std::string notice_;
-  ExpiryTimers copies_;
+  TimerQueue copies_;
 };
 
 }  // namespace eddy::server

@@ -14,7 +14,6 @@ namespace {
 
 constexpr Duration kTimerRecoveryPause = std::chrono::milliseconds(50);
 constexpr Duration kTimerRecoveryRetryPause = std::chrono::seconds(1);
-constexpr size_t kEndsPassedAtOnceMax = 4096;
 constexpr size_t kFailedTimerReadsMax = 1024;
 constexpr int kTimerReadTriesMax = 600;  // which take at least ten minutes
 
@@ -29,17 +28,6 @@ WallTime::duration DelayOfRecoveredTimers(const ring::Layout& layout, NodeId sel
 }
 
 }  // namespace
-
-std::optional<TimerRecovery::Expiry> TimerRecovery::Ledger::TakeDue(WallTime until) {
-  for (size_t left = kEndsPassedAtOnceMax; left > 0; --left) {
-    const std::optional<SpilledTimers::Rank> timer = timers_.PeekDue(until);
-    const std::optional<SpilledTimers::Rank> end = ends_.PeekDue(until);
-    if (!end || (timer && *timer < *end)) return timers_.TakeDue(until);
-    if (timer && *timer == *end) timers_.TakeDue(until);
-    ends_.TakeDue(until);
-  }
-  return std::nullopt;
-}
 
 void TimerRecovery::Begin() {
   for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
@@ -133,7 +121,7 @@ void TimerRecovery::TakeTime(Unread unread, int64_t unix_ms) {
   }
   const Expiry expiry{std::move(unread.place), WallTime(std::chrono::milliseconds(unix_ms))};
   if (expiry.at < connected_at_ || expiry.at > WallTime::max() - delay_) return;
-  Ledger& ledger = expiry.at > front_.now().wall - delay_ ? timely_ : overdue_;
+  TimerLedger& ledger = expiry.at > front_.now().wall - delay_ ? timely_ : overdue_;
   ledger.Add(expiry);
 }
 

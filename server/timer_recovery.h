@@ -17,7 +17,7 @@
 #include "server/expiry_timers.h"
 #include "server/front.h"
 #include "server/insight/key_walk.h"
-#include "server/spilled_timers.h"
+#include "server/timer_queue.h"
 
 namespace eddy::server {
 
@@ -27,12 +27,12 @@ class TimerRecovery {
   using HasLog = std::function<bool(std::string_view bucket)>;
 
   // Borrows the front.
-  TimerRecovery(Front* front, HasLog has_log) : front_(*front), has_log_(std::move(has_log)) {}
+  TimerRecovery(Front* front, const TimerSpace& space, HasLog has_log)
+      : front_(*front),
+        has_log_(std::move(has_log)),
+        timely_(space.Part(2)),
+        overdue_(space.Part(2)) {}
 
-  void set_directory(const std::string& directory) {
-    timely_.set_directory(directory);
-    overdue_.set_directory(directory);
-  }
   // At most once.
   void Begin();
   // Sends one round of requests, unless the last one is under way or has only just ended.
@@ -43,27 +43,9 @@ class TimerRecovery {
   std::optional<Expiry> TakeDue(WallTime now);
   // Whether a stop would lose nothing.
   bool is_done() const { return !is_reading() && timely_.empty() && overdue_.empty(); }
+  TimerUsage usage() const { return timely_.usage() + overdue_.usage(); }
 
  private:
-  // Timers, less those that have ended. A file cannot be searched, so the ends are kept in the same
-  // order as the timers, and each cancels its timer when both are due.
-  class Ledger {
-   public:
-    void set_directory(const std::string& directory) {
-      timers_.set_directory(directory);
-      ends_.set_directory(directory);
-    }
-    void Add(const Expiry& expiry) { timers_.Add(expiry); }
-    void NoteEnded(const Expiry& expiry) { ends_.Add(expiry); }
-    // Forgets the ends that it passes. After many of them, it leaves the rest to the next call.
-    std::optional<Expiry> TakeDue(WallTime until);
-    bool empty() const { return timers_.empty(); }
-
-   private:
-    SpilledTimers timers_;
-    SpilledTimers ends_;
-  };
-
   struct Unread {
     ExpiryTimers::Place place;
     bool is_absent = false;  // so it may have expired since the recovery began
@@ -93,10 +75,10 @@ class TimerRecovery {
   WallTime::duration delay_{};
   // Since then this node reaches the others, and so knows which events they have published.
   WallTime connected_at_ = WallTime::max();
-  Ledger timely_;
+  TimerLedger timely_;
   // Those that were due already when they were found. The walk may still find one for any end that
   // was reported since it began, so they wait until it is over.
-  Ledger overdue_;
+  TimerLedger overdue_;
   MonotonicTime overdue_used_from_ = MonotonicTime::max();
   MonotonicTime asked_at_;
   MonotonicTime resumes_at_;  // after a stall

@@ -37,6 +37,7 @@ struct MemoryPlan {
 
   // Derived from a share.
   size_t record_sizes() const { return limit / 128; }  // storage/record_sizes.h, in `process`
+  size_t timers() const { return limit / 32; }         // server/key_watch.h, in `process`
   size_t script_growth() const { return requests / 8; }
   size_t peer_queues() const { return peers / 2; }
   size_t store_writes() const { return peers / 2; }    // that wait for the engine

@@ -310,6 +310,9 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("client_connections_accepted", accepted);
   add("client_connections_refused", refused);
   add("client_connections_evicted", parts_.listeners.tcp().evicted);
+  const TimerUsage timers = parts_.listeners.key_watch().usage();
+  add("expiry_timers_dropped", timers.dropped);
+  add("now_expiry_timer_file_bytes", timers.file_bytes);
   add("logins_failed", parts_.authority.logins_failed());
   const storage::Turns::Counters& store = shard.store().turns().counters();
   add("store_verbs", store.verbs);

@@ -10,13 +10,17 @@
 #include <gtest/gtest.h>
 
 #include "model/types/reply.h"
+#include "server/key_watch.h"
 #include "server/spilled_timers.h"
 #include "server/timer_copies.h"
+#include "server/timer_queue.h"
 #include "server/timer_recovery.h"
 #include "tests/server/fake_front.h"
 
 namespace eddy::server {
 namespace {
+
+TimerSpace SmallTimerSpace() { return {testing::TempDir(), 64 << 10}; }
 
 TEST(ExpiryTimers, RenewalsTakeNoRoomFromOtherKeys) {
   const auto at = [](int milliseconds) {
@@ -37,11 +41,11 @@ TEST(ExpiryTimers, RenewalsTakeNoRoomFromOtherKeys) {
 
 TEST(TimerCopies, OnlyATimerThatItsNodeHasNotEndedIsUsed) {
   const WallTime at{std::chrono::hours(1)};
-  TimerCopies crashed;
+  TimerCopies crashed(SmallTimerSpace());
   crashed.NoteSet({{"redis", "published"}, at});
   crashed.NoteSet({{"redis", "lost"}, at});
   crashed.NoteEnded({{"redis", "published"}, at});
-  TimerCopies next;
+  TimerCopies next({testing::TempDir(), 0});
   std::string ended;
   next.Receive(crashed.TakeNotice(), /*keeps_copies=*/true,
                [&](const TimerCopies::Expiry& expiry) { ended += expiry.place.second; });
@@ -55,8 +59,7 @@ TEST(SpilledTimers, EachReturnsFromTheFileWhenItIsDue) {
   constexpr int kTimers = 10'000;
   const auto at = [](int number) { return WallTime(std::chrono::milliseconds(number)); };
   const auto name = [](int number) { return std::string(1000, 'k') + std::to_string(number); };
-  SpilledTimers timers;
-  timers.set_directory(testing::TempDir());
+  SpilledTimers timers(SmallTimerSpace());
   for (int i = 0; i < kTimers; ++i)
     timers.Add({{"redis", name(i * 7 % kTimers)}, at(i * 7 % kTimers)});
   for (int i = 0; i < kTimers; ++i) {
@@ -65,14 +68,85 @@ TEST(SpilledTimers, EachReturnsFromTheFileWhenItIsDue) {
   }
 }
 
+TEST(TimerQueue, KeepsEveryTimerWithinItsMemory) {
+  constexpr int kTimers = 3000;
+  const auto timer = [](int number) {
+    return TimerQueue::Expiry{{"redis", std::to_string(number)},
+                              WallTime(std::chrono::milliseconds(number))};
+  };
+  const TimerSpace space = SmallTimerSpace();
+  TimerQueue timers(space);
+  for (int i = 0; i < 2 * kTimers; ++i) {
+    timers.Add(timer(i * 7 % kTimers));
+    ASSERT_LE(timers.usage().memory_bytes, space.memory_bytes);
+  }
+  EXPECT_GT(timers.usage().file_bytes, 0U);
+  for (int i = 0; i < kTimers; ++i) {
+    if (i % 3 == 0) {
+      timers.Remove(timer(i));
+    } else {
+      ASSERT_EQ(timers.TakeDue(timer(i).at).value().place, timer(i).place);
+    }
+    ASSERT_FALSE(timers.TakeDue(timer(i).at).has_value());
+    ASSERT_LE(timers.usage().memory_bytes, space.memory_bytes);
+  }
+  EXPECT_EQ(timers.usage().memory_bytes + timers.usage().file_bytes + timers.usage().dropped, 0U);
+}
+
+TEST(TimerQueue, WithoutAFileKeepsTheEarliestAndCountsTheOthers) {
+  TimerQueue timers({testing::TempDir() + "/no such directory", 4096});
+  for (int i = 100; i > 0; --i) {
+    timers.Add({{"redis", std::to_string(i)}, WallTime(std::chrono::seconds(i))});
+  }
+  EXPECT_EQ(timers.TakeDue(WallTime(std::chrono::seconds(1))).value().place.second, "1");
+  size_t left = 0;
+  while (timers.TakeAny()) ++left;
+  EXPECT_LT(left, 20U);
+  EXPECT_EQ(left + timers.usage().dropped, 99U);
+}
+
+TEST(KeyWatch, AFullTimerFileLeavesOnlyLateExpiriesOfALogToTheReaper) {
+  FakeFront front;
+  RespEvents events = RespEvents::Parse("Ex").value();
+  KeyWatch watch(&front, &events, {testing::TempDir(), 8192}, nullptr,
+                 [](std::string_view) { return node::LoggedEvents::kAll; });
+  for (int i = 0; i < 4000; ++i) {
+    watch.NoteExpiry({"redis:0", std::string(500, 'k') + std::to_string(i)},
+                     front.wall + std::chrono::hours(1 + i));
+  }
+  EXPECT_GT(watch.usage().dropped, 0U);
+  EXPECT_LT(watch.usage().file_bytes, 129U * 8192);
+  watch.NoteExpiry({"redis:0", "soon"}, front.wall + std::chrono::seconds(1));
+  watch.Tick(front.wall + std::chrono::seconds(2));
+  ASSERT_EQ(front.waiting.size(), 1U);
+  EXPECT_EQ(front.waiting.front().first.key, "soon");
+}
+
+TEST(KeyWatch, ATimerOfFieldsSurvivesTheFileARestartAndAFailedRead) {
+  FakeFront front;
+  RespEvents events;
+  const auto logged = [](std::string_view) { return node::LoggedEvents::kAll; };
+  KeyWatch before(&front, &events, {testing::TempDir(), 0}, nullptr, logged);
+  before.Follow(cluster::Settings());
+  const std::vector<std::string_view> words = {"HEXPIRE", "1", "FIELDS", "1", "f"};
+  events.on_field_expiry({"redis:0", "hash"}, words, front.wall + std::chrono::seconds(1));
+  EXPECT_GT(before.usage().file_bytes, 0U);
+
+  KeyWatch after(&front, &events, SmallTimerSpace(), nullptr, logged);
+  after.Restore(before.Save(), /*has_crashed=*/false);
+  for (int read = 0; read < 2; ++read) {
+    after.Tick(front.wall += std::chrono::seconds(1));
+    ASSERT_EQ(front.waiting.size(), 1U);
+    EXPECT_EQ(front.waiting.front().first.key, "hash");
+    front.Reply({.error = Error{Code::kTimeout, "no leader"}});
+  }
+}
+
 class TimerRecoveryTest : public testing::Test {
  protected:
   static constexpr WallTime kExpiry{std::chrono::seconds(20)};
 
-  TimerRecoveryTest() {
-    recovery_.set_directory(testing::TempDir());
-    recovery_.Begin();
-  }
+  TimerRecoveryTest() { recovery_.Begin(); }
 
   // Both databases have `keys_`, which all expire at once. The key "damaged" cannot be read.
   wire::ClientReply ReplyTo(const wire::ClientRequest& request) const {
@@ -103,8 +177,9 @@ class TimerRecoveryTest : public testing::Test {
   }
 
   FakeFront front_;
-  TimerRecovery recovery_{
-      &front_, [](std::string_view bucket) { return bucket != "redis" && bucket != "redis:1"; }};
+  TimerRecovery recovery_{&front_, SmallTimerSpace(), [](std::string_view bucket) {
+                            return bucket != "redis" && bucket != "redis:1";
+                          }};
   std::vector<std::string> keys_ = {"lost"};
   std::multiset<ExpiryTimers::Place> used_;
   const std::multiset<ExpiryTimers::Place> lost_ = {{"redis", "lost"}, {"redis:1", "lost"}};

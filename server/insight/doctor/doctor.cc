@@ -16,6 +16,7 @@
 #include "server/insight/doctor/doctor_config.h"
 #include "server/insight/doctor/doctor_data.h"
 #include "server/insight/doctor/doctor_keys.h"
+#include "server/insight/doctor/doctor_limits.h"
 #include "server/insight/doctor/doctor_machines.h"
 #include "server/insight/doctor/doctor_members.h"
 #include "server/insight/doctor/doctor_network.h"
@@ -105,8 +106,10 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
                     [&](std::string& good) { ExamineFiles(&diagnosis, good); });
   diagnosis.Subject("versions", "not checked: no node reported its version",
                     [&](std::string& good) { ExamineVersions(&diagnosis, version, good); });
-  diagnosis.Subject("configuration", "",
-                    [&](std::string& good) { ExamineConfiguration(&diagnosis, good); });
+  diagnosis.Subject("configuration", "", [&](std::string& good) {
+    ExamineConfiguration(&diagnosis, good);
+    ExamineExpiryTimers(&diagnosis);
+  });
   if (std::ranges::any_of(nodes, HasStandalonePort)) {
     diagnosis.Subject(
         "standalone",

@@ -15,6 +15,7 @@ namespace eddy::server {
 namespace {
 
 constexpr std::chrono::milliseconds kFieldReadMargin{100};
+constexpr std::chrono::hours kFieldReadRetriedFor{1};
 constexpr size_t kFieldReadsMax = 1024;
 constexpr int64_t kNoSuchField = -2;  // from HPEXPIRETIME
 
@@ -36,7 +37,8 @@ void FieldExpiries::Add(Key key, std::span<const std::string_view> words, WallTi
 }
 
 void FieldExpiries::Tick(WallTime now) {
-  while (reads_ < kFieldReadsMax) {
+  // Counted here, because a read that fails at once may be due again at once.
+  for (size_t begun = reads_; begun < kFieldReadsMax; ++begun) {
     auto due = announced_.TakeDue(now + kFieldReadMargin);
     if (!due) due = confirmed_.TakeDue(now - kFieldReadMargin);
     if (!due) return;
@@ -45,17 +47,24 @@ void FieldExpiries::Tick(WallTime now) {
 }
 
 void FieldExpiries::Read(const ExpiryTimers::Expiry& expiry) {
-  const std::vector<std::string_view> names = *UnpackWords(expiry.place.second);
+  const auto names = UnpackWords(expiry.place.second).value_or(std::vector<std::string_view>());
+  if (names.empty()) return;  // its file was damaged
   const std::string count = std::to_string(names.size() - 1);
   std::vector<std::string_view> words = {"HPEXPIRETIME", "FIELDS", count};
   for (size_t i = 1; i < names.size(); ++i) words.push_back(names[i]);
   const wire::GetAction read{.words = PackWords(words)};
   ++reads_;
-  front_.Submit({.bucket = expiry.place.first, .key = std::string(names[0]), .action = read},
-                [this, expiry](const wire::ClientReply& reply) {
-                  --reads_;
-                  if (!reply.error) Review(expiry, reply.result);
-                });
+  front_.Submit(
+      {.bucket = expiry.place.first, .key = std::string(names[0]), .action = read},
+      [this, expiry](const wire::ClientReply& reply) {
+        --reads_;
+        if (!reply.error) return Review(expiry, reply.result);
+        // The leader may be changing, or too few replicas may be up.
+        const WallTime now = front_.now().wall;
+        if (reply.error->reason != Reason::kWrongType && now < expiry.at + kFieldReadRetriedFor) {
+          confirmed_.Add(expiry, now + kFieldReadMargin);
+        }
+      });
 }
 
 void FieldExpiries::Review(const ExpiryTimers::Expiry& expiry, std::string_view reply) {

@@ -55,7 +55,9 @@ TEST_F(RespRecentCommandsTest, HashFieldsExpire) {
 
 TEST_F(RespRecentCommandsTest, OnlyFieldsThatReachTheirExpiryAreReported) {
   std::string expired;
-  FieldExpiries expiries(&front_, [&](FieldExpiries::Key key) { expired += key.name; });
+  // Without memory, so that every timer passes through the file.
+  FieldExpiries expiries(&front_, {testing::TempDir(), 0},
+                         [&](FieldExpiries::Key key) { expired += key.name; });
   const std::vector<std::string_view> words = {"HSETEX", "EX", "1", "FIELDS", "1", "f", "v"};
   for (const char* key : {"kept", "deleted", "renewed"}) {
     Ask(std::string("HSETEX ") + key + " EX 1 FIELDS 1 f v");

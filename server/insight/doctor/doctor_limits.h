@@ -1,0 +1,10 @@
+// The doctor's checks for Redis workloads that have run into a limit of a node. Pure functions.
+#pragma once
+
+#include "server/insight/doctor/diagnosis.h"
+
+namespace eddy::insight {
+
+void ExamineExpiryTimers(Diagnosis* diagnosis);
+
+}  // namespace eddy::insight
