@@ -97,6 +97,11 @@ void Membership::Postpone(Duration by) {
   for (auto& [id, suspicion] : suspicions_) suspicion.Postpone(by);
 }
 
+void Membership::RestartSuspicion(MonotonicTime now, NodeId id) {
+  if (const auto found = suspicions_.find(id); found != suspicions_.end())
+    found->second.Restart(now);
+}
+
 StateSync Membership::State() const {
   StateSync state{.sender = self_.id, .members = {}};
   for (const auto& [id, entry] : others_.entries()) {

@@ -56,6 +56,8 @@ class Membership {
   MonotonicTime NextExpiry() const;
   // Suspects get as much more time.
   void Postpone(Duration by);
+  // If the member is suspected, its time to refute begins anew.
+  void RestartSuspicion(MonotonicTime now, NodeId id);
 
   const MemberState& self() const { return self_; }
   const MemberTable& others() const { return others_; }

@@ -41,6 +41,7 @@ class Suspicion {
   MonotonicTime Deadline() const;
   // Time that this node itself was not there for does not count.
   void Postpone(Duration by) { since_ += by; }
+  void Restart(MonotonicTime now) { since_ = now; }
 
  private:
   const SuspicionLimits limits_;

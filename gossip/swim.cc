@@ -170,6 +170,11 @@ void Swim::OnNack(const Packet& packet) {
   counters_.Add(Count::kAnswersLate);
 }
 
+void Swim::Excuse(MonotonicTime now, NodeId member) {
+  if (probe_ && probe_->target == member) probe_->acked = true;
+  membership_.RestartSuspicion(now, member);
+}
+
 void Swim::Tick(MonotonicTime now) {
   for (const NodeId id : membership_.TakeArrivals()) order_.Insert(id, &random_);
   if (!has_left()) {

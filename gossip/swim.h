@@ -88,6 +88,8 @@ class Swim {
   void Receive(MonotonicTime now, const Address& from, std::string_view bytes);
   // One that came over the connection from that node; likewise.
   void ReceiveOverConnection(MonotonicTime now, NodeId from, std::string_view bytes);
+  // The member is known to be alive, but cannot answer or refute just now.
+  void Excuse(MonotonicTime now, NodeId member);
   void Tick(MonotonicTime now);
   // Never later than probe_period times health_multiplier_max from now, unless it left.
   MonotonicTime NextWake() const;

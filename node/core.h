@@ -92,6 +92,7 @@ class Node::Core final : public Router {
   ActorLease lease;
   WriteRouter router{&peers, lease.lease().boot};
   HangDetector hangs;
+  ScriptTime scripts;
   NodeHealth health;
   Receipts receipts;
   BatchJournal journal;
@@ -120,7 +121,8 @@ class Node::Core final : public Router {
                      journal,
                      outbox,
                      operations_.recent(),
-                     parked_};
+                     parked_,
+                     scripts};
   }
   Commands& commands() { return commands_; }
   DatabaseLogs& logs() { return logs_; }

@@ -97,6 +97,10 @@ void Node::PeerBusy(Now now, NodeId peer) {
   if (const auto index = core_->peers.Find(peer)) core_->hangs.Heard(now.monotonic, *index);
 }
 
+void Node::NoteScriptTime(Now now, MonotonicTime since) {
+  core_->scripts.Note(since, now.monotonic);
+}
+
 void Node::PauseTransactions(Now now, Duration length) {
   core_->commands().pause().Begin(now.monotonic, length);
 }

@@ -217,6 +217,9 @@ class Node {
   void PeerDown(Now now, NodeId peer, bool closed = false);
   // The peer's process runs, although its event loop has been busy for long.
   void PeerBusy(Now now, NodeId peer);
+  // A script has kept this node or a peer busy until now (node/script_time.h). Unlike all other
+  // functions, this one may be called from within the program runner.
+  void NoteScriptTime(Now now, MonotonicTime since);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
   // owner, which finds a stand-in for this one, and this node resigns as a key leader.
   // Caches stop growing then; they shrink if the store refuses `caches_too`.

@@ -23,6 +23,7 @@
 #include "node/peers.h"
 #include "node/placement.h"
 #include "node/requests/hedge_budget.h"
+#include "node/script_time.h"
 #include "node/staleness.h"
 #include "node/upkeep/background_budget.h"
 
@@ -108,6 +109,7 @@ struct OpContext {
   Outbox& outbox;
   RecentRequests& recent;
   ParkedRequests& parked;
+  const ScriptTime& scripts;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;
@@ -156,7 +158,20 @@ struct OpContext {
   MonotonicTime FallbackAt(MonotonicTime asked_at, MonotonicTime deadline) const;
   // Never negative: what is left of a deadline that has passed is nothing.
   Duration Left(MonotonicTime deadline) const {
-    return std::max(deadline - now.monotonic, Duration{});
+    return std::max(Extended(deadline) - now.monotonic, Duration{});
+  }
+  // The time of scripts does not count towards a deadline, unless the client has set it.
+  MonotonicTime Extended(MonotonicTime deadline) const {
+    return scripts.Extend(deadline, options.deadline_default);
+  }
+  MonotonicTime DeadlineOf(const Origin& origin, MonotonicTime deadline) const {
+    return origin.Is<ToClient>() && !origin.patient ? deadline : Extended(deadline);
+  }
+  bool IsPast(MonotonicTime deadline) const { return now.monotonic >= Extended(deadline); }
+  // `request`: anything with an origin and a deadline.
+  bool IsLate(const auto& request) const {
+    return now.monotonic >= request.deadline &&
+           now.monotonic >= DeadlineOf(request.origin, request.deadline);
   }
 };
 

@@ -29,8 +29,17 @@ inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
 // then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
 
-// The limits of a program that uses very many keys (node/commands/long_scripts.h).
-inline constexpr std::chrono::milliseconds kLongProgramTimeMax{5'000};
+// A trial run is one whose result is not expected to count, for example because it lacks data. Its
+// scripts are stopped after this CPU time, so that only the run that counts takes their full time.
+inline constexpr Duration kTrialRunTimeMax = std::chrono::milliseconds(500);
+// How often a program may take that long.
+inline constexpr uint32_t kSlowRunsMax = 6;
+inline Error SlowScriptRanTooOften() {
+  return {Code::kBusy,
+          "the script is slow, and has found other keys or values each time that it ran; declare "
+          "its keys, or let it do less"};
+}
+// Of a program that uses very many keys (node/commands/long_scripts.h).
 inline constexpr size_t kLongProgramKeysMax = 250'000;
 
 struct ProgramInput {
@@ -40,7 +49,8 @@ struct ProgramInput {
   bool may_wait = false;
   // It was told before that it waits, and is run anew since a key has changed.
   bool has_waited = false;
-  bool is_long = false;
+  // Asked regularly with the CPU time of the program's scripts. False stops them as timed out.
+  std::function<bool(Duration used)> may_continue = nullptr;
   // With a replicated log: whether a program of the same node has returned this ProgramOutput::id,
   // so that this one can only take effect after it. False may also mean that it is not known.
   std::function<bool(uint64_t id)> has_run = nullptr;
@@ -61,8 +71,9 @@ struct ProgramOutput {
   // Not zero: it has only seen that there is something, and its client is about to take that. Its
   // rivals sleep on until the key changes, so long at most.
   Duration reserves_for = {};
-  Duration took = {};  // how long it has kept the node busy
-  uint64_t id = 0;     // not 0: it has run to its end, and later programs may ask for that
+  Duration took = {};      // how long it has kept the node busy
+  uint64_t id = 0;         // not 0: it has run to its end, and later programs may ask for that
+  bool timed_out = false;  // a script was stopped for its time, and all is taken back
   std::optional<Error> error = {};  // replaces the reply of a program that has changed nothing
   // For statistics, because a program may run several times. Called for the run that has counted.
   std::function<void()> on_done = nullptr;

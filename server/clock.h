@@ -1,5 +1,5 @@
 // The daemon's clocks, read at most once a turn of the loop: everything that one turn does happens
-// at one moment. Loop thread only.
+// at one moment, unless a script makes it long. Loop thread only.
 #pragma once
 
 #include <chrono>

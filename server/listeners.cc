@@ -349,6 +349,7 @@ void Listeners::Serve(const Backend& backend) {
                             .tables = backend.tables,
                             .cors_origins = SplitNames(context_.config.cors_origins)});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
+  resp_clients_.lua().set_on_busy(options_.on_script_busy);
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
     // Several scripts in one turn are not one stall.
     options_.input_age->Look(Moment());
@@ -371,6 +372,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
   backend_.shard->node().SetKeyEvents(resp_clients_.events().any() ? &key_watch_ : nullptr);
   backend_.tables->Follow(settings);
   resp_clients_.libraries().Follow(settings);
+  resp_clients_.script_time().Follow(settings, context_.config.script_time);
   resp_clients_.size_limits().Follow(backend_.shard->buckets(), settings,
                                      BucketSettingsOf(context_.config));
   resp_clients_.eventual_databases.clear();

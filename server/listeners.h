@@ -58,6 +58,7 @@ class Listeners {
     Authority* authority;
     const Exposure* exposure;
     const TlsGates* tls;
+    std::function<void()> on_script_busy;  // LuaInterpreter::set_on_busy
   };
   // Where requests go. All of it lives until Close, and the run of the loop after it.
   struct Backend {
@@ -118,6 +119,7 @@ class Listeners {
   size_t change_subscribers() const;
   TableService* tables() const { return backend_.tables; }
   const HttpDoor& http() const { return *http_; }  // from Serve on
+  const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
   KeyWatch& key_watch() { return key_watch_; }
   const KeyWatch& key_watch() const { return key_watch_; }
 

@@ -207,17 +207,20 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
   hello.doors.standalone = config_.standalone;
   hello.doors.shard = config_.shard.value_or(0);
   hello.announced = AnnouncedPorts(config_, hello.doors);
-  peers_.emplace(context_,
-                 PeerNetwork::Options{
-                     .hello = hello,
-                     .queues_bytes_max = memory_.peer_queues(),
-                     .input_age = &input_age_,
-                     .tls = tls_.peer(),
-                     .faults = faults_.get(),
-                     .handler = this,
-                     .last_round = [this] { return commits_ ? std::nullopt : loop_.last_round(); },
-                     .on_busy = [this](NodeId peer) { shard_->node().PeerBusy(now(), peer); }},
-                 random_.Fork());
+  peers_.emplace(
+      context_,
+      PeerNetwork::Options{
+          .hello = hello,
+          .queues_bytes_max = memory_.peer_queues(),
+          .input_age = &input_age_,
+          .tls = tls_.peer(),
+          .faults = faults_.get(),
+          .handler = this,
+          .last_round = [this] { return commits_ ? std::nullopt : loop_.last_round(); },
+          .on_busy = [this](NodeId peer) { shard_->node().PeerBusy(now(), peer); },
+          .on_script =
+              [this](MonotonicTime since) { shard_->node().NoteScriptTime(now(), since); }},
+      random_.Fork());
   if (Status ok = peers_->Open(); !ok) return ok;
   listeners_.emplace(context_, Listeners::Options{.hello = hello,
                                                   .files_max = files_max,
@@ -226,7 +229,8 @@ Status Process::OpenPorts(uint64_t files_max, size_t clients_max) {
                                                   .input_age = &input_age_,
                                                   .authority = &authority_,
                                                   .exposure = &exposure_,
-                                                  .tls = &tls_});
+                                                  .tls = &tls_,
+                                                  .on_script_busy = [this] { NoteScriptBusy(); }});
   return listeners_->Open();
 }
 
@@ -337,6 +341,14 @@ void Process::RunEffectsIfMany() {
   RunEffects();
 }
 
+void Process::NoteScriptBusy() {
+  if (!script_since_) script_since_ = clock();
+  clock_.NextTurn();
+  input_age_.NoteScript(clock());
+  peers_->NoteScript(clock());
+  shard_->node().NoteScriptTime(now(), *script_since_);
+}
+
 void Process::RunTurn() {
   // Its threads have ended: what comes in the turn that closed everything is not begun.
   if (shutdown_.stage() == Shutdown::Stage::kClosed) return;
@@ -356,6 +368,9 @@ void Process::RunTurn() {
   } while (commit());
   peers_->FollowLayouts();
   admin_->EndTurn();
+  // Storing what a script has written is part of its time.
+  if (script_since_) NoteScriptBusy();
+  script_since_.reset();
   input_age_.Look(Moment());
   listeners_->Flush();
   clock_.NextTurn();

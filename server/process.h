@@ -132,6 +132,8 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   void RunEffects();
   // Between two inputs of a turn.
   void RunEffectsIfMany();
+  // From within a script: keeps its time from passing for a failure, here and on the other members.
+  void NoteScriptBusy();
   void Reload();
   void BeginStop(Shutdown::Then then);
   void AdvanceStop();
@@ -146,6 +148,8 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   const std::unique_ptr<FaultTable> faults_;  // null without fault injection
   TurnClock clock_{faults_.get()};
   EventLoop loop_{&clock_};
+  std::optional<MonotonicTime>
+      script_since_;                  // the start of this turn, if a script has made it long
   std::atomic<bool> commits_{false};  // the loop is writing to the store; the beacon reads this
   const ProcessContext context_;
   InputAge input_age_;

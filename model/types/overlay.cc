@@ -154,10 +154,13 @@ std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
 }
 
 std::vector<std::string> Overlay::Outgrown(const ChunkLimits& limits) {
+  return taken_back_ ? std::vector<std::string>() : GrownBeyond(limits);
+}
+
+std::vector<std::string> Overlay::GrownBeyond(const ChunkLimits& limits) {
   std::vector<std::string> keys;
   for (auto& [key, used] : used_) used.series.Finish();
   if (limits.elements == 0) return keys;
-  if (taken_back_) return keys;
   for (const auto& [key, used] : used_) {
     const auto& siblings = used.record.siblings();
     const bool is_large = used.dots_before && siblings.size() > limits.elements &&

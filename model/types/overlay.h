@@ -94,6 +94,8 @@ class Overlay {
 
   // Keys that have so many elements now that they are to lie in several records.
   std::vector<std::string> Outgrown(const ChunkLimits& limits);
+  // Likewise, even if the changes are taken back.
+  std::vector<std::string> GrownBeyond(const ChunkLimits& limits);
   const std::vector<std::string>& lacking() const { return lacking_; }
   // By key, except for the large ones.
   std::vector<std::pair<std::string_view, ChunkEdit>> Changes();

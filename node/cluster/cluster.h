@@ -49,6 +49,8 @@ class Cluster {
   // What the transport knows: whether messages to `peer` have a way now.
   void PeerUp(Now now, NodeId peer);
   void PeerDown(NodeId peer);
+  // As gossip::Swim::Excuse.
+  void Excuse(MonotonicTime now, NodeId peer) { gossiper_.Excuse(now, peer); }
   void Tick(Now now);
   // Tells the others that this process goes by its own will.
   void BeginStop(Now now);

@@ -40,6 +40,9 @@ class Gossiper {
     asked_.erase(peer);
     ask_back_at_.erase(peer);
   }
+  void Excuse(MonotonicTime now, NodeId peer) {
+    if (swim_) swim_->Excuse(now, peer);
+  }
   void Tick(Context& context);
   // Call it after Tick and after a message. `layouts` may be null.
   void CompareClocks(Now now, const ring::LayoutHistory* layouts) {

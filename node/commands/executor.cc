@@ -266,7 +266,8 @@ void Executor::ResumeGated(OpContext& context) {
     if (is_patient && waited < TimeLimit::Patience(usual)) {
       run.MoveDeadline(context.now.monotonic + usual);
     } else if (context.now.monotonic >
-               TimeLimit{asked.origin.since, asked.deadline}.LatestWriteStart()) {
+               TimeLimit{asked.origin.since, context.DeadlineOf(asked.origin, asked.deadline)}
+                   .LatestWriteStart()) {
       End(context, run, {.error = TooManyQueued()});
       continue;
     }
@@ -297,8 +298,9 @@ void Executor::Evaluate(OpContext& context, Run& run) {
   if (run.IsGuessRight()) return Conclude(context, run);
   auto lacking = programs_.Evaluate(context, run, &ungrouped_);
   if (!lacking) return Refuse(context, run, lacking.error());
-  if (run.is_long && run.outcome.taken_back) {
-    // Its reply is an error, which is not worth reading all those keys for.
+  const bool needs_reads = !lacking->empty() || !run.outcome.is_guess;
+  if ((run.is_long && run.outcome.taken_back) || (run.outcome.timed_out && needs_reads)) {
+    // Its reply is an error, which is not worth more reads or another run.
     run.requests.front().reply = {.result = std::move(run.requests.front().output.reply)};
     return End(context, run, {});
   }
@@ -358,8 +360,7 @@ void Executor::Conclude(OpContext& context, Run& run) {
 }
 
 void Executor::Refuse(OpContext& context, Run& run, Error error) {
-  const bool may_ungroup =
-      run.stage == Run::Stage::kReading && context.now.monotonic < run.coordination().deadline;
+  const bool may_ungroup = run.stage == Run::Stage::kReading && !context.IsLate(run.coordination());
   if (run.is_group() && may_ungroup) return Ungroup(context, run);
   End(context, run, {.error = std::move(error)});
 }
@@ -475,10 +476,10 @@ void Executor::Tick(OpContext& context) {
     Run& run = *runs_.Find(paused.run);
     paused.keys.empty() ? RunPrograms(context, run) : AddKeys(context, run, paused.keys);
   }
-  for (const uint64_t run : program_queues_.TakeLate(context.now.monotonic)) {
+  for (const uint64_t run : program_queues_.TakeLate(context)) {
     End(context, *runs_.Find(run), {.error = WaitedInLineTooLong()});
   }
-  for (const std::string& key : locks_.LateKeys(context.now.monotonic)) Resume(context, key);
+  for (const std::string& key : locks_.LateKeys(context)) Resume(context, key);
 }
 
 bool Executor::AnyPlacedBefore(uint64_t epoch) const {

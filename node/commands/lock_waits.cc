@@ -29,7 +29,7 @@ bool LockWaits::WaitsForHolder(OpContext& context, const OpenedKey& opened, Edit
     wire::ClientReply reply;
     types::ReplyWriter(&reply.result).Bulk(holder);
     edit->Answer(context, std::move(reply));
-  } else if (context.now.monotonic >= edit->coordination.deadline) {
+  } else if (context.IsLate(edit->coordination)) {
     edit->Answer(context, {.error = NothingWritten(HeldTooLong())});
   } else {
     held_.push_back({opened.key, std::string(holder)});
@@ -43,7 +43,7 @@ bool LockWaits::WaitsForHolder(OpContext& context, const OpenedKey& opened, Edit
 bool LockWaits::WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& run) {
   const std::string_view holder = storage::HolderIn(opened->record);
   if (holder.empty()) return false;
-  if (context.now.monotonic >= run.coordination().deadline) {
+  if (context.IsLate(run.coordination())) {
     opened->error = HeldTooLong();
     return false;
   }
@@ -56,11 +56,11 @@ bool LockWaits::WaitsForHolder(OpContext& context, OpenedKey* opened, const Run&
   return true;
 }
 
-std::vector<std::string> LockWaits::LateKeys(MonotonicTime now) const {
+std::vector<std::string> LockWaits::LateKeys(const OpContext& context) const {
   std::vector<std::string> late;
   for (const auto& [key, edits] : queue_.aside()) {
     const auto is_over = [&](const EditQueue::Edit& edit) {
-      return now >= edit.coordination.deadline;
+      return context.IsLate(edit.coordination);
     };
     if (std::ranges::any_of(edits, is_over)) late.push_back(key);
   }

@@ -28,7 +28,7 @@ class LockWaits {
   // True: the run's turn was set aside. After the run's deadline, `opened` gets an error instead.
   bool WaitsForHolder(OpContext& context, OpenedKey* opened, const Run& run);
   // The keys for which a request has waited until its deadline.
-  std::vector<std::string> LateKeys(MonotonicTime now) const;
+  std::vector<std::string> LateKeys(const OpContext& context) const;
 
   bool has_held() const { return !held_.empty(); }
   std::vector<Held> TakeHeld() { return std::exchange(held_, {}); }

@@ -16,9 +16,19 @@ constexpr size_t kStoppedScriptKeysMin = 1'000;
 // Long enough for the other requests that have arrived meanwhile to be voted on.
 constexpr Duration kLongScriptPause = std::chrono::milliseconds(30);
 
+// Reading and storing all that the script has touched takes long too.
+void AllowTimeForLongScript(OpContext& context, Run& run) {
+  constexpr Duration kTime = 2 * HangDetector::kBusyFor;
+  run.MoveDeadline(context.now.monotonic + kTime);
+  if (const ToForwarder* const from = run.coordination().origin.forwarder()) {
+    context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = kTime});
+  }
+}
+
 }  // namespace
 
 bool LongScripts::Pause(OpContext& context, Run& run, Keys* lacking) {
+  if (run.slow_evaluations > 0 && !run.outcome.taken_back) AllowTimeForLongScript(context, run);
   const size_t many = run.outcome.taken_back ? kStoppedScriptKeysMin : kLongScriptKeysMin;
   if (lacking->size() < many || !run.coordination().logged || run.is_group()) return false;
   context.hangs.AnnounceBusy(context, node_.topology.others());
@@ -26,11 +36,7 @@ bool LongScripts::Pause(OpContext& context, Run& run, Keys* lacking) {
     paused_.push_back({.run = run.id(), .keys = std::move(*lacking)});
     return true;
   }
-  constexpr Duration kTime = 2 * HangDetector::kBusyFor;
-  run.MoveDeadline(context.now.monotonic + kTime);
-  if (const ToForwarder* const from = run.coordination().origin.forwarder()) {
-    context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = kTime});
-  }
+  AllowTimeForLongScript(context, run);
   run.outcome = {};
   paused_.push_back({.run = run.id()});
   return true;

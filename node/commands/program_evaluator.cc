@@ -20,6 +20,8 @@ namespace {
 
 // In so many rounds a program's guesses come from memory only.
 constexpr uint32_t kRoundsFromMemory = 2;
+// Each slow trial run gets twice the time of the one before, so that it finds out more.
+constexpr uint32_t kSlowTrialsMax = 3;
 // A group begins no further program after so long, because the node does nothing else meanwhile.
 constexpr Duration kGroupTimeMax = std::chrono::milliseconds(50);
 // Of a group's replies, and of its records. Only a single program gets near the size at which a
@@ -61,6 +63,9 @@ std::string ProgramEvaluator::Guess(std::string_view bucket, std::string_view cl
 
 Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
     OpContext& context, Run& run, std::vector<Run::Request>* left_over) {
+  if (run.slow_evaluations >= kSlowRunsMax) {
+    return std::unexpected(NothingWritten(SlowScriptRanTooOften()));
+  }
   run.time = node_.logs.TimeFor(context, run.coordination());
   auto records = OpenRecords(context, run);
   if (!records) return std::unexpected(NothingWritten(records.error()));
@@ -90,12 +95,17 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
     return &*key.large->chunked;
   };
   overlay.EnlargeWith(std::cref(enlarge));
-  RunRequests(run.time, run, &overlay, left_over);
+  const bool is_slow = RunRequests(run, &overlay, guesses, left_over);
+  const bool timed_out = run.requests.front().output.timed_out;
+  const bool is_cut_short = timed_out && IsTrial(run, &overlay, guesses);
+  if (is_slow || timed_out) ++run.slow_evaluations;
 
-  const std::vector<std::string> outgrown = overlay.Outgrown(node_.options.chunks);
-  run.outcome = {.is_guess = guesses.suffice && outgrown.empty(),
+  const std::vector<std::string> outgrown = is_cut_short ? overlay.GrownBeyond(node_.options.chunks)
+                                                         : overlay.Outgrown(node_.options.chunks);
+  run.outcome = {.is_guess = guesses.suffice && outgrown.empty() && !is_cut_short,
                  .grows = overlay.grows(),
-                 .taken_back = overlay.taken_back()};
+                 .taken_back = overlay.taken_back(),
+                 .timed_out = timed_out && !is_cut_short};
   run.outcome.flushes = overlay.has_flushed() && !overlay.taken_back();
   // A flush has not deleted the guessed keys, and a listing is outdated once they are confirmed.
   // But a script that uses every listed key must end, however quickly other clients add more.
@@ -140,7 +150,7 @@ Result<types::Overlay::Records> ProgramEvaluator::OpenRecords(OpContext& context
 
 void ProgramEvaluator::AllowGuesses(Run& run, types::Overlay* overlay, Guesses* guesses) const {
   // Waiting for the disk stalls the node, so it is only for programs that keep finding keys.
-  const bool may_wait = run.is_long || run.rounds() >= kRoundsFromMemory;
+  const bool may_wait = run.is_long || run.reads_disk || run.rounds() >= kRoundsFromMemory;
   const auto tier = may_wait ? storage::Tier::kDisk : storage::Tier::kCache;
   overlay->GuessWith([this, &run, tier, guesses](std::string_view key) {
     const bool has_room =
@@ -153,7 +163,8 @@ void ProgramEvaluator::AllowGuesses(Run& run, types::Overlay* overlay, Guesses* 
   });
   if (!read_local_ || run.coordination().one_order) return;
   overlay->GuessChunksWith([this, &run](std::string_view key) {
-    return chunks_.Guess(&run.KeyNamed(key), read_local_);
+    return chunks_.Guess(&run.KeyNamed(key), read_local_,
+                         run.reads_disk ? storage::Tier::kDisk : storage::Tier::kCache);
   });
 }
 
@@ -165,13 +176,34 @@ bool ProgramEvaluator::HasRun(const Run& run, const Run::Request& asking, uint64
          node_.logs.Of(run.coordination().bucket).programs().Contains(program);
 }
 
-void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overlay,
+bool ProgramEvaluator::IsTrial(const Run& run, types::Overlay* overlay,
+                               const Guesses& guesses) const {
+  // A stopped script takes its whole group back, and each program then runs alone.
+  if (run.is_group()) return true;
+  if (run.is_long || run.slow_evaluations >= kSlowTrialsMax) return false;
+  // The first guesses take a key that is not in memory for absent.
+  if (!guesses.suffice || (run.slow_evaluations == 0 && !guesses.keys.empty())) return true;
+  const auto lacks_chunks = [](const Run::Key& key) {
+    return key.large && key.large->chunked->lacking().any();
+  };
+  return std::ranges::any_of(run.keys(), lacks_chunks) ||
+         !overlay->GrownBeyond(node_.options.chunks).empty();
+}
+
+bool ProgramEvaluator::RunRequests(Run& run, types::Overlay* overlay, const Guesses& guesses,
                                    std::vector<Run::Request>* left_over) {
   Duration took{};
   size_t reply_bytes = 0;
   const auto changes_of = [&](uint64_t listing) {
     run.listings.push_back(listing);
     return node_.logs.Of(run.coordination().bucket).listings().ChangesOf(listing);
+  };
+  bool is_slow = false;
+  const auto may_continue = [&](Duration used) {
+    // Running it again for each missing record would now cost more than waiting for the disk.
+    run.reads_disk = true;
+    is_slow |= used >= kTrialRunTimeMax;
+    return used < kTrialRunTimeMax * (1 << run.slow_evaluations) || !IsTrial(run, overlay, guesses);
   };
   auto request = run.requests.begin();
   for (; request != run.requests.end() && took < kGroupTimeMax && reply_bytes < kGroupBytesMax;
@@ -182,22 +214,23 @@ void ProgramEvaluator::RunRequests(WallTime now, Run& run, types::Overlay* overl
     const auto has_run = [&](uint64_t id) { return HasRun(run, *request, id); };
     request->output = runner_({.program = request->edit.words,
                                .keys = overlay,
-                               .now = now,
+                               .now = run.time,
                                .may_wait = waiter != nullptr,
                                .has_waited = waiter != nullptr && waiter->has_slept,
-                               .is_long = run.is_long,
+                               .may_continue = std::cref(may_continue),
                                .has_run = std::cref(has_run),
                                .changes_of = std::cref(changes_of)});
     // Such a reply cannot be recorded, so the program might run again behind later ones.
     if (request->output.reply.size() > storage::Outcomes::kCommandReplyBytesMax) {
       request->output.id = 0;
     }
-    if (overlay->taken_back()) return;
+    if (overlay->taken_back()) return is_slow;
     took += request->output.took;
     reply_bytes += request->output.reply.size();
   }
   std::move(request, run.requests.end(), std::back_inserter(*left_over));
   run.requests.erase(request, run.requests.end());
+  return is_slow;
 }
 
 }  // namespace eddy::node

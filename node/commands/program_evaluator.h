@@ -57,7 +57,10 @@ class ProgramEvaluator {
   void AllowGuesses(Run& run, types::Overlay* overlay, Guesses* guesses) const;
   // As ProgramInput::has_run, for one of the run's requests.
   bool HasRun(const Run& run, const Run::Request& asking, uint64_t id) const;
-  void RunRequests(WallTime now, Run& run, types::Overlay* overlay,
+  // Whether the programs are to run again, whatever this evaluation comes to (kTrialRunTimeMax).
+  bool IsTrial(const Run& run, types::Overlay* overlay, const Guesses& guesses) const;
+  // Returns whether a script has taken kTrialRunTimeMax.
+  bool RunRequests(Run& run, types::Overlay* overlay, const Guesses& guesses,
                    std::vector<Run::Request>* left_over);
 
   const Services node_;

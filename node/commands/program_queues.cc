@@ -79,11 +79,11 @@ void ProgramQueues::Gather(Run& first, std::deque<uint64_t>* waiting) {
   }
 }
 
-std::vector<uint64_t> ProgramQueues::TakeLate(MonotonicTime now) {
+std::vector<uint64_t> ProgramQueues::TakeLate(const OpContext& context) {
   std::vector<uint64_t> late;
   for (auto& [key, queue] : queues_) {
     std::erase_if(queue.waiting, [&](uint64_t run) {
-      if (now < runs_.Find(run)->coordination().deadline) return false;
+      if (!context.IsLate(runs_.Find(run)->coordination())) return false;
       late.push_back(run);
       return true;
     });

@@ -35,7 +35,7 @@ class ProgramQueues {
   // The runs that may begin now, each with the requests of those that have waited behind it.
   std::vector<uint64_t> TakeDue();
   // Removes the waiting runs whose deadline has passed.
-  std::vector<uint64_t> TakeLate(MonotonicTime now);
+  std::vector<uint64_t> TakeLate(const OpContext& context);
 
  private:
   struct Queue {

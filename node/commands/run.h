@@ -123,6 +123,7 @@ class Run {
     bool is_guess = false;  // it counts if the keys hold what was guessed
     bool grows = false;
     bool taken_back = false;
+    bool timed_out = false;  // a script has had its full time, so it must not run again
     bool partly_written = false;
     bool flushes = false;  // all keys are deleted before the changes
   };
@@ -182,6 +183,8 @@ class Run {
   Stage stage = Stage::kReading;
   WallTime time;                       // at which its requests have run
   bool is_long = false;                // node/commands/long_scripts.h
+  uint32_t slow_evaluations = 0;       // that have timed out, or taken kTrialRunTimeMax
+  bool reads_disk = false;             // its guesses may wait for the disk
   size_t record_bytes_max = SIZE_MAX;  // of all its keys together, unless it has only one
   std::vector<Request> requests;
   std::vector<std::string> unread;  // encoded keys that wait in node/commands/paced_reads.h

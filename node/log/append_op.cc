@@ -196,7 +196,7 @@ bool AppendOp::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 bool AppendOp::OnTick(OpContext& context) {
-  if (context.now.monotonic >= terms_.deadline) {
+  if (context.IsPast(terms_.deadline)) {
     for (size_t place = 0; place < placement().replicas.size(); ++place) {
       if ((asked_ & PlaceBit(place)) != 0)
         context.peers.LeftUnanswered(placement().replicas[place]);

@@ -535,7 +535,7 @@ bool DatabaseLog::Take(OpContext& context, const AppendResult& result) {
 void DatabaseLog::Tick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
   std::erase_if(reads_, [&](const WaitingRead& read) {
-    if (now < read.deadline) return false;
+    if (!context.IsPast(read.deadline)) return false;
     context.inbox.opened.push_back(
         {.key = read.key,
          .error = Error{Code::kUnavailable, "too few replicas have answered in time"},

@@ -67,7 +67,7 @@ void LogEntry::Answer(OpContext& context, const AppendResult& result) {
 
 void LogEntry::AnswerLate(OpContext& context) {
   std::erase_if(replies, [&](const LogReply& waiting) {
-    if (context.now.monotonic < waiting.deadline) return false;
+    if (!context.IsLate(waiting)) return false;
     AnswerUndecided(context, waiting,
                     {Code::kTimeout, "too few replicas have answered before the deadline"}, true);
     return true;

@@ -152,7 +152,7 @@ bool ElectOp::Progress(OpContext& context) {
 }
 
 bool ElectOp::OnTick(OpContext& context) {
-  if (context.now.monotonic >= coordination_.deadline) {
+  if (context.IsLate(coordination_)) {
     return Fail(context, tries_ > 1 ? "other nodes kept changing the key; try again"
                                     : "too few replicas of the key have answered in time");
   }

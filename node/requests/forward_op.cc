@@ -135,7 +135,8 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   request.age = {};
   request.is_background = false;
   if (auto* const get = std::get_if<wire::GetAction>(&request.action)) get->wants_context = true;
-  request.deadline = context.Left(deadline_);
+  request.deadline =
+      std::max(context.DeadlineOf(origin_, deadline_) - context.now.monotonic, Duration{});
   if (request.sent_ago > Duration{}) request.sent_ago += context.now.monotonic - origin_.since;
   if (origin_.waits_since) forward.waited = context.now.monotonic - *origin_.waits_since;
   context.Send(to, std::move(forward));
@@ -174,7 +175,7 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
   // outcome of a command with a long reply stays unknown.
   if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
       (!origin_.command.repeated || error->reason == Reason::kSuperseded) &&
-      context.now.monotonic < deadline_) {
+      context.now.monotonic < context.DeadlineOf(origin_, deadline_)) {
     context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
                           true);
     return true;
@@ -236,7 +237,7 @@ bool ForwardOp::OnTick(OpContext& context) {
   if (over_) return now >= deadline_;
   const Try& last = tries_.back();
   const PeerIndex asked = tried_[tried_.size() - 1];
-  if (now < deadline_) {
+  if (now < context.DeadlineOf(origin_, deadline_)) {
     if (leaves_failed_store_ && context.router.leadership().HasFailedStore(asked) &&
         OthersAreLeft(context)) {
       return OnPeerDown(context, asked);

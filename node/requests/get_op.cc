@@ -145,7 +145,7 @@ bool GetOp::OnPeerDown(OpContext& context, PeerIndex peer) {
 }
 
 bool GetOp::OnTick(OpContext& context) {
-  if (context.now.monotonic >= coordination_.deadline) {
+  if (context.IsLate(coordination_)) {
     if (phase_ != Phase::kAnswered) {
       AnswerWith(context,
                  Error{Code::kTimeout,

@@ -153,7 +153,7 @@ Progress KeyCount::Decide(OpContext& context) {
   for (const Partition& partition : partitions_) AddPartition(context, partition, r, &verdict);
   counted_.is_settled = !verdict.differs;
   if (!verdict.differs || (aim_ == Aim::kSize && !verdict.lacking)) return Progress::kDone;
-  const bool may_wait = context.now.monotonic < deadline_;
+  const bool may_wait = !context.IsPast(deadline_);
   if (!verdict.lacking) {
     if (awaited_.empty() && rounds_ < kRoundsMax) return AskAll(context);
     return !awaited_.empty() && patient ? Progress::kUnderWay : Progress::kDone;

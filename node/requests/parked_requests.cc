@@ -46,7 +46,8 @@ void ParkedRequests::Tick(OpContext& context, Router* router,
       // A write that began in its last quarter, or whose forwarder gave up, would end unknown.
       const bool needs_margin = request.IsWrite() && request.deadline > Duration{};
       const Duration margin = needs_margin ? (deadline - entry.since) / 4 : Duration{};
-      const bool is_late = now >= (waits ? deadline - margin : deadline);
+      const MonotonicTime until = context.DeadlineOf(origin, deadline);
+      const bool is_late = now >= (waits ? until - margin : until);
       if (!is_late && (waits || now < not_before)) {
         queues_[awaited].push_back(std::move(entry));
         continue;
@@ -57,7 +58,7 @@ void ParkedRequests::Tick(OpContext& context, Router* router,
         continue;
       }
       if (request.sent_ago > Duration{}) request.sent_ago += now - entry.since;
-      if (request.deadline > Duration{}) request.deadline = deadline - now;
+      if (request.deadline > Duration{}) request.deadline = until - now;
       router->Coordinate(context.now, origin, std::move(request));
     }
   }

@@ -463,7 +463,7 @@ PlaceMask PutOp::CountedStandIns() const {
 
 bool PutOp::OnTick(OpContext& context) {
   if (busy_ != 0 && context.now.monotonic >= ask_again_at_) AskBusyAgain(context);
-  const bool over = context.now.monotonic >= coordination_.deadline;
+  const bool over = context.IsLate(coordination_);
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
   if (!over && !tired) return rounds_.guesses() && Progress(context);

@@ -111,7 +111,7 @@ class PutOp {
     return batch_ ? batch_->bytes() : record_.size();
   }
   // The next tick hands those replicas over to hints, and ends the operation.
-  void StopLingering(MonotonicTime now) { coordination_.deadline = now; }
+  void StopLingering(MonotonicTime now) { coordination_.deadline = ScriptTime::SurelyPast(now); }
 
   Outcome outcome() const { return outcome_; }
   // Whether the executor's run that has begun it still waits for the outcome.

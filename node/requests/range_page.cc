@@ -214,7 +214,7 @@ bool RangePage::MayHedge() const {
 
 bool RangePage::OnTick(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
-  if (now >= coordination_.deadline) {
+  if (context.IsLate(coordination_)) {
     return Fail(context,
                 {Code::kTimeout, "the deadline passed before enough replicas had answered"});
   }

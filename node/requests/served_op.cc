@@ -42,7 +42,7 @@ bool ServedRead::OnStore(OpContext& context, storage::StoreResult&& result) {
     }
     result.record = std::move(promised_);
   }
-  if (context.now.monotonic >= deadline_) {
+  if (context.IsPast(deadline_)) {
     context.counters.Add(Count::kDroppedTooLate);
     return true;
   }

@@ -78,13 +78,15 @@ void WriteLanes::Wake() {
   }
 }
 
-std::vector<ParkedWrite> WriteLanes::Tick(MonotonicTime now) {
-  std::erase_if(failures_, [now](const auto& each) { return each.second.until < now; });
+std::vector<ParkedWrite> WriteLanes::Tick(const OpContext& context) {
+  const MonotonicTime now = context.now.monotonic;
+  std::erase_if(failures_,
+                [&](const auto& each) { return context.Extended(each.second.until) < now; });
   std::vector<ParkedWrite> expired;
   for (auto& [lane, parked] : parked_) {
     for (auto each = parked.writes.begin(); each != parked.writes.end();) {
       const auto write = each++;
-      if (now < write->second.deadline) continue;
+      if (!context.IsLate(write->second)) continue;
       expired.push_back(std::move(parked.writes.extract(write).mapped()));
     }
     if (now >= parked.not_before) due_.insert(lane);

@@ -60,7 +60,7 @@ class WriteLanes {
   // Ends all rests.
   void Wake();
   // Returns the parked writes whose deadline has passed, and notices the rests that have ended.
-  std::vector<ParkedWrite> Tick(MonotonicTime now);
+  std::vector<ParkedWrite> Tick(const OpContext& context);
   bool has_due() const { return !due_.empty(); }
   // The parked writes of lanes that are empty and do not rest, each lane's in order.
   std::vector<ParkedWrite> TakeDue(MonotonicTime now);

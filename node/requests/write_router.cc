@@ -399,7 +399,7 @@ void WriteRouter::Reset(PeerIndex peer) {
 
 void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
   if (leadership_.Advance(context.now.monotonic, members, &context.effects.sends)) lanes_.Wake();
-  for (ParkedWrite& write : lanes_.Tick(context.now.monotonic)) {
+  for (ParkedWrite& write : lanes_.Tick(context)) {
     NoteFailure(write);
     GiveUpRouting(context, write.origin, &write.routing, ParkedTooLong());
   }
@@ -413,13 +413,13 @@ std::vector<ParkedWrite> WriteRouter::TakeDue(OpContext& context,
   }
   std::vector<ParkedWrite> due;
   for (ParkedWrite& write : lanes_.TakeDue(now)) {
-    if (write.overtaken || now >= write.deadline) {
+    if (write.overtaken || context.IsLate(write)) {
       NoteFailure(write);
       GiveUpRouting(context, write.origin, &write.routing,
                     write.overtaken ? LeaderIsChanging() : ParkedTooLong());
       continue;
     }
-    write.request.deadline = write.deadline - now;
+    write.request.deadline = context.DeadlineOf(write.origin, write.deadline) - now;
     due.push_back(std::move(write));
   }
   return due;

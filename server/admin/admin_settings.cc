@@ -27,6 +27,7 @@
 #include "server/insight/table_definition.h"
 #include "server/insight/undo_default.h"
 #include "server/resp/programs/resp_libraries.h"
+#include "server/resp/programs/script_time_limit.h"
 #include "server/resp/pubsub/resp_events.h"
 
 namespace eddy::server {
@@ -115,6 +116,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_users =
       change.name.starts_with(kUserPrefixName) && change.name.size() > kUserPrefixName.size();
   const bool of_events = change.name == kEventsName;
+  const bool of_scripts = change.name == ScriptTimeLimit::kSetting;
   const bool of_library = change.name.starts_with(kLibraryPrefixName);
   const bool of_regions = change.name == insight::LostBuckets::kSetting ||
                           change.name == insight::kRenamedRegionSetting;
@@ -123,8 +125,9 @@ Result<SettingsChange> ReadChange(const Json& json) {
                          change.name.starts_with(insight::kTableSettingPrefix) ||
                          change.name.starts_with(insight::kStreamSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
-  if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_library &&
-      !of_regions && change.name != insight::kLeadersSetting && change.name != kUndoHoursName) {
+  if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_scripts &&
+      !of_library && !of_regions && change.name != insight::kLeadersSetting &&
+      change.name != kUndoHoursName) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -139,6 +142,10 @@ Result<SettingsChange> ReadChange(const Json& json) {
       (!wanted.is_string() || !RespEvents::Parse(wanted.get<std::string>()))) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} takes Redis's event letters, such as \"Ex\"", kEventsName));
+  }
+  if (of_scripts && !wanted.is_null() && !ScriptTimeLimit::Parse(wanted.dump())) {
+    return Fail(Code::kInvalidArgument, fmt::format("{} takes milliseconds from 1 to {}",
+                                                    change.name, ScriptTimeLimit::kMost.count()));
   }
   if (of_users && std::ranges::any_of(change.name, [](unsigned char c) { return c <= ' '; })) {
     return Fail(Code::kInvalidArgument, "a user's name has no spaces or control characters");

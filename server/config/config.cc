@@ -13,6 +13,7 @@
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
+#include "server/resp/programs/script_time_limit.h"
 
 namespace eddy::server {
 
@@ -352,6 +353,7 @@ std::vector<Section> SectionsOf(Config* config) {
        {BytesField("value_bytes_max", 1, kValueBytesMax, &config->value_bytes_max),
         NumberField("deadline_ms", 1, kDayMs, &config->deadline),
         NumberField("deadline_max_ms", 1, kDayMs, &config->deadline_max),
+        NumberField("script_time_ms", 1, ScriptTimeLimit::kMost.count(), &config->script_time),
         NumberField("connections_max", 1, 1'000'000, &config->connections_max),
         NumberField("pipeline_max", 1, 1'000'000, &config->pipeline_max),
         NumberField("operations_max", 1, 10'000'000, &config->operations_max)}},

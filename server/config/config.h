@@ -118,6 +118,7 @@ struct Config {
   uint64_t value_bytes_max = kValueBytesMax;
   std::chrono::milliseconds deadline{2'000};
   std::chrono::milliseconds deadline_max{60'000};
+  std::chrono::milliseconds script_time{5'000};
   uint64_t connections_max = 10'000;  // a door
   uint64_t pipeline_max = 1'024;      // requests in flight a connection
   uint64_t operations_max = 65'536;   // requests in flight a node

@@ -124,6 +124,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"limits", "value_bytes_max", "Largest value that a client may write."},
     {"limits", "deadline_ms", "Timeout of requests that do not set their own."},
     {"limits", "deadline_max_ms", "Longest timeout that a request may set."},
+    {"limits", "script_time_ms",
+     "CPU time of a Lua script. CONFIG SET lua-time-limit overrides it on all nodes."},
     {"limits", "connections_max", "Maximum number of client connections per port."},
     {"limits", "pipeline_max", "Maximum number of requests in progress per native connection."},
     {"limits", "operations_max", "Maximum number of requests in progress on the node."},

@@ -130,8 +130,8 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
 void Monitor::StartWatchdog() {
   // A timer wakes the loop many times a second, so it iterates even when nothing happens.
   HangJudge loop("the event loop has stalled",
-                 "requests, replies and gossip wait. It is blocked in a call, or gets no CPU time: "
-                 "top -H and gdb -p show which",
+                 "requests, replies and gossip wait. It runs a slow script, is blocked in a call, "
+                 "or gets no CPU time: SLOWLOG, top -H and gdb -p show which",
                  kLoopHangs);
   HangJudge sync(
       "a sync of the write-ahead log has been under way",
@@ -313,6 +313,9 @@ std::vector<wire::Counter> Monitor::Counters() const {
   const TimerUsage timers = parts_.listeners.key_watch().usage();
   add("expiry_timers_dropped", timers.dropped);
   add("now_expiry_timer_file_bytes", timers.file_bytes);
+  const ScriptTimeLimit& scripts = parts_.listeners.script_time();
+  add("scripts_timed_out", scripts.timeouts());
+  add("now_script_timed_out_recently", scripts.HasRecentTimeout(context_.monotonic()) ? 1 : 0);
   add("logins_failed", parts_.authority.logins_failed());
   const storage::Turns::Counters& store = shard.store().turns().counters();
   add("store_verbs", store.verbs);

@@ -13,20 +13,23 @@ namespace eddy::server {
 
 namespace {
 
-constexpr std::string_view kBusyMagic = "EdBz";
+// Covers one slow command of a script, or encoding all that it has written.
+constexpr Duration kScriptSeenFor = std::chrono::seconds(5);
+
+std::string_view BusyMagic(BusyWith cause) { return cause == BusyWith::kScript ? "EdSc" : "EdBz"; }
 
 }  // namespace
 
-std::string BusyDatagram(NodeId sender) {
-  std::string bytes(kBusyMagic);
+std::string BusyDatagram(BusyWith cause, NodeId sender) {
+  std::string bytes(BusyMagic(cause));
   AppendU64(&bytes, sender.high);
   AppendU64(&bytes, sender.low);
   return bytes;
 }
 
-std::optional<NodeId> SenderOfBusyDatagram(std::string_view bytes) {
-  if (!bytes.starts_with(kBusyMagic)) return std::nullopt;
-  ByteReader reader(bytes.substr(kBusyMagic.size()));
+std::optional<NodeId> SenderOfBusyDatagram(BusyWith cause, std::string_view bytes) {
+  if (!bytes.starts_with(BusyMagic(cause))) return std::nullopt;
+  ByteReader reader(bytes.substr(BusyMagic(cause).size()));
   const NodeId sender{reader.U64(), reader.U64()};
   return reader.AtEnd() ? std::optional(sender) : std::nullopt;
 }
@@ -46,22 +49,27 @@ BusyBeacon::~BusyBeacon() {
   if (socket_ >= 0) ::close(socket_);
 }
 
-void BusyBeacon::Aim(std::string datagram, std::vector<sockaddr_storage> members) {
+void BusyBeacon::Aim(Datagrams datagrams, std::vector<sockaddr_storage> members) {
   const std::lock_guard lock(mutex_);
-  datagram_ = std::move(datagram);
+  datagrams_ = std::move(datagrams);
   members_ = std::move(members);
 }
 
 void BusyBeacon::Run() {
   std::unique_lock lock(mutex_);
-  while (!wake_.wait_for(lock, kPeriod, [&] { return stopping_; })) {
-    const std::optional<MonotonicTime> last_round = last_round_();
-    if (!last_round || Moment() < *last_round + kPeriod) continue;
+  const auto send = [&](const std::string& datagram) {
     for (const sockaddr_storage& member : members_) {
       // One that is lost only lets the others suspect this node sooner.
-      ::sendto(socket_, datagram_.data(), datagram_.size(), MSG_DONTWAIT,
+      ::sendto(socket_, datagram.data(), datagram.size(), MSG_DONTWAIT,
                reinterpret_cast<const sockaddr*>(&member), SizeOf(member));
     }
+  };
+  while (!wake_.wait_for(lock, kPeriod, [&] { return stopping_; })) {
+    const std::optional<MonotonicTime> last_round = last_round_();
+    if (!last_round) continue;
+    if (Moment() >= *last_round + kPeriod) send(datagrams_.busy);
+    const MonotonicTime seen_at = script_seen_at_;
+    if (seen_at > *last_round && Moment() < seen_at + kScriptSeenFor) send(datagrams_.script);
   }
 }
 

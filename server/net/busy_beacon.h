@@ -3,13 +3,18 @@
 // process that is stopped sends none. Gossip does not read them, so it still finds a loop that
 // never returns.
 //
-//   datagram = "EdBz" node(two u64), sealed like gossip where TLS is required
+// A script ends at its time limit, so it is worth waiting for. While one runs, a second datagram
+// excuses the node's silence to gossip and to the transport too, and extends deadlines.
+//
+//   datagram = ("EdBz" | "EdSc") node(two u64), sealed like gossip where TLS is required
 #pragma once
 
 #include <sys/socket.h>
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
+#include <cstdint>
 #include <functional>
 #include <mutex>
 #include <optional>
@@ -23,9 +28,11 @@
 
 namespace eddy::server {
 
-std::string BusyDatagram(NodeId sender);
+enum class BusyWith : uint8_t { kAnything, kScript };
+
+std::string BusyDatagram(BusyWith cause, NodeId sender);
 // nullopt: it is another datagram.
-std::optional<NodeId> SenderOfBusyDatagram(std::string_view bytes);
+std::optional<NodeId> SenderOfBusyDatagram(BusyWith cause, std::string_view bytes);
 
 class BusyBeacon {
  public:
@@ -41,16 +48,23 @@ class BusyBeacon {
   BusyBeacon(const BusyBeacon&) = delete;
   BusyBeacon& operator=(const BusyBeacon&) = delete;
 
-  void Aim(std::string datagram, std::vector<sockaddr_storage> members);
+  struct Datagrams {
+    std::string busy;
+    std::string script;
+  };
+  void Aim(Datagrams datagrams, std::vector<sockaddr_storage> members);
+  // A script is making progress. It counts until the loop's iteration ends, for a few seconds at most.
+  void NoteScript(MonotonicTime now) { script_seen_at_ = now; }
 
  private:
   void Run();
 
   const int socket_;
   const LastRound last_round_;
+  std::atomic<MonotonicTime> script_seen_at_{};
 
   std::mutex mutex_;  // guards the next three
-  std::string datagram_;
+  Datagrams datagrams_;
   std::vector<sockaddr_storage> members_;
   bool stopping_ = false;
   std::condition_variable wake_;

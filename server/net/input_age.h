@@ -78,6 +78,11 @@ class InputAge {
       age_->Look(now);
       old_ = {};
       unsent_bytes_ = 0;
+      // Waiting for a script is no stall.
+      if (now - queued < age_->script_seen_at_) {
+        queued = std::min(queued,
+                          std::max(now - age_->script_seen_at_, age_->LongestSince(now - queued)));
+      }
       if (queued >= kStallMin) NoteDelay({.since = now, .queued = queued}, queued);
     }
     // `bytes` have left the socket, but other connections are handled first and may stall.
@@ -154,6 +159,12 @@ class InputAge {
     stalls_.push_back({.ended_at = now, .length = length});
   }
 
+  // As Look, from within a script.
+  void NoteScript(MonotonicTime now) {
+    Look(now);
+    script_seen_at_ = now;
+  }
+
   // Of the input in use, for the Scope of a request that is queued and submitted later.
   Arrival arrival() const { return in_use_.value_or(Arrival{looked_at_}); }
   // The longest delay of the input in use; zero outside a Scope.
@@ -177,6 +188,7 @@ class InputAge {
 
   bool has_looked_ = false;
   MonotonicTime looked_at_;
+  MonotonicTime script_seen_at_ = MonotonicTime::min();
   std::optional<Arrival> in_use_;
   std::vector<Stall> stalls_;  // each later and shorter than the one before
   std::unordered_set<Source*> sources_;

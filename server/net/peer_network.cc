@@ -44,7 +44,8 @@ PeerNetwork::PeerNetwork(const ProcessContext& context, const Options& options, 
           [this](const gossip::Address& from, std::string_view bytes) { OnDatagram(from, bytes); },
           [this] { return clock_.Read().monotonic; }, options.faults),
       last_round_(options.last_round),
-      on_busy_(options.on_busy) {}
+      on_busy_(options.on_busy),
+      on_script_(options.on_script) {}
 
 Status PeerNetwork::Open() {
   if (Status ok = transport_.Listen(); !ok) return ok;
@@ -62,12 +63,11 @@ void PeerNetwork::Serve(NodeId self, cluster::Cluster* cluster) {
 void PeerNetwork::Tick(MonotonicTime now) {
   transport_.Tick(now);
   gossip_.Tick(now);
-  if (now < aim_at_) return;
-  aim_at_ = now + std::chrono::seconds(1);
-  AimBeacon();
+  if (now >= aim_at_) AimBeacon(now);
 }
 
-void PeerNetwork::AimBeacon() {
+void PeerNetwork::AimBeacon(MonotonicTime now) {
+  aim_at_ = now + std::chrono::seconds(1);
   const ring::LayoutHistory* layouts = cluster_->layouts();
   if (layouts == nullptr || gossip_.descriptor() < 0) return;
   std::vector<sockaddr_storage> members;
@@ -76,8 +76,18 @@ void PeerNetwork::AimBeacon() {
     if (address && member.id != self_) members.push_back(*address);
   }
   if (!beacon_) beacon_.emplace(gossip_.descriptor(), last_round_);
-  const std::string datagram = BusyDatagram(self_);
-  beacon_->Aim(tls_.required ? seal_.Seal(self_, datagram) : datagram, std::move(members));
+  const auto sealed = [&](BusyWith cause) {
+    const std::string datagram = BusyDatagram(cause, self_);
+    return tls_.required ? seal_.Seal(self_, datagram) : datagram;
+  };
+  beacon_->Aim({sealed(BusyWith::kAnything), sealed(BusyWith::kScript)}, std::move(members));
+}
+
+void PeerNetwork::NoteScript(MonotonicTime now) {
+  // The members may have changed within the last second.
+  if (now >= aim_at_) AimBeacon(now);
+  if (beacon_) beacon_->NoteScript(now);
+  transport_.ExcuseSilence(self_);
 }
 
 void PeerNetwork::Close() {
@@ -123,7 +133,16 @@ void PeerNetwork::OnDatagram(const gossip::Address& from, std::string_view bytes
 }
 
 void PeerNetwork::Deliver(const gossip::Address& from, std::string_view bytes) {
-  if (const auto busy = SenderOfBusyDatagram(bytes)) return on_busy_(*busy);
+  if (const auto busy = SenderOfBusyDatagram(BusyWith::kAnything, bytes)) return on_busy_(*busy);
+  if (const auto busy = SenderOfBusyDatagram(BusyWith::kScript, bytes)) {
+    const ring::LayoutHistory* const layouts = cluster_->layouts();
+    if (layouts == nullptr || layouts->newest().Find(*busy) == nullptr) return;
+    const MonotonicTime now = clock_.ReadOwn().monotonic;
+    cluster_->Excuse(now, *busy);
+    transport_.ExcuseSilence(*busy);
+    // The previous datagram may have been lost.
+    return on_script_(now - 2 * BusyBeacon::kPeriod);
+  }
   cluster_->ReceivePacket(clock_.ReadOwn(), from, bytes);
 }
 

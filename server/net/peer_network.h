@@ -33,7 +33,8 @@ class PeerNetwork {
     FaultTable* faults;  // may be null
     PeerHandler* handler;
     BusyBeacon::LastRound last_round;
-    std::function<void(NodeId)> on_busy;  // a member's beacon was heard
+    std::function<void(NodeId)> on_busy;                 // a member's beacon was heard
+    std::function<void(MonotonicTime since)> on_script;  // a member has been running a script
   };
 
   PeerNetwork(const ProcessContext& context, const Options& options, Random random);
@@ -51,6 +52,9 @@ class PeerNetwork {
   // Dials a member at the address where gossip has seen it.
   void Follow(const gossip::Event& sighting);
 
+  // This node is busy with a script. Sends nothing itself, so the script may call it.
+  void NoteScript(MonotonicTime now);
+
   void SendDatagram(const gossip::SendPacket& packet);
   // To the other members of `layout` for which `wants` is true.
   void Publish(const ring::Layout& layout, wire::Publication publication,
@@ -63,7 +67,7 @@ class PeerNetwork {
  private:
   void OnDatagram(const gossip::Address& from, std::string_view bytes);
   void Deliver(const gossip::Address& from, std::string_view bytes);
-  void AimBeacon();
+  void AimBeacon(MonotonicTime now);
 
   TurnClock& clock_;
   const TlsGate& tls_;
@@ -72,6 +76,7 @@ class PeerNetwork {
   GossipDoor gossip_;
   const BusyBeacon::LastRound last_round_;
   const std::function<void(NodeId)> on_busy_;
+  const std::function<void(MonotonicTime)> on_script_;
   std::optional<BusyBeacon> beacon_;
   MonotonicTime aim_at_;
 

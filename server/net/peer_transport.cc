@@ -479,6 +479,12 @@ void PeerTransport::TickFaults(Link* link, MonotonicTime now) {
   }
 }
 
+void PeerTransport::ExcuseSilence(NodeId busy) {
+  for (auto& [id, link] : links_) {
+    if (busy == id || busy == options_.hello.node) link.silent_since.reset();
+  }
+}
+
 void PeerTransport::Tick(MonotonicTime now) {
   if (closing_) return;
   if (!began_at_) began_at_ = now;

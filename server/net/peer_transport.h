@@ -138,6 +138,9 @@ class PeerTransport {
   void RequireFormat(uint32_t common_format);
   // Where a member is found now, if it is not connected: it may have moved.
   void Learn(NodeId node, const std::string& host, uint16_t port);
+  // A script keeps that node busy, which may be this one. So its silence until now, or that of all
+  // peers, does not mean that a connection is broken.
+  void ExcuseSilence(NodeId busy);
   // Queues a message; it leaves with Flush, or is dropped where there is no way to the receiver.
   void Send(NodeId to, const wire::PeerMessage& message, std::span<const NodeId> also_to = {});
   size_t UnsentBytesTo(NodeId peer) const;

@@ -19,6 +19,7 @@
 #include "server/resp/programs/resp_batch.h"
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/programs/resp_scripts.h"
+#include "server/resp/programs/script_time_limit.h"
 #include "server/resp/pubsub/resp_channels.h"
 #include "server/resp/pubsub/resp_events.h"
 #include "server/resp/pubsub/resp_monitors.h"
@@ -79,7 +80,7 @@ class RespClients {
  public:
   RespClients() = default;
   // With the clock by which scripts are limited.
-  explicit RespClients(LuaInterpreter::Clock clock) : lua_(std::move(clock)) {}
+  explicit RespClients(LuaInterpreter::Clock clock) : lua_({.clock = std::move(clock)}) {}
 
   // Gives the client its id; it stays where it is until Remove.
   void Add(RespClient* client);
@@ -109,6 +110,8 @@ class RespClients {
   RespLibraries& libraries() { return libraries_; }
   LuaInterpreter& lua() { return lua_; }
   const LuaInterpreter& lua() const { return lua_; }
+  ScriptTimeLimit& script_time() { return script_time_; }
+  const ScriptTimeLimit& script_time() const { return script_time_; }
   RespKeyspace& keyspace() { return keyspace_; }
   RespMonitors& monitors() { return monitors_; }
   RespPause& pause() { return pause_; }
@@ -158,6 +161,7 @@ class RespClients {
   RespScripts scripts_;
   RespLibraries libraries_;
   LuaInterpreter lua_;
+  ScriptTimeLimit script_time_;
   RespKeyspace keyspace_;
   RespMonitors monitors_;
   RespPause pause_;

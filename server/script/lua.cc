@@ -3,6 +3,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <ctime>
 #include <functional>
 #include <utility>
 
@@ -63,10 +64,19 @@ std::string WithoutErr(const std::string& text) {
   return text.substr(text.starts_with("ERR ") ? 4 : 0);
 }
 
-std::string WhyStopped(LuaLimit limit, std::chrono::milliseconds time_max) {
+std::string WhyStopped(LuaLimit limit, const LuaScript& script) {
+  // Loading a script or a library has a fixed limit.
+  const std::string_view advice =
+      script.source.empty() ? ""
+                            : "; do less in one script, or raise lua-time-limit with CONFIG SET";
   switch (limit) {
     case LuaLimit::kTime:
-      return fmt::format("took longer than {} ms", time_max.count());
+      return fmt::format("took longer than {} ms{}", script.time.most.count(), advice);
+    case LuaLimit::kTimeWithoutCalls:
+      return fmt::format("took longer than {} ms without calling a command{}",
+                         script.time_without_calls.most.count(), advice);
+    case LuaLimit::kHost:
+      return "took longer than a trial run may; try again";
     case LuaLimit::kMemory:
       return fmt::format("wanted more than {} MiB", LuaInterpreter::kMemoryBytesMax >> 20);
     case LuaLimit::kKeyCollisions:
@@ -75,11 +85,17 @@ std::string WhyStopped(LuaLimit limit, std::chrono::milliseconds time_max) {
   std::unreachable();
 }
 
+MonotonicTime ReadLuaClock(clockid_t clock) {
+  timespec time{};
+  clock_gettime(clock, &time);
+  return MonotonicTime(std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec / 1000));
+}
+
 }  // namespace
 
 struct LuaInterpreter::State {
-  State(const Clock& clock, bool has_alarm)
-      : context(clock, has_alarm),
+  explicit State(const Timing* timing)
+      : context(timing),
         lua(lua_newstate(LuaLimits::Allocate, static_cast<LuaLimits*>(&context)), lua_close) {
     CHECK(lua != nullptr);
     CheckLuaLayout(lua.get());
@@ -98,7 +114,7 @@ struct LuaInterpreter::State {
 class LuaInterpreter::Lease {
  public:
   explicit Lease(LuaInterpreter* owner) : state_(owner->state_) {
-    if (state_ == nullptr) state_ = std::make_unique<State>(owner->clock_, owner->has_alarm_);
+    if (state_ == nullptr) state_ = std::make_unique<State>(&owner->timing_);
     run() = {};
   }
   ~Lease() {
@@ -120,10 +136,11 @@ class LuaInterpreter::Lease {
   lua_State* lua() { return state_->lua.get(); }
   LuaRun& run() { return state_->context.run; }
   bool stopped() const { return stopped_; }
+  bool timed_out() const { return state_->context.timed_out(); }
 
   // Does `work` under the limits, in one protected call. Returns its status or what Lua raised.
   template <class Work>
-  Status Limited(std::chrono::milliseconds time_max, Duration time_spent, Work work) {
+  Status Limited(const LuaScript& script, Work work) {
     LuaLimits& limits = state_->context;
     Status done;
     const auto checked_work = [&] {
@@ -133,11 +150,11 @@ class LuaInterpreter::Lease {
     std::function<void()> call = std::cref(checked_work);
     lua_pushvalue(lua(), kWorkerAt);
     lua_pushlightuserdata(lua(), &call);
-    limits.Begin(lua(), time_max - time_spent);
+    limits.Begin(lua(), script);
     const int failed = lua_pcall(lua(), 1, 0, kHandlerAt);
     limits.End();
     if (limits.passed() || failed == LUA_ERRMEM) {
-      return Stop(WhyStopped(limits.passed().value_or(LuaLimit::kMemory), time_max));
+      return Stop(WhyStopped(limits.passed().value_or(LuaLimit::kMemory), script));
     }
     if (failed != 0) return Fail(Code::kInvalidArgument, RaisedText(lua()));
     return done;
@@ -195,22 +212,18 @@ class LuaInterpreter::Lease {
   bool stopped_ = false;
 };
 
-MonotonicTime LuaInterpreter::SteadyNow() {
-  return MonotonicTime(
-      std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
-}
-
-LuaInterpreter::LuaInterpreter() : LuaInterpreter(SteadyNow, true) {}
-LuaInterpreter::LuaInterpreter(Clock clock, bool has_alarm)
-    : clock_(std::move(clock)), has_alarm_(has_alarm) {}
+LuaInterpreter::LuaInterpreter()
+    : timing_{.clock = [] { return ReadLuaClock(CLOCK_MONOTONIC); },
+              .cpu_clock = [] { return ReadLuaClock(CLOCK_THREAD_CPUTIME_ID); },
+              .has_alarm = true} {}
+LuaInterpreter::LuaInterpreter(Timing timing) : timing_(std::move(timing)) {}
 LuaInterpreter::~LuaInterpreter() = default;
 
 LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, LuaHost* host) {
   Lease lease(this);
   std::string reply;
   RespWriter writer(&reply, version);
-  Status ran = lease.Limited(script.time_max, script.time_spent,
-                             [&] { return lease.Run(script, host, &writer); });
+  Status ran = lease.Limited(script, [&] { return lease.Run(script, host, &writer); });
   if (const int line = lease.run().failed_at_line; !ran && !lease.stopped() && line > 0) {
     ran.error().text +=
         script.function.empty()
@@ -221,14 +234,14 @@ LuaResult LuaInterpreter::Run(const LuaScript& script, RespVersion version, LuaH
     reply.clear();
     writer.Error(ran.error().text);
   }
-  return {.reply = std::move(reply), .stopped = lease.stopped()};
+  return {.reply = std::move(reply), .stopped = lease.stopped(), .timed_out = lease.timed_out()};
 }
 
 size_t LuaInterpreter::bytes() const { return state_ == nullptr ? 0 : state_->context.bytes(); }
 
 Status LuaInterpreter::Compile(std::string_view source) {
   Lease lease(this);
-  const Status loaded = lease.Limited(kTimeMax, {}, [&] { return lease.Load(source); });
+  const Status loaded = lease.Limited({}, [&] { return lease.Load(source); });
   if (!loaded) return Fail(loaded.error().code, WithoutErr(loaded.error().text));
   return {};
 }
@@ -236,7 +249,7 @@ Status LuaInterpreter::Compile(std::string_view source) {
 Result<std::vector<LuaFunction>> LuaInterpreter::FunctionsOf(std::string_view library,
                                                              Duration time_spent) {
   Lease lease(this);
-  const Status ran = lease.Limited(kTimeMax, time_spent, [&] {
+  const Status ran = lease.Limited({.source = {}, .time = {.spent = time_spent}}, [&] {
     Status loaded = lease.Load(library);
     if (loaded) lua_call(lease.lua(), 0, 0);
     return loaded;

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -23,20 +24,27 @@ namespace eddy::server {
 
 inline constexpr std::chrono::milliseconds kLuaTimeMax{500};
 
+// In CPU time.
+struct LuaTimeLimit {
+  std::chrono::milliseconds most = kLuaTimeMax;
+  Duration spent = {};  // by earlier scripts that share the limit
+};
+
 struct LuaScript {
   std::string_view source;
   // Not empty: the source is a library, and this is called of the functions that it registers.
   std::string_view function = {};
   std::span<const std::string_view> keys = {};
   std::span<const std::string_view> arguments = {};
-  uint64_t random = 0;       // seeds math.random
-  Duration time_spent = {};  // by earlier scripts that share its time limit
-  std::chrono::milliseconds time_max = kLuaTimeMax;
+  uint64_t random = 0;  // seeds math.random
+  LuaTimeLimit time = {};
+  LuaTimeLimit time_without_calls = {};  // begins anew with each command that it calls
 };
 
 struct LuaResult {
   std::string reply;
-  bool stopped = false;  // at a limit: what it has done is to be taken back
+  bool stopped = false;    // at a limit: what it has done is to be taken back
+  bool timed_out = false;  // at a time limit, or by LuaHost::MayContinue
 };
 
 // As a library registers it.
@@ -55,21 +63,36 @@ class LuaHost {
   virtual std::string Call(std::span<const std::string_view> words, RespVersion version) = 0;
   // Whether the script's user may run it; nullopt: it is no command.
   virtual std::optional<bool> Allows(std::span<const std::string_view> words) = 0;
+  // Asked regularly between commands, with the script's CPU time so far. False stops the script.
+  virtual bool MayContinue(Duration /*used*/) { return true; }
 };
 
 class LuaInterpreter {
  public:
   // Of one run, with its compilation and its reply. The node does nothing else meanwhile.
-  static constexpr std::chrono::milliseconds kTimeMax = kLuaTimeMax;
   static constexpr size_t kMemoryBytesMax = size_t{64} << 20;  // of live data
 
+  static constexpr Duration kBusyPeriod = std::chrono::milliseconds(50);
+
   using Clock = std::function<MonotonicTime()>;
-  static MonotonicTime SteadyNow();
+  struct Timing {
+    Clock clock;
+    Clock cpu_clock = nullptr;  // null: all time counts as CPU time
+    bool has_alarm = false;
+    std::function<void()> on_busy = nullptr;
+  };
 
   LuaInterpreter();
-  // Without `has_alarm` no timer interrupts a script, so the limit depends on nothing but `clock`.
-  explicit LuaInterpreter(Clock clock, bool has_alarm = false);
+  // Without `has_alarm` no timer interrupts a script, so the limit depends only on the clocks.
+  explicit LuaInterpreter(Timing timing);
   ~LuaInterpreter();
+
+  // It is called every kBusyPeriod during a run, and must not use the interpreter.
+  void set_on_busy(std::function<void()> on_busy) { timing_.on_busy = std::move(on_busy); }
+  // For a caller whose short runs have added up to that.
+  void NoteBusy() const {
+    if (timing_.on_busy) timing_.on_busy();
+  }
 
   LuaResult Run(const LuaScript& script, RespVersion version, LuaHost* host);
   // Errors of this one and the next are in Redis's words, without "ERR".
@@ -77,13 +100,13 @@ class LuaInterpreter {
   [[nodiscard]] Result<std::vector<LuaFunction>> FunctionsOf(std::string_view library,
                                                              Duration time_spent = {});
   size_t bytes() const;
-  MonotonicTime now() const { return clock_(); }
+  MonotonicTime now() const { return timing_.clock(); }
+  MonotonicTime cpu_now() const { return timing_.cpu_clock ? timing_.cpu_clock() : now(); }
 
  private:
   class Lease;
   struct State;
-  const Clock clock_;
-  const bool has_alarm_;
+  Timing timing_;
   std::unique_ptr<State> state_;  // null: the next run makes one
 };
 

@@ -8,8 +8,8 @@
 
 namespace eddy::server {
 
-LuaLimits::LuaLimits(LuaInterpreter::Clock clock, bool has_alarm) : clock_(std::move(clock)) {
-  if (has_alarm) alarm_.emplace([this] { Interrupt(); });
+LuaLimits::LuaLimits(const LuaInterpreter::Timing* timing) : timing_(*timing) {
+  if (timing_.has_alarm) alarm_.emplace([this] { Interrupt(); });
 }
 
 void* LuaLimits::Allocate(void* data, void* block, size_t before, size_t after) {
@@ -24,26 +24,55 @@ void* LuaLimits::Allocate(void* data, void* block, size_t before, size_t after) 
   return moved;
 }
 
-void LuaLimits::Begin(lua_State* lua, Duration time) {
+void LuaLimits::Begin(lua_State* lua, const LuaScript& script) {
   bytes_max_ = bytes_ + LuaInterpreter::kMemoryBytesMax;
-  deadline_ = clock_() + time;
+  const MonotonicTime start = now();
+  cpu_at_start_ = CpuTimeAt(start);
+  time_max_ = script.time.most - script.time.spent;
+  between_calls_max_ = script.time_without_calls.most;
+  call_due_by_ = between_calls_max_ - script.time_without_calls.spent;
+  has_called_ = false;
   steps_left_ = kStepsPerCheck;
   running_ = lua;
   lua_sethook(lua, OnInstructions, LUA_MASKCOUNT, kStepsPerCheck);
-  if (alarm_) alarm_->Set(time);
-  if (time <= Duration::zero()) Interrupt();
+  if (PlanReview(start, {}) <= Duration::zero()) Interrupt();
+}
+
+MonotonicTime LuaLimits::CpuTimeAt(MonotonicTime now) const {
+  return timing_.cpu_clock ? timing_.cpu_clock() : now;
+}
+
+Duration LuaLimits::PlanReview(MonotonicTime now, Duration used) {
+  const Duration delay =
+      std::min({LuaInterpreter::kBusyPeriod, time_max_ - used, call_due_by_ - used});
+  review_at_ = now + delay;
+  if (alarm_) alarm_->Set(delay);
+  return delay;
+}
+
+void LuaLimits::ReviewTime(lua_State* lua, MonotonicTime now) {
+  if (timing_.on_busy) timing_.on_busy();
+  const Duration used = CpuTimeAt(now) - cpu_at_start_;
+  if (std::exchange(has_called_, false)) call_due_by_ = used + between_calls_max_;
+  LuaHost* const host = LuaRun::Of(lua).host;
+  const bool may_continue = host == nullptr || host->MayContinue(used);
+  if (used >= time_max_) return Stop(lua, LuaLimit::kTime);
+  if (used >= call_due_by_) return Stop(lua, LuaLimit::kTimeWithoutCalls);
+  if (!may_continue) return Stop(lua, LuaLimit::kHost);
+  PlanReview(now, used);
 }
 
 void LuaLimits::End() {
   if (alarm_) alarm_->Cancel();
   bytes_max_ = SIZE_MAX;
-  deadline_ = MonotonicTime::max();
+  review_at_ = MonotonicTime::max();
 }
 
 void LuaLimits::CheckTime(lua_State* lua) {
   steps_left_ = kStepsPerCheck;
   interrupted_.store(false, std::memory_order_relaxed);
-  if (passed_ || clock_() >= deadline_) Stop(lua, LuaLimit::kTime);
+  if (passed_) return Stop(lua, *passed_);
+  if (const MonotonicTime time = now(); time >= review_at_) ReviewTime(lua, time);
 }
 
 void LuaLimits::CheckMemory(lua_State* lua) {

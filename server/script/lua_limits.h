@@ -3,8 +3,9 @@
 //
 // Time. Work is divided into steps: an instruction, or one of the operations that all loops of
 // Lua's libraries and compiler are made of (lua_internals.cc). No step costs more than one pass
-// over the script's memory. The clock is read every so many steps, and an alarm at the deadline
-// makes the very next step read it.
+// over the script's memory. The clock is read every so many steps, and an alarm makes the very
+// next step read it. The limits count CPU time. Reading that takes a system call, so it is only
+// reviewed when the ordinary clock says that a review is due.
 //
 // Memory. Lua 5.1 cannot collect garbage within an allocation. So the allocation that passes the
 // limit is granted, and a full collection follows as soon as Lua allows one. The run is stopped if
@@ -24,21 +25,25 @@
 
 namespace eddy::server {
 
-enum class LuaLimit : uint8_t { kTime, kMemory, kKeyCollisions };
+enum class LuaLimit : uint8_t { kTime, kTimeWithoutCalls, kHost, kMemory, kKeyCollisions };
 
 class LuaLimits {
  public:
-  LuaLimits(LuaInterpreter::Clock clock, bool has_alarm);
+  // Borrows `timing`.
+  explicit LuaLimits(const LuaInterpreter::Timing* timing);
 
   // Lua's allocator, whose data is a LuaLimits. It only counts.
   static void* Allocate(void* data, void* block, size_t before, size_t after);
   size_t bytes() const { return bytes_; }
-  MonotonicTime now() const { return clock_(); }
+  MonotonicTime now() const { return timing_.clock(); }
 
   // The limits hold between these two calls.
-  void Begin(lua_State* lua, Duration time);
+  void Begin(lua_State* lua, const LuaScript& script);
   void End();
   std::optional<LuaLimit> passed() const { return passed_; }
+  bool timed_out() const { return passed_ && *passed_ <= LuaLimit::kHost; }
+  // The script has called a command.
+  void NoteCall() { has_called_ = true; }
 
   // The next five raise an error in `lua` if the run is stopped, unless no protected call is there
   // to catch it.
@@ -64,15 +69,25 @@ class LuaLimits {
   static constexpr int kStepsPerCheck = 1000;
 
   static void OnInstructions(lua_State* lua, lua_Debug* where);
+  void ReviewTime(lua_State* lua, MonotonicTime now);
+  // Returns the time until the review.
+  Duration PlanReview(MonotonicTime now, Duration used);
+  MonotonicTime CpuTimeAt(MonotonicTime now) const;
   void BeforeGrowthPastLimit(lua_State* lua, size_t bytes);
   // Makes the next step check the limits. Safe in a signal handler.
   void Interrupt();
 
-  const LuaInterpreter::Clock clock_;
+  const LuaInterpreter::Timing& timing_;
   size_t bytes_ = 0;  // of the whole Lua, garbage included
 
   size_t bytes_max_ = SIZE_MAX;
-  MonotonicTime deadline_ = MonotonicTime::max();
+  MonotonicTime review_at_ = MonotonicTime::max();
+  MonotonicTime cpu_at_start_;
+  // In CPU time since the start.
+  Duration time_max_{};
+  Duration call_due_by_{};
+  Duration between_calls_max_{};
+  bool has_called_ = false;  // since the last review
   std::optional<LuaLimit> passed_;
   int steps_left_ = kStepsPerCheck;
   std::optional<std::span<char>> parser_input_;

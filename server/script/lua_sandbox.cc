@@ -126,6 +126,7 @@ int RunCall(lua_State* lua, bool raises) {
   LuaHost& host = HostOf(lua);
   const auto words = CommandOnStack(lua);
   const std::string reply = words ? host.Call(*words, LuaRun::Of(lua).version) : words.error();
+  LuaContext::Of(lua).NoteCall();
   // The arguments may fill the stack.
   lua_settop(lua, 0);
   std::string_view rest = reply;

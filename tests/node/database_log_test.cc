@@ -438,12 +438,12 @@ TEST_F(DatabaseLogTest, AListingWaitsUntilTheRecordsHaveTheAcknowledgedWrites) {
 TEST_F(DatabaseLogTest, AScriptWithManyKeysGetsMoreTimeAfterTheOthersAreTold) {
   std::vector<bool> runs;
   bench_.node().SetProgramRunner([&](const ProgramInput& input) {
-    runs.push_back(input.is_long);
     for (int key = 0; key < 1000; ++key) {
       input.keys->Run(std::to_string(key), PackWords(Words{"DEL"}));
     }
+    runs.push_back(input.may_continue(8 * kTrialRunTimeMax));
     input.keys->TakeBack();
-    return ProgramOutput{.reply = "-ERR stopped\r\n"};
+    return ProgramOutput{.reply = "-ERR stopped\r\n", .timed_out = true};
   });
   const uint64_t script =
       bench_.Submit({.bucket = database_,

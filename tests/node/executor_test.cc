@@ -12,6 +12,7 @@
 #include "model/types/command.h"
 #include "model/types/reply.h"
 #include "node/commands/chunks/voted_chunks.h"
+#include "node/script_time.h"
 #include "ring/layout_change.h"
 #include "storage/key.h"
 #include "tests/node/bench.h"
@@ -187,6 +188,84 @@ TEST_F(ExecutorTest, RemovesTheElementThatItAnsweredEvenIfAnotherLeaderHasTakenI
   EXPECT_EQ(bench_.Reply(ticket)->result, "first");
   EXPECT_EQ(ValuesOf("todo"), Values{"second"});
   EXPECT_EQ(ValuesOf("doing"), Values{"first"});
+}
+
+TEST_F(ExecutorTest, AnEndlessScriptGetsItsFullTimeOnlyOnce) {
+  std::vector<bool> had_full_time;
+  program_ = [&](const ProgramInput& input) {
+    Call(input, "undeclared" + std::to_string(had_full_time.size()), {"SET", "1"});
+    had_full_time.push_back(input.may_continue(10 * kTrialRunTimeMax));
+    input.keys->TakeBack();
+    return ProgramOutput{.reply = "stopped", .timed_out = true};
+  };
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(had_full_time, (std::vector{false, true}));
+  EXPECT_EQ(bench_.Reply(ticket)->result, "stopped");
+  EXPECT_EQ(ValuesOf("undeclared0"), Values{});
+}
+
+TEST_F(ExecutorTest, ASlowScriptWhoseKeyGrowsLargeStartsAgainWithChunks) {
+  std::vector<bool> had_full_time;
+  program_ = [&](const ProgramInput& input) {
+    Words push(NodeOptions().chunks.elements + 2, "job");
+    push[0] = "RPUSH";
+    Call(input, "todo", push);
+    had_full_time.push_back(input.may_continue(kTrialRunTimeMax));
+    if (had_full_time.back()) return ProgramOutput{.reply = "done"};
+    input.keys->TakeBack();
+    return ProgramOutput{.reply = "stopped", .timed_out = true};
+  };
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(had_full_time, (std::vector{false, true}));
+  EXPECT_EQ(bench_.Reply(ticket)->result, "done");
+}
+
+TEST_F(ExecutorTest, ASlowScriptWhoseGuessesKeepFailingIsRefused) {
+  for (int key = 0; key < 8; ++key) Do(std::to_string(key), {"SET", "1"});
+  bench_.node().SetLocalReader([](std::string_view, storage::Tier) { return std::string(); });
+  int runs = 0;
+  program_ = [&](const ProgramInput& input) {
+    EXPECT_TRUE(input.may_continue(kTrialRunTimeMax));
+    Call(input, std::to_string(runs++), {"GET"});
+    return ProgramOutput{.reply = "done"};
+  };
+  const uint64_t ticket = bench_.Submit(Program());
+  Settle();
+  EXPECT_EQ(runs, 6);
+  EXPECT_EQ(bench_.Reply(ticket)->error.value().code, Code::kBusy);
+}
+
+TEST_F(ExecutorTest, TheTimeOfAScriptCountsOnlyTowardsATimeoutThatTheClientHasSet) {
+  using std::chrono::seconds;
+  wire::ClientRequest read{.bucket = "b", .key = tag_, .action = wire::GetAction{}};
+  const uint64_t patient = bench_.Submit(read);
+  read.deadline = seconds(2);
+  const uint64_t hurried = bench_.Submit(read);
+  const MonotonicTime since = bench_.now().monotonic;
+  for (int second = 0; second < 5; ++second) {
+    bench_.Advance(seconds(1));
+    bench_.node().NoteScriptTime(bench_.now(), since);
+  }
+  EXPECT_NE(bench_.Reply(hurried), nullptr);
+  bench_.Advance(seconds(1));
+  EXPECT_EQ(bench_.Reply(patient), nullptr);
+  bench_.Advance(seconds(1));
+  EXPECT_NE(bench_.Reply(patient), nullptr);
+}
+
+TEST(ScriptTime, NeitherRevivesADeadlineNorExtendsOneForEver) {
+  using std::chrono::seconds;
+  const auto at = [](int second) { return MonotonicTime(seconds(second)); };
+  ScriptTime scripts;
+  scripts.Note(at(10), at(15));
+  scripts.Note(at(16), at(20));
+  EXPECT_EQ(scripts.Extend(at(9), seconds(2)), at(9));
+  EXPECT_EQ(scripts.Extend(at(12), seconds(2)), at(21));
+  EXPECT_EQ(scripts.Extend(at(22), seconds(2)), at(22));
+  scripts.Note(at(19), at(1000));
+  EXPECT_EQ(scripts.Extend(at(12), seconds(2)), at(12) + ScriptTime::kExtensionMax);
 }
 
 TEST_F(ExecutorTest, ResettingACounterKeepsOnlyWhatWasAddedAfterTheRead) {

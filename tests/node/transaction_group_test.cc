@@ -76,6 +76,30 @@ TEST_F(TransactionGroupTest, ScriptsThatHaveWaitedShareACommit) {
   EXPECT_EQ(Run("redis:1", {"a"}), Replies{"5"});
 }
 
+TEST_F(TransactionGroupTest, ASlowScriptThatLosesAConflictDoesNotRunAgain) {
+  int runs = 0;
+  bench_.node().SetProgramRunner([&](const ProgramInput& input) {
+    ++runs;
+    EXPECT_TRUE(input.may_continue(std::chrono::seconds(3)));
+    for (const char* key : {"count", "a"}) input.keys->Run(key, PackWords(Words{"INCR"}));
+    return ProgramOutput{.reply = "done"};
+  });
+  const auto submit = [&](std::string key, const Words& words) {
+    return bench_.Submit({.bucket = "redis:1",
+                          .key = std::move(key),
+                          .action = wire::EditAction{.words = PackWords(words)}});
+  };
+  const uint64_t script = submit("count", {kProgramCommand, "script", "count", "a"});
+  for (int step = 0; step < 100; ++step) {
+    submit("a", {"INCR"});
+    bench_.Sync();
+    bench_.Advance(std::chrono::milliseconds(1));
+  }
+  EXPECT_EQ(runs, 1);
+  ASSERT_NE(bench_.Reply(script), nullptr);
+  EXPECT_EQ(bench_.Reply(script)->error.value().code, Code::kBusy);
+}
+
 TEST_F(TransactionGroupTest, AKeyDoesNotCollectTheOutcomesOfSteps) {
   const auto stored_bytes = [&] {
     const uint64_t token = ring::TokenOf("redis:1", "count").value;

@@ -160,7 +160,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   if (!linearizable && std::ranges::any_of(run.requests, tends)) large.chunked->Suspect();
 }
 
-bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local) const {
+bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local, storage::Tier tier) const {
   LargeKey& large = *key->large;
   types::ChunkedKey& chunked = *large.chunked;
   large.guesses &= !chunked.lacking().count && !chunked.lacking().chunks.empty() &&
@@ -169,7 +169,7 @@ bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local) const {
     const std::string chunk = *chunked.lacking().chunks.begin();
     // An excerpt borrows its bytes, so they go to their final place first.
     const std::string& bytes = large.guessed[chunk] =
-        read_local(storage::KeyOfChunk(key->key, chunk), storage::Tier::kCache);
+        read_local(storage::KeyOfChunk(key->key, chunk), tier);
     auto record = storage::DecodeExcerpt(bytes);
     // Any other record would change the index before a quorum has confirmed it.
     large.guesses = record && chunked.IsAsIndexed(chunk, *record);

@@ -35,7 +35,7 @@ class ChunkReader {
   // Makes `key->large` of the key's own record and the chunks read so far, without any changes.
   void Open(OpContext& context, Run& run, Run::Key* key);
   // Gives the key the chunks that it lacks from this node's replica. False: not all of them.
-  bool Guess(Run::Key* key, const LocalReader& read_local) const;
+  bool Guess(Run::Key* key, const LocalReader& read_local, storage::Tier tier) const;
   // Asks for chunks that the run's keys lack, or have guessed. False: there are none.
   bool Fetch(OpContext& context, Run& run);
   // Asks for the next chunks of collections that the run has ended without reading them, because a

@@ -115,7 +115,7 @@ void CollectionRuns::PutBack(OpContext& context, Run& run) {
     if (request.reply) continue;
     const Coordination& coordination = request.edit.coordination;
     // Its client has gone on without it, and a late write would pass for the latest.
-    if (coordination.deadline <= context.now.monotonic) {
+    if (context.IsLate(coordination)) {
       request.reply = wire::ClientReply{
           .error = Error{Code::kTimeout,
                          "nothing done: the commands before it on this large collection took "

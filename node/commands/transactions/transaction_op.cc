@@ -141,6 +141,7 @@ void TransactionOp::Begin(std::string record, WallTime now) {
   record_ = std::move(record);
   now_ = now;
   ++tries_;
+  script_time_of_earlier_tries_ = script_time_;
   for (Key& key : keys_) {
     key.seen = false;
     key.record.clear();

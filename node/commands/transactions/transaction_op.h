@@ -123,6 +123,15 @@ class TransactionOp {
   void Begin(std::string record, WallTime now);
   // When it was run: what it does to its keys, by their names, and what it answers.
   void Ran(const std::map<std::string, std::string>& words, ProgramOutput output);
+  // Its own scripts have used this CPU time in one run.
+  void NoteScriptTime(Duration used) {
+    script_time_ += used;
+    if (used >= kTrialRunTimeMax) ++slow_runs_;
+  }
+  // That time extends its deadline, which therefore does not end a slow script that keeps losing.
+  bool MayRunAgain(Duration deadline_default) const {
+    return script_time_of_earlier_tries_ < deadline_default && slow_runs_ < kSlowRunsMax;
+  }
   // When it was run and lacks keys, which were added.
   void LookOn() { Enter(Phase::kLooking); }
   // While it runs: the trial of a key that is to be treated as a large collection from now on.
@@ -194,6 +203,9 @@ class TransactionOp {
   std::string record_;
   WallTime now_;
   uint32_t tries_ = 0;
+  uint32_t slow_runs_ = 0;
+  Duration script_time_{};
+  Duration script_time_of_earlier_tries_{};
   std::vector<Step> steps_;  // by key, of this phase
   size_t next_ = 0;          // no key before it is idle
   size_t open_ = 0;          // asked, and not answered; the record among them

@@ -162,8 +162,9 @@ void Transactions::BeginIfWaiting(OpContext& context, uint64_t id) {
 void Transactions::ReviewWaiting(OpContext& context, TransactionOp& transaction) {
   using Advice = TransactionQueues::Advice;
   const uint64_t id = transaction.id();
+  const Coordination& asked = transaction.coordination();
   const Advice advice =
-      queues_.Advise(context.now.monotonic, id, transaction.coordination().deadline);
+      queues_.Advise(context.now.monotonic, id, context.DeadlineOf(asked.origin, asked.deadline));
   if (advice == Advice::kWait) return;
   if (advice == Advice::kBegin) return BeginIfWaiting(context, id);
   context.counters.Add(Count::kRefusedBusy);
@@ -249,6 +250,7 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     KeyTrial* const trial = transaction.TrialOf(key);
     return trial == nullptr ? std::move(reply) : trial->Run(words, std::move(reply));
   });
+  const auto is_guessed = [](const auto& key) { return key.trial && !key.trial->IsExact(); };
   ProgramOutput output;
   if (transaction.across_buckets()) {
     output.reply = types::RunSteps(*types::UnpackSteps(transaction.program()), &overlay);
@@ -259,8 +261,19 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
       return storage::DecodeRecord(executor_.programs().Guess(bucket, key, storage::Tier::kCache))
           .value_or(lattice::Record());
     });
-    output = executor_.programs().runner()(
-        {.program = transaction.program(), .keys = &overlay, .now = transaction.now()});
+    if (!transaction.MayRunAgain(node_.options.deadline_default))
+      return transaction.Refuse(SlowScriptRanTooOften());
+    Duration script_time{};
+    const auto may_continue = [&](Duration used) {
+      script_time = used;
+      return used < kTrialRunTimeMax || (transaction.followers().empty() &&
+                                         std::ranges::none_of(transaction.keys(), is_guessed));
+    };
+    output = executor_.programs().runner()({.program = transaction.program(),
+                                            .keys = &overlay,
+                                            .now = transaction.now(),
+                                            .may_continue = std::cref(may_continue)});
+    transaction.NoteScriptTime(script_time);
     if (!RunFollowers(transaction, output, &overlay)) {
       return transaction.Refuse({Code::kBusy, "the node is busy; try again"});
     }
@@ -272,7 +285,6 @@ void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
     return transaction.LookOn();
   }
   if (BeginTrialsOfOutgrown(&overlay, node_.options.chunks, &transaction)) return;
-  const auto is_guessed = [](const auto& key) { return key.trial && !key.trial->IsExact(); };
   if (std::ranges::none_of(transaction.keys(), is_guessed)) {
     return transaction.Ran(WritesOf(overlay, &transaction), std::move(output));
   }
@@ -293,10 +305,11 @@ bool Transactions::RunFollowers(TransactionOp& transaction, const ProgramOutput&
     if (took > kFollowersTimeMax || reply_bytes > kFollowersReplyBytesMax) break;
     ++ran;
     overlay->set_seed(Hash64(transaction.record(), follower.id));
-    follower.output =
-        executor_.programs().runner()({.program = running_.Find(follower.id)->program(),
-                                       .keys = overlay,
-                                       .now = transaction.now()});
+    follower.output = executor_.programs().runner()(
+        {.program = running_.Find(follower.id)->program(),
+         .keys = overlay,
+         .now = transaction.now(),
+         .may_continue = [](Duration used) { return used < kTrialRunTimeMax; }});
     // That has undone the others too.
     if (overlay->taken_back()) return false;
     took += follower.output.took;

@@ -19,4 +19,17 @@ void ExamineExpiryTimers(Diagnosis* diagnosis) {
   }
 }
 
+void ExamineScripts(Diagnosis* diagnosis) {
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (CounterOf(node.view, "now_script_timed_out_recently").value_or(0) == 0) continue;
+    diagnosis->Warning(
+        fmt::format(
+            "{} has stopped a Lua script at its time limit within the last hour ({} since it "
+            "started); such a script writes nothing, so a job queue may be stuck",
+            node.view.member.name, CounterOf(node.view, "scripts_timed_out").value_or(0)),
+        "find the script with SLOWLOG GET and let it do less at a time, or raise the limit with "
+        "CONFIG SET lua-time-limit MILLISECONDS");
+  }
+}
+
 }  // namespace eddy::insight

@@ -6,5 +6,6 @@
 namespace eddy::insight {
 
 void ExamineExpiryTimers(Diagnosis* diagnosis);
+void ExamineScripts(Diagnosis* diagnosis);
 
 }  // namespace eddy::insight

@@ -1,5 +1,5 @@
-// CONFIG SET. The members decide keyspace events and size limits together, and the answer comes
-// when they have. What SLOWLOG and LATENCY record is set for this node.
+// CONFIG SET. The members decide keyspace events, size limits and the time of scripts together, and
+// the answer comes when they have. What SLOWLOG and LATENCY record is set for this node.
 #include <algorithm>
 #include <array>
 #include <limits>
@@ -25,6 +25,7 @@ namespace {
 struct ClientSettings {
   RespEvents events;
   RespSizeLimits::Limit limit;
+  ScriptTimeLimit::Milliseconds script_time{};
   SlowLimits slow;
   int64_t latency_ms_min = 0;
   bool is_rdb_for_valkey = false;
@@ -76,16 +77,22 @@ Status ReadConfigRdbFormat(std::string_view text, ClientSettings* settings) {
   return Fail(Code::kInvalidArgument, "argument(s) must be one of the following: redis, valkey");
 }
 
+Status ReadConfigScriptTime(std::string_view text, ClientSettings* settings) {
+  return ReadConfigNumber(text, 1, ScriptTimeLimit::kMost.count(), &settings->script_time);
+}
+
 struct SettableParameter {
   std::string_view name;
   Status (*read)(std::string_view text, ClientSettings* settings);
 };
 constexpr int64_t kConfigNumberMax = std::numeric_limits<int64_t>::max();
 constexpr auto kSettable = std::to_array<SettableParameter>({
+    {"busy-reply-threshold", ReadConfigScriptTime},
     {"latency-monitor-threshold",
      [](std::string_view text, ClientSettings* settings) {
        return ReadConfigNumber(text, 0, kConfigNumberMax, &settings->latency_ms_min);
      }},
+    {"lua-time-limit", ReadConfigScriptTime},
     {"maxmemory", ReadConfigLimit},
     {"maxmemory-policy", ReadConfigPolicy},
     {"notify-keyspace-events", ReadConfigEvents},
@@ -142,6 +149,7 @@ void RespRunConfigSet(const RespCall& call) {
   const uint32_t database = call.client.database;
   ClientSettings wanted{.events = clients.events(),
                         .limit = clients.size_limits().Of(database),
+                        .script_time = clients.script_time().total(),
                         .slow = clients.times().limits(),
                         .latency_ms_min = clients.times().latency_ms_min,
                         .is_rdb_for_valkey = clients.is_rdb_for_valkey};
@@ -151,6 +159,9 @@ void RespRunConfigSet(const RespCall& call) {
   };
   const auto has_limit = [&clients, database, limit = wanted.limit] {
     return clients.size_limits().Of(database) == limit;
+  };
+  const auto has_script_time = [&clients, time = wanted.script_time] {
+    return clients.script_time().total() == time;
   };
   // Applications repeat their settings at each start, which needs no decision.
   std::vector<cluster::SettingsChange> changes;
@@ -163,10 +174,12 @@ void RespRunConfigSet(const RespCall& call) {
                        .value = fmt::format("\"{}\"", wanted.events.Letters()),
                        .seen = clients.events().version});
   }
+  if (!has_script_time()) changes.push_back(clients.script_time().ChangeTo(wanted.script_time));
   clients.times().SetLimits(wanted.slow);
   clients.times().latency_ms_min = wanted.latency_ms_min;
   clients.is_rdb_for_valkey = wanted.is_rdb_for_valkey;
-  RespDecide(call, changes, RespWriteOk, [=] { return has_events() && has_limit(); });
+  RespDecide(call, changes, RespWriteOk,
+             [=] { return has_events() && has_limit() && has_script_time(); });
 }
 
 }  // namespace eddy::server

@@ -361,6 +361,9 @@ static void RespRunConfigGet(const RespCall& call) {
                                                                       kSettings.end());
   settings.emplace_back("cluster-enabled",
                         call.client.port == RespPort::kStandalone ? "no" : "yes");
+  const std::string script_ms = std::to_string(call.clients.script_time().total().count());
+  settings.emplace_back("busy-reply-threshold", script_ms);
+  settings.emplace_back("lua-time-limit", script_ms);
   settings.emplace_back("maxclients", clients_max);
   const RespSizeLimits::Limit& limit = call.clients.size_limits().Of(call.client.database);
   const std::string bytes_max = std::to_string(limit.bytes);

@@ -88,7 +88,9 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
   const bool has_several = batch.parts.size() > 1;
   node::ProgramInput of_part = input;
   of_part.may_wait = false;
-  of_part.is_long = input.is_long && !has_several;
+  // A script that is stopped comes again by itself, and then gets its full time.
+  if (has_several)
+    of_part.may_continue = [](Duration used) { return used < node::kTrialRunTimeMax; };
 
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
@@ -105,6 +107,7 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
       input.keys->TakeBack();
       return {.reply = std::string(kRespOneByOne)};
     }
+    output.timed_out = result->timed_out;
     AppendBytes(&output.reply, result->reply);
     std::ranges::move(result->published, std::back_inserter(output.published));
     if (result->on_done) {

@@ -43,7 +43,7 @@ Result<std::string> AddLibrary(LuaInterpreter* lua, std::string_view code, bool 
   if (there != libraries->end() && there->second.code != code && !replaces) {
     return refuse(fmt::format("Library '{}' already exists", name));
   }
-  auto functions = lua->FunctionsOf(code, LuaInterpreter::SteadyNow() - began);
+  auto functions = lua->FunctionsOf(code, lua->cpu_now() - began);
   if (!functions) return std::unexpected(functions.error());
   if (functions->empty()) return refuse("No functions registered");
   (*libraries)[name] = {.code = std::string(code), .functions = *std::move(functions)};
@@ -117,7 +117,7 @@ void RespRunFunctionLoad(const RespCall& call) {
   }
   Libraries wanted = call.clients.libraries().all();
   const auto name = AddLibrary(&call.clients.lua(), call.arguments.back(), !options.empty(),
-                               LuaInterpreter::SteadyNow(), &wanted);
+                               call.clients.lua().cpu_now(), &wanted);
   if (!name) return call.Error("ERR " + name.error().text);
   DecideLibraries(call, wanted, [name](RespWriter* writer) { writer->Bulk(*name); });
 }
@@ -197,7 +197,7 @@ void RespRunFunctionRestore(const RespCall& call) {
         "FUNCTION LIST WITHCODE shows there");
   }
   Libraries wanted = policy == "flush" ? Libraries() : call.clients.libraries().all();
-  const MonotonicTime began = LuaInterpreter::SteadyNow();
+  const MonotonicTime began = call.clients.lua().cpu_now();
   for (const std::string_view code : std::span(*words).subspan(1)) {
     const auto added = AddLibrary(&call.clients.lua(), code, policy == "replace", began, &wanted);
     if (!added) return call.Error("ERR " + added.error().text);

@@ -132,8 +132,11 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
     const Now now = way.front().now();
     types::Overlay nothing({}, {.now = now.wall},
                            static_cast<uint64_t>(way.front().moment().time_since_epoch().count()));
-    node::ProgramOutput output =
-        RunRespProgram(host, {.program = packed, .keys = &nothing, .now = now.wall});
+    const auto may_continue = [&nothing](Duration used) {
+      return nothing.lacking().empty() || used < node::kTrialRunTimeMax;
+    };
+    node::ProgramOutput output = RunRespProgram(
+        host, {.program = packed, .keys = &nothing, .now = now.wall, .may_continue = may_continue});
     keys = nothing.lacking();
     if (keys.empty() && host.clients->logged_databases.test(program.database) &&
         RespPatternLackingIn(output.reply)) {

@@ -220,7 +220,9 @@ class ProgramRun final : LuaHost {
                                   : RunCommand(*command, words, program_.version);
   }
 
-  void AllowLongScripts() { is_long_ = true; }
+  // Several scripts that are no transaction. If one is stopped, each comes again by itself.
+  bool is_batch() const { return !program_.is_transaction && program_.commands.size() > 1; }
+  bool timed_out() const { return timed_out_; }
   bool was_refused() const { return door_.was_refused(); }
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
   // Returns what adds the calls of its scripts to the statistics. Their time is the script's.
@@ -383,16 +385,35 @@ class ProgramRun final : LuaHost {
       cache.Add(script.source);
     }
     script.random = keys_.seed() + ++scripts_ * 0x9e3779b97f4a7c15;
-    // The scripts of a transaction share one time limit, because nothing else runs between them.
-    script.time_spent = scripts_took_;
-    if (is_long_) script.time_max = node::kLongProgramTimeMax;
+    SetTimeLimits(&script);
     LuaInterpreter& lua = host_.clients->lua();
-    const MonotonicTime began = program_.is_transaction ? lua.now() : MonotonicTime();
+    const MonotonicTime began = program_.is_transaction ? lua.cpu_now() : MonotonicTime();
     LuaResult result = lua.Run(script, program_.version, this);
-    if (program_.is_transaction) scripts_took_ += lua.now() - began;
+    if (program_.is_transaction) scripts_took_ += lua.cpu_now() - began;
+    timed_out_ = result.timed_out;
     client_.database = program_.database;
     if (result.stopped) keys_.TakeBack();
     return std::move(result.reply);
+  }
+
+  bool MayContinue(Duration used) override {
+    used += scripts_took_;
+    if (input_.may_continue && !input_.may_continue(used)) return false;
+    const bool is_trial = is_batch() || lacks_listed_ || was_refused() || keys_.taken_back();
+    return !is_trial || used < node::kTrialRunTimeMax;
+  }
+
+  // The scripts of a transaction share their limits, because nothing else runs between them.
+  void SetTimeLimits(LuaScript* script) {
+    const ScriptTimeLimit& limit = host_.clients->script_time();
+    script->time = {limit.total(), scripts_took_};
+    script->time_without_calls = {limit.without_calls(),
+                                  calls_.empty() ? scripts_took_ : Duration()};
+    // Each of them may be too short for the interpreter to notice.
+    if (scripts_took_ < reviewed_after_ + LuaInterpreter::kBusyPeriod) return;
+    reviewed_after_ = scripts_took_;
+    host_.clients->lua().NoteBusy();
+    if (!MayContinue({})) script->time.spent = limit.total();
   }
 
   RespAsker asker() const { return RespAskerOf(client_); }
@@ -447,11 +468,12 @@ class ProgramRun final : LuaHost {
   std::optional<std::string> lacks_listed_;
   std::map<std::string, std::multimap<uint64_t, std::string>> scans_;  // by pattern and cursor
   std::map<const RespCommand*, size_t> calls_;                         // by scripts
-  Duration scripts_took_{};
-  uint64_t scripts_ = 0;     // that have begun
-  bool reads_only_ = false;  // the last of them
+  Duration scripts_took_{};    // CPU time of those that have ended
+  Duration reviewed_after_{};  // of that
+  uint64_t scripts_ = 0;       // that have begun
+  bool reads_only_ = false;    // the last of them
   bool lacks_script_ = false;
-  bool is_long_ = false;
+  bool timed_out_ = false;
 };
 
 // After a peek has found something (server/resp/programs/resp_wait.h).
@@ -522,8 +544,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
     input.keys->TakeBack();
     return node::ProgramOutput{.reply = std::string(reply)};
   };
-  const bool is_batch = !program.is_transaction && program.commands.size() > 1;
-  if (input.is_long && !is_batch) run.AllowLongScripts();
+  const bool is_batch = run.is_batch();
   // The node's own clock stands still during a turn.
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
@@ -543,6 +564,11 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
       return undone(fmt::format("-{}\r\n", refusal));
     }
     if (reply_bytes > kRecordBytesMax) return undone(kReplyTooLarge);
+    if (run.timed_out()) {
+      return {.reply = reply, .timed_out = true, .on_done = [clients = host.clients] {
+                clients->script_time().NoteTimeout(clients->lua().now());
+              }};
+    }
     // A script has passed a limit, which takes back what came before it too.
     if (input.keys->taken_back()) return undone(reply);
     ReserveNearLimit(&output.reply, kRecordBytesMax);

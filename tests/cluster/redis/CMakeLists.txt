@@ -9,6 +9,7 @@ eddy_python_test(large_members_test SCRIPT large_members_test.py COST 10 PROCESS
 # It keeps two cores busy by itself, as does busy_node_test.
 eddy_python_test(large_values_test SCRIPT large_values_test.py COST 30 PROCESSORS 4)
 eddy_python_test(leader_failure_test SCRIPT leader_failure_test.py COST 15 QUICK)
+eddy_python_test(long_scripts_test SCRIPT long_scripts_test.py COST 10)
 eddy_python_test(linearizable_collections_test SCRIPT linearizable_collections_test.py)
 eddy_python_test(locks_test SCRIPT locks_test.py)
 eddy_python_test(log_order_test SCRIPT log_order_test.py COST 20)

@@ -122,7 +122,7 @@ class MemoryLimitTest(unittest.TestCase):
                     client.ask(*command, VALUE)
                 for command in commands:
                     # On a slow machine, a script reaches its time limit first.
-                    with self.subTest(command[:2]), self.assertRaisesRegex(harness.RespError, "64 MiB|longer than 500 ms"):
+                    with self.subTest(command[:2]), self.assertRaisesRegex(harness.RespError, "64 MiB|took longer"):
                         client.ask(*command)
                 for command in [("MULTI",), *(("SETRANGE", "{t}%d" % number, 8_000_000, "x") for number in range(many))]:
                     client.ask(*command)

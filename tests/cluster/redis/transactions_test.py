@@ -265,6 +265,8 @@ class TransactionsTest(unittest.TestCase):
         client = self.client()
         brief = "for i = 1, 1e6 do end return redis.call('INCR', KEYS[1])"
         self.assertEqual(client.eval(brief, 1, "brief"), 1)
+        client.config_set("lua-time-limit", 500)
+        self.addCleanup(client.config_set, "lua-time-limit", 5000)
         with client.pipeline(transaction=True) as transaction:
             for _ in range(5000):
                 transaction.eval(brief, 1, "brief")

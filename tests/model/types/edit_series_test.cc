@@ -43,7 +43,7 @@ class EditSeriesTest : public ::testing::Test {
   Words Draw() {
     const std::string name(1, static_cast<char>('a' + random_.Below(4)));
     const std::string number = std::to_string(random_.Below(9));
-    switch (random_.Below(27)) {
+    switch (random_.Below(32)) {
       case 0:
         return {"HSET", name, number};
       case 1:
@@ -96,6 +96,16 @@ class EditSeriesTest : public ::testing::Test {
         return {"ZSCORE", name};
       case 25:
         return {"EXISTS"};
+      case 26:
+        return {"SETBIT", number + "00", "1"};
+      case 27:
+        return {"APPEND", number};
+      case 28:
+        return {"SETRANGE", number, name};
+      case 29:
+        return {"BITFIELD", "GET", "u8", "0", "SET", "u2", number, number, "GET", "u8", "0"};
+      case 30:
+        return {"GET"};
       default:
         return {"PTTL"};
     }
@@ -110,6 +120,20 @@ class EditSeriesTest : public ::testing::Test {
 
   Random random_{1};
 };
+
+TEST_F(EditSeriesTest, ChangesABitmapWithoutCopyingIt) {
+  using Views = std::vector<std::string_view>;
+  lattice::Record record;
+  EditSeries series(&record, TermsFrom(1));
+  series.Run(Views{"SETBIT", "10000", "1"}, 0);
+  const void* const bytes = record.siblings().at(0).value.data();
+  for (const Views& words : {Views{"SETBIT", "7", "1"}, Views{"SETRANGE", "1", "x"},
+                             Views{"BITFIELD", "SET", "u8", "16", "121"}}) {
+    series.Run(words, 0);
+    EXPECT_EQ(record.siblings().at(0).value.data(), bytes) << words[0];
+  }
+  EXPECT_TRUE(record.siblings().at(0).value.starts_with("\1xy"));
+}
 
 TEST_F(EditSeriesTest, AnswersAndLeavesWhatTheCommandsDoAlone) {
   constexpr int kCommands = 40;

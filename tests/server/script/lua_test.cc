@@ -24,7 +24,8 @@ using std::chrono::milliseconds;
 using testing::HasSubstr;
 
 constexpr std::string_view kTooLong =
-    "-ERR nothing written: the script took longer than 500 ms\r\n";
+    "-ERR nothing written: the script took longer than 500 ms; do less in one script, or raise "
+    "lua-time-limit with CONFIG SET\r\n";
 constexpr std::string_view kTooLarge =
     "-ERR nothing written: the script wanted more than 64 MiB\r\n";
 
@@ -60,7 +61,7 @@ class LuaTest : public testing::Test, public LuaHost {
   int calls_ = 0;
   MonotonicTime now_;
   Duration tick_{};
-  LuaInterpreter lua_{[this] { return now_ += tick_; }};
+  LuaInterpreter lua_{{.clock = [this] { return now_ += tick_; }}};
 };
 
 TEST_F(LuaTest, StopsLibraryFunctionsThatRunNoInstruction) {
@@ -95,6 +96,30 @@ TEST_F(LuaTest, StopsLibraryFunctionsThatRunNoInstruction) {
     EXPECT_EQ(RunTimed(setup, work), kTooLong) << work;
     EXPECT_EQ(Run("return 1"), ":1\r\n");
   }
+}
+
+TEST_F(LuaTest, OnlyAScriptThatKeepsCallingCommandsGetsItsFullTime) {
+  tick_ = milliseconds(10);
+  const auto run = [&](std::string_view source) {
+    now_ = {};
+    return lua_.Run({.source = source, .time = {milliseconds(5000)}}, RespVersion::k2, this).reply;
+  };
+  EXPECT_THAT(run("while true do redis.call('') end"), HasSubstr("longer than 5000 ms;"));
+  EXPECT_EQ(now_.time_since_epoch() / milliseconds(100), 50);
+  EXPECT_THAT(run("redis.call('') while true do end"), HasSubstr("500 ms without calling"));
+  EXPECT_LT(now_.time_since_epoch(), milliseconds(600));
+}
+
+TEST_F(LuaTest, CountsOnlyCpuTimeAndReportsThatItIsBusy) {
+  int reports = 0;
+  LuaInterpreter starved(
+      {.clock = [&] { return now_ += std::chrono::seconds(1); },
+       .cpu_clock = [&] { return MonotonicTime(now_.time_since_epoch() / 1000); },
+       .on_busy = [&] { ++reports; }});
+  EXPECT_EQ(starved.Run({.source = "for i = 1, 1e5 do end return 1"}, RespVersion::k2, this).reply,
+            ":1\r\n");
+  EXPECT_GE(reports, 100);
+  EXPECT_TRUE(starved.Run({.source = "while true do end"}, RespVersion::k2, this).timed_out);
 }
 
 TEST_F(LuaTest, StopsAFunctionAmongItsArguments) {
@@ -165,7 +190,7 @@ class SlowHost final : public LuaHost {
       pthread_sigmask(SIG_BLOCK, &alarm, &before);
       sigsuspend(&before);
       pthread_sigmask(SIG_SETMASK, &before, nullptr);
-      now += LuaInterpreter::kTimeMax;
+      now += kLuaTimeMax;
     }
     return ":1\r\n";
   }
@@ -179,9 +204,10 @@ TEST(LuaAlarmTest, StopsAtTheFirstInstructionAfterTheDeadline) {
   for (const char* source : {"local call = redis.call call('') call('')",
                              "coroutine.wrap(function(call) call('') call('') end)(redis.call)"}) {
     SlowHost host;
-    LuaInterpreter lua([&] { return host.now; }, true);
+    LuaInterpreter lua({.clock = [&] { return host.now; }, .has_alarm = true});
     EXPECT_EQ(
-        lua.Run({.source = source, .time_spent = milliseconds(499)}, RespVersion::k2, &host).reply,
+        lua.Run({.source = source, .time = {.spent = milliseconds(499)}}, RespVersion::k2, &host)
+            .reply,
         kTooLong);
     EXPECT_EQ(host.calls, 1);
   }

@@ -1,0 +1,54 @@
+// When this node or another member was busy with a script. As on a Redis server, requests wait for
+// a script, so that time does not count towards their deadlines. A plain value.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <vector>
+
+#include "base/time.h"
+
+namespace eddy::node {
+
+class ScriptTime {
+ public:
+  // Even if scripts never pause, a request that gets no answer must end.
+  static constexpr Duration kExtensionMax = std::chrono::minutes(3);
+
+  // A deadline that has passed, however it is extended.
+  static MonotonicTime SurelyPast(MonotonicTime now) { return now - kExtensionMax; }
+
+  // Periods may overlap. `until` must not decrease.
+  void Note(MonotonicTime since, MonotonicTime until) {
+    for (; !periods_.empty() && periods_.back().until >= since; periods_.pop_back()) {
+      since = std::min(since, periods_.back().since);
+    }
+    if (periods_.size() == kPeriodsMax) periods_.erase(periods_.begin());
+    periods_.push_back({since, until});
+  }
+
+  // The deadline, plus the time of the scripts that have run in its last `window`. A deadline that
+  // has passed before a script began stays as it is.
+  MonotonicTime Extend(MonotonicTime deadline, Duration window) const {
+    if (periods_.empty() || periods_.back().until + window <= deadline) return deadline;
+    Duration extension{};
+    for (const Period& period : periods_) {
+      if (period.since >= deadline + extension) break;
+      extension += std::max(period.until - std::max(period.since, deadline - window), Duration{});
+    }
+    return deadline + std::min(extension, kExtensionMax);
+  }
+
+ private:
+  static constexpr size_t kPeriodsMax = 32;
+
+  struct Period {
+    MonotonicTime since;
+    MonotonicTime until;
+  };
+
+  std::vector<Period> periods_;  // disjoint and ascending
+};
+
+}  // namespace eddy::node
