@@ -17,7 +17,10 @@ void Node::Core::Follow(Now now, BucketTable table) {
   OpContext context = Context(now);
   regions_.Follow(context);
   background.FollowLimits(context);
-  if (owners_change) background.FollowBuckets(context);
+  if (!owners_change) return;
+  // Anti-entropy makes its tasks anew, and forgets that a fill has begun.
+  filling_.reset();
+  background.FollowBuckets(context);
 }
 
 void Node::Core::Follow(Now now, cluster::View view) {
