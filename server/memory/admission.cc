@@ -99,6 +99,7 @@ bool Admission::Admit(Request* request) {
   }
   if (!QueueOf(line).waiting.empty() || !MayBegin(line)) {
     followers_.Hold(request->order);
+    request->charge.cost = cost;
     Park(line, std::move(*request));
     OvertakeBackground(line);
     return false;
@@ -170,7 +171,11 @@ MonotonicTime Admission::ExpiryOf(const Request& request, Line line) const {
   // The running writes have that much time, too.
   const bool is_held = line != Line::kReads && (writes_held_ || IsLoaded(moved_at));
   const MonotonicTime arrival = request.limit.since - request.request.age;
-  return std::min(arrival + (line == Line::kLargeWrites ? long_patience : patience),
+  // That line also has small writes, which only share their key with a large one.
+  const bool is_large =
+      line == Line::kLargeWrites && (request.charge.cost.bytes() >= kLargeRecordBytes ||
+                                     costs_.Of(request.request).bytes() >= kLargeRecordBytes);
+  return std::min(arrival + (is_large ? long_patience : patience),
                   moved_at + (is_held ? patience : wait));
 }
 
@@ -186,11 +191,12 @@ std::optional<Admission::Request> Admission::Next(MonotonicTime now) {
         other != line) {
       // Its time in the main line counts as it did there.
       if (QueueOf(other).waiting.empty()) QueueOf(other).moved_at = QueueOf(line).moved_at;
+      next.charge.cost = cost;
       Park(other, std::move(next));
       continue;
     }
-    next.charge = ChargeOf(next.request, line, cost);
     next.limit.until = ExpiryOf(next, line);
+    next.charge = ChargeOf(next.request, line, cost);
     if (next.limit.until > now) QueueOf(line).moved_at = now;
     // Waiting only prolongs it: writes also pile up behind replicas that have failed.
     if (next.limit.until > now && line != Line::kReads && IsLoaded(now)) NoteLoad(now);

@@ -341,6 +341,17 @@ TEST_F(AdmissionInOrderTest, AFollowersWaitStartsAgainWhenALargeWriteIsRefused) 
   EXPECT_GT(admission_.Next(now_).value().limit.until, now_);
 }
 
+TEST_F(AdmissionInOrderTest, ASmallWriteAmongLargeOnesWaitsNoLongerThanAnyOther) {
+  admission_.AllowLargeWrites(false);
+  for (const uint64_t order : {1U, 2U}) EXPECT_FALSE(AdmitInOrder(Put("k", 2'000'000), order));
+  EXPECT_FALSE(AdmitInOrder(Put("k", 1), 3));
+  admission_.HoldWrites(true, now_);
+  admission_.HoldWrites(false, now_ + seconds(9));
+  const std::vector<Admission::Request> expired = admission_.TakeExpired(now_ + seconds(10));
+  ASSERT_EQ(expired.size(), 1u);
+  EXPECT_EQ(expired[0].order, 3u);
+}
+
 TEST_F(AdmissionInOrderTest, AReadStaysBetweenWritesThatWaitForTheDisk) {
   admission_.HoldWrites(true, now_);
   EXPECT_FALSE(AdmitInOrder(Put("first", 1), 7));

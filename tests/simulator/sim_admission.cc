@@ -104,8 +104,7 @@ std::vector<wire::Counter> SimAdmission::Counters() const {
 // --- The stage's host
 
 WaitChecker::Allowance SimAdmission::AllowedWait(const server::PendingRequest& request) const {
-  const bool is_large = request.charge.line == server::Admission::Line::kLargeWrites ||
-                        costs_.Of(request.request).bytes() >= server::Admission::kLargeRecordBytes;
+  const bool is_large = costs_.Of(request.request).bytes() >= server::Admission::kLargeRecordBytes;
   return checker_.ToWait(request.limit, is_large && request.request.IsWrite());
 }
 

@@ -128,6 +128,21 @@ TEST(PinnedSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, HealWhenAReplicationFactorChangesWhileANodeReceivesItsData) {
+  RunOptions options;
+  options.plan.seed = 61'270'402;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
+TEST(PinnedSeeds, KeepTheTimeLimitOfASmallWriteAmongLargeOnes) {
+  for (const uint64_t seed : {67'270'101U, 67'270'182U, 67'270'234U}) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.admission = true;
+    EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --admission --seed " << seed;
+  }
+}
+
 TEST(PinnedSeeds, KeepEveryPromiseAcrossRegions) {
   for (const uint64_t seed : {
            21'015U,     // a clock is set back across a restart
