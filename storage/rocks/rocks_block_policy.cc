@@ -26,6 +26,7 @@ class TableBoundaryPolicy final : public rocksdb::FlushBlockPolicy {
     const std::string_view row = key.ToStringView();
     const std::string_view table = IsOrderedKey(row) ? BucketIn(row) : std::string_view();
     bool ends_block = by_size_->Update(key, value);
+    if (std::exchange(has_rows_, true) && value.size() >= kLargeRowBytes) ends_block = true;
     if (table != table_) {
       table_ = table;
       if (!ends_block && credit_bytes_ >= kBytesPerCut) {
@@ -38,6 +39,7 @@ class TableBoundaryPolicy final : public rocksdb::FlushBlockPolicy {
   }
 
  private:
+  static constexpr size_t kLargeRowBytes = 16 * 1024;
   // Rows earn the early ends, or many small tables would get a block for each row.
   static constexpr size_t kBytesPerCut = kDataBlockBytes / 2;
   static constexpr size_t kCreditBytesMax = 16 * kBytesPerCut;
@@ -45,6 +47,7 @@ class TableBoundaryPolicy final : public rocksdb::FlushBlockPolicy {
   const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
   std::string table_;  // the bucket of the last row; empty unless it is a table's
   size_t credit_bytes_ = 0;
+  bool has_rows_ = false;  // RocksDB cannot end an empty block
 };
 
 class TableBoundaryPolicyFactory final : public rocksdb::FlushBlockPolicyFactory {

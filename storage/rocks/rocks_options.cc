@@ -97,7 +97,7 @@ rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSize
 
 rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileSizes& sizes,
                                               const std::shared_ptr<rocksdb::Cache>& cache,
-                                              bool holds_tables = false) {
+                                              bool holds_records = false) {
   rocksdb::ColumnFamilyOptions options;
   options.write_buffer_size = memtable_bytes;
   options.max_write_buffer_number = kMemtablesMax;
@@ -108,7 +108,7 @@ rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileS
   rocksdb::BlockBasedTableOptions table;
   table.format_version = kTableFormatVersion;
   table.block_size = kDataBlockBytes;
-  if (holds_tables) table.flush_block_policy_factory = MakeBlockPolicy();
+  if (holds_records) table.flush_block_policy_factory = MakeBlockPolicy();
   table.block_restart_interval = static_cast<int>(kEntriesPerRestart);
   table.checksum = rocksdb::kXXH3;
   table.block_cache = cache;
@@ -144,7 +144,7 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   constexpr size_t kSizes = 64;
   const size_t memtable_bytes = DataMemtableBytes(memory_limit_bytes, sizes) / kSizes *
                                 (kSizes - draw % (kSizes * 3 / 8 + 1));
-  space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache, /*holds_tables=*/true);
+  space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache, /*holds_records=*/true);
   CompactFirstLevelBySize(DataMemtableBytes(memory_limit_bytes, sizes), &space(Space::kData));
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
@@ -154,7 +154,8 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   space(Space::kData).merge_operator = MakePatchOperator();
   space(Space::kData).table_properties_collector_factories = {MakeFileContentsCollector(),
                                                               MakeRunCollector()};
-  space(Space::kHints) = MakeSpaceOptions(kHintsMemtableBytes, sizes, cache);
+  space(Space::kHints) =
+      MakeSpaceOptions(kHintsMemtableBytes, sizes, cache, /*holds_records=*/true);
   rocksdb::ColumnFamilyOptions& undo = space(Space::kUndo);
   undo = MakeSpaceOptions(DataMemtableBytes(memory_limit_bytes, sizes) / 2, sizes, cache);
   // With one compression for all levels, a file moves down without being rewritten. It does so at

@@ -11,6 +11,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include "base/ordered_bucket.h"
 #include "storage/key.h"
@@ -111,6 +112,31 @@ TEST(BlockPolicy, GivesASmallTableItsOwnBlocksWhichScansAndSalvageFind) {
     }
   }
   EXPECT_EQ(small_blocks, kSlots);
+}
+
+TEST(BlockPolicy, KeepsSmallRowsOutOfTheBlocksOfLargeOnes) {
+  for (const Space space : {Space::kData, Space::kHints}) {
+    constexpr size_t kRows = 10;
+    const TempDir directory;
+    const std::string path = directory.path() / "data";
+    const auto engine = RocksEngine::Open({.path = path});
+    ASSERT_TRUE(engine.has_value());
+    WriteBatch batch;
+    for (uint64_t token = 0; token < kRows; ++token) {
+      batch.push_back(
+          {space, EncodeKey({token, "b", "k"}), std::string(token % 2 == 0 ? 20'000 : 10, 'x')});
+    }
+    ASSERT_TRUE((*engine)->Write(batch, Logging::kLogged).has_value());
+    ASSERT_TRUE((*engine)->Flush().has_value());
+    uint64_t blocks = 0;
+    for (const auto& entry : std::filesystem::directory_iterator(path)) {
+      if (entry.path().extension() != ".sst") continue;
+      rocksdb::SstFileReader reader{rocksdb::Options()};
+      ASSERT_TRUE(reader.Open(entry.path()).ok());
+      blocks = std::max(blocks, reader.GetTableProperties()->num_data_blocks);
+    }
+    EXPECT_EQ(blocks, kRows);
+  }
 }
 
 TEST(FileContents, LetAReadSkipNoMoreFilesThanItsLimit) {
