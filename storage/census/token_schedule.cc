@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/flat_map.h"
+
 namespace eddy::storage {
 
 void TokenSchedule::Add(uint32_t partition, uint64_t token, WallTime due) {
@@ -10,18 +12,18 @@ void TokenSchedule::Add(uint32_t partition, uint64_t token, WallTime due) {
   into.next_due = std::min(into.next_due, due);
   const bool may_be_cancelled =
       !into.cancelled.empty() && into.cancelled.back().second == into.entries.size();
-  if (!into.entries.empty() && into.entries.back().span == TokenSpan{token, token} &&
-      !may_be_cancelled) {
+  if (!into.entries.empty() && into.entries.back().token == token && !may_be_cancelled) {
     into.entries.back().due = std::min(into.entries.back().due, due);
     return;
   }
-  into.entries.push_back({{token, token}, due});
-  ++size_;
-  if (into.entries.size() >= kPartitionEntriesMax) Halve(&into);
-  // One entry for each partition is the least that it can do with.
-  if (size_ <= std::max(entries_max_, partitions_.size())) return;
-  Halve(&*std::ranges::max_element(partitions_, {},
-                                   [](const Partition& each) { return each.entries.size(); }));
+  if (const auto cell = into.ranges.find(token >> shift_); cell != into.ranges.end()) {
+    const Range& range = cell->second;
+    if (range.due <= due && range.span.first <= token && token <= range.span.last) return;
+  }
+  into.entries.push_back({token, due});
+  // An eighth of the size is for ranges.
+  const size_t size_max = std::min(entries_max_, kEntriesMax);
+  if (++entries_ > size_max - size_max / 8) MergeLatest(size_max * 2 / 3);
 }
 
 void TokenSchedule::Cancel(uint32_t partition, uint64_t token) {
@@ -37,52 +39,71 @@ void TokenSchedule::DropCancelled(Partition* partition) {
   std::vector<Entry>& entries = partition->entries;
   size_t kept = 0;
   for (size_t place = 0; place < entries.size(); ++place) {
-    const TokenSpan span = entries[place].span;
-    const auto later = std::ranges::upper_bound(cancelled, std::pair(span.first, place));
-    const bool is_cancelled =
-        span.first == span.last && later != cancelled.end() && later->first == span.first;
+    const uint64_t token = entries[place].token;
+    const auto later = std::ranges::upper_bound(cancelled, std::pair(token, place));
+    const bool is_cancelled = later != cancelled.end() && later->first == token;
     if (!is_cancelled) entries[kept++] = entries[place];
   }
-  size_ -= entries.size() - kept;
+  entries_ -= entries.size() - kept;
   entries.resize(kept);
 }
 
-void TokenSchedule::Halve(Partition* partition) {
-  const size_t size_before = size_;
-  DropCancelled(partition);
+void TokenSchedule::DropDuplicates(Partition* partition) {
   std::vector<Entry>& entries = partition->entries;
-  if (size_before - size_ >= entries.size() / 2) return;
-  const size_t wanted = entries.size() / 2;
-  std::ranges::sort(entries, {}, [](const Entry& entry) { return entry.span.first; });
-  const auto join_where = [&entries](auto joins) {
-    std::vector<Entry> joined{entries.front()};
-    for (size_t i = 1; i < entries.size(); ++i) {
-      Entry& last = joined.back();
-      if (!joins(last, entries[i])) {
-        joined.push_back(entries[i]);
-        continue;
-      }
-      last.span.last = std::max(last.span.last, entries[i].span.last);
-      last.due = std::min(last.due, entries[i].due);
+  FlatMap<uint64_t, uint32_t> places;
+  uint32_t kept = 0;
+  for (const Entry entry : entries) {
+    if (const uint32_t* const place = places.Find(entry.token)) {
+      entries[*place].due = std::min(entries[*place].due, entry.due);
+    } else {
+      places[entry.token] = kept;
+      entries[kept++] = entry;
     }
-    entries = std::move(joined);
-  };
-  size_ -= entries.size();
-  join_where(
-      [](const Entry& last, const Entry& next) { return next.span.first <= last.span.last; });
-  if (entries.size() > wanted) {
-    // Closing the narrowest gaps adds the fewest tokens that need no visit.
-    std::vector<uint64_t> gaps;
-    for (size_t i = 1; i < entries.size(); ++i) {
-      gaps.push_back(entries[i].span.first - entries[i - 1].span.last);
-    }
-    const auto widest = gaps.begin() + static_cast<std::ptrdiff_t>(entries.size() - wanted - 1);
-    std::ranges::nth_element(gaps, widest);
-    join_where([gap = *widest](const Entry& last, const Entry& next) {
-      return next.span.first - last.span.last <= gap;
-    });
   }
-  size_ += entries.size();
+  entries_ -= entries.size() - kept;
+  entries.resize(kept);
+}
+
+void TokenSchedule::MergeLatest(size_t entries_kept) {
+  std::vector<WallTime> times;
+  for (Partition& partition : partitions_) {
+    DropCancelled(&partition);
+    DropDuplicates(&partition);
+    for (const Entry& entry : partition.entries) times.push_back(entry.due);
+  }
+  if (times.size() <= entries_kept) return;
+  const auto first_merged = times.begin() + static_cast<std::ptrdiff_t>(entries_kept);
+  std::ranges::nth_element(times, first_merged);
+  const size_t ranges_max = std::min(entries_max_ / 8, kRangesMax);
+  for (Partition& partition : partitions_) {
+    entries_ -= std::erase_if(partition.entries, [&](const Entry& entry) {
+      if (entry.due < *first_merged) return false;
+      AddRange(&partition, {{entry.token, entry.token}, entry.due});
+      // One range for each partition is the least that it can do with.
+      while (ranges_ > std::max(ranges_max, partitions_.size()) && shift_ < 63) WidenCells();
+      return true;
+    });
+    if (2 * partition.entries.size() < partition.entries.capacity())
+      partition.entries.shrink_to_fit();
+  }
+}
+
+void TokenSchedule::AddRange(Partition* partition, const Range& range) {
+  const auto [cell, is_new] = partition->ranges.try_emplace(range.span.first >> shift_, range);
+  if (is_new) ++ranges_;
+  Range& merged = cell->second;
+  merged.span.first = std::min(merged.span.first, range.span.first);
+  merged.span.last = std::max(merged.span.last, range.span.last);
+  merged.due = std::min(merged.due, range.due);
+}
+
+void TokenSchedule::WidenCells() {
+  ++shift_;
+  ranges_ = 0;
+  for (Partition& partition : partitions_) {
+    for (const auto& [cell, range] : std::exchange(partition.ranges, {}))
+      AddRange(&partition, range);
+  }
 }
 
 void TokenSchedule::Take(uint32_t partition, WallTime now, std::vector<TokenSpan>* spans) {
@@ -90,14 +111,19 @@ void TokenSchedule::Take(uint32_t partition, WallTime now, std::vector<TokenSpan
   if (from.next_due > now) return;
   DropCancelled(&from);
   from.next_due = WallTime::max();
-  size_ -= std::erase_if(from.entries, [&](const Entry& entry) {
-    if (entry.due <= now) {
-      spans->push_back(entry.span);
+  const auto take = [&](const Range& range) {
+    if (range.due <= now) {
+      spans->push_back(range.span);
       return true;
     }
-    from.next_due = std::min(from.next_due, entry.due);
+    from.next_due = std::min(from.next_due, range.due);
     return false;
+  };
+  entries_ -= std::erase_if(from.entries, [&](const Entry& entry) {
+    return take({{entry.token, entry.token}, entry.due});
   });
+  ranges_ -= std::erase_if(from.ranges, [&](const auto& cell) { return take(cell.second); });
+  if (ranges_ == 0) shift_ = kFinestShift;
   if (2 * from.entries.size() < from.entries.capacity()) from.entries.shrink_to_fit();
 }
 

@@ -1,10 +1,12 @@
-// Which tokens of each partition need a visit, and from when on. It has a fixed size: when it is
-// full, neighbouring entries become one range with the earlier time. So a visit may come too early
-// and read more than it needs, but no token is ever left out. Deterministic.
+// Which tokens of each partition need a visit, and from when on. It has a fixed size. When it is
+// full, the entries that are due first stay exact, and the latest are merged into ranges with their
+// earliest time. The visit of a range adds its tokens again, so the data is read once for each
+// schedule's worth of visits. No token leaves the schedule before its visit. Deterministic.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -22,9 +24,6 @@ struct TokenSpan {
 
 class TokenSchedule {
  public:
-  // Merging sorts a partition's entries, which must not hold up the caller's thread for long.
-  static constexpr size_t kPartitionEntriesMax = 16 * 1024;
-
   TokenSchedule(size_t partitions, size_t entries_max)
       : partitions_(partitions), entries_max_(entries_max) {}
 
@@ -38,26 +37,42 @@ class TokenSchedule {
 
   // WallTime::max() if the partition has no entry.
   WallTime next_due(uint32_t partition) const { return partitions_[partition].next_due; }
-  size_t size() const { return size_; }
+  size_t size() const { return entries_ + ranges_; }
 
  private:
+  // Merging goes through all entries, which must not hold up the caller's thread for long.
+  static constexpr size_t kEntriesMax = 256 * 1024;
+  static constexpr size_t kRangesMax = 2048;
+  static constexpr unsigned kFinestShift = 32;
+
   struct Entry {
+    uint64_t token = 0;
+    WallTime due;
+  };
+  struct Range {
     TokenSpan span;
     WallTime due;
   };
   struct Partition {
     std::vector<Entry> entries;
+    // By token >> shift_. Fixed cells keep a range that was just read from joining one that is due.
+    std::map<uint64_t, Range> ranges;
     WallTime next_due = WallTime::max();
     // Tokens, each with the number of entries at that time. They are applied together.
     std::vector<std::pair<uint64_t, size_t>> cancelled;
   };
 
   void DropCancelled(Partition* partition);
-  void Halve(Partition* partition);
+  void DropDuplicates(Partition* partition);
+  void MergeLatest(size_t entries_kept);
+  void AddRange(Partition* partition, const Range& range);
+  void WidenCells();
 
   std::vector<Partition> partitions_;
   size_t entries_max_;
-  size_t size_ = 0;
+  size_t entries_ = 0;
+  size_t ranges_ = 0;
+  unsigned shift_ = kFinestShift;
 };
 
 // Sorts the spans and joins those that overlap.

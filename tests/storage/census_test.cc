@@ -82,6 +82,45 @@ TEST(TokenSchedule, StaysWithinItsSizeAndLosesNoToken) {
   EXPECT_GT(schedule.next_due(1), CensusTime(5));
 }
 
+TEST(TokenSchedule, ReadsALargeDatabaseAboutOnceForEachSchedulesWorthOfExpiries) {
+  constexpr size_t kSessions = 16'000;
+  constexpr size_t kEntries = 1'000;
+  Random random(3);
+  TokenSchedule schedule(1, kEntries);
+  std::map<uint64_t, WallTime> sessions;
+  std::vector<uint64_t> by_expiry;
+  for (size_t i = 0; i < kSessions; ++i) {
+    sessions[by_expiry.emplace_back(random.Next() >> 14)] = CensusTime(i);
+  }
+  for (const auto& [token, due] : sessions) schedule.Add(0, token, due);
+  size_t read = 0;
+  for (size_t i = 0; i < 3 * kEntries; ++i) {
+    std::vector<TokenSpan> spans;
+    schedule.Take(0, CensusTime(i), &spans);
+    NormalizeSpans(&spans);
+    for (const TokenSpan span : spans) {
+      for (auto row = sessions.lower_bound(span.first);
+           row != sessions.end() && row->first <= span.last; ++read) {
+        const bool has_expired = row->second <= CensusTime(i);
+        if (!has_expired) schedule.Add(0, row->first, row->second);
+        row = has_expired ? sessions.erase(row) : std::next(row);
+      }
+    }
+    ASSERT_FALSE(sessions.contains(by_expiry[i])) << i;
+    ASSERT_LE(schedule.size(), kEntries);
+  }
+  EXPECT_LE(read, 5 * kSessions);
+}
+
+TEST(TokenSchedule, StaysExactWhileFewKeysAreDeletedAgainAndAgain) {
+  TokenSchedule schedule(1, 50);
+  for (uint64_t i = 0; i < 1000; ++i) schedule.Add(0, i % 3 * 10, CensusTime(i));
+  std::vector<TokenSpan> spans;
+  schedule.Take(0, CensusTime(1000), &spans);
+  NormalizeSpans(&spans);
+  EXPECT_EQ(spans, (std::vector<TokenSpan>{{0, 0}, {10, 10}, {20, 20}}));
+}
+
 TEST(TokenSchedule, CancelsOnlyWhatWasAddedBefore) {
   TokenSchedule schedule(1, 50);
   for (const uint64_t token : {1U, 2U, 3U, 4U, 5U, 2U, 6U}) schedule.Add(0, token, kCensusStart);
