@@ -269,6 +269,10 @@ bool Node::compares() const { return core_->background.anti_entropy().enabled();
 size_t Node::trees_known() const { return core_->background.trees().known(); }
 size_t Node::trees_wanted() const { return core_->background.trees().wanted(); }
 size_t Node::trees_missing() const { return core_->background.trees().missing(); }
+TreeProgress Node::tree_progress() const { return core_->background.trees().progress(); }
+std::optional<uint64_t> Node::BytesOfPartition(uint32_t partition) const {
+  return core_->background.scrubber().BytesOf(partition);
+}
 std::optional<uint32_t> Node::scrubbing() const { return core_->background.scrubber().reading(); }
 unsigned Node::background_percent() const {
   return static_cast<unsigned>(core_->budget.share() * 100 / BackgroundBudget::kWhole);

@@ -136,8 +136,16 @@ struct NodeFilling {
   std::optional<MonotonicTime> since;  // nullopt: nothing is to be filled
   std::vector<FillSource> sources;
   size_t partitions = 0;
-  size_t copied = 0;   // of them, that one of the former owners has given whole
-  size_t checked = 0;  // that all have, when nobody could write past this node any more
+  size_t copied = 0;              // of them, that one of the former owners has given whole
+  size_t checked = 0;             // that all have, when nobody could write past this node any more
+  std::vector<uint32_t> missing;  // the partitions that are not copied
+};
+
+// The builds of the Merkle trees that this node lacks.
+struct TreeProgress {
+  size_t failing = 0;                          // partitions whose builds fail again and again
+  std::optional<MonotonicTime> began_at = {};  // of the build that runs; nullopt: none does
+  uint64_t token = 0;                          // that it has reached
 };
 
 // How long another member's answers usually take this node of late, or its own store; nothing where
@@ -304,6 +312,9 @@ class Node {
   // Of how many partitions it wants them, and of how many of those it does not know them yet.
   size_t trees_wanted() const;
   size_t trees_missing() const;
+  TreeProgress tree_progress() const;
+  // Of the partition's keys and records here; nullopt: not counted yet.
+  std::optional<uint64_t> BytesOfPartition(uint32_t partition) const;
   // The partition that the pass over all records (node/upkeep/scrubber.h) has come to; nullopt:
   // there is none now.
   std::optional<uint32_t> scrubbing() const;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/database_properties.h"
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
 
@@ -77,6 +78,12 @@ uint64_t HashOfPair(std::string_view bucket, std::string_view key) {
 
 uint16_t SlotOf(std::string_view key) {
   return static_cast<uint16_t>(Crc16(HashTag(key)) % kSlots);
+}
+
+std::vector<uint16_t> ColocatedSlots() {
+  std::vector<uint16_t> slots;
+  for (const std::string& database : ColocatedDatabases()) slots.push_back(SlotOf(database));
+  return slots;
 }
 
 Token TokenOf(std::string_view bucket, std::string_view key) {

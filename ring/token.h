@@ -7,6 +7,7 @@
 #include <compare>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 namespace eddy::ring {
 
@@ -26,6 +27,8 @@ uint16_t SlotOf(std::string_view key);
 // Buckets of this name lie in one slot each, that of the name, whatever their keys are called:
 // those of Redis's databases 1 to 15, whose clients use several keys at once.
 inline constexpr std::string_view kTogetherPrefix = "redis:";
+// The slots of the colocated databases, by their numbers.
+std::vector<uint16_t> ColocatedSlots();
 
 // slot << 50 | XXH3(length-prefixed bucket and key) >> 14. Allocates only for keys beyond some 500
 // bytes. All items of a table that share a partition key have one token (base/ordered_bucket.h).

@@ -30,7 +30,8 @@ storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned 
       .partition_bits = partition_bits,
       .replicas_of =
           [&buckets](std::string_view bucket) { return buckets.Find(bucket).replicas().tree(); },
-      .replicas_digest = [&buckets] { return buckets.ReplicasDigest(); }};
+      .replicas_digest = [&buckets] { return buckets.ReplicasDigest(); },
+      .fine_slots = ring::ColocatedSlots()};
 }
 
 std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage::TreeKeeper* trees,

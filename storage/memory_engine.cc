@@ -64,11 +64,16 @@ Status MemoryEngine::Flush() {
 Status MemoryEngine::Scan(Space space, std::string_view from, std::string_view to,
                           const Visitor& visit) {
   if (std::optional<Error> fault = TakeFault(Call::kGet)) return std::unexpected(*fault);
+  PeekRange(space, from, to, visit);
+  return {};
+}
+
+void MemoryEngine::PeekRange(Space space, std::string_view from, std::string_view to,
+                             const Visitor& visit) const {
   for (auto row = rows_.lower_bound(RowView(space, from)); row != rows_.end(); ++row) {
     const auto& [row_space, key] = row->first;
     if (row_space != space || (!to.empty() && key >= to) || !visit(key, row->second)) break;
   }
-  return {};
 }
 
 Status MemoryEngine::Browse(std::string_view from, std::string_view to, Direction direction,

@@ -52,6 +52,9 @@ class MemoryEngine final : public Engine {
 
   // What lies there, past every planned fault; null: nothing. Until the next call that changes it.
   const std::string* Peek(Space space, std::string_view key) const;
+  // Likewise as Scan.
+  void PeekRange(Space space, std::string_view from, std::string_view to,
+                 const Visitor& visit) const;
 
   // Takes the key out of the cache: reads with Tier::kCache say kNotCached until one with
   // Tier::kDisk has found it.

@@ -68,7 +68,8 @@ class Store {
         cache_(cache_bytes),
         hints_(std::move(hints)),
         damage_(damaged),
-        census_(trees == nullptr ? 0 : trees->options().partition_bits),
+        census_(trees == nullptr ? 0 : trees->options().partition_bits,
+                trees == nullptr ? kScanChangesMax : trees->options().changed_max),
         actor_(lease.actor),
         minted_(lease.begin) {}
 
@@ -305,7 +306,8 @@ class Store {
   void Finish(Waiting* waiting, const Status& status, std::vector<StoreResult>* results);
   void Release(uint64_t token);
 
-  Status Build(const BuildVerb& build, std::optional<FoundDamage>* damage);
+  // The records that this turn writes, which a scan does not see yet.
+  TreeKeeper::Changes StagedChanges() const;
 
   Engine* const engine_;
   TreeKeeper* const trees_;

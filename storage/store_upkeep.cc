@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
@@ -13,9 +14,7 @@ namespace eddy::storage {
 
 namespace {
 
-std::unexpected<Error> NoTrees() {
-  return Fail(Code::kUnsupported, "this store keeps no Merkle trees");
-}
+Error NoTrees() { return {Code::kUnsupported, "this store keeps no Merkle trees"}; }
 
 Error BeingRepaired() {
   return {Code::kUnavailable,
@@ -29,56 +28,61 @@ std::optional<Digest> Store::DigestOf(std::string_view record) {
 }
 
 bool Store::Execute(const Call& call, const TreeVerb* asked) {
+  if (trees_ == nullptr) return call.Refuse(NoTrees());
   StoreResult result{call.verb->id, Stage::kApplied, std::string()};
-  const HashTree* tree = trees_ == nullptr ? nullptr : trees_->Find(asked->partition, asked->n);
-  if (trees_ == nullptr) result.record = NoTrees();
-  if (tree != nullptr) {
-    const auto below = asked->inner ? tree->LeavesOf(*asked->inner) : tree->inner();
-    result.hashes.push_back(asked->inner ? tree->inner()[*asked->inner] : tree->root());
+  const auto answer = [&](const Digest& node, std::span<const Digest> below) {
+    result.hashes.push_back(node);
     result.hashes.insert(result.hashes.end(), below.begin(), below.end());
+    return call.Answer(std::move(result));
+  };
+  const auto [partition, n, inner, leaf] = *asked;
+  const HashTree* const tree = trees_->Find(partition, n);
+  if (tree == nullptr || (leaf && !trees_->HasSubtree(partition, *leaf))) {
+    return call.Answer(std::move(result));
   }
-  return call.Answer(std::move(result));
+  if (leaf) return answer(tree->leaves()[*leaf], trees_->SubtreeOf(partition, n, *leaf));
+  if (!inner) return answer(tree->root(), tree->inner());
+  uint32_t subtrees = 0;
+  for (uint32_t i = 0; i < HashTree::kFan; ++i) {
+    if (trees_->HasSubtree(partition, *inner * HashTree::kFan + i)) subtrees |= 1U << i;
+  }
+  AppendU32(&result.reply, subtrees);
+  return answer(tree->inner()[*inner], tree->LeavesOf(*inner));
+}
+
+TreeKeeper::Changes Store::StagedChanges() const {
+  TreeKeeper::Changes changes;
+  for (const StagedWrite& staged : turn_.all()) {
+    const Write& write = staged.write;
+    if (write.space != Space::kData) continue;
+    changes.emplace(write.key, write.value ? DigestOf(*write.value) : std::nullopt);
+  }
+  return changes;
 }
 
 bool Store::Execute(const Call& call, const BuildVerb* build) {
+  if (trees_ == nullptr) return call.Refuse(NoTrees());
   StoreResult result{call.verb->id, Stage::kApplied, std::string()};
-  const Status built = trees_ == nullptr ? NoTrees() : Build(*build, &result.damage);
-  if (!built.has_value()) result.record = std::unexpected(built.error());
-  return call.Answer(std::move(result));
-}
-
-Status Store::Build(const BuildVerb& build, std::optional<FoundDamage>* damage) {
-  switch (build.step) {
-    case BuildVerb::Step::kBegin: {
-      // What this turn has staged, a scan does not see yet.
-      TreeKeeper::Changes changing;
-      for (const StagedWrite& staged : turn_.all()) {
-        if (staged.write.space != Space::kData) continue;
-        changing.emplace(staged.write.key,
-                         staged.write.value ? DigestOf(*staged.write.value) : std::nullopt);
-      }
-      trees_->Begin(build.partition, changing);
-      return {};
-    }
-    case BuildVerb::Step::kFeed: {
-      std::vector<TreeKeeper::Row> rows;
-      for (const ScannedRow& row : build.rows) {
-        std::optional<Digest> sound;
-        if (row.record.has_value()) {
-          sound = row.digest;
-        } else {
-          CHECK(LookAgain(row.key, nullptr, &sound, damage));
-        }
-        if (sound.has_value()) rows.push_back({row.key, *sound});
-      }
-      trees_->Feed(build.partition, rows, build.next);
-      return {};
-    }
-    case BuildVerb::Step::kFinish:
-      if (trees_->Finish(build.partition)) return {};
-      return Fail(Code::kBusy, "too much changed while the partition was read");
+  if (build->step == BuildVerb::Step::kBegin) {
+    trees_->Begin(build->partition, StagedChanges());
+    return call.Answer(std::move(result));
   }
-  return {};
+  std::vector<TreeKeeper::Row> rows;
+  for (const ScannedRow& row : build->rows) {
+    std::optional<Digest> sound;
+    if (row.record.has_value()) {
+      sound = row.digest;
+    } else {
+      CHECK(LookAgain(row.key, nullptr, &sound, &result.damage));
+    }
+    if (sound.has_value()) rows.push_back({row.key, *sound});
+  }
+  if (auto cut = trees_->Feed(build->partition, rows, build->next, StagedChanges())) {
+    result.next = *std::move(cut);
+  } else {
+    result.record = Fail(Code::kBusy, "corruption or a failed write has interrupted the build");
+  }
+  return call.Answer(std::move(result));
 }
 
 std::optional<WallTime> Store::CountWrite(const StoreVerb& verb, const Stored& before,
@@ -97,8 +101,8 @@ bool Store::Execute(const Call& call, const CensusVerb* census) {
     if (write.space != Space::kData) continue;
     staged.push_back({write.key, write.value ? *write.value : std::string_view()});
   }
-  if (const auto* feed = std::get_if<CensusFeed>(&census->step);
-      feed != nullptr && sizes_ != nullptr) {
+  const auto* const feed = std::get_if<CensusFeed>(&census->step);
+  if (feed != nullptr && sizes_ != nullptr) {
     // A row may have changed since it was read, so a page adds to the sizes and takes nothing away.
     for (const ScannedRow& row : feed->rows) {
       if (row.bytes >= RecordSizes::kListedBytesMin) sizes_->Note(row.key, row.bytes);
@@ -106,7 +110,9 @@ bool Store::Execute(const Call& call, const CensusVerb* census) {
   }
   Result<std::string> reply = census_.Execute(*census, staged);
   if (!reply) return call.Refuse(reply.error());
-  return call.Answer({.id = call.verb->id, .record = std::string(), .reply = *std::move(reply)});
+  StoreResult result{.id = call.verb->id, .record = std::string()};
+  (feed != nullptr ? result.next : result.reply) = *std::move(reply);
+  return call.Answer(std::move(result));
 }
 
 // An empty page would pass for an empty range.

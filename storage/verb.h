@@ -194,18 +194,21 @@ struct ScanVerb {
 };
 
 // The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied,
-// with the root and the 32 nodes below it; or with inner node `inner` and the 32 leaves below it.
-// None: not known yet.
+// with the root and the 32 nodes below it; or with inner node `inner` and the 32 leaves below it,
+// and in `reply` a u32 with a bit for each of those that has a subtree; or with `leaf` and its
+// subtree. None: not known yet.
 struct TreeVerb {
   uint32_t partition = 0;
   uint64_t n = 0;
   std::optional<uint32_t> inner;
+  std::optional<uint32_t> leaf = {};
 };
 
-// A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, a page of
-// its scan, or the last. Result: kApplied; kBusy when the build was given up and must begin anew.
+// A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, or a page
+// of its scan. Result: kApplied, with `next` if the page must be read again from that key on; kBusy
+// when the build was given up and must begin anew.
 struct BuildVerb {
-  enum class Step : uint8_t { kBegin, kFeed, kFinish };
+  enum class Step : uint8_t { kBegin, kFeed };
   Step step = Step::kBegin;
   uint32_t partition = 0;
   std::vector<ScannedRow> rows;
@@ -213,7 +216,7 @@ struct BuildVerb {
 };
 
 // Counting a partition anew: the first step, and a page of its scan. `next` is empty after the
-// last.
+// last. Results as for BuildVerb.
 struct CensusBegin {
   uint32_t partition = 0;
 };

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/bytes.h"
@@ -255,14 +256,16 @@ Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& 
   const auto inner = request.inner ? flatbuffers::Optional<uint8_t>(*request.inner)
                                    : flatbuffers::Optional<uint8_t>(flatbuffers::nullopt);
   return flat::CreateTreeRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
-                                 inner, &hash, request.n >> 8);
+                                 inner, &hash, request.n >> 8, request.leaf,
+                                 request.verified_ms_ago, request.question);
 }
 Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& reply) {
   std::vector<flat::Digest> hashes;
   for (const Digest& hash : reply.hashes) hashes.push_back(ToDigest(hash));
   const auto flat_hashes = hashes.empty() ? Offset<flatbuffers::Vector<const flat::Digest*>>()
                                           : builder->CreateVectorOfStructs(hashes);
-  return flat::CreateTreeReply(*builder, reply.known, reply.same, flat_hashes);
+  return flat::CreateTreeReply(*builder, reply.known, reply.same, flat_hashes, reply.subtrees,
+                               reply.is_filling, reply.question);
 }
 Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentRequest& request) {
   const auto from = ToBytes(builder, request.from);
@@ -271,7 +274,8 @@ Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentReq
   return flat::CreateSegmentRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                     request.first_leaf, request.last_leaf, from, request.records,
                                     request.durable, request.rows_max, bucket, request.chunks,
-                                    request.n >> 8, end, request.descends);
+                                    request.n >> 8, end, request.descends, request.first_token,
+                                    request.last_token);
 }
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
   const auto rows =
@@ -593,15 +597,26 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
                       .partition = flat.partition(),
                       .n = flat.spread() << 8 | flat.n(),
                       .inner = std::nullopt,
-                      .hash = FromDigest(flat.hash())};
+                      .hash = FromDigest(flat.hash()),
+                      .leaf = flat.leaf(),
+                      .verified_ms_ago = flat.verified_ms_ago(),
+                      .question = flat.question()};
+  if (request.leaf >= kTreeLeaves) return Malformed("tree request");
   if (flat.inner()) request.inner = *flat.inner();
   if (request.inner && *request.inner >= kTreeFan) return Malformed("tree request");
   return request;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::TreeReply& flat) {
-  TreeReply reply{.op = op, .known = flat.known(), .same = flat.same(), .hashes = {}};
+  TreeReply reply{.op = op,
+                  .known = flat.known(),
+                  .same = flat.same(),
+                  .hashes = {},
+                  .subtrees = flat.subtrees(),
+                  .is_filling = flat.is_filling(),
+                  .question = flat.question()};
   const size_t count = flat.hashes() == nullptr ? 0 : flat.hashes()->size();
-  if (count != 0 && (count != kTreeFan || !IsAligned(*flat.hashes()))) {
+  if (count != 0 && (!std::has_single_bit(count) || count < kTreeFan / 2 || count > kTreeLeaves ||
+                     !IsAligned(*flat.hashes()))) {
     return Malformed("tree reply");
   }
   for (size_t i = 0; i < count; ++i) {
@@ -628,7 +643,9 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .bucket = std::string(bucket),
                         .chunks = flat.chunks(),
                         .end = std::string(end),
-                        .descends = flat.descends()};
+                        .descends = flat.descends(),
+                        .first_token = flat.first_token(),
+                        .last_token = flat.last_token()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
   SegmentReply reply{.op = op,

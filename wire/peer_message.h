@@ -194,6 +194,10 @@ struct TreeRequest {
   uint64_t n = 0;  // see node/replica_count.h
   std::optional<uint8_t> inner;
   Digest hash;
+  std::optional<uint16_t> leaf = {};  // the hash is of this leaf, whose subtree is wanted
+  // Set: a notice without a reply. Both replicas have all that either had so long ago.
+  std::optional<uint64_t> verified_ms_ago = {};
+  uint32_t question = 0;  // counts from 1 within one op
 
   friend bool operator==(const TreeRequest&, const TreeRequest&) = default;
 };
@@ -202,11 +206,15 @@ struct TreeReply {
   uint64_t op = 0;
   bool known = false;  // the receiver has this tree
   bool same = false;
-  std::vector<Digest> hashes;  // if not the same: of the nodes below, kTreeFan of them
+  std::vector<Digest> hashes;  // if not the same: of the nodes below, kTreeFan or a subtree
+  uint32_t subtrees = 0;       // a bit for each of these leaves that has a subtree
+  bool is_filling = false;     // the sender is a new replica, and copies the partition itself
+  uint32_t question = 0;       // as in the request; 0 from version 0.4
 
   friend bool operator==(const TreeReply&, const TreeReply&) = default;
 };
 inline constexpr size_t kTreeFan = 32;
+inline constexpr size_t kTreeLeaves = kTreeFan * kTreeFan;  // and at most so many in a subtree
 
 // "Which records do you hold in these leaves, both included, from this key on?" With `records` they
 // come along; with `durable` the answer waits until what it names is on disk.
@@ -227,6 +235,9 @@ struct SegmentRequest {
   // are, as a strict scan finds them (storage/verb.h).
   std::string end = {};
   bool descends = false;
+  // Only these tokens of the leaves. For nodes that have offered subtrees.
+  uint64_t first_token = 0;
+  uint64_t last_token = UINT64_MAX;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };

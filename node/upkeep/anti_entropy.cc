@@ -15,6 +15,13 @@ auto NameOfTask(const AntiEntropy::Task& task) {
 
 Duration Growing(Duration pause, uint32_t misses) { return pause * (1 << std::min(misses, 10u)); }
 
+// A large collection, or a partition key of a table, lies in one leaf, which always differs while
+// clients write to it. This keeps reading it in vain to 1,000 rows or 1 MB a second.
+Duration PauseAfterReading(const SyncExchange& exchange) {
+  const size_t ms = std::max(exchange.equal_rows(), exchange.equal_bytes() / 1000);
+  return std::min<Duration>(std::chrono::milliseconds(ms), std::chrono::hours(4));
+}
+
 }  // namespace
 
 std::vector<AntiEntropy::Task> AntiEntropy::TasksOf(const Topology& topology, const Peers& peers,
@@ -169,6 +176,13 @@ bool AntiEntropy::AwaitsFarCopy(uint32_t partition, ReplicaCount n) const {
   return awaits;
 }
 
+bool AntiEntropy::IsFilling(uint32_t partition, ReplicaCount n) const {
+  const std::span<const Task> tasks = TasksOf(partition, n);
+  return std::ranges::any_of(tasks, &Task::source) &&
+         std::ranges::none_of(tasks,
+                              [](const Task& task) { return task.source && task.levelled_at; });
+}
+
 bool AntiEntropy::AwaitsRelay(const OpContext& context, const Task& task) const {
   return task.far && std::ranges::any_of(TasksOf(task.partition, task.n), [&](const Task& other) {
            return other.relays && !other.levelled_at && context.peers.Reachable(other.peer);
@@ -239,6 +253,9 @@ NodeFilling AntiEntropy::Filling(const Peers& peers) const {
     return static_cast<size_t>(
         std::ranges::count_if(done, [](const auto& entry) { return entry.second; }));
   };
+  for (const auto& [partition, is_copied] : copied) {
+    if (!is_copied) filling.missing.push_back(partition);
+  }
   filling.partitions = copied.size();
   filling.copied = count(copied);
   filling.checked = count(checked);
@@ -309,10 +326,6 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
   switch (*exchange.outcome()) {
     case SyncExchange::Outcome::kEqual:
       context.counters.Add(Count::kSyncsEqual);
-      task.equal_at = exchange.began_at();
-      task.levelled_at = exchange.began_at();
-      task.misses = 0;
-      task.asked = task.asked && task.again;
       break;
     case SyncExchange::Outcome::kUnknownHere:
     case SyncExchange::Outcome::kUnknownThere:
@@ -332,6 +345,12 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
       pause = std::min(period, Growing(kPause, task.misses++));
       break;
   }
+  if (exchange.is_verified()) {
+    task.equal_at = task.levelled_at = exchange.began_at();
+    task.misses = 0;
+    task.asked = task.asked && task.again;
+    pause = period;
+  }
   // Two regions are seldom equal while clients write, so levelling has to do.
   const bool is_level = exchange.outcome() == SyncExchange::Outcome::kLevelled ||
                         exchange.outcome() == SyncExchange::Outcome::kFruitless;
@@ -340,10 +359,9 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
     pause = PeriodOf(task);
     task.asked = task.asked && task.again;
   }
-  // A partition key of a table lies in one leaf, which always differs while clients write to it.
-  if (is_level && !IsNeeded(task) && !task.asked) {
-    constexpr Duration kPausePerRow = std::chrono::milliseconds(1);
-    pause = std::max(pause, kPausePerRow * static_cast<Duration::rep>(exchange.equal_table_rows()));
+  if (is_level || exchange.is_verified()) task.was_unequal = !exchange.had_equal_roots();
+  if ((exchange.is_verified() || (task.far && is_level)) && !IsNeeded(task) && !task.asked) {
+    pause = std::max(pause, PauseAfterReading(exchange));
   }
   const bool again = std::exchange(task.again, false);
   if (again) pause = {};
@@ -355,12 +373,11 @@ void AntiEntropy::Ended(OpContext& context, const SyncExchange& exchange) {
   queue_.insert(PlaceOf(index));
 }
 
-void AntiEntropy::FoundEqual(MonotonicTime now, uint32_t partition, ReplicaCount n,
-                             PeerIndex peer) {
+void AntiEntropy::FoundEqual(MonotonicTime at, uint32_t partition, ReplicaCount n, PeerIndex peer) {
   const auto found =
       std::ranges::lower_bound(tasks_, std::tuple(partition, n, peer), {}, NameOfTask);
   if (found != tasks_.end() && NameOfTask(*found) == std::tuple(partition, n, peer)) {
-    found->equal_at = now;
+    found->equal_at = std::max(found->equal_at.value_or(at), at);
   }
 }
 

@@ -50,7 +50,8 @@ class AntiEntropy {
     uint64_t bytes = 0;
     // When both last said that they hold the same.
     std::optional<MonotonicTime> equal_at;
-    uint32_t misses = 0;  // exchanges since then
+    uint32_t misses = 0;       // exchanges since then
+    bool was_unequal = false;  // the roots, in the last exchange that compared them
     bool under_way = false;
     bool again = false;  // at once when this exchange has ended
     bool asked = false;  // somebody started it, and waits until it is found equal
@@ -96,6 +97,10 @@ class AntiEntropy {
   void PauseFar(ring::RegionMask regions) { paused_ = regions; }
   // Whether this node is the one to copy such keys from another region, and has not yet.
   bool AwaitsFarCopy(uint32_t partition, ReplicaCount n) const;
+  // Whether this node is a new replica of such keys, and has not copied them from any source yet.
+  bool IsFilling(uint32_t partition, ReplicaCount n) const;
+  // What the peer has must come here, whether owners are compared otherwise or not.
+  bool IsNeeded(const Task& task) const { return !IsFilled(task) || !IsMended(task); }
   // So many have come, by this task.
   void Pulled(size_t task, size_t records, size_t bytes);
   // As Node::Filling.
@@ -107,8 +112,8 @@ class AntiEntropy {
   // The task whose exchange is to begin now: it is under way until Ended.
   std::optional<size_t> Next(OpContext& context);
   void Ended(OpContext& context, const SyncExchange& exchange);
-  // A peer has asked us, and had the same root.
-  void FoundEqual(MonotonicTime now, uint32_t partition, ReplicaCount n, PeerIndex peer);
+  // A peer has found that we had the same records at that time.
+  void FoundEqual(MonotonicTime at, uint32_t partition, ReplicaCount n, PeerIndex peer);
   void PeerUp(MonotonicTime now, PeerIndex peer);
   // From now on this node knows its tree: what has to come goes on at once.
   void TreeBuilt(MonotonicTime now, uint32_t partition);
@@ -172,8 +177,6 @@ class AntiEntropy {
     }
     return !from || (task.levelled_at && *task.levelled_at >= *from);
   }
-  // What the peer has must come here, whether owners are compared otherwise or not.
-  bool IsNeeded(const Task& task) const { return !IsFilled(task) || !IsMended(task); }
 
   const Duration period_;
   std::vector<uint32_t> partitions_;

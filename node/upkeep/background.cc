@@ -17,10 +17,10 @@ Background::Background(const NodeOptions& options, const Topology& topology,
              identity.trees, first_generation),
       handover_(setting_, topology.layout().partition_bits()),
       hints_(setting_),
-      syncing_(setting_, anti_entropy_, trees_, handover_),
+      scrubber_(setting_, options),
+      syncing_(setting_, anti_entropy_, trees_, handover_, scrubber_),
       mender_(setting_, anti_entropy_, trees_, topology.layout().partition_bits(),
               identity.damaged),
-      scrubber_(setting_, options),
       reaper_(setting_, scrubber_, options.reap_after),
       caches_(setting_, options),
       server_(setting_, anti_entropy_, trees_),
@@ -69,7 +69,15 @@ void Background::BeginStop() {
 
 void Background::Run(OpContext& context) {
   if (!running_ || paused_) return;
-  for (Activity* activity : activities_) activity->Start(context);
+  // Or a pass over a large partition would take the whole budget for hours, and nothing would
+  // expire.
+  for (size_t turn = first_activity_, end = turn + activities_.size(); turn < end; ++turn) {
+    const size_t taken = context.budget.items_in_flight();
+    activities_[turn % activities_.size()]->Start(context);
+    if (context.budget.items_in_flight() > taken) {
+      first_activity_ = context.budget.is_spent() ? (turn + 1) % activities_.size() : 0;
+    }
+  }
 }
 
 template <class Handle>
@@ -157,6 +165,12 @@ bool Background::Copy(OpContext& context, uint64_t token, MonotonicTime since) {
 }
 
 void Background::Tick(OpContext& context) {
+  constexpr Duration kRepairOverdue = std::chrono::seconds(30);
+  const auto is_overdue = [&](std::optional<MonotonicTime> since) {
+    return since && context.now.monotonic - *since > kRepairOverdue;
+  };
+  context.budget.SetRepairOverdue(is_overdue(trees_.missing_build_began_at()) ||
+                                  is_overdue(syncing_.RepairsSince()));
   caches_.Tick(context);
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnTick(context); });
 }

@@ -133,9 +133,9 @@ class Background {
   TreeBuild trees_;
   Handover handover_;
   HintDelivery hints_;
+  Scrubber scrubber_;
   Syncing syncing_;
   Mender mender_;
-  Scrubber scrubber_;
   Reaper reaper_;
   DroppedRows dropped_rows_{setting_, scrubber_};
   Caches caches_;
@@ -145,6 +145,7 @@ class Background {
   // What brings a replica up to date comes before what looks for more of it.
   const std::array<Activity*, 8> activities_{&hints_,    &mender_,   &syncing_, &scan_,
                                              &handover_, &scrubber_, &reaper_,  &dropped_rows_};
+  size_t first_activity_ = 0;  // they take turns while the budget is short
   bool running_ = false;
   bool paused_ = false;
 };

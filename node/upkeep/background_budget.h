@@ -36,6 +36,10 @@ class BackgroundBudget {
   void Return(size_t bytes) { Return(bytes, bytes); }
   // It turned out to be smaller than was asked for.
   void Return(size_t bytes, size_t used);
+  // Work has cost so much, which was not known before. Later work waits for it.
+  void Charge(size_t bytes) {
+    if (options_.bytes_per_second > 0) credit_ -= static_cast<int64_t>(bytes);
+  }
 
   // A client's request was answered after this long.
   void OnForeground(Duration latency) { answered_.Add(static_cast<uint64_t>(latency.count())); }
@@ -45,11 +49,18 @@ class BackgroundBudget {
   void Spare(uint64_t held_back) {
     spared_[0] = std::max(spared_[0], std::min(held_back, kWhole - kShareMin));
   }
+  // While it is set, a quarter of the rate is the floor. At the usual floor, a replica of 100 GB
+  // would stay behind for more than half a day, even if its repair is not what slows the clients.
+  void SetRepairOverdue(bool is_overdue) { floor_ = is_overdue ? kWhole / 4 : 0; }
   void Tick(MonotonicTime now);
 
   // The part of the rate that is allowed now, of kWhole.
   static constexpr uint64_t kWhole = 256;
-  uint64_t share() const { return std::min(share_, kWhole - std::max(spared_[0], spared_[1])); }
+  uint64_t share() const {
+    return std::max(floor_, std::min(share_, kWhole - std::max(spared_[0], spared_[1])));
+  }
+  // Whether the next Take has to wait for the rate.
+  bool is_spent() const { return options_.bytes_per_second > 0 && credit_ <= 0; }
   // Because of clients of this node.
   uint64_t held_back() const { return kWhole - share_; }
   uint64_t bytes_per_second() const { return options_.bytes_per_second; }
@@ -89,6 +100,7 @@ class BackgroundBudget {
   size_t bytes_in_flight_ = 0;
   size_t items_in_flight_ = 0;
   uint64_t share_ = kWhole;
+  uint64_t floor_ = 0;
   // Bytes that may go now; below zero after an item larger than the burst.
   int64_t credit_ = 0;
   MonotonicTime credited_at_;

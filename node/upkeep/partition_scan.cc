@@ -8,7 +8,7 @@ namespace eddy::node {
 
 void PartitionScan::Start(OpContext& context) {
   if (awaits_store_ || setting_.errands.full()) return;
-  if (verbs_.empty() && !from_) EndPass(context, true);
+  if (verbs_.empty()) EndPage(context);
   if (joined_.empty()) BeginPass(context.now.monotonic);
   if (joined_.empty()) return;
   verbs_.empty() ? ScanPage(context) : RunVerb(context);
@@ -42,6 +42,7 @@ void PartitionScan::RunVerb(OpContext& context) {
   ScanConsumer* const consumer = verbs_.front().first;
   const auto then = [this, consumer](OpContext& later, const storage::StoreResult& result) {
     awaits_store_ = false;
+    if (result.record && !result.next.empty()) cuts_.emplace_back(consumer, result.next);
     if (result.record && consumer->Continues(result)) return;
     std::erase_if(verbs_, [&](const auto& each) { return each.first == consumer; });
     std::erase(joined_, consumer);
@@ -52,7 +53,20 @@ void PartitionScan::RunVerb(OpContext& context) {
   verbs_.pop_front();
 }
 
+void PartitionScan::EndPage(OpContext& context) {
+  if (!from_) {
+    for (const auto& [consumer, key] : cuts_) std::erase(joined_, consumer);
+    EndPass(context, true);
+    for (const auto& [consumer, key] : cuts_) joined_.push_back(consumer);
+  }
+  if (cuts_.empty()) return;
+  context.counters.Add(Count::kScanPagesRepeated);
+  for (const auto& [consumer, key] : cuts_) from_ = std::min(from_.value_or(key), key);
+  cuts_.clear();
+}
+
 void PartitionScan::ScanPage(OpContext& context) {
+  if (context.now.monotonic < scan_at_) return;
   if (!context.budget.Take(context.now.monotonic, kPageBytes)) return;
   const auto needs = [&](ScanConsumer::Rows rows) {
     return std::ranges::count(joined_, rows, &ScanConsumer::rows) > 0;
@@ -75,6 +89,12 @@ void PartitionScan::FeedPage(OpContext& context, storage::StoreResult page) {
   size_t read = 0;
   for (const storage::ScannedRow& row : page.rows) read += row.key.size() + row.bytes;
   context.budget.Return(kPageBytes, read);
+  // Beginning again would never get a large partition read on a busy node.
+  if (!page.record && page.record.error().code == Code::kBusy) {
+    context.counters.Add(Count::kScanPagesRepeated);
+    scan_at_ = context.now.monotonic + kBusyPause;
+    return;
+  }
   if (!page.record) return EndPass(context, false);
   for (ScanConsumer* const consumer : joined_) {
     auto rows = consumer == joined_.back() ? std::exchange(page.rows, {}) : page.rows;

@@ -31,7 +31,8 @@ class ScanConsumer {
   virtual std::optional<uint32_t> Due(MonotonicTime now) = 0;
   // A pass over this partition begins. Returns the verbs to run first; nullopt: it takes no part.
   virtual std::optional<Verbs> Join(MonotonicTime now, uint32_t partition) = 0;
-  // Returns the verbs that take in a page. `next` is empty after the last one.
+  // Returns the verbs that take in a page. `next` is empty after the last one. If a verb's result
+  // has a `next`, the scan goes back to that key for all consumers (storage/scan_cursor.h).
   virtual Verbs Feed(OpContext& context, std::vector<storage::ScannedRow> rows,
                      const std::string& next) = 0;
   // One of its verbs has succeeded. False: it needs no more of this pass.
@@ -55,10 +56,12 @@ class PartitionScan final : public Activity {
  private:
   static constexpr uint32_t kPageRows = 1024;
   static constexpr size_t kPageBytes = size_t{256} << 10;
+  static constexpr Duration kBusyPause = std::chrono::milliseconds(50);
 
   void BeginPass(MonotonicTime now);
   void Enqueue(ScanConsumer* consumer, ScanConsumer::Verbs verbs);
   void RunVerb(OpContext& context);
+  void EndPage(OpContext& context);
   void ScanPage(OpContext& context);
   void FeedPage(OpContext& context, storage::StoreResult page);
   void EndPass(OpContext& context, bool is_complete);
@@ -72,6 +75,9 @@ class PartitionScan final : public Activity {
   uint32_t partition_ = 0;
   std::optional<std::string> from_;  // where the next page begins; nullopt: the last was read
   std::deque<std::pair<ScanConsumer*, storage::StoreVerb>> verbs_;
+  // The consumers that took only a part of the last page, and where that ended.
+  std::vector<std::pair<ScanConsumer*, std::string>> cuts_;
+  MonotonicTime scan_at_;
   bool awaits_store_ = false;
 };
 

@@ -207,6 +207,7 @@ size_t Reaper::OnPage(OpContext& context, uint32_t partition, storage::StoreResu
     shown_.clear();
     tended_.clear();
   }
+  context.counters.Add(Count::kReapLiveBytes, bytes_in_vain);
   // Short pauses add up until they are worth waiting for a tick.
   scan_at_ = std::max(scan_at_, context.now.monotonic - Node::kIdleTickPeriod) +
              pause_per_row_ * rows_in_vain;

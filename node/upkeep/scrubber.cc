@@ -29,6 +29,11 @@ bool Scrubber::all_counted() const {
   return surveys_ > 0 && std::ranges::all_of(survey_, &storage::PartitionSurvey::counted);
 }
 
+std::optional<uint64_t> Scrubber::BytesOf(uint32_t partition) const {
+  if (partition >= survey_.size() || !survey_[partition].counted) return std::nullopt;
+  return survey_[partition].bytes;
+}
+
 void Scrubber::Start(OpContext& context) {
   if (setting_.errands.full() || surveying_ || context.now.monotonic < survey_at_) return;
   surveying_ = true;

@@ -39,6 +39,8 @@ class Scrubber final : public Activity, public ScanConsumer {
   const std::vector<storage::PartitionSurvey>& survey() const { return survey_; }
   uint64_t surveys() const { return surveys_; }
   bool all_counted() const;
+  // Of the partition's keys and records here; nullopt: not counted yet.
+  std::optional<uint64_t> BytesOf(uint32_t partition) const;
   // Every tombstone that has no time of death is older than this; nullopt before the first survey.
   std::optional<WallTime> undated_until() const { return undated_until_; }
 

@@ -18,6 +18,16 @@ Segment Segment::Of(uint32_t partition, unsigned partition_bits, ReplicaCount n,
           .end = storage::FirstKeyAfter(tokens(last_leaf).last)};
 }
 
+Segment Segment::Of(uint32_t partition, unsigned partition_bits, ReplicaCount n,
+                    storage::LeafTokens tokens) {
+  Segment segment = Of(partition, partition_bits, n, storage::LeafOf(tokens.first, partition_bits),
+                       storage::LeafOf(tokens.last, partition_bits));
+  segment.from = storage::FirstKeyOf(tokens.first);
+  segment.end = storage::FirstKeyAfter(tokens.last);
+  segment.tokens = tokens;
+  return segment;
+}
+
 wire::SegmentRequest Segment::Request(uint64_t op) const {
   const bool from_the_beginning = !storage::DecodeKey(from);
   return {.op = op,
@@ -26,7 +36,9 @@ wire::SegmentRequest Segment::Request(uint64_t op) const {
           .first_leaf = first_leaf,
           .last_leaf = last_leaf,
           .from = from_the_beginning ? std::string() : from,
-          .bucket = bucket};
+          .bucket = bucket,
+          .first_token = tokens.first,
+          .last_token = tokens.last};
 }
 
 bool Segment::IsPage(const wire::SegmentReply& reply, const BucketTable& buckets) const {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "node/bucket.h"
+#include "storage/trees/hash_tree.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {
@@ -19,9 +20,13 @@ struct Segment {
   uint16_t last_leaf = 0;  // included
   std::string from;  // where the next page begins: a record key, or what is before all of them
   std::string end;   // what all keys are before; empty: there is nothing behind them
+  storage::LeafTokens tokens = {0, UINT64_MAX};  // only these of the leaves
 
   static Segment Of(uint32_t partition, unsigned partition_bits, ReplicaCount n,
                     uint32_t first_leaf, uint32_t last_leaf);
+  // Of these tokens alone. A peer that has offered no subtrees needs them to be whole leaves.
+  static Segment Of(uint32_t partition, unsigned partition_bits, ReplicaCount n,
+                    storage::LeafTokens tokens);
 
   // What asks another owner for the next page.
   wire::SegmentRequest Request(uint64_t op) const;

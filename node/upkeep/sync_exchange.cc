@@ -1,53 +1,64 @@
 #include "node/upkeep/sync_exchange.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
-#include "base/ordered_bucket.h"
+#include "base/bytes.h"
 #include "node/upkeep/syncing.h"
 #include "storage/key.h"
 
 namespace eddy::node {
 
-using storage::HashTree;
-
 void SyncExchange::Begin(OpContext& context) {
   began_at_ = context.now.monotonic;
-  AskTree(context, std::nullopt);
+  ContinueComparing(context);
 }
 
-void SyncExchange::AskTree(OpContext& context, std::optional<uint8_t> inner) {
-  inner_ = inner;
-  storage::TreeVerb tree{.partition = setting_.partition, .n = setting_.n.tree(), .inner = {}};
-  if (inner) tree.inner = *inner;
-  context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
+void SyncExchange::ContinueComparing(OpContext& context) {
+  if (const auto node = trees_.Next()) {
+    const storage::TreeVerb tree{setting_.partition, setting_.n.tree(), node->inner, node->leaf};
+    context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
+    return;
+  }
+  // Waiting in every partition would delay the repair of a node that has missed many writes.
+  const bool rechecks =
+      (setting_.was_unequal || trees_.has_used_subtrees()) && !setting_.catches_up;
+  if (rechecks && trees_.rechecks() < kRechecksMax && trees_.BeginRecheck()) {
+    recheck_at_ = context.now.monotonic + kRecheckAfter * (1 << (trees_.rechecks() - 1));
+    return;
+  }
+  ranges_ = trees_.Ranges(FineGapMax());
+  ranges_begun_ = 0;
+  NextRange();
+  EndIfComplete(context);
 }
 
 Progress SyncExchange::OnStore(OpContext& context, storage::StoreResult result) {
-  if (!outcome_) Stored(context, std::move(result));
-  return progress();
-}
-
-void SyncExchange::Stored(OpContext& context, storage::StoreResult result) {
-  if (!result.record) return End(Outcome::kFailed);
-  if (step_ == Step::kSegment) {
-    ours_ = std::move(result);
-    return Compare(context);
+  if (outcome_) return progress();
+  if (!result.record || result.hashes.empty()) {
+    End(result.record ? Outcome::kUnknownHere : Outcome::kFailed);
+    return progress();
   }
-  if (result.hashes.empty()) return End(Outcome::kUnknownHere);
   below_.assign(result.hashes.begin() + 1, result.hashes.end());
+  subtrees_ = ByteReader(result.reply).U32();
   answer_by_ = context.now.monotonic + kAnswerMax;
+  const TreeComparison::TreeNode node = *trees_.Next();
   context.Send(setting_.peer, wire::TreeRequest{.op = id(),
                                                 .partition = setting_.partition,
                                                 .n = setting_.n.tree(),
-                                                .inner = inner_,
-                                                .hash = result.hashes.front()});
+                                                .inner = node.inner,
+                                                .hash = result.hashes.front(),
+                                                .leaf = node.leaf,
+                                                .question = ++questions_});
+  return progress();
 }
 
 Progress SyncExchange::OnTreeReply(OpContext& context, PeerIndex from,
                                    const wire::TreeReply& reply) {
-  const bool awaited = !outcome_ && from == setting_.peer && step_ == Step::kTree && answer_by_;
-  if (awaited) TreeAnswered(context, reply);
+  // A repeated reply about an equal node would hide the differences below this one.
+  const bool is_awaited = answer_by_ && (reply.question == 0 || reply.question == questions_);
+  if (!outcome_ && from == setting_.peer && is_awaited) TreeAnswered(context, reply);
   return progress();
 }
 
@@ -56,182 +67,63 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
   answer_by_.reset();
   if (!reply.known) return End(Outcome::kUnknownThere);
   if (!reply.same && reply.hashes.size() != below_.size()) return End(Outcome::kFailed);
-  if (reply.same && !inner_) return End(Outcome::kEqual);
-  for (size_t i = 0; i < reply.hashes.size() && !reply.same; ++i) {
-    if (reply.hashes[i] == below_[i]) continue;
-    const bool nothing_here = below_[i] == Digest();
-    if (nothing_here && setting_.catches_up) continue;
-    if (!inner_ && !nothing_here) {
-      inner_left_.set(i);
-      continue;
-    }
-    const size_t first = inner_ ? *inner_ * HashTree::kFan + i : i * HashTree::kFan;
-    for (size_t leaf = first; leaf < first + (inner_ ? 1 : HashTree::kFan); ++leaf) {
-      leaves_left_.set(leaf);
-      leaves_empty_.set(leaf, nothing_here);
-    }
+  const bool is_root = trees_.Next()->is_root();
+  if (reply.same && is_root) {
+    had_equal_roots_ = is_verified_ = true;
+    return End(Outcome::kEqual);
   }
-  if (!inner_ && setting_.catches_up && inner_left_.count() > kInnerAskedMax) {
-    return ReadAllDifferingInner(context);
+  // A new replica copies whole pages, whereas this node would read and send each record by itself.
+  peer_is_filling_ |= reply.is_filling && !setting_.is_far;
+  if (peer_is_filling_ && !setting_.is_needed) return End(Outcome::kUnknownThere);
+  trees_.Compare(below_, reply.same ? below_ : reply.hashes, subtrees_ & reply.subtrees);
+  if (is_root && setting_.catches_up && trees_.pending() > kInnerAskedMax) {
+    ranges_ = {{.tokens = trees_.PendingTokens()}};
+    poor_pages_ = 0;
+    return NextRange();
   }
-  NextInner(context);
+  ContinueComparing(context);
 }
 
-void SyncExchange::ReadAllDifferingInner(OpContext& context) {
-  constexpr uint32_t kFan = HashTree::kFan;
-  uint32_t first = 0;
-  uint32_t last = kFan - 1;
-  while (!inner_left_.test(first)) ++first;
-  while (!inner_left_.test(last)) --last;
-  step_ = Step::kSegment;
-  segment_ = Segment::Of(setting_.partition, setting_.partition_bits, setting_.n, first * kFan,
-                         last * kFan + kFan - 1);
+uint64_t SyncExchange::FineGapMax() const {
+  constexpr uint64_t kLeavesOfSlot = 16 * 1024;
+  // Reading so many equal bytes costs about as much as another round trip.
+  const uint64_t gap_bytes = setting_.is_far ? 512 * 1024 : 16 * 1024;
+  if (!setting_.partition_bytes) return 0;
+  return std::min(kLeavesOfSlot, gap_bytes * kLeavesOfSlot / (*setting_.partition_bytes + 1));
+}
+
+void SyncExchange::NextRange() {
+  has_read_all_ = ranges_begun_ == ranges_.size();
+  if (has_read_all_) return;
+  segment_ = Segment::Of(setting_.partition, setting_.partition_bits, setting_.n,
+                         ranges_[ranges_begun_++].tokens);
   segment_open_ = true;
-  poor_pages_ = 0;
-  GoOn(context);
 }
 
-void SyncExchange::NextInner(OpContext& context) {
-  for (size_t inner = 0; inner < inner_left_.size(); ++inner) {
-    if (!inner_left_.test(inner)) continue;
-    inner_left_.reset(inner);
-    return AskTree(context, static_cast<uint8_t>(inner));
-  }
-  step_ = Step::kSegment;
-  NextSegment(context);
-}
-
-void SyncExchange::NextSegment(OpContext& context) {
-  uint32_t leaf = 0;
-  while (leaf < HashTree::kLeaves && !leaves_left_.test(leaf)) ++leaf;
-  if (leaf == HashTree::kLeaves) {
-    step_ = Step::kRows;
-    return GoOn(context);
-  }
-  const uint32_t first = leaf;
-  uint32_t last = leaf;
-  segment_empty_ = leaves_empty_.test(leaf);
-  const uint32_t gap_max = segment_empty_ ? 0 : kGapMax;
-  for (; leaf < HashTree::kLeaves && leaf - last <= gap_max + 1; ++leaf) {
-    if (!leaves_left_.test(leaf)) continue;
-    if (leaves_empty_.test(leaf) != segment_empty_) break;
-    leaves_left_.reset(leaf);
-    last = leaf;
-  }
-  segment_ = Segment::Of(setting_.partition, setting_.partition_bits, setting_.n, first, last);
-  segment_open_ = true;
-  GoOn(context);
-}
-
-void SyncExchange::GoOn(OpContext& context) {
-  const size_t waiting = rows_.size() + rows_under_way_ + pages_under_way_;
-  if (step_ == Step::kSegment && segment_open_ && !segment_empty_ && waiting < kRowsMax) {
-    segment_open_ = false;
-    return AskSegment(context);
-  }
-  if (step_ != Step::kRows || waiting > 0) return;
-  End(row_failed_ ? Outcome::kFailed : any_row_ ? Outcome::kLevelled : Outcome::kFruitless);
-}
-
-void SyncExchange::AskSegment(OpContext& context) {
-  ours_.reset();
-  theirs_.reset();
-  context.effects.verbs.push_back(
-      storage::StoreVerb{.id = id(),
-                         .key = segment_.from,
-                         .action = storage::ScanVerb{.end = segment_.end,
-                                                     .rows_max = wire::kSegmentRowsMax,
-                                                     .bytes_max = kPageBytes,
-                                                     .digests_only = true}});
-  answer_by_ = context.now.monotonic + kAnswerMax;
-  context.Send(setting_.peer, segment_.Request(id()));
-}
-
-Progress SyncExchange::OnSegmentReply(OpContext& context, PeerIndex from,
-                                      wire::SegmentReply reply) {
-  const bool awaited = !outcome_ && from == setting_.peer && step_ == Step::kSegment && answer_by_;
-  if (awaited) SegmentAnswered(context, std::move(reply));
-  return progress();
-}
-
-void SyncExchange::SegmentAnswered(OpContext& context, wire::SegmentReply reply) {
-  answer_by_.reset();
-  if (reply.error) return End(Outcome::kFailed);
-  if (!segment_.IsPage(reply, *setting_.buckets)) {
-    context.counters.Add(Count::kRefusedMalformed);
-    return End(Outcome::kFailed);
-  }
-  theirs_ = std::move(reply);
-  Compare(context);
-}
-
-void SyncExchange::Add(const std::string& key, SyncRow::Need need, const Digest& theirs,
-                       size_t bytes) {
-  if (need == SyncRow::Need::kPull && setting_.catches_up) return;
-  rows_.push_back({.key = key, .need = need, .theirs = theirs, .bytes = key.size() + bytes});
-  any_row_ = true;
-}
-
-void SyncExchange::Compare(OpContext& context) {
-  if (!ours_ || !theirs_) return;
-  // Only up to where both pages reach.
-  std::string reach = std::min(ours_->next, theirs_->next);
-  if (ours_->next.empty() || theirs_->next.empty()) reach = std::max(ours_->next, theirs_->next);
-  const auto within = [&](const std::string& key) { return reach.empty() || key < reach; };
-  // A row of ours that rotted is as good as missing: theirs mends it.
-  std::erase_if(ours_->rows, [&](const storage::ScannedRow& row) {
-    if (!row.record) {
-      context.Check(row.key);
-      return true;
-    }
-    return setting_.buckets->Find(storage::DecodeKey(row.key)->bucket).replicas() != setting_.n;
-  });
-  const size_t rows_before = rows_.size();
-  auto our = ours_->rows.begin();
-  auto their = theirs_->rows.begin();
-  for (;;) {
-    const bool more_ours = our != ours_->rows.end() && within(our->key);
-    const bool more_theirs = their != theirs_->rows.end() && within(their->key);
-    if (!more_ours && !more_theirs) break;
-    if (!more_theirs || (more_ours && our->key < their->key)) {
-      Add(our->key, SyncRow::Need::kPush, {}, our->bytes);
-      ++our;
-    } else if (!more_ours || their->key < our->key) {
-      Add(their->key, SyncRow::Need::kPull, their->digest, their->bytes);
-      ++their;
-    } else {
-      if (our->digest != their->digest) {
-        Add(our->key, SyncRow::Need::kBoth, their->digest, our->bytes + their->bytes);
-      } else if (IsOrderedBucket(storage::BucketIn(our->key))) {
-        ++equal_table_rows_;
-      }
-      ++our;
-      ++their;
-    }
-  }
-  ours_.reset();
-  theirs_.reset();
-  if (poor_pages_) poor_pages_ = rows_.size() < rows_before + kPoorPageRows ? *poor_pages_ + 1 : 0;
-  ReadUpTo(context, std::move(reach));
-}
-
-void SyncExchange::ReadUpTo(OpContext& context, std::string next) {
-  if (next.empty()) return NextSegment(context);
-  if (poor_pages_ == kPoorPagesMax) {
-    poor_pages_.reset();
-    const uint32_t leaf = storage::LeafOf(storage::TokenOfKey(next), setting_.partition_bits);
-    for (size_t inner = 0; inner < leaf / HashTree::kFan; ++inner) inner_left_.reset(inner);
-    step_ = Step::kTree;
-    return NextInner(context);
-  }
-  segment_.from = std::move(next);
-  segment_open_ = true;
-  GoOn(context);
+void SyncExchange::EndIfComplete(OpContext& context) {
+  if (outcome_ || !has_read_all_ || rows_.size() + rows_under_way_ + pages_under_way_ > 0) return;
+  if (row_failed_) return End(Outcome::kFailed);
+  is_verified_ = !trees_.has_lasting_difference() && !peer_is_filling_ && !setting_.catches_up;
+  End(any_row_ ? Outcome::kLevelled : is_verified_ ? Outcome::kEqual : Outcome::kFruitless);
+  if (!is_verified_) return;
+  const auto took = std::chrono::ceil<std::chrono::milliseconds>(context.now.monotonic - began_at_);
+  // With an inner node, so that version 0.4 cannot take the notice for an equal root.
+  context.Send(setting_.peer,
+               wire::TreeRequest{.op = id(),
+                                 .partition = setting_.partition,
+                                 .n = setting_.n.tree(),
+                                 .inner = 0,
+                                 .verified_ms_ago = static_cast<uint64_t>(took.count())});
 }
 
 bool SyncExchange::WantsPage() const {
-  return !outcome_ && step_ == Step::kSegment && segment_open_ && segment_empty_ &&
-         pages_under_way_ < kPagesMax && rows_.size() + rows_under_way_ < kRowsMax;
+  return !outcome_ && segment_open_ && pages_under_way_ < kPagesMax &&
+         rows_.size() + rows_under_way_ < kRowsMax;
+}
+
+SyncPage::Mode SyncExchange::page_mode() const {
+  if (ranges_[ranges_begun_ - 1].is_empty_here) return SyncPage::Mode::kCopy;
+  return wants_records_ ? SyncPage::Mode::kRecords : SyncPage::Mode::kDigests;
 }
 
 Segment SyncExchange::TakePage() {
@@ -240,19 +132,35 @@ Segment SyncExchange::TakePage() {
   return segment_;
 }
 
-void SyncExchange::OnPageRead(OpContext& context, wire::SegmentReply rest) {
-  for (const wire::SegmentRow& row : rest.rows) {
-    Add(row.key, SyncRow::Need::kPull, row.digest, row.bytes);
+void SyncExchange::OnPageRead(OpContext& context, SyncPage::Findings findings) {
+  equal_rows_ += findings.equal_rows;
+  equal_bytes_ += findings.equal_bytes;
+  const size_t rows_before = rows_.size();
+  for (SyncRow::Difference& row : findings.differences) {
+    if (row.need == SyncRow::Need::kPull && setting_.catches_up) continue;
+    any_row_ = true;
+    if (row.need != SyncRow::Need::kPush || !peer_is_filling_) rows_.push_back(std::move(row));
   }
-  ReadUpTo(context, std::move(rest.next));
+  // A short range says too little about the next one.
+  wants_records_ = findings.is_mostly_missing && !setting_.catches_up &&
+                   (wants_records_ || !findings.next.empty());
+  if (findings.next.empty()) return NextRange();
+  if (poor_pages_) poor_pages_ = rows_.size() < rows_before + kPoorPageRows ? *poor_pages_ + 1 : 0;
+  if (poor_pages_ == kPoorPagesMax) {
+    poor_pages_.reset();
+    trees_.SkipBefore(storage::TokenOfKey(findings.next));
+    return ContinueComparing(context);
+  }
+  segment_.from = std::move(findings.next);
+  segment_open_ = true;
 }
 
 void SyncExchange::OnPageEnded(OpContext& context, const SyncPage& page, bool levelled) {
   --pages_under_way_;
-  if (!page.arrived()) return End(Outcome::kFailed);
+  if (!page.is_compared()) return End(Outcome::kFailed);
   any_row_ = any_row_ || page.records() > 0;
   row_failed_ = row_failed_ || !levelled;
-  GoOn(context);
+  EndIfComplete(context);
 }
 
 SyncRow::Difference SyncExchange::TakeRow() {
@@ -265,7 +173,7 @@ SyncRow::Difference SyncExchange::TakeRow() {
 void SyncExchange::OnRowEnded(OpContext& context, bool levelled) {
   --rows_under_way_;
   if (!levelled) row_failed_ = true;
-  GoOn(context);
+  EndIfComplete(context);
 }
 
 Progress SyncExchange::OnPeerDown(OpContext&, PeerIndex peer) {
@@ -274,6 +182,10 @@ Progress SyncExchange::OnPeerDown(OpContext&, PeerIndex peer) {
 }
 
 Progress SyncExchange::OnTick(OpContext& context) {
+  if (!outcome_ && recheck_at_ && context.now.monotonic >= *recheck_at_) {
+    recheck_at_.reset();
+    ContinueComparing(context);
+  }
   if (!outcome_ && answer_by_ && context.now.monotonic >= *answer_by_) {
     context.peers.LeftUnanswered(setting_.peer);
     End(Outcome::kFailed);

@@ -1,13 +1,9 @@
 // One comparison of a partition with one of its other owners (Dynamo, section 4.7): their hash
 // trees level by level, then the records of those leaves alone that differ.
 //
-//   our root ──▶ peer: the same ────────────────────────────────────────────────▶ equal
-//                peer: the 32 below it ── each that differs ──▶ peer: the 32 below that
-//                                                                     │
-//   page of our records in the leaves that differ, and of theirs ◀────┤
-//      └── keys of which one side has another record, or none: each is brought level by a SyncRow
-//                                                                     │
-//   leaves of which nothing is here: page after page as a SyncPage ◀──┘
+//   compare the trees (node/upkeep/tree_comparison.h) ── no leaf differs ──▶ equal
+//      └── each range that differs, page after page as a SyncPage
+//             └── each record that differs, and has not come with its page, by a SyncRow
 //
 // Whatever changes meanwhile is at worst brought level twice.
 //
@@ -16,7 +12,6 @@
 // in many places, the exchange reads on through all leaves for as long as that finds enough.
 #pragma once
 
-#include <bitset>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -28,7 +23,7 @@
 #include "node/upkeep/segment.h"
 #include "node/upkeep/sync_page.h"
 #include "node/upkeep/sync_row.h"
-#include "storage/trees/hash_tree.h"
+#include "node/upkeep/tree_comparison.h"
 
 namespace eddy::node {
 
@@ -37,11 +32,11 @@ class Syncing;
 class SyncExchange final : public Errand {
  public:
   enum class Outcome : uint8_t {
-    kEqual,         // the same root
+    kEqual,         // every leaf was the same at some time
     kLevelled,      // records differed, and each was brought level
     kFruitless,     // the trees differed and no record did: something was under way
     kUnknownHere,   // our tree is not built yet
-    kUnknownThere,  // theirs is not
+    kUnknownThere,  // theirs is not, or the peer is still copying the partition
     kFailed,        // the peer or a store did not do its part
   };
 
@@ -53,14 +48,20 @@ class SyncExchange final : public Errand {
     unsigned partition_bits = 0;
     const BucketTable* buckets = nullptr;
     std::optional<ring::RegionId> catches_up = {};  // the peer's region, if that is the purpose
+    bool is_far = false;                            // the peer is in another region
+    bool is_needed = false;                         // something here waits for the peer's records
+    bool was_unequal = false;  // the roots differed last time, so clients may be writing
+    std::optional<uint64_t> partition_bytes = {};  // here; nullopt: not counted yet
   };
 
-  SyncExchange(Syncing& syncing, const Setting& setting) : syncing_(syncing), setting_(setting) {}
+  SyncExchange(Syncing& syncing, const Setting& setting)
+      : syncing_(syncing),
+        setting_(setting),
+        trees_(setting.partition, setting.partition_bits, setting.catches_up.has_value()) {}
 
   void Begin(OpContext& context);
   Progress OnStore(OpContext& context, storage::StoreResult result) override;
   Progress OnTreeReply(OpContext& context, PeerIndex from, const wire::TreeReply& reply) override;
-  Progress OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) override;
   Progress OnPeerDown(OpContext& context, PeerIndex peer) override;
   Progress OnTick(OpContext& context) override;
   void Ended(OpContext& context, bool done) override;
@@ -73,18 +74,24 @@ class SyncExchange final : public Errand {
   SyncRow::Difference TakeRow();
   void OnRowEnded(OpContext& context, bool levelled);
 
-  // Likewise a page of records, by a SyncPage. It was read, and these rows came without a record;
-  // and it has ended.
+  // Likewise a page, by a SyncPage.
   bool WantsPage() const;
+  SyncPage::Mode page_mode() const;
   Segment TakePage();
-  void OnPageRead(OpContext& context, wire::SegmentReply rest);
+  void OnPageRead(OpContext& context, SyncPage::Findings findings);
   void OnPageEnded(OpContext& context, const SyncPage& page, bool levelled);
 
   const std::optional<Outcome>& outcome() const { return outcome_; }
   const Setting& setting() const { return setting_; }
   MonotonicTime began_at() const { return began_at_; }
-  // Rows of tables that both sides have listed and that were equal.
-  size_t equal_table_rows() const { return equal_table_rows_; }
+  bool has_found_difference() const { return any_row_; }
+  bool had_equal_roots() const { return had_equal_roots_; }
+  // Both replicas have all that either had at the beginning, and only leaves that were being
+  // written differed. Under constant writes, replicas never get closer than that.
+  bool is_verified() const { return is_verified_; }
+  // What both sides have read and found equal.
+  size_t equal_rows() const { return equal_rows_; }
+  size_t equal_bytes() const { return equal_bytes_; }
 
  private:
   // What is not answered by then is given up.
@@ -93,9 +100,9 @@ class SyncExchange final : public Errand {
   static constexpr size_t kRowsMax = 2048;
   // Pages on their way; one of them at a time is being asked for.
   static constexpr size_t kPagesMax = 8;
-  // Leaves that differ are read together if no more than this many between them do not.
-  static constexpr uint32_t kGapMax = 2;
-  static constexpr size_t kPageBytes = size_t{1} << 20;
+  // Time for a write in flight to arrive. It doubles for each further recheck.
+  static constexpr Duration kRecheckAfter = std::chrono::milliseconds(100);
+  static constexpr size_t kRechecksMax = 3;
 
   // With more differing inner nodes than this, a catch-up reads on. It returns to the tree after so
   // many pages in a row with fewer differences than that.
@@ -103,49 +110,42 @@ class SyncExchange final : public Errand {
   static constexpr size_t kPoorPagesMax = 8;
   static constexpr size_t kPoorPageRows = 8;
 
-  enum class Step : uint8_t { kTree, kSegment, kRows };
-
   void End(Outcome outcome) { outcome_ = outcome; }
-  void Stored(OpContext& context, storage::StoreResult result);
   void TreeAnswered(OpContext& context, const wire::TreeReply& reply);
-  void SegmentAnswered(OpContext& context, wire::SegmentReply reply);
-  void AskTree(OpContext& context, std::optional<uint8_t> inner);
-  void NextInner(OpContext& context);
-  void NextSegment(OpContext& context);
-  void ReadAllDifferingInner(OpContext& context);
-  void AskSegment(OpContext& context);
-  void Compare(OpContext& context);
-  void Add(const std::string& key, SyncRow::Need need, const Digest& theirs, size_t bytes);
-  // The segment was read up to this key; empty: to its end.
-  void ReadUpTo(OpContext& context, std::string next);
-  // The next page, or the end, if nothing keeps us waiting.
-  void GoOn(OpContext& context);
+  // Asks about the next node, waits for a recheck, or begins to read.
+  void ContinueComparing(OpContext& context);
+  uint64_t FineGapMax() const;
+  void NextRange();
+  void EndIfComplete(OpContext& context);
 
   Syncing& syncing_;
   const Setting setting_;
   std::optional<Outcome> outcome_;
   MonotonicTime began_at_;
-  Step step_ = Step::kTree;
-  // When we wait for the peer.
+
+  TreeComparison trees_;
+  std::vector<Digest> below_;  // our hashes below the node that is being compared
+  uint32_t subtrees_ = 0;      // which of them have a subtree
+  uint32_t questions_ = 0;
   std::optional<MonotonicTime> answer_by_;
+  std::optional<MonotonicTime> recheck_at_;
+  bool had_equal_roots_ = false;
+  bool peer_is_filling_ = false;
 
-  std::optional<uint8_t> inner_;  // asked about; nullopt: the root
-  std::vector<Digest> below_;     // the hashes below it, here
-  std::bitset<storage::HashTree::kFan> inner_left_;
-  std::bitset<storage::HashTree::kLeaves> leaves_left_;
-  std::bitset<storage::HashTree::kLeaves> leaves_empty_;  // of which nothing is here
-
-  Segment segment_;  // being read
-  bool segment_empty_ = false;
-  bool segment_open_ = false;         // its next page may be read
-  std::optional<size_t> poor_pages_;  // set: it spans all of `inner_left_`
-  std::optional<storage::StoreResult> ours_;
-  std::optional<wire::SegmentReply> theirs_;
+  std::vector<TreeComparison::Range> ranges_;
+  size_t ranges_begun_ = 0;
+  Segment segment_;            // being read
+  bool segment_open_ = false;  // its next page may be read
+  bool wants_records_ = false;
+  bool has_read_all_ = false;
+  std::optional<size_t> poor_pages_;  // set: the segment spans all inner nodes that differ
 
   std::deque<SyncRow::Difference> rows_;
   size_t rows_under_way_ = 0;
   size_t pages_under_way_ = 0;
-  size_t equal_table_rows_ = 0;
+  size_t equal_rows_ = 0;
+  size_t equal_bytes_ = 0;
+  bool is_verified_ = false;
   bool any_row_ = false;
   bool row_failed_ = false;
 };

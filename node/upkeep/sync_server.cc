@@ -3,12 +3,24 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
 #include "node/requests/key_page_size.h"
-#include "node/upkeep/segment.h"
 #include "storage/key.h"
 #include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
+
+namespace {
+
+storage::LeafTokens TokensAskedFor(const wire::SegmentRequest& request, unsigned partition_bits) {
+  const auto tokens_of = [&](uint32_t leaf) {
+    return storage::TokensOfLeaf(request.partition, leaf, partition_bits);
+  };
+  return {std::max(tokens_of(request.first_leaf).first, request.first_token),
+          std::min(tokens_of(request.last_leaf).last, request.last_token)};
+}
+
+}  // namespace
 
 // Both go on whatever the layouts are: who asked waits for an answer.
 class SyncServer::Tree final : public Errand {
@@ -17,13 +29,12 @@ class SyncServer::Tree final : public Errand {
       : server_(server), from_(from), request_(request) {}
 
   void Begin(OpContext& context) {
-    storage::TreeVerb tree{.partition = request_.partition, .n = request_.n, .inner = {}};
-    if (request_.inner) tree.inner = *request_.inner;
+    const storage::TreeVerb tree{request_.partition, request_.n, request_.inner, request_.leaf};
     context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
   }
   Progress OnStore(OpContext& context, storage::StoreResult result) override {
     const MonotonicTime now = context.now.monotonic;
-    wire::TreeReply reply{.op = request_.op, .known = false, .same = false, .hashes = {}};
+    wire::TreeReply reply{.op = request_.op, .hashes = {}, .question = request_.question};
     if (result.record && result.hashes.empty()) {
       server_.trees_.Forgotten(now, request_.partition);
       // Somebody needs it who does not compare for its own sake.
@@ -32,8 +43,11 @@ class SyncServer::Tree final : public Errand {
       reply.known = true;
       reply.same = result.hashes.front() == request_.hash;
       if (!reply.same) reply.hashes.assign(result.hashes.begin() + 1, result.hashes.end());
+      reply.subtrees = ByteReader(result.reply).U32();
+      reply.is_filling =
+          server_.anti_entropy_.IsFilling(request_.partition, ReplicaCount::OfTree(request_.n));
     }
-    const bool equal = reply.same && !request_.inner;
+    const bool equal = reply.same && !request_.inner && !request_.leaf;
     context.Send(from_, std::move(reply));
     if (equal) {
       server_.anti_entropy_.FoundEqual(now, request_.partition, ReplicaCount::OfTree(request_.n),
@@ -55,13 +69,11 @@ class SyncServer::Segment final : public Errand {
       : setting_(setting), from_(from), request_(std::move(request)) {}
 
   void Begin(OpContext& context) {
-    const auto segment = node::Segment::Of(
-        request_.partition, setting_.topology.layout().partition_bits(),
-        ReplicaCount::OfTree(request_.n), request_.first_leaf, request_.last_leaf);
+    const auto tokens = TokensAskedFor(request_, setting_.topology.layout().partition_bits());
     const uint32_t rows_max = request_.rows_max == 0
                                   ? wire::kSegmentRowsMax
                                   : std::min<uint32_t>(request_.rows_max, wire::kSegmentRowsMax);
-    storage::ScanVerb scan{.end = segment.end,
+    storage::ScanVerb scan{.end = storage::FirstKeyAfter(tokens.last),
                            .rows_max = rows_max,
                            .bytes_max = request_.records ? wire::kSegmentPageBytes : kPageBytes,
                            .digests_only = !request_.records};
@@ -78,10 +90,10 @@ class SyncServer::Segment final : public Errand {
     } else if (!scan.bucket.empty() && scan.digests_only) {
       scan.bytes_max = kKeyPageReadBytes;
     }
-    context.effects.verbs.push_back(
-        storage::StoreVerb{.id = id(),
-                           .key = request_.from.empty() ? segment.from : request_.from,
-                           .action = std::move(scan)});
+    context.effects.verbs.push_back(storage::StoreVerb{
+        .id = id(),
+        .key = request_.from.empty() ? storage::FirstKeyOf(tokens.first) : request_.from,
+        .action = std::move(scan)});
   }
   Progress OnStore(OpContext& context, storage::StoreResult result) override {
     if (!result.record) {
@@ -152,6 +164,10 @@ class SyncServer::Segment final : public Errand {
 void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::TreeRequest& request) {
   if (request.partition >= setting_.topology.layout().partition_count()) {
     context.counters.Add(Count::kRefusedMalformed);
+  } else if (request.verified_ms_ago) {
+    const std::chrono::milliseconds ago(std::min<uint64_t>(*request.verified_ms_ago, UINT32_MAX));
+    anti_entropy_.FoundEqual(context.now.monotonic - ago, request.partition,
+                             ReplicaCount::OfTree(request.n), from);
   } else if (setting_.errands.full()) {
     context.counters.Add(Count::kRefusedBusy);
     context.Send(from, wire::TreeReply{.op = request.op, .known = false, .same = false});
@@ -179,13 +195,10 @@ bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
     return false;
   }
   if (request.chunks && (request.records || storage::ChunkIn(request.from).empty())) return false;
-  if (request.from.empty()) return true;
+  const storage::LeafTokens tokens = TokensAskedFor(request, layout.partition_bits());
+  if (request.from.empty()) return tokens.first <= tokens.last;
   const auto key = storage::DecodeKey(request.from);
-  const auto tokens_of = [&](uint32_t leaf) {
-    return storage::TokensOfLeaf(request.partition, leaf, layout.partition_bits());
-  };
-  return key && key->token >= tokens_of(request.first_leaf).first &&
-         key->token <= tokens_of(request.last_leaf).last;
+  return key && key->token >= tokens.first && key->token <= tokens.last;
 }
 
 void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::SegmentRequest& request) {

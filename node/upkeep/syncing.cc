@@ -12,9 +12,22 @@ SyncExchange* Syncing::Find(uint64_t exchange) const {
   return found == exchanges_.end() ? nullptr : *found;
 }
 
+std::optional<MonotonicTime> Syncing::RepairsSince() const {
+  std::optional<MonotonicTime> since;
+  for (const SyncExchange* exchange : exchanges_) {
+    if (exchange->has_found_difference() && (!since || exchange->began_at() < *since))
+      since = exchange->began_at();
+  }
+  return since;
+}
+
 // What brings replicas level comes before what looks for more of it.
 void Syncing::Start(OpContext& context) {
+  const size_t taken = context.budget.items_in_flight();
   StartRows(context);
+  // So that the exchange of a large partition leaves some of the budget to the others.
+  if (context.budget.items_in_flight() > taken)
+    std::ranges::rotate(exchanges_, exchanges_.begin() + 1);
   StartExchanges(context);
 }
 
@@ -31,8 +44,9 @@ void Syncing::StartRows(OpContext& context) {
       errands.Begin<SyncRow>(*this, exchange->id(), peer, exchange->TakeRow()).Begin(context);
     }
     if (!exchange->WantsPage() || errands.full()) continue;
-    if (!context.budget.Take(context.now.monotonic, SyncPage::kBytes)) return;
-    errands.Begin<SyncPage>(*this, exchange->id(), peer, exchange->TakePage()).Begin(context);
+    const SyncPage::Mode mode = exchange->page_mode();
+    if (!context.budget.Take(context.now.monotonic, SyncPage::BytesOf(mode))) return;
+    errands.Begin<SyncPage>(*this, exchange->id(), peer, exchange->TakePage(), mode).Begin(context);
   }
 }
 
@@ -49,7 +63,11 @@ void Syncing::StartExchanges(OpContext& context) {
                               .peer = of.peer,
                               .partition_bits = setting_.topology.layout().partition_bits(),
                               .buckets = &setting_.buckets,
-                              .catches_up = anti_entropy_.CatchesUp(of) ? of.far : std::nullopt});
+                              .catches_up = anti_entropy_.CatchesUp(of) ? of.far : std::nullopt,
+                              .is_far = of.far.has_value(),
+                              .is_needed = anti_entropy_.IsNeeded(of),
+                              .was_unequal = of.was_unequal,
+                              .partition_bytes = scrubber_.BytesOf(of.partition)});
     exchanges_.push_back(&exchange);
     exchange.Begin(context);
   }
@@ -71,13 +89,15 @@ void Syncing::RowEnded(OpContext& context, uint64_t exchange, size_t pulled_byte
   setting_.errands.Settle(context, *found, found->progress());
 }
 
-void Syncing::PageRead(OpContext& context, uint64_t exchange, wire::SegmentReply rest) {
-  Find(exchange)->OnPageRead(context, std::move(rest));
+void Syncing::PageRead(OpContext& context, uint64_t exchange, SyncPage::Findings findings) {
+  Find(exchange)->OnPageRead(context, std::move(findings));
 }
 
 void Syncing::PageEnded(OpContext& context, const SyncPage& page, bool level) {
   // By a layout that came meanwhile it may belong to others.
-  handover_.NoteWritten({.partition = page.segment().partition, .n = page.segment().n});
+  if (page.records() > 0) {
+    handover_.NoteWritten({.partition = page.segment().partition, .n = page.segment().n});
+  }
   SyncExchange* const found = Find(page.exchange());
   if (found == nullptr) return;
   found->OnPageEnded(context, page, level);

@@ -10,6 +10,7 @@
 #include "node/upkeep/anti_entropy.h"
 #include "node/upkeep/errand.h"
 #include "node/upkeep/handover.h"
+#include "node/upkeep/scrubber.h"
 #include "node/upkeep/sync_exchange.h"
 #include "node/upkeep/sync_page.h"
 #include "node/upkeep/tree_build.h"
@@ -18,20 +19,27 @@ namespace eddy::node {
 
 class Syncing final : public Activity {
  public:
-  Syncing(const Setting& setting, AntiEntropy& anti_entropy, TreeBuild& trees, Handover& handover)
-      : setting_(setting), anti_entropy_(anti_entropy), trees_(trees), handover_(handover) {}
+  Syncing(const Setting& setting, AntiEntropy& anti_entropy, TreeBuild& trees, Handover& handover,
+          const Scrubber& scrubber)
+      : setting_(setting),
+        anti_entropy_(anti_entropy),
+        trees_(trees),
+        handover_(handover),
+        scrubber_(scrubber) {}
 
   void Start(OpContext& context) override;
   // Every exchange was given up.
   void Follow() { exchanges_.clear(); }
+  // When the oldest exchange began that has found a difference; nullopt: there is none.
+  std::optional<MonotonicTime> RepairsSince() const;
 
   // For the errands. Where an exchange is under way no more, nobody needs to know.
   const BucketTable& buckets() const { return setting_.buckets; }
   bool IsUnderWay(uint64_t exchange) const { return Find(exchange) != nullptr; }
   void ExchangeEnded(OpContext& context, const SyncExchange& exchange);
   void RowEnded(OpContext& context, uint64_t exchange, size_t pulled_bytes, bool level);
-  // Requires that it is under way. `rest`: the rows that came without a record.
-  void PageRead(OpContext& context, uint64_t exchange, wire::SegmentReply rest);
+  // Requires that it is under way.
+  void PageRead(OpContext& context, uint64_t exchange, SyncPage::Findings findings);
   void PageEnded(OpContext& context, const SyncPage& page, bool level);
 
  private:
@@ -43,6 +51,7 @@ class Syncing final : public Activity {
   AntiEntropy& anti_entropy_;
   TreeBuild& trees_;
   Handover& handover_;
+  const Scrubber& scrubber_;
   std::vector<SyncExchange*> exchanges_;  // under way
 };
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/key.h"
+
 namespace eddy::node {
 
 using storage::BuildVerb;
@@ -48,6 +50,16 @@ size_t TreeBuild::missing() const {
       states_, [](const State& state) { return state.wanted && !state.known; }));
 }
 
+TreeProgress TreeBuild::progress() const {
+  // A corrupt row or a change of settings interrupts a build once.
+  const auto keeps_failing = [](const State& state) {
+    return state.wanted && !state.known && state.failures > 2;
+  };
+  return {.failing = static_cast<size_t>(std::ranges::count_if(states_, keeps_failing)),
+          .began_at = missing_build_began_at(),
+          .token = missing_build_began_at() ? token_ : 0};
+}
+
 std::optional<uint32_t> TreeBuild::Due(MonotonicTime now) {
   if (!old_.empty()) {
     const Duration between = again_after_ / static_cast<Duration::rep>(old_.size());
@@ -65,6 +77,8 @@ std::optional<ScanConsumer::Verbs> TreeBuild::Join(MonotonicTime now, uint32_t p
   const MonotonicTime due = states_[partition].due;
   if (!Due(now) || due > now || queue_.erase({due, partition}) == 0) return std::nullopt;
   building_ = partition;
+  began_at_ = now;
+  token_ = 0;
   return Verbs{{.action = BuildVerb{.step = BuildVerb::Step::kBegin, .partition = partition}}};
 }
 
@@ -75,9 +89,7 @@ ScanConsumer::Verbs TreeBuild::Feed(OpContext& /*context*/, std::vector<storage:
                                        .partition = *building_,
                                        .rows = std::move(rows),
                                        .next = next}});
-  if (next.empty())
-    verbs.push_back(
-        {.action = BuildVerb{.step = BuildVerb::Step::kFinish, .partition = *building_}});
+  if (!next.empty()) token_ = storage::TokenOfKey(next);
   return verbs;
 }
 
@@ -87,6 +99,7 @@ void TreeBuild::End(OpContext& context, bool is_complete) {
   const uint32_t partition = *std::exchange(building_, std::nullopt);
   State& state = states_[partition];
   if (is_complete && !std::exchange(state.known, true)) ++known_;
+  state.failures = is_complete ? 0 : state.failures + 1;
   state.due = std::exchange(for_nothing_, false) ? now
               : !is_complete                     ? now + kPause
               : again_after_ == Duration{}       ? MonotonicTime::max()

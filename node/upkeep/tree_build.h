@@ -1,7 +1,6 @@
 // Makes the hash trees of this node's partitions known (storage/trees/tree_keeper.h): after a
 // start, when the store has forgotten them, and now and then anew, since what is only kept up can
-// drift. A partition whose scan fails, or in which too much changed meanwhile, is tried again
-// later.
+// drift. A partition whose scan fails is tried again later.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +46,11 @@ class TreeBuild final : public ScanConsumer {
   // Of how many partitions the tree is wanted, and of how many of those it is not known.
   size_t wanted() const;
   size_t missing() const;
+  TreeProgress progress() const;
+  // nullopt: no tree is being built, or only one that is known.
+  std::optional<MonotonicTime> missing_build_began_at() const {
+    return building_ && !states_[*building_].known ? std::optional(began_at_) : std::nullopt;
+  }
 
  private:
   static constexpr Duration kPause = std::chrono::seconds(1);
@@ -54,6 +58,7 @@ class TreeBuild final : public ScanConsumer {
   struct State {
     bool wanted = false;
     bool known = false;
+    uint32_t failures = 0;  // of its builds, in a row
     MonotonicTime due;
   };
 
@@ -69,6 +74,8 @@ class TreeBuild final : public ScanConsumer {
   std::vector<uint32_t> old_;
 
   std::optional<uint32_t> building_;
+  MonotonicTime began_at_;
+  uint64_t token_ = 0;        // that its scan has reached
   bool for_nothing_ = false;  // it is to be built anew at once
 };
 

@@ -101,6 +101,15 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "Anti-entropy comparisons that could not confirm equality, usually because of writes in "
      "progress."},
     {"syncs_failed", "Anti-entropy comparisons that ended with an error or a timeout."},
+    {"sync_equal_bytes",
+     "Bytes that anti-entropy read and found equal, because they share a Merkle tree leaf with a "
+     "difference."},
+    {"scan_pages_repeated",
+     "Pages that a scrub or the build of a Merkle tree had to read again, because the node was "
+     "busy."},
+    {"reap_live_bytes",
+     "Bytes of live records read in the search for expired and deleted ones. A higher memory_limit "
+     "reduces them."},
     {"sync_pulled", "Records fetched from other nodes by anti-entropy and data transfers."},
     {"sync_pushed",
      "Records sent to other nodes by anti-entropy comparisons that this node started."},
@@ -228,6 +237,15 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the certificate files are invalid and the node still uses the previous certificate."},
     {"now_damaged_partitions",
      "Partitions with corrupt data on this node that are not repaired yet."},
+    {"now_trees_missing",
+     "Partitions that anti-entropy cannot repair on this node until it has built their Merkle "
+     "trees."},
+    {"now_trees_failing",
+     "Partitions whose missing Merkle trees have failed to build three times in a row."},
+    {"now_tree_build_seconds",
+     "How long the build of a missing Merkle tree has been running; 0 if none is."},
+    {"now_tree_build_slot", "Hash slot that the build of a missing Merkle tree is reading."},
+    {"now_tree_build_percent", "How much of its current hash slot that build has read."},
     {"now_outdated_disk", "1 while this node catches up after a start from an old disk snapshot."},
     {"now_common_format", "Newest disk format that the members may write."},
     {"now_newest_format", "Newest disk format that this node reads."},

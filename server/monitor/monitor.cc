@@ -335,6 +335,13 @@ std::vector<wire::Counter> Monitor::Counters() const {
     for (const auto& [name, value] : certificates->Gauges()) add(std::string(name), value);
   }
   add("now_damaged_partitions", shard.node().damaged_partitions());
+  const node::TreeProgress trees = shard.node().tree_progress();
+  add("now_trees_missing", shard.node().trees_missing());
+  add("now_trees_failing", trees.failing);
+  add("now_tree_build_seconds",
+      trees.began_at ? WholeSecondsOf(context_.monotonic() - *trees.began_at) : 0);
+  add("now_tree_build_slot", ring::SlotOf(ring::Token{trees.token}));
+  add("now_tree_build_percent", (trees.token << ring::kSlotBits) / (UINT64_MAX / 100));
   add("now_outdated_disk", shard.node().has_outdated_disk() ? 1 : 0);
   add("now_common_format", parts_.cluster.common_format());
   add("now_newest_format", storage::kFormatVersion);

@@ -37,8 +37,9 @@ std::optional<size_t> IndexOfBucket(const std::vector<CensusSettings::Bucket>& b
 
 }  // namespace
 
-Census::Census(unsigned partition_bits)
+Census::Census(unsigned partition_bits, size_t changes_max)
     : partition_bits_(partition_bits),
+      changes_max_(changes_max),
       counts_(size_t{1} << partition_bits),
       garbage_(kGarbageKinds, TokenSchedule(counts_.size(), kFirstScheduleEntries)) {}
 
@@ -103,11 +104,10 @@ std::optional<WallTime> Census::Change(std::string_view key, Before before,
   const std::optional<size_t> bucket = BucketOf(key);
   if (counts_[partition]) Count(&*counts_[partition], key, bucket, old, row);
   if (recount_ && recount_->partition == partition) {
-    if (key < recount_->next) {
+    if (recount_->cursor.HasPassed(key)) {
       Count(&recount_->counts, key, bucket, old, row);
     } else {
-      recount_->changed.insert_or_assign(std::string(key), row);
-      if (recount_->changed.size() > kChangedMax) recount_.reset();
+      recount_->cursor.NoteChange(key, row);
     }
   }
   // A cache has a tombstone for each write, and each replica would look for it once more.
@@ -222,7 +222,8 @@ std::string Census::Survey() {
     const std::optional<PartitionCounts>& counts = counts_[partition];
     PartitionSurvey survey{.counted = counts.has_value(),
                            .outdated = counts && counts->is_outdated(),
-                           .rows = counts ? counts->rows() : 0};
+                           .rows = counts ? counts->rows() : 0,
+                           .bytes = counts ? counts->bytes() : 0};
     for (size_t kind = 0; kind < kGarbageKinds; ++kind) {
       survey.first_garbage[kind] = garbage_[kind].next_due(partition);
     }
@@ -234,24 +235,24 @@ std::string Census::Survey() {
 }
 
 void Census::KeepStaged(const std::vector<Staged>& staged) {
-  recount_->changed.clear();
   for (const auto& [key, record] : staged) {
-    if (PartitionOf(TokenOfKey(key)) == recount_->partition && key >= recount_->next) {
-      recount_->changed.emplace(key, CensusRowOf(key, record));
+    if (PartitionOf(TokenOfKey(key)) == recount_->partition) {
+      recount_->cursor.NoteChange(key, CensusRowOf(key, record));
     }
   }
 }
 
 Result<std::string> Census::Run(const CensusBegin& begin, const std::vector<Staged>& staged) {
-  recount_.emplace(Recount{.partition = begin.partition});
+  recount_.emplace(
+      Recount{.partition = begin.partition, .cursor = ScanCursor<BucketTally::Row>(changes_max_)});
   KeepStaged(staged);
   return std::string();
 }
 
 Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged>& staged) {
-  if (!recount_) return Fail(Code::kBusy, "too much changed while the partition was counted");
+  if (!recount_) return Fail(Code::kBusy, "corruption or a failed write has interrupted the count");
   const auto add = [&](std::string_view key, const BucketTally::Row& row,
-                       std::optional<WallTime> died_at) {
+                       std::optional<WallTime> died_at = {}) {
     const std::optional<size_t> bucket = BucketOf(key);
     Count(&recount_->counts, key, bucket, {}, row);
     Schedule(key, row, bucket, died_at);
@@ -259,25 +260,22 @@ Result<std::string> Census::Run(const CensusFeed& feed, const std::vector<Staged
   };
   for (const ScannedRow& row : feed.rows) {
     if (!row.record) recount_->counts.directory().NoteUnreadableRow();
-    if (!row.record || recount_->changed.contains(row.key)) continue;
+    if (!row.record || !recount_->cursor.Accepts(row.key)) continue;
     add(row.key, CensusRowOf(row.key, *row.record), row.died_at);
   }
-  for (const auto& [key, row] : recount_->changed) {
-    if (feed.next.empty() || key < feed.next) add(key, row, std::nullopt);
-  }
+  std::string cut = recount_->cursor.Advance(feed.next, add);
   list_bytes_ -= recount_->counts.list_bytes();
   recount_->counts.Expire(settings_.now);
   list_bytes_ += recount_->counts.list_bytes();
-  if (feed.next.empty()) {
+  if (feed.next.empty() && cut.empty()) {
     if (const auto& former = counts_[recount_->partition]) list_bytes_ -= former->list_bytes();
     may_have_dropped_rows_ |= !recount_->counts.directory().Among(settings_.dropped).empty();
     counts_[recount_->partition] = std::move(recount_->counts);
     recount_.reset();
   } else {
-    recount_->next = feed.next;
     KeepStaged(staged);
   }
-  return std::string();
+  return cut;
 }
 
 Result<std::string> Census::Run(const GarbageTake& take, const std::vector<Staged>& staged) {

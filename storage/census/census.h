@@ -7,16 +7,13 @@
 //
 //   Begin ── scan a page ── Feed ── scan a page ── Feed ... ── the partition is counted
 //
-// A page may or may not show a change that was made while it was read. So the changes ahead of the
-// scan are kept until the next Feed, which prefers them to the page's rows. Part of the store, on
-// its thread; deterministic.
+// One pass is enough at any rate of writes (storage/scan_cursor.h). Part of the store, on its
+// thread; deterministic.
 #pragma once
 
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -28,6 +25,7 @@
 #include "storage/census/census_verb.h"
 #include "storage/census/partition_counts.h"
 #include "storage/census/token_schedule.h"
+#include "storage/scan_cursor.h"
 #include "storage/verb.h"
 
 namespace eddy::storage {
@@ -45,7 +43,7 @@ class Census {
     std::string_view record;
   };
 
-  explicit Census(unsigned partition_bits);
+  explicit Census(unsigned partition_bits, size_t changes_max = kScanChangesMax);
 
   // Returns the time of death to store with `after`, if it is to have one.
   std::optional<WallTime> Change(std::string_view key, Before before, std::string_view after);
@@ -67,19 +65,17 @@ class Census {
   // Where the bucket has rows among these tokens of one partition, ascending; nullopt: anywhere.
   std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within) const;
 
-  // Returns the verb's reply; kBusy for a page that has to be read again from Begin on.
+  // Returns the verb's reply, and for a page what ScanCursor::Advance does. kBusy: the partition
+  // has to be read again from Begin on.
   Result<std::string> Execute(const CensusVerb& verb, const std::vector<Staged>& staged);
 
  private:
-  // Of keys that change while one page is read.
-  static constexpr size_t kChangedMax = 64 * 1024;
   static constexpr size_t kUncountedBits = 64 * 1024;
 
   struct Recount {
     uint32_t partition = 0;
-    PartitionCounts counts = {};  // of the keys before `next`
-    std::string next = {};
-    std::map<std::string, BucketTally::Row, std::less<>> changed = {};
+    ScanCursor<BucketTally::Row> cursor;
+    PartitionCounts counts = {};  // of the keys before the cursor
   };
 
   uint32_t PartitionOf(uint64_t token) const;
@@ -105,6 +101,7 @@ class Census {
   Result<std::string> Run(const GrownCachesTake& take, const std::vector<Staged>& staged);
 
   const unsigned partition_bits_;
+  const size_t changes_max_;
   CensusSettings settings_;
   std::vector<std::optional<PartitionCounts>> counts_;  // by partition; nullopt: not counted
   std::optional<Recount> recount_;

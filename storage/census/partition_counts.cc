@@ -24,6 +24,7 @@ void PartitionCounts::DropList(Tally* tally) {
 void PartitionCounts::Apply(const Change& change, size_t room_bytes) {
   if (change.before.bytes > 0 && rows_ > 0) --rows_;
   if (change.after.bytes > 0) ++rows_;
+  bytes_ += change.after.bytes - std::min<uint64_t>(change.before.bytes, bytes_);
   directory_.Replace(change.key, change.before, change.after);
   if (!change.bucket) return;
   Tally* tally = Find(*change.bucket);

@@ -49,6 +49,7 @@ class PartitionCounts {
   BucketDirectory& directory() { return directory_; }
   const BucketDirectory& directory() const { return directory_; }
   uint64_t rows() const { return rows_; }
+  uint64_t bytes() const { return bytes_; }
   // An upper bound, which Expire makes exact.
   size_t list_bytes() const { return list_bytes_; }
   // Counting the partition again would complete a tally or a list.
@@ -59,6 +60,7 @@ class PartitionCounts {
   void DropList(Tally* tally);
 
   uint64_t rows_ = 0;           // of all buckets
+  uint64_t bytes_ = 0;          // likewise
   std::vector<Tally> tallies_;  // ascending by bucket
   BucketDirectory directory_;
   size_t list_bytes_ = 0;

@@ -35,6 +35,7 @@ class HashTree {
   const Digest& root() const { return root_; }
   // The 32 nodes below the root.
   std::span<const Digest> inner() const { return inner_; }
+  std::span<const Digest> leaves() const { return leaves_; }
   // The 32 leaves below inner node `index`. Requires index < kFan.
   std::span<const Digest> LeavesOf(uint32_t index) const {
     return std::span(leaves_).subspan(size_t{index} << kFanBits, kFan);
@@ -59,6 +60,16 @@ constexpr LeafTokens TokensOfLeaf(uint32_t partition, uint32_t leaf, unsigned pa
   const unsigned below = 64 - partition_bits - 2 * HashTree::kFanBits;
   const uint64_t first = ((uint64_t{partition} << (2 * HashTree::kFanBits)) | leaf) << below;
   return {first, first | ((uint64_t{1} << below) - 1)};
+}
+
+// A leaf in the slot of a colocated database has a subtree: 2^SubtreeBits finer leaves, whose XOR
+// it is. With 256 partitions or more, that gives the slot 16,384 of them.
+constexpr unsigned SubtreeBits(unsigned partition_bits) {
+  return partition_bits < 8 ? 10 : 18 - partition_bits;
+}
+constexpr uint32_t FineLeafOf(uint64_t token, unsigned partition_bits) {
+  return static_cast<uint32_t>(token << (partition_bits + 2 * HashTree::kFanBits) >>
+                               (64 - SubtreeBits(partition_bits)));
 }
 
 // What a record adds to its tree: its digest (storage/record_codec.h), bound to its key (or to the

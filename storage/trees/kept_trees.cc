@@ -1,7 +1,9 @@
 #include "storage/trees/kept_trees.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,6 +11,7 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
+#include "storage/identity.h"
 #include "storage/record_codec.h"
 
 namespace eddy::storage {
@@ -58,29 +61,44 @@ std::optional<Head> ReadHead(Engine* engine) {
   return head;
 }
 
-void AppendTree(std::string* out, uint64_t n, const HashTree& tree) {
-  std::string leaves;
-  uint64_t count = 0;
+// Empty if all leaves are.
+std::string EncodeLeaves(std::span<const Digest> leaves) {
+  std::string encoded;
+  const size_t count = leaves.size() - static_cast<size_t>(std::ranges::count(leaves, Digest()));
+  if (count > 0) AppendVarint(&encoded, count);
   uint64_t gap = 0;
-  for (uint32_t inner = 0; inner < HashTree::kFan; ++inner) {
-    for (const Digest& leaf : tree.LeavesOf(inner)) {
-      if (leaf == Digest()) {
-        ++gap;
-        continue;
-      }
-      AppendVarint(&leaves, std::exchange(gap, 0));
-      AppendDigest(&leaves, leaf);
-      ++count;
+  for (const Digest& leaf : leaves) {
+    if (leaf == Digest()) {
+      ++gap;
+      continue;
     }
+    AppendVarint(&encoded, std::exchange(gap, 0));
+    AppendDigest(&encoded, leaf);
   }
-  if (count == 0) return;
+  return encoded;
+}
+
+// Reads `count` leaves of `size`, and calls `take(index, digest)` for each. False: malformed.
+template <class Take>
+bool ReadLeaves(ByteReader* reader, uint64_t count, size_t size, const Take& take) {
+  for (uint64_t next = 0; count > 0 && reader->ok(); --count) {
+    const uint64_t gap = reader->Varint();
+    if (gap >= size - next) return false;
+    take(static_cast<uint32_t>(next + gap), ReadDigest(reader));
+    next += gap + 1;
+  }
+  return reader->ok();
+}
+
+void AppendTree(std::string* out, uint64_t n, const HashTree& tree) {
+  const std::string leaves = EncodeLeaves(tree.leaves());
+  if (leaves.empty()) return;
   AppendU8(out, static_cast<uint8_t>(n));
   // No tree is written with a count of 0, so that announces the rest of a longer name.
   if (n > UINT8_MAX) {
     AppendVarint(out, 0);
     AppendVarint(out, n >> 8);
   }
-  AppendVarint(out, count);
   *out += leaves;
 }
 
@@ -101,13 +119,8 @@ std::optional<TreeKeeper::Trees> Decode(std::string_view encoded) {
       left = reader.Varint();
     }
     HashTree& tree = trees[n];
-    uint64_t next = 0;
-    for (; left > 0 && reader.ok(); --left) {
-      const uint64_t gap = reader.Varint();
-      if (gap >= HashTree::kLeaves - next) return std::nullopt;
-      tree.Toggle(static_cast<uint32_t>(next + gap), ReadDigest(&reader));
-      next += gap + 1;
-    }
+    const auto take = [&](uint32_t leaf, const Digest& digest) { tree.Toggle(leaf, digest); };
+    if (!ReadLeaves(&reader, left, HashTree::kLeaves, take)) return std::nullopt;
   }
   if (!reader.ok()) return std::nullopt;
   return trees;
@@ -115,9 +128,44 @@ std::optional<TreeKeeper::Trees> Decode(std::string_view encoded) {
 
 std::string RowKey(uint32_t partition) { return fmt::format("{}{:04x}", kTreeRows, partition); }
 
+Write SubtreesRow(const TreeKeeper& trees, uint32_t partition) {
+  std::string row;
+  for (const auto& [name, subtree] : trees.subtrees(partition)) {
+    const std::string leaves = EncodeLeaves(subtree);
+    if (leaves.empty()) continue;
+    AppendVarint(&row, name.first);
+    AppendVarint(&row, name.second);
+    row += leaves;
+  }
+  std::string key = "sub" + RowKey(partition);
+  SealRow(key, &row);
+  return {Space::kMeta, std::move(key), std::move(row)};
+}
+
+// None if they cannot be read. A row of an earlier stop is harmless, because TreeKeeper::Restore
+// checks that they add up.
+TreeKeeper::Subtrees ReadSubtrees(Engine* engine, uint32_t partition, unsigned partition_bits) {
+  const std::string key = "sub" + RowKey(partition);
+  std::string row;
+  const Result<Presence> presence = engine->Get(Space::kMeta, key, Tier::kDisk, &row);
+  if (presence != Presence::kFound || !UnsealRow(key, &row)) return {};
+  TreeKeeper::Subtrees subtrees;
+  for (ByteReader reader(row); !reader.AtEnd();) {
+    const uint64_t n = reader.Varint();
+    const uint64_t leaf = reader.Varint();
+    const uint64_t count = reader.Varint();
+    std::vector<Digest> leaves(size_t{1} << SubtreeBits(partition_bits));
+    const auto take = [&](uint32_t index, const Digest& digest) { leaves[index] = digest; };
+    if (leaf >= HashTree::kLeaves || !ReadLeaves(&reader, count, leaves.size(), take)) return {};
+    subtrees[{n, static_cast<uint32_t>(leaf)}] = std::move(leaves);
+  }
+  return subtrees;
+}
+
 }  // namespace
 
 Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
+  const bool keeps_subtrees = FormatOf(engine).value_or(0) >= kFormatOfSubtrees;
   WriteBatch batch;
   size_t bytes = 0;
   for (uint32_t partition = 0; partition < trees.size(); ++partition) {
@@ -129,6 +177,9 @@ Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
       bytes += write.value->size();
     }
     batch.push_back(std::move(write));
+    if (keeps_subtrees && !trees.subtrees(partition).empty()) {
+      bytes += batch.emplace_back(SubtreesRow(trees, partition)).value->size();
+    }
     if (bytes < kBatchBytes && partition + 1 < trees.size()) continue;
     const Status written = engine->Write(batch, Logging::kLogged);
     if (!written.has_value()) return written;
@@ -166,8 +217,10 @@ std::vector<uint32_t> RestoreTrees(Engine* engine, TreeKeeper* trees) {
           return true;
         }
         if (auto whole = Decode(row)) {
-          trees->Restore(partition, *std::move(whole));
-          restored.push_back(partition);
+          auto subtrees = ReadSubtrees(engine, partition, trees->options().partition_bits);
+          if (trees->Restore(partition, *std::move(whole), std::move(subtrees))) {
+            restored.push_back(partition);
+          }
         }
         return true;
       });

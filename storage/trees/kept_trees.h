@@ -9,7 +9,9 @@
 //
 //   trees               revision(u64) partition-bits(u8) replicas(digest: of the buckets' numbers)
 //   trees/<partition>   tree*, of those that have a record; <partition> in four hexadecimal digits
-//   tree = n(u8) leaf-count(varint) (gap(varint: empty leaves before it) digest)*
+//   subtrees/<partition>   (n(varint) leaf(varint) leaves)*; from kFormatOfSubtrees on
+//   tree = n(u8) leaves
+//   leaves = leaf-count(varint) (gap(varint: empty leaves before it) digest)*
 //   digest = u64 high, u64 low
 #pragma once
 
@@ -30,7 +32,8 @@ namespace eddy::storage {
 bool TreesAreKept(Engine* engine);
 
 // Requires that TreesAreKept said so. Makes known to `trees` what was kept of the same partitions
-// and buckets; returns which, ascending. What cannot be read is left to be built.
+// and buckets; returns which, ascending. What cannot be read is left to be built. A partition
+// that lacks only its subtrees becomes known, but is not returned, so that it is built soon.
 std::vector<uint32_t> RestoreTrees(Engine* engine, TreeKeeper* trees);
 
 }  // namespace eddy::storage

@@ -2,15 +2,14 @@
 // and so do the owners that compare), kept true with every change of a record. A partition's trees
 // are unknown until they are built from a scan, which goes on while records change:
 //
-//   Begin ── pages of the scan ── Feed, in key order ── Finish: known
+//   Begin ── scan a page ── Feed ── scan a page ── Feed ... ── known
 //
-// What is known stays so, and is kept true, while it is built anew. A key that changes ahead of the
-// pages is left out of them and counted at the end, as its last change left it; one behind them is
-// changed in the tree at once. What is counted is thereby counted once, whatever a page's snapshot
-// had seen. Part of the store, on its thread; deterministic.
+// One pass is enough at any rate of writes (storage/scan_cursor.h). Known trees stay known and
+// current while they are built again. Part of the store, on its thread; deterministic.
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,8 +17,11 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "storage/damage.h"
+#include "storage/scan_cursor.h"
 #include "storage/trees/hash_tree.h"
 
 namespace eddy::storage {
@@ -27,6 +29,8 @@ namespace eddy::storage {
 class TreeKeeper {
  public:
   using Trees = std::map<uint64_t, HashTree>;  // by the number of replicas
+  // The finer leaves, by the number of replicas and the leaf. An empty subtree may be absent.
+  using Subtrees = std::map<std::pair<uint64_t, uint32_t>, std::vector<Digest>>;
   // By key, the record that it has now; nullopt: none.
   using Changes = std::map<std::string, std::optional<Digest>, std::less<>>;
 
@@ -36,9 +40,10 @@ class TreeKeeper {
     std::function<uint64_t(std::string_view bucket)> replicas_of;
     // Of what replicas_of says: another one where it says anything else.
     std::function<Digest()> replicas_digest = [] { return Digest(); };
-    // Keys that change while one partition is scanned. Beyond: that scan was for nothing, and the
-    // next one may have better luck.
-    size_t changed_max = 16 * 1024;
+    // Changes that a scan remembers while it reads one page.
+    size_t changed_max = kScanChangesMax;
+    // The hash slots whose leaves have subtrees.
+    std::vector<uint16_t> fine_slots = {};
   };
 
   explicit TreeKeeper(Options options);
@@ -62,10 +67,10 @@ class TreeKeeper {
     std::string key;
     Digest record;
   };
-  // The rows up to `next`, in order; `next` is empty when these were the last.
-  void Feed(uint32_t partition, const std::vector<Row>& rows, std::string_view next);
-  // False: the build had been given up.
-  bool Finish(uint32_t partition);
+  // The rows up to `next`, in order; `next` is empty when these were the last. Returns as
+  // ScanCursor::Advance; nullopt: corruption or a failed write has ended the build.
+  std::optional<std::string> Feed(uint32_t partition, const std::vector<Row>& rows,
+                                  std::string_view next, const Changes& changing = {});
 
   // Of the key's bucket.
   uint64_t ReplicasOf(std::string_view key) const;
@@ -74,25 +79,31 @@ class TreeKeeper {
   size_t size() const { return partitions_.size(); }
   // Null unless known.
   const HashTree* Find(uint32_t partition, uint64_t n) const;
+  // Whether the leaf has a subtree, and that is known.
+  bool HasSubtree(uint32_t partition, uint32_t leaf) const;
+  // Its finer leaves. Requires HasSubtree.
+  std::vector<Digest> SubtreeOf(uint32_t partition, uint64_t n, uint32_t leaf) const;
 
   // All trees of a partition that are worth keeping over a stop (storage/trees/kept_trees.h): null
   // where they are not known, or leave out rows that are rotten.
   const Trees* Whole(uint32_t partition) const;
-  // They are known again. Requires that they are the trees of what is stored.
-  void Restore(uint32_t partition, Trees trees);
+  const Subtrees& subtrees(uint32_t partition) const { return partitions_[partition].subtrees; }
+  // They are known again. Requires that they are the trees of what is stored. False: the subtrees
+  // do not add up to them, so the partition has none until it is built again.
+  bool Restore(uint32_t partition, Trees trees, Subtrees subtrees);
   const Options& options() const { return options_; }
 
  private:
   struct Build {
-    Trees trees;
-    // Pages before this key were fed; empty: none, or (at_end) all.
-    std::string fed_up_to;
-    bool at_end = false;
-    Changes changed;
+    ScanCursor<std::optional<Digest>> cursor;
+    Trees trees = {};
+    Subtrees subtrees = {};
   };
   struct Partition {
     bool known = false;
+    bool has_subtrees = false;
     Trees trees;
+    Subtrees subtrees;
     std::optional<Build> build;
     std::set<std::string, std::less<>> rotten;  // left out of the trees
   };
@@ -102,12 +113,17 @@ class TreeKeeper {
   static bool Readable(Partition* partition, std::string_view key);
   static void Forget(Partition* partition);
   // A record of this key came or went: by its TreeDigest, or those of several.
-  void Toggle(Trees* trees, std::string_view key, const Digest& bound) const;
+  // `subtrees` may be null.
+  void Toggle(Trees* trees, Subtrees* subtrees, std::string_view key, const Digest& bound) const;
+  bool IsFine(uint32_t partition, uint32_t leaf) const;
+  void NoteChanging(uint32_t partition, const Changes& changing);
 
   static constexpr size_t kRottenMax = 16 * 1024;
 
   const Options options_;
   const HashTree empty_;
+  // By the slot in which a leaf begins: whether it has a subtree.
+  std::bitset<size_t{1} << kTokenRangeBits> fine_;
   std::vector<Partition> partitions_;
 };
 

@@ -135,5 +135,14 @@ TEST(BackgroundBudget, HoldsBackAsMuchAsThoseThatItCopiesFromForAWhile) {
   EXPECT_EQ(budget.share(), BackgroundBudget::kWhole);
 }
 
+TEST(BackgroundBudget, AnOverdueRepairKeepsAQuarterOfTheRate) {
+  BackgroundBudget budget({});
+  budget.Spare(BackgroundBudget::kWhole);
+  budget.SetRepairOverdue(true);
+  EXPECT_EQ(budget.share(), BackgroundBudget::kWhole / 4);
+  budget.SetRepairOverdue(false);
+  EXPECT_EQ(budget.share(), BackgroundBudget::kWhole / 32);
+}
+
 }  // namespace
 }  // namespace eddy::node

@@ -50,10 +50,11 @@ class Bench {
     auto identity = storage::OpenIdentity(&engine_, {.cluster = "test", .node = Self()}, &random);
     EXPECT_TRUE(identity.has_value());
     lease_ = identity->lease;
-    trees_.emplace(storage::TreeKeeper::Options{.partition_bits = layout_.partition_bits(),
-                                                .replicas_of = [buckets](std::string_view bucket) {
-                                                  return buckets.Find(bucket).replicas().tree();
-                                                }});
+    trees_.emplace(storage::TreeKeeper::Options{
+        .partition_bits = layout_.partition_bits(),
+        .replicas_of =
+            [buckets](std::string_view bucket) { return buckets.Find(bucket).replicas().tree(); },
+        .fine_slots = ring::ColocatedSlots()});
     store_.emplace(&engine_, lease_, &*trees_);
     identity->layouts = ring::LayoutHistory(layout_).Encode();
     const ring::Member& self = *layout_.Find(Self());

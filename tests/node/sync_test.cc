@@ -45,6 +45,7 @@ class Owner {
   bool Answer() {
     bool any = false;
     for (const auto& request : bench_->Sent<wire::TreeRequest>(id_)) {
+      if (request.verified_ms_ago) continue;
       any = true;
       ++(request.inner ? trees : roots);
       const HashTree tree = TreeOf(request.partition);
@@ -237,7 +238,8 @@ TEST_F(Sync, FillsAnEmptyOwnerPageByPage) {
     ASSERT_FALSE(bench_.Stored(key).empty());
     ASSERT_EQ(second_.records[key], storage::EncodeRecord(bench_.Stored(key)));
   }
-  EXPECT_EQ(second_.reads, 750u);
+  EXPECT_EQ(Counter("sync_pulled"), 750u);
+  EXPECT_LE(second_.reads, 7u) << "after the first page, records come with their pages";
   EXPECT_EQ(second_.writes, 750u);
 }
 

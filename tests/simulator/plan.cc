@@ -460,6 +460,11 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.sessions = plan.focus.empty() && Random(options.seed ^ 0x73657373).Chance(1, 2) &&
                   SessionJudge::MayWatch(plan);
   if (options.tables) AddTables(options, &plan);
+  // Limits that only large databases reach.
+  if (Random limits(options.seed ^ 0x6c696d69); limits.Chance(1, 2)) {
+    plan.scan_changes_max = limits.Between(1, 3);
+    plan.node.garbage_entries_max = limits.Between(4, 64);
+  }
   return plan;
 }
 

@@ -15,6 +15,7 @@
 #include "base/time.h"
 #include "node/bucket.h"
 #include "node/node.h"
+#include "storage/scan_cursor.h"
 
 namespace eddy::sim {
 
@@ -251,6 +252,7 @@ struct Plan {
   // As a member: "n2", and for another core of that machine "n2.core5".
   std::string NameOf(uint32_t index) const;
   unsigned partition_bits = 6;
+  size_t scan_changes_max = storage::kScanChangesMax;
   node::NodeOptions node;
   // At the end the replicas must become equal with no read at all; needs node.anti_entropy_period.
   bool converge_unread = false;

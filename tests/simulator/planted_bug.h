@@ -14,72 +14,73 @@ namespace eddy::sim {
 
 enum class PlantedBug : uint8_t {
   kNone,
-  kAckBeforeSync,      // what was only committed is called durable
-  kForgetHistory,      // after a crash the history goes on as if nothing could have been forgotten
-  kReuseCounters,      // after a start the counters begin where they first began
-  kDropJoin,           // now and then a replica acknowledges a record without keeping it
-  kOverwriteJoin,      // a replica keeps the siblings it is sent in place of its own
-  kPutSeesAll,         // a put replaces what its client has never seen
-  kPutSeesNothing,     // a put forgets what its client has seen
-  kDeleteErases,       // a delete leaves no tombstone
-  kErrorIsAbsent,      // a read error is called 'not found'
-  kStaleRead,          // a replica now and then shows a record that it held before
-  kSameAlways,         // a replica says that it holds the same without looking
-  kNoRequestIds,       // a retry is taken for a new write
-  kUnknownIsNotDone,   // a write of unknown outcome is reported as not done
-  kNoAnswer,           // now and then a client gets none
-  kTwoAnswers,         // and now and then two
-  kFlipBit,            // a value changes on its way to the disk
-  kDropHint,           // a stand-in acknowledges a hint and does not keep it
-  kHintUnacked,        // a hint is removed when it is sent, before its owner has it
-  kHintsStay,          // hints are never found again
-  kHintAsOwn,          // a stand-in that coordinates writes its own record and no hint
-  kNoReadRepair,       // what reads bring to replicas that are behind is acknowledged and not kept
-  kNoSync,             // replicas are never compared
-  kTreeMissed,         // now and then a hash tree is not told of a change
-  kTreeSameAlways,     // a replica says that its tree is the same without looking
-  kTreesOutlive,       // the hash trees of an older stop are believed after a crash
-  kTreeKeepsOld,       // a hash tree is not told when a write takes the place of others
-  kSegmentForgets,     // a list of the records in some leaves lacks its last
-  kSyncedAtOnce,       // a member says that it holds what a new layout gives it, unfilled
-  kLayoutsForgotten,   // a restart forgets all layouts but the first
-  kHandoverKeeps,      // what was handed over is not let go
-  kHandoverUnheard,    // what was to be handed over is let go unheard
-  kGossipMute,         // nothing of gossip leaves a node
-  kReapUnasked,        // members say that they keep nothing for others, whatever they keep
-  kReapNever,          // what is reaped stays
-  kSiblingsUncapped,   // a key takes siblings without end
-  kJoinUnasked,        // a node that wants to wait for an order does not say so
-  kTakenAtOnce,        // whoever is taken over from goes before it has handed over
-  kDamageForgotten,    // a replica that has lost a record answers as if it had not
-  kNewerRefused,       // what a node of a newer version says is taken for damaged
-  kStageMute,          // members do not tell each other what is staged
-  kCancelMiscounts,    // a cancelled n also counts in the layout from before its change
-  kLimitsForgotten,    // a node remembers more than it was given room for
-  kColdIsEmpty,        // a row that is not in memory is taken for an empty one
-  kScanEndsEarly,      // a scan that meets a row it cannot read ends as if there were no more
-  kSlowAskedFirst,     // replicas are asked in the order of the ring, however slow
-  kReportAhead,        // a node says that it goes by a layout which its view does not have yet
-  kFoundUnasked,       // a first seed that has lost its disk founds a cluster and asks nobody
-  kSettingsMute,       // members do not tell each other the settings
-  kSettingsForgotten,  // a restart forgets the settings
-  kReplicasAtOnce,     // a bucket's new number of replicas counts before data has moved for it
-  kTreesMiscount,      // hash trees are kept as a bucket gets another number of replicas
-  kEditForgets,        // an edit ends what others have added, as if its command had removed it
-  kPromiseForgotten,   // an owner promises a round and does not note it
-  kVotesForAll,        // an owner votes for changes that it promised to refuse
-  kPopKeeps,           // whoever waits gets an element and leaves it there
-  kWokenBlind,         // whoever is woken, since there is something, does not find it
-  kLeaveUnheard,       // nobody is told that a client waits no longer
-  kChunksUntold,       // a collection is not told that it has chunks
-  kHeldIsShown,        // a reader is shown what a key was that a transaction holds
-  kHoldsAnyVersion,    // a transaction takes a key that has changed since it has seen it
-  kLetGoAsItWas,       // now and then a key forgets what a committed transaction made of it
-  kCommitUnwritten,    // a transaction is called committed, and its record does not say so
-  kOutcomesUnread,     // a request that was done is not looked for among those that a key names
-  kSessionForgotten,   // a node does not heed what a session has seen through others
-  kChunksUnnoticed,    // a first owner keeps its counts when a hint or a repair brings it a chunk
-  kSummarySkipped,     // a page of chunk summaries lacks its last
+  kAckBeforeSync,       // what was only committed is called durable
+  kForgetHistory,       // after a crash the history goes on as if nothing could have been forgotten
+  kReuseCounters,       // after a start the counters begin where they first began
+  kDropJoin,            // now and then a replica acknowledges a record without keeping it
+  kOverwriteJoin,       // a replica keeps the siblings it is sent in place of its own
+  kPutSeesAll,          // a put replaces what its client has never seen
+  kPutSeesNothing,      // a put forgets what its client has seen
+  kDeleteErases,        // a delete leaves no tombstone
+  kErrorIsAbsent,       // a read error is called 'not found'
+  kStaleRead,           // a replica now and then shows a record that it held before
+  kSameAlways,          // a replica says that it holds the same without looking
+  kNoRequestIds,        // a retry is taken for a new write
+  kUnknownIsNotDone,    // a write of unknown outcome is reported as not done
+  kNoAnswer,            // now and then a client gets none
+  kTwoAnswers,          // and now and then two
+  kFlipBit,             // a value changes on its way to the disk
+  kDropHint,            // a stand-in acknowledges a hint and does not keep it
+  kHintUnacked,         // a hint is removed when it is sent, before its owner has it
+  kHintsStay,           // hints are never found again
+  kHintAsOwn,           // a stand-in that coordinates writes its own record and no hint
+  kNoReadRepair,        // what reads bring to replicas that are behind is acknowledged and not kept
+  kNoSync,              // replicas are never compared
+  kTreeMissed,          // now and then a hash tree is not told of a change
+  kTreeSameAlways,      // a replica says that its tree is the same without looking
+  kTreesOutlive,        // the hash trees of an older stop are believed after a crash
+  kBuildForgetsStaged,  // the build of a tree forgets writes that its next page does not show
+  kTreeKeepsOld,        // a hash tree is not told when a write takes the place of others
+  kSegmentForgets,      // a list of the records in some leaves lacks its last
+  kSyncedAtOnce,        // a member says that it holds what a new layout gives it, unfilled
+  kLayoutsForgotten,    // a restart forgets all layouts but the first
+  kHandoverKeeps,       // what was handed over is not let go
+  kHandoverUnheard,     // what was to be handed over is let go unheard
+  kGossipMute,          // nothing of gossip leaves a node
+  kReapUnasked,         // members say that they keep nothing for others, whatever they keep
+  kReapNever,           // what is reaped stays
+  kSiblingsUncapped,    // a key takes siblings without end
+  kJoinUnasked,         // a node that wants to wait for an order does not say so
+  kTakenAtOnce,         // whoever is taken over from goes before it has handed over
+  kDamageForgotten,     // a replica that has lost a record answers as if it had not
+  kNewerRefused,        // what a node of a newer version says is taken for damaged
+  kStageMute,           // members do not tell each other what is staged
+  kCancelMiscounts,     // a cancelled n also counts in the layout from before its change
+  kLimitsForgotten,     // a node remembers more than it was given room for
+  kColdIsEmpty,         // a row that is not in memory is taken for an empty one
+  kScanEndsEarly,       // a scan that meets a row it cannot read ends as if there were no more
+  kSlowAskedFirst,      // replicas are asked in the order of the ring, however slow
+  kReportAhead,         // a node says that it goes by a layout which its view does not have yet
+  kFoundUnasked,        // a first seed that has lost its disk founds a cluster and asks nobody
+  kSettingsMute,        // members do not tell each other the settings
+  kSettingsForgotten,   // a restart forgets the settings
+  kReplicasAtOnce,      // a bucket's new number of replicas counts before data has moved for it
+  kTreesMiscount,       // hash trees are kept as a bucket gets another number of replicas
+  kEditForgets,         // an edit ends what others have added, as if its command had removed it
+  kPromiseForgotten,    // an owner promises a round and does not note it
+  kVotesForAll,         // an owner votes for changes that it promised to refuse
+  kPopKeeps,            // whoever waits gets an element and leaves it there
+  kWokenBlind,          // whoever is woken, since there is something, does not find it
+  kLeaveUnheard,        // nobody is told that a client waits no longer
+  kChunksUntold,        // a collection is not told that it has chunks
+  kHeldIsShown,         // a reader is shown what a key was that a transaction holds
+  kHoldsAnyVersion,     // a transaction takes a key that has changed since it has seen it
+  kLetGoAsItWas,        // now and then a key forgets what a committed transaction made of it
+  kCommitUnwritten,     // a transaction is called committed, and its record does not say so
+  kOutcomesUnread,      // a request that was done is not looked for among those that a key names
+  kSessionForgotten,    // a node does not heed what a session has seen through others
+  kChunksUnnoticed,     // a first owner keeps its counts when a hint or a repair brings it a chunk
+  kSummarySkipped,      // a page of chunk summaries lacks its last
   kReservedForEver,   // nobody is woken for an element that a client was told of and has left there
   kDigestsUnheard,    // the others' digests are taken to be this node's own
   kMisfitAcked,       // a patch of another record than is here is acknowledged
@@ -285,6 +286,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "tree-missed",
                         "tree-same-always",
                         "trees-outlive",
+                        "build-forgets-staged",
                         "tree-keeps-old",
                         "segment-forgets",
                         "synced-at-once",

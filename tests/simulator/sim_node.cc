@@ -111,7 +111,10 @@ bool SimNode::Start() {
                 (setting_.bug == PlantedBug::kTreeKeepsOld && tree_misses_);
             return missed ? uint64_t{0} : buckets_.Find(bucket).replicas().tree();
           },
-      .replicas_digest = [this] { return buckets_.ReplicasDigest(); }});
+      .replicas_digest = [this] { return buckets_.ReplicasDigest(); },
+      .changed_max = setting_.plan->scan_changes_max,
+      .fine_slots = ring::ColocatedSlots()});
+  built_trees_.clear();
   if (trees_are_kept) identity->trees = storage::RestoreTrees(&engine_, &*trees_);
   changes_.emplace(storage::ChangeLog::Options{}, Random(life_).Next());
   // Some bugs are planted in the engine, where a cache would hide them. But patches need one.

@@ -301,6 +301,8 @@ class SimNode {
   // Why the store refuses what needs room; nullopt: there is some.
   std::optional<Error> NoRoom() const;
   void CheckHints(const std::map<NodeId, storage::HintUsage>& before);
+  void AfterBuildStep(const storage::BuildVerb& build, const storage::StoreResult& result);
+  void CheckBuiltTrees();
   void TellReaped(const storage::StoreVerb& verb);
   void TakeVerb(storage::StoreVerb verb);
   void ScheduleTurn();
@@ -383,6 +385,7 @@ class SimNode {
   node::BucketTable buckets_;   // that the node goes by
   cluster::Report report_;
   std::optional<storage::TreeKeeper> trees_;
+  std::vector<uint32_t> built_trees_;  // partitions, since the last commit
   std::optional<WatchedTurns> turns_;
   uint64_t layout_changes_ = 0;
   uint64_t settings_learnt_ = 0;  // version

@@ -124,6 +124,9 @@ bool SimNode::WatchedTurns::Run(storage::StoreVerb* verb, storage::Fetch* fetch,
   storage::StoreResult& result = results->back();
   const Setting& setting = node_->setting_;
   PlantInLogResult(setting.bug, key, &result);
+  if (const auto* build = std::get_if<storage::BuildVerb>(&verb->action)) {
+    node_->AfterBuildStep(*build, result);
+  }
   if (setting.bug == PlantedBug::kErrorIsAbsent && reads && !result.record) {
     result.record = std::string();
   }
@@ -202,12 +205,48 @@ void SimNode::CheckHints(const std::map<NodeId, storage::HintUsage>& before) {
   }
 }
 
+void SimNode::AfterBuildStep(const storage::BuildVerb& build, const storage::StoreResult& result) {
+  const bool begins = build.step == storage::BuildVerb::Step::kBegin;
+  const std::string& next = result.next.empty() ? build.next : result.next;
+  if (!begins && next.empty()) {
+    if (result.record) built_trees_.push_back(build.partition);
+  } else if (setting_.bug == PlantedBug::kBuildForgetsStaged) {
+    // An empty page that ends before all keys only drops the remembered changes.
+    trees_->Feed(build.partition, {}, storage::FirstKeyOf(0));
+  }
+}
+
+// Trees that were built under writes add up to the stored rows.
+void SimNode::CheckBuiltTrees() {
+  for (const uint32_t partition : std::exchange(built_trees_, {})) {
+    const storage::TreeKeeper::Trees* const built = trees_->Whole(partition);
+    if (built == nullptr) continue;
+    const auto tokens = ring::TokensOf({partition}, setting_.plan->partition_bits);
+    Digest rest;
+    for (const auto& [n, tree] : *built) rest ^= tree.root();
+    bool is_readable = true;
+    engine_.PeekRange(storage::Space::kData, storage::FirstKeyOf(tokens.first.value),
+                      storage::FirstKeyAfter(tokens.last.value),
+                      [&](std::string_view key, std::string_view stored) {
+                        if (storage::IsSummaryKey(key)) return true;
+                        std::string record(stored);
+                        is_readable = storage::UnsealRecord(key, &record).has_value();
+                        rest ^= storage::TreeDigest(key, storage::RecordDigest(record));
+                        return is_readable;
+                      });
+    if (!is_readable || rest == Digest()) continue;
+    setting_.listener->CheckerFailed(setting_.index,
+                                     "tree: a new Merkle tree differs from the rows");
+  }
+}
+
 void SimNode::StoreCommit() {
   commit_scheduled_ = false;
   const std::map<NodeId, storage::HintUsage> hints = turns_->hints().usage();
   const auto sync = turns_->Commit(&results_);
   if (undo_) undo_->history().ForgetLostWrites();
   CheckHints(hints);
+  CheckBuiltTrees();
   if (sync) {
     sync_wanted_ = sync->commit;
     if (setting_.bug == PlantedBug::kAckBeforeSync) turns_->Synced(sync->commit, {}, &results_);

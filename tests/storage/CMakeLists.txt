@@ -3,7 +3,7 @@ eddy_test(storage_test IN core_test
           clearings_test.cc log_test.cc record_codec_test.cc record_patch_test.cc store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc
           chunk_log_test.cc
           chunk_summaries_test.cc
-          record_sizes_test.cc staged_writes_test.cc
+          record_sizes_test.cc staged_writes_test.cc subtrees_test.cc
           turns_test.cc undo_log_test.cc voted_test.cc
   LINKS eddy_storage)
 

@@ -252,8 +252,7 @@ TEST(GoldenNow, KeepsTheSameHashTrees) {
     rows.push_back({key, RecordDigest(EncodeRecord(record))});
   }
   trees.Begin(0, {});
-  trees.Feed(0, rows, {});
-  ASSERT_TRUE(trees.Finish(0));
+  ASSERT_TRUE(trees.Feed(0, rows, {}));
   MemoryEngine engine;
   ASSERT_TRUE(KeepTrees(&engine, trees).has_value());
   const std::string* head = engine.Peek(Space::kMeta, "trees");

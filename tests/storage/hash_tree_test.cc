@@ -129,16 +129,13 @@ class TreesUnderWrites {
         step_ = 2;
         return;
       }
-      case 2:
-        from_ = page_.next;
-        Do({.id = 1,
-            .action =
-                BuildVerb{.step = Step::kFeed, .partition = 1, .rows = page_.rows, .next = from_}});
-        step_ = from_.empty() ? 3 : 1;
-        return;
       default:
-        finished_ = Do({.id = 1, .action = BuildVerb{.step = Step::kFinish, .partition = 1}});
-        step_ = 0;
+        finished_ =
+            Do({.id = 1,
+                .action = BuildVerb{
+                    .step = Step::kFeed, .partition = 1, .rows = page_.rows, .next = page_.next}});
+        from_ = results_.front().next.empty() ? page_.next : results_.front().next;
+        step_ = finished_ && !from_.empty() ? 1 : 0;
     }
   }
 
@@ -299,19 +296,33 @@ TEST(TreeKeeper, IsUnknownUntilBuiltAndAfterAWriteThatFailed) {
   EXPECT_EQ(world.trees().known(), 0u);
 }
 
-TEST(TreeKeeper, GivesABuildUpInWhichTooMuchChanged) {
-  TreesUnderWrites world(3, 4);
+TEST(TreeKeeper, IsBuiltInOnePassHoweverManyKeysChange) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    TreesUnderWrites world(seed, /*changed_max=*/1 + seed % 4);
+    for (int i = 0; i < 100; ++i) world.Write();
+    int steps = 0;
+    do {
+      for (int i = 0; i < 20; ++i) world.Write();
+      world.BuildStep();
+      ASSERT_LE(++steps, 2 * 32) << "each page passes one of the partition's 30 keys";
+    } while (world.step() != 0);
+    ASSERT_TRUE(world.finished());
+    world.ExpectTrue();
+    if (testing::Test::HasFailure()) FAIL() << "seed " << seed;
+  }
+}
+
+TEST(TreeKeeper, GoesOnPastTheCorruptRowsThatItsBuildFinds) {
+  TreesUnderWrites world(5);
   for (int i = 0; i < 100; ++i) world.Write();
-  world.BuildStep();
-  for (int i = 0; i < 200; ++i) world.Write();
+  world.Commit();
+  for (const ScannedRow& row : ScanPage(&world.engine(), {.action = ScanVerb()}).rows) {
+    ASSERT_TRUE(world.engine().Rot(Space::kData, row.key, 77));
+  }
   do world.BuildStep();
   while (world.step() != 0);
-  EXPECT_FALSE(world.finished());
-  EXPECT_FALSE(world.trees().IsKnown(1));
-  do world.BuildStep();
-  while (world.step() != 0);
-  EXPECT_TRUE(world.finished());
-  world.ExpectTrue();
+  ASSERT_TRUE(world.trees().IsKnown(1));
+  EXPECT_EQ(world.trees().Find(1, 3)->root(), Digest());
 }
 
 // What a stop has kept is known at the next start, and is what was known at the stop.

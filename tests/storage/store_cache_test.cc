@@ -140,8 +140,7 @@ TEST_F(StoreCacheTest, WithACacheEveryVerbHasTheResultThatItHasWithoutOne) {
       explicit Side(const TreeKeeper::Options& options, size_t cache_bytes)
           : trees(options), store(&engine, Lease{kSelf, 0, 1000, 0}, &trees, cache_bytes) {
         trees.Begin(0, {});
-        trees.Feed(0, {}, {});
-        EXPECT_TRUE(trees.Finish(0));
+        EXPECT_TRUE(trees.Feed(0, {}, {}));
       }
       MemoryEngine engine;
       TreeKeeper trees;

@@ -38,7 +38,7 @@ TEST_F(StoreDamageTest, ARottenRecordIsMendedByAnotherReplicasAndRememberedFromT
   Settle();
   const auto build = [&] {
     using Step = BuildVerb::Step;
-    for (const Step step : {Step::kBegin, Step::kFeed, Step::kFinish}) {
+    for (const Step step : {Step::kBegin, Step::kFeed}) {
       Execute(2, BuildVerb{.step = step, .partition = 0, .rows = {}, .next = {}});
     }
     ASSERT_TRUE(trees.IsKnown(0));
@@ -228,7 +228,6 @@ TEST_F(StoreDamageTest, ARowThatAScanFoundRottenIsMendedThoughTheCacheHoldsItSou
   const ScannedRow found{
       .key = kKey, .record = Fail(Code::kCorruption, "rotten"), .digest = {}, .bytes = 0};
   Execute(2, BuildVerb{.step = Step::kFeed, .partition = 0, .rows = {found}, .next = {}});
-  Execute(2, BuildVerb{.step = Step::kFinish, .partition = 0, .rows = {}, .next = {}});
   Execute(3, JoinVerb{record});
   Settle();
   std::string mended;

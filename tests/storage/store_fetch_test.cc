@@ -174,7 +174,6 @@ TEST_F(StoreFetchTest, ATreeThatIsBuiltWhileKeysChangeReadsNoneOfThemAgain) {
   build({.step = BuildVerb::Step::kBegin});
   Store("a");
   build({.step = BuildVerb::Step::kFeed});
-  build({.step = BuildVerb::Step::kFinish});
   EXPECT_EQ(cold_.disk_reads, 0);
   const Digest while_it_changed = trees.Find(0, 3)->root();
   StoreVerb scan{.id = 10, .key = {}, .action = ScanVerb{}};
@@ -182,7 +181,6 @@ TEST_F(StoreFetchTest, ATreeThatIsBuiltWhileKeysChangeReadsNoneOfThemAgain) {
   BuildVerb all{.step = BuildVerb::Step::kFeed, .rows = std::move(results_.back().rows)};
   build({.step = BuildVerb::Step::kBegin});
   build(std::move(all));
-  build({.step = BuildVerb::Step::kFinish});
   EXPECT_EQ(trees.Find(0, 3)->root(), while_it_changed);
 }
 

@@ -259,10 +259,19 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       TreeRequest request{op, static_cast<uint32_t>(random->Below(16384)), random->Next(),
                           std::nullopt, MakeDigest(random)};
       if (random->Chance(1, 2)) request.inner = static_cast<uint8_t>(random->Below(kTreeFan));
+      if (op % 3 == 0) request.leaf = static_cast<uint16_t>(op % kTreeLeaves);
+      if (op % 5 == 0) request.verified_ms_ago = op / 5;
+      request.question = static_cast<uint32_t>(op % 7);
       return request;
     }
     case 9: {
-      TreeReply reply{op, random->Chance(1, 2), random->Chance(1, 2), {}};
+      TreeReply reply{op,
+                      random->Chance(1, 2),
+                      random->Chance(1, 2),
+                      {},
+                      static_cast<uint32_t>(op),
+                      op % 2 == 0,
+                      static_cast<uint32_t>(op % 7)};
       const size_t hashes = random->Chance(1, 2) ? kTreeFan : 0;
       for (size_t i = 0; i < hashes; ++i) reply.hashes.push_back(MakeDigest(random));
       return reply;
@@ -280,7 +289,9 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                             MakeBytes(random, 0, 255),
                             op % 2 == 0,
                             std::string(op % 5, 'e'),
-                            op % 3 == 0};
+                            op % 3 == 0,
+                            op / 2,
+                            op};
     case 12: {
       JoinRequest request{op, {}, MakeText(random), random->Chance(1, 2)};
       request.member.id = random->NextId<NodeId>();

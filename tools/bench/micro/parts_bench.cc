@@ -127,8 +127,7 @@ void UpdateTree(benchmark::State& state) {
       {.partition_bits = 8, .replicas_of = [](std::string_view) { return uint8_t{3}; }});
   for (uint32_t partition = 0; partition < trees.size(); ++partition) {
     trees.Begin(partition, {});
-    trees.Feed(partition, {}, {});
-    CHECK(trees.Finish(partition));
+    CHECK(trees.Feed(partition, {}, {}).has_value());
   }
   const std::string before = storage::EncodeRecord(RecordWith(5, bytes));
   const std::string after = storage::EncodeRecord(RecordWith(6, bytes));
