@@ -119,12 +119,20 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
                                                                        *filling.since)
                      .count();
   }
+  // Null for a partition that is not counted yet, and none while no data moves.
+  Json partition_bytes = Json::array();
+  for (uint32_t i = 0; layouts->live().size() > 1 && i < node.layout().partition_count(); ++i) {
+    const std::optional<uint64_t> bytes = node.BytesOfPartition(i);
+    partition_bytes.push_back(bytes ? Json(*bytes) : Json(nullptr));
+  }
   return Json{{"layout", layouts->newest().version()},
               {"elapsed_ms", elapsed_ms},
               {"partitions", filling.partitions},
               {"copied", filling.copied},
               {"checked", filling.checked},
               {"sources", sources},
+              {"missing_partitions", filling.missing},
+              {"partition_bytes", partition_bytes},
               {"partitions_to_hand_over", node.partitions_to_hand_over()},
               {"handed_over", node.handed_over()},
               {"bytes_per_second", node.background_bytes_per_second()},

@@ -10,6 +10,7 @@
 
 #include "base/figures.h"
 #include "ring/machine.h"
+#include "server/insight/missing_trees.h"
 #include "server/insight/regions.h"
 #include "server/insight/safety.h"
 
@@ -85,6 +86,9 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
           fmt::format("{} has corrupt records in {}. It does not serve them until it has repaired "
                       "them, which needs all other replicas to be up. Check its disk.",
                       view.member.name, Plural(damaged, "partition", "partitions")));
+    }
+    if (const auto trees = FindMissingTrees(view)) {
+      health->advice.push_back(fmt::format("{}: {}.", trees->text, trees->advice));
     }
     if (!view.status) {
       health->advice.push_back(fmt::format(
@@ -281,6 +285,9 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   if (health.partitions_impaired > 0) health.verdict = Verdict::kImpaired;
   health.state = views.size() == 1 ? "the only node is ready"
                                    : fmt::format("all {} nodes are ready", views.size());
+  const auto rebuilding =
+      NamesOf(views, [](const NodeView& view) { return FindMissingTrees(view).has_value(); });
+  if (!rebuilding.empty()) health.state = NodesThat(rebuilding, "rebuilding Merkle trees");
   const auto relayed =
       NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_broken_links") > 0U; });
   if (!relayed.empty()) {
@@ -311,7 +318,8 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
         "and writes of their keys can fail.",
         health.state, health.partitions_impaired, layout.partition_count(), majority, replicas,
         cut ? " within reach of some node" : "");
-  } else if (!silent.empty() || cut || full || !relayed.empty()) {
+  } else if (!silent.empty() || cut || full || !relayed.empty() ||
+             (!rebuilding.empty() && damaged.empty())) {
     health.headline =
         fmt::format("DEGRADED: {}. All keys are readable and writable. {}", health.state, margin);
   } else if (!damaged.empty()) {

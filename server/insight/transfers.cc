@@ -25,10 +25,36 @@ Json OrNull(const std::optional<uint64_t>& number) {
   return number ? Json(*number) : Json(nullptr);
 }
 
-Json ReceiverOf(const std::string& name, const Json& said) {
+std::optional<uint64_t> BytesOfPartition(const Json& said, size_t partition) {
+  const auto sizes = said.find("partition_bytes");
+  if (sizes == said.end() || partition >= sizes->size() || sizes->at(partition).is_null()) {
+    return std::nullopt;
+  }
+  return sizes->at(partition).get<uint64_t>();
+}
+
+// By how much the receiver's missing partitions are smaller than their largest replicas.
+std::optional<uint64_t> BytesLeftOf(const Json& receiver,
+                                    const std::vector<std::pair<std::string, Json>>& answers) {
+  if (!receiver.contains("missing_partitions")) return std::nullopt;
+  uint64_t left = 0;
+  for (const Json& missing : receiver.at("missing_partitions")) {
+    const auto partition = missing.get<size_t>();
+    std::optional<uint64_t> whole;
+    for (const auto& [name, said] : answers) {
+      if (&said != &receiver) whole = std::max(whole, BytesOfPartition(said, partition));
+    }
+    if (!whole) return std::nullopt;
+    left += *whole - std::min(*whole, BytesOfPartition(receiver, partition).value_or(0));
+  }
+  return left;
+}
+
+Json ReceiverOf(const std::string& name, const Json& said, std::optional<uint64_t> bytes_left) {
   TransferProgress progress{.partitions = said.at("partitions").get<uint64_t>(),
                             .copied = said.at("copied").get<uint64_t>(),
-                            .elapsed_ms = said.at("elapsed_ms").get<uint64_t>()};
+                            .elapsed_ms = said.at("elapsed_ms").get<uint64_t>(),
+                            .bytes_left = bytes_left};
   for (const Json& source : said.at("sources")) {
     progress.bytes += source.at("bytes").get<uint64_t>();
   }
@@ -51,14 +77,16 @@ Json ReceiverOf(const std::string& name, const Json& said) {
 std::string DescribeReceiver(const Json& receiver) {
   const auto partitions = receiver.at("partitions").get<uint64_t>();
   const auto copied = receiver.at("copied").get<uint64_t>();
+  const auto bytes = receiver.at("bytes").get<uint64_t>();
+  const Json& bytes_left = receiver.at("bytes_left");
+  const uint64_t left = bytes_left.is_number() ? bytes_left.get<uint64_t>() : 0;
   std::string line =
       fmt::format("{} {} {} of {} partitions, {} fetched", receiver.at("to").get<std::string>(),
-                  Bar(copied, partitions), copied, partitions,
-                  FormatBytes(receiver.at("bytes").get<uint64_t>()));
+                  left > 0 ? Bar(bytes, bytes + left) : Bar(copied, partitions), copied, partitions,
+                  FormatBytes(bytes));
   if (copied == partitions) return line + "; copied, now being verified";
-  const Json& bytes_left = receiver.at("bytes_left");
   if (bytes_left.is_number()) {
-    line += fmt::format(", about {} left", FormatBytes(bytes_left.get<uint64_t>()));
+    line += fmt::format(", about {} left", FormatBytes(left));
   }
   line +=
       fmt::format("; {} a second", FormatBytes(receiver.at("bytes_per_second").get<uint64_t>()));
@@ -80,6 +108,10 @@ TransferEstimate EstimateTransfer(const TransferProgress& progress) {
   }
   if (progress.copied >= progress.partitions) {
     estimate.bytes_left = estimate.seconds_left = 0;
+  } else if (progress.bytes_left) {
+    estimate.bytes_left = progress.bytes_left;
+    const uint64_t rate = estimate.bytes_per_second;
+    if (rate > 0) estimate.seconds_left = (*progress.bytes_left + rate - 1) / rate;
   } else if (progress.copied > 0) {
     const uint64_t left = progress.partitions - progress.copied;
     estimate.bytes_left = progress.bytes / progress.copied * left;
@@ -99,7 +131,9 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
       continue;
     }
     const bool is_filling = !said.at("elapsed_ms").is_null();
-    if (is_filling) merged["receivers"].push_back(ReceiverOf(name, said));
+    if (is_filling) {
+      merged["receivers"].push_back(ReceiverOf(name, said, BytesLeftOf(said, answers)));
+    }
     // Who is being filled looks through what it holds only afterwards.
     if (!is_filling && !said.at("handed_over").get<bool>()) {
       merged["handing_over"].push_back(

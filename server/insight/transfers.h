@@ -14,8 +14,7 @@ namespace eddy::insight {
 
 struct TransferEstimate {
   uint64_t bytes_per_second = 0;  // so far
-  // What the part that is done says of the rest, partitions being much alike; nullopt before any of
-  // them is.
+  // nullopt: not known yet.
   std::optional<uint64_t> bytes_left;
   std::optional<uint64_t> seconds_left;
 };
@@ -25,6 +24,8 @@ struct TransferProgress {
   uint64_t copied = 0;  // of them
   uint64_t bytes = 0;
   uint64_t elapsed_ms = 0;
+  // Nodes of version 0.4 do not count it, and partitions are then taken to be of one size.
+  std::optional<uint64_t> bytes_left = {};
 };
 
 TransferEstimate EstimateTransfer(const TransferProgress& progress);

@@ -14,7 +14,7 @@ function showMoves() {
     news.length ? `No data transfers. ${plural(news.length, 'background task is', 'background tasks are')} running.` : 'No data transfers are running.');
   const bar = (name, done, total, said) => h('li', {}, h('span', {}, name), h('progress', {max: total || 1, value: done, 'aria-label': name}), h('small', {}, said));
   const rows = [
-    ...receivers.map((to) => bar(`to ${to.to}`, to.copied, to.partitions,
+    ...receivers.map((to) => bar(`to ${to.to}`, ...(to.bytes_left ? [to.bytes, to.bytes + to.bytes_left] : [to.copied, to.partitions]),
       `${to.copied} of ${plural(to.partitions, 'partition')}, ${bytes(to.bytes)}` +
       (to.seconds_left ? `; about ${lasting(to.seconds_left)} left` : '') +
       (to.background_percent < 100 ? `; throttled to ${to.background_percent} % to protect client latency` : ''))),

@@ -14,6 +14,7 @@
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/doctor/doctor_regions.h"
 #include "server/insight/health.h"
+#include "server/insight/missing_trees.h"
 #include "server/insight/region_risks.h"
 #include "server/insight/stream_health.h"
 
@@ -128,10 +129,16 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
 
 void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
   std::vector<std::string> unproven;
+  bool lacks_trees = false;
   std::optional<uint64_t> oldest;
   std::map<std::string, std::vector<std::string>> hint_holders;  // by the replica that is ready
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (!node.view.status || IsOtherNode(node.view)) continue;
+    if (const auto trees = FindMissingTrees(node.view)) {
+      lacks_trees = true;
+      trees->is_failing ? diagnosis->Problem(trees->text, trees->advice)
+                        : diagnosis->Warning(trees->text, trees->advice);
+    }
     if (const auto ago = node.view.status->equal_seconds_ago) {
       oldest = std::max(oldest.value_or(0), *ago);
     } else {
@@ -156,7 +163,7 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
                         "nodes can reach each other: {}",
                         Command("eddyctl members --node {}", first->view.member.doors.host)});
   }
-  if (!unproven.empty() && diagnosis->nodes().size() > 1) {
+  if (!unproven.empty() && !lacks_trees && diagnosis->nodes().size() > 1) {
     diagnosis->Warning(
         fmt::format(
             "{} {} not completed an anti-entropy round since the last start or membership change",

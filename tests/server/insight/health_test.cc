@@ -211,6 +211,22 @@ TEST(Health, DifferentLayoutsAreSaid) {
   EXPECT_THAT(Judge(*client::LayoutOf(status), views).advice, ElementsAre(HasSubstr("1, 2")));
 }
 
+TEST(Health, NamesTheDatabaseWhoseMerkleTreeIsMissingAndABuildThatFails) {
+  const wire::NodeStatus status = StatusOf(3);
+  std::vector<NodeView> views;
+  for (const wire::MemberStatus& member : status.members) views.push_back({member, status});
+  views[1].status->counters = {{"now_tree_build_seconds", 20},
+                               {"now_tree_build_slot", ring::SlotOf("redis:0")},
+                               {"now_tree_build_percent", 37}};
+  views[2].status->counters = {{"now_trees_failing", 2}};
+  const Health health = Judge(*client::LayoutOf(status), views);
+  EXPECT_EQ(health.verdict, Verdict::kDegraded);
+  EXPECT_THAT(
+      health.advice,
+      ElementsAre(HasSubstr("n2 is rebuilding the Merkle tree of redis:0 (37 % after 20 s)"),
+                  HasSubstr("n3 keeps failing to build the Merkle trees of 2 partitions")));
+}
+
 TEST(Health, ANodeThatHasLostRecordsToItsDiskIsNamedAndNothingIsSafeMeanwhile) {
   wire::NodeStatus status = StatusOf(3);
   std::vector<NodeView> views;

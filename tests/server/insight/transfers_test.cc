@@ -51,6 +51,18 @@ TEST(Transfers, WhatIsDoneSaysWhatTheRestTakes) {
   EXPECT_EQ(all.seconds_left, 0u);
 }
 
+TEST(Transfers, EstimatesByBytesWhenOnePartitionHasMostOfTheData) {
+  Json giver = Idle();
+  giver["partition_bytes"] = {10, 10, 1'000'000, 10};
+  Json receiver = Said(4, 3, 200'000);
+  receiver["partition_bytes"] = {10, 10, 200'000, nullptr};
+  receiver["missing_partitions"] = Json::array({2});
+  const Json merged = MergeTransfers({{"n1", giver}, {"n2", Json(nullptr)}, {"n4", receiver}});
+  EXPECT_EQ(merged["receivers"][0]["bytes_left"], 800'000);
+  EXPECT_EQ(merged["receivers"][0]["seconds_left"], 8);
+  EXPECT_THAT(DescribeTransfers(merged)[2], HasSubstr("[####----------------] 3 of 4"));
+}
+
 TEST(Transfers, TellsOfReceiversOfGiversAndOfTheSilent) {
   Json giver = Idle();
   giver["handed_over"] = false;
