@@ -98,7 +98,7 @@ void Define(CLI::App* app, Flags* flags) {
           "When a write is acknowledged: sync (default), os, memory");
   app->add_option("--memory-limit", flags->memory_limit,
                   "Memory budget of the process, such as 1GiB (default: a quarter of the machine's "
-                  "or cgroup's memory, at least 256MiB)");
+                  "or cgroup's memory, at least 256MiB but at most half)");
   app->add_option("--cores", flags->cores,
                   "CPU cores to use; each runs as a member, with ports 100 above the previous one "
                   "(default: 1)")

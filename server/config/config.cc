@@ -465,12 +465,15 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     }
   }
   CheckAnnouncement(*config, &errors);
-  if (!config->memory_limit_bytes) {
+  const bool has_default_memory = !config->memory_limit_bytes;
+  if (has_default_memory) {
     config->memory_limit_bytes = MemoryLimitFor(machine_memory_bytes);
   }
   if (!config->partitions_given) config->partition_bits = PartitionBitsForCores(*config);
   if (const auto plan = PlanMemory(NeedsOf(*config)); !plan) {
-    errors.push_back({"", plan.error().text});
+    const char* const cause =
+        ". Its default is at most half of the machine's or container's memory, so give that more";
+    errors.push_back({"", plan.error().text + (has_default_memory ? cause : "")});
   }
   const bool tls = config->tls_clients != TlsMode::kOff || config->tls_peers != TlsMode::kOff;
   if (tls && (config->tls_certificate.empty() || config->tls_key.empty())) {

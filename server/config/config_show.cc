@@ -115,7 +115,7 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "system (os), or at once (memory)."},
     {"storage", "memory_limit",
      "Memory budget of the process. Defaults to a quarter of the machine's or cgroup's memory, at "
-     "least 256MiB."},
+     "least 256MiB but at most half of that memory."},
     {"storage", "disk_reserve_percent",
      "With less free disk space than this, the node refuses all writes except deletes. 0 disables "
      "the check."},

@@ -66,7 +66,8 @@ Result<MemoryPlan> PlanMemory(const MemoryNeeds& needs) {
 }
 
 uint64_t MemoryLimitFor(uint64_t machine_bytes) {
-  return std::max(machine_bytes / 4 / kMiB * kMiB, kLimitDefaultMin);
+  if (machine_bytes == 0) return kLimitDefaultMin;
+  return std::clamp(kLimitDefaultMin, machine_bytes / 4, machine_bytes / 2) / kMiB * kMiB;
 }
 
 }  // namespace eddy::server

@@ -70,7 +70,7 @@ struct MemoryNeeds {
 [[nodiscard]] Result<MemoryPlan> PlanMemory(const MemoryNeeds& needs);
 
 // The limit where none is given: a quarter of the memory there is, in whole MiB, and no less than
-// 256 of them.
+// 256 of them, unless that is more than half of it. Zero bytes: the memory is not known.
 uint64_t MemoryLimitFor(uint64_t machine_bytes);
 
 }  // namespace eddy::server
