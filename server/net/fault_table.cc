@@ -45,6 +45,11 @@ FaultTable::Verdict FaultTable::Judge(std::string_view host, uint16_t port, Dire
   return verdict;
 }
 
+bool FaultTable::Names(std::string_view host, uint16_t port) const {
+  return std::ranges::any_of(
+      rules_, [&](const Rule& rule) { return rule.port == port && rule.host == host; });
+}
+
 bool FaultTable::Cuts(std::string_view host, uint16_t port) const {
   return std::ranges::any_of(rules_, [&](const Rule& rule) {
     return rule.drop && (rule.out || rule.in) && rule.port == port && rule.host == host;

@@ -70,6 +70,8 @@ class FaultTable {
   Verdict Judge(std::string_view host, uint16_t port, Direction direction);
   // Whether no connection with that address can be made: nothing passes one of the two ways.
   bool Cuts(std::string_view host, uint16_t port) const;
+  // Whether any rule is about that peer.
+  bool Names(std::string_view host, uint16_t port) const;
   bool CutsTunnels(std::string_view host, uint16_t port) const;
   // The delays of the two ways together.
   Duration RoundTrip(std::string_view host, uint16_t port) const;

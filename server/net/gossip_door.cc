@@ -105,10 +105,23 @@ void GossipDoor::OnDatagram(std::string_view bytes, const sockaddr* from) {
   if (Passes(FaultTable::Direction::kIn, peer, bytes)) receive_(peer, bytes);
 }
 
+const gossip::Address& GossipDoor::NameOf(const gossip::Address& peer) const {
+  sockaddr_storage numeric{};
+  if (!NumericAddress(peer.host, peer.port, &numeric)) return peer;
+  const auto is_peer = [&](const sockaddr_storage& address) {
+    return SameAddress(address, numeric);
+  };
+  for (const auto& [named, name] : names_) {
+    if (std::ranges::any_of(name.addresses, is_peer) && faults_->Names(named.host, named.port))
+      return named;
+  }
+  return peer;
+}
+
 bool GossipDoor::Passes(FaultTable::Direction direction, const gossip::Address& peer,
                         std::string_view bytes) {
   if (faults_ == nullptr) return true;
-  const auto verdict = faults_->Judge(peer.host, peer.port, direction);
+  const auto verdict = faults_->Judge(NameOf(peer).host, peer.port, direction);
   if (verdict.drop || verdict.lose ||
       (verdict.delay > Duration::zero() && kept_.size() >= kKeptMax)) {
     return false;

@@ -93,6 +93,8 @@ class GossipDoor {
   void CloseSocket();
 
   void SendNow(const gossip::Address& to, std::string_view bytes);
+  // As the fault rules call the peer: they have host names, whereas datagrams have addresses.
+  const gossip::Address& NameOf(const gossip::Address& peer) const;
   // Whether the datagram passes now.
   bool Passes(FaultTable::Direction direction, const gossip::Address& peer, std::string_view bytes);
   bool SendTo(const sockaddr_storage& address, std::string_view bytes);

@@ -118,6 +118,19 @@ TEST_F(GossipDoorTest, AHostWithoutAnAddressIsRefused) {
   EXPECT_NE(unknown.error().text.find("no-such-host.invalid"), std::string::npos);
 }
 
+TEST_F(GossipDoorTest, AFaultRuleWithAHostNameDropsDatagramsFromItsAddress) {
+  ASSERT_TRUE(Open(&a_, "127.0.0.1", FreePort()).has_value());
+  ASSERT_TRUE(Open(&b_, "127.0.0.1", FreePort()).has_value());
+  ASSERT_TRUE(loop_.Until([&] {
+    a_.door->Send({"localhost", b_.at.port}, "news");
+    return !b_.heard.empty();
+  }));
+  ASSERT_TRUE(faults_.Set({{.host = "localhost", .port = b_.at.port, .drop = true}}).has_value());
+  b_.door->Send(a_.at, "dropped");
+  ASSERT_TRUE(loop_.Until([&] { return a_.door->counters().received == 1; }));
+  EXPECT_TRUE(a_.heard.empty());
+}
+
 TEST_F(GossipDoorTest, FaultsDropAndDelayDatagrams) {
   ASSERT_TRUE(Open(&a_, "127.0.0.1", FreePort()).has_value());
   ASSERT_TRUE(Open(&b_, "127.0.0.1", FreePort()).has_value());
