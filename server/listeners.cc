@@ -339,12 +339,12 @@ void Listeners::Serve(const Backend& backend) {
   key_watch_.Start(backend.shard->node().id());
   // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
   const HttpHosts hosts = HostsOfHttp(context_.config);
+  const bool checks_host = context_.config.check_host || !options_.exposure->beyond_machine();
   http_.emplace(http_front_.get(),
                 HttpOptions{.value_bytes_max = context_.config.value_bytes_max,
                             .authority = options_.authority,
                             .followers = &backend.admin->change_hub(),
-                            .hosts = options_.exposure->beyond_machine() ? std::nullopt
-                                                                         : std::optional(hosts),
+                            .hosts = checks_host ? std::optional(hosts) : std::nullopt,
                             .hosts_of_orders = hosts,
                             .tables = backend.tables,
                             .cors_origins = SplitNames(context_.config.cors_origins)});

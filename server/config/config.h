@@ -75,6 +75,7 @@ struct Config {
   // node does not start; not set, it warns.
   std::optional<bool> insecure;
   std::string http_names;    // further ones of this node, where that door is on loopback alone
+  bool check_host = false;   // HTTP accepts only those names on any address
   std::string cors_origins;  // of the web pages that may use DynamoDB's API
 
   // [announce]: where clients reach the node, if not at `host` and the ports above

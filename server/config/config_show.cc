@@ -61,7 +61,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"listeners", "http",
      "Port of the HTTP API, web console, health checks and metrics. 0 disables it."},
     {"listeners", "http_names",
-     "Extra host names, separated by commas, that HTTP accepts when listening on loopback."},
+     "Extra host names, separated by commas, that HTTP accepts when it checks the Host header."},
+    {"listeners", "check_host",
+     "Check the Host header of HTTP requests on every address, and not only on loopback."},
     {"listeners", "cors_origins",
      "Origins of web pages that may use DynamoDB's API, separated by commas, such as "
      "https://app.example. There are no wildcards."},

@@ -1,5 +1,7 @@
 """A node that must not be open to other machines: what it says that closes it does, in that order, word by word."""
 
+import contextlib
+import http.client
 import os
 import re
 import shlex
@@ -81,6 +83,14 @@ class AccessTest(unittest.TestCase):
         status = self.ctl("status", **admin)
         self.assertNotIn("may read and change everything", status.stdout)
         self.assertNotIn("can act as a node", status.stdout)
+
+    def test_check_host_refuses_foreign_names_beyond_loopback_too(self):
+        for setting, foreign in (("false", 404), ("true", 421)):
+            self.start("--peer-port", str(self.peer), EDDY_LISTENERS_CHECK_HOST=setting)
+            for host, status in (("localhost", 404), ("other.invalid", foreign)):
+                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.http, timeout=60)) as connection:
+                    connection.request("GET", "/kv/b/k", headers={"Host": host})
+                    self.assertEqual(connection.getresponse().status, status, (setting, host))
 
     def test_three_commands_give_the_first_node_its_first_user(self):
         said = self.refused(EDDY_DOORS_INSECURE="false")
