@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import tarfile
 import unittest
 
 from cli_case import EDDYCTL, OK, REFUSED, Cluster, daemon_environment, wait_until
@@ -49,6 +50,11 @@ class SecuredTest(unittest.TestCase):
             self.done(command, self.admin)
         self.done("import - --into copy", self.admin, self.done("export", self.admin))
         self.assertEqual(self.done("get k --bucket copy", self.admin), b"v")
+
+    def test_a_bundle_has_the_doctors_findings(self):
+        self.done("debug bundle --file secured.tar", self.admin)
+        with tarfile.open(os.path.join(self.folder, "secured.tar")) as bundle:
+            self.assertIn("findings", json.load(bundle.extractfile("doctor.json")))
 
     def test_tables_take_a_client_certificate_and_ignore_proxies(self):
         self.done("table list", {"EDDY_CERT": "admin.crt", "https_proxy": "unusable://", "ALL_PROXY": "unusable://"})

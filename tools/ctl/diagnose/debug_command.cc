@@ -70,7 +70,7 @@ Json AskSelf(const GlobalOptions& global, const char* verb) {
   std::vector<std::string> words = {"/proc/self/exe"};
   for (std::string& word : GlobalWords(global)) words.push_back(std::move(word));
   words.insert(words.end(), {verb, "--json", "--quiet"});
-  const auto ended = RunToEnd(words);
+  const auto ended = RunToEnd(words, {.environment = {{"EDDY_PASSWORD", global.password}}});
   if (!ended) return {{"error", ended.error().text}};
   Json json = Json::parse(ended->out.substr(0, ended->out.find('\n')), nullptr, false);
   return json.is_discarded() ? Json{{"error", ended->out}} : json;
