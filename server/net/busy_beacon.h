@@ -53,7 +53,7 @@ class BusyBeacon {
     std::string script;
   };
   void Aim(Datagrams datagrams, std::vector<sockaddr_storage> members);
-  // A script is making progress. It counts until the loop's iteration ends, for a few seconds at most.
+  // A script is making progress. That counts until the loop's iteration ends, or for 5 s.
   void NoteScript(MonotonicTime now) { script_seen_at_ = now; }
 
  private:

@@ -66,7 +66,8 @@ class LongScriptsTest(unittest.TestCase):
             self.assertRaisesRegex(RespError, "argument", ask, node, "CONFIG", "SET", "lua-time-limit", wrong)
         self.set_limit("lua-time-limit", 60)
         for port in (STANDALONE, harness.RESP):
-            self.assertRaisesRegex(RespError, "nothing written.* 60 ms.*lua-time-limit", ask, node, "EVAL", ENDLESS, 1, "endless", port=port)
+            with self.assertRaisesRegex(RespError, "nothing written.* 60 ms.*lua-time-limit"):
+                ask(node, "EVAL", ENDLESS, 1, "endless", port=port)
             self.assertIsNone(ask(node, "GET", "endless", port=port))
         self.assertEqual(self.total("scripts_timed_out"), 2)
         self.assertTrue(self.doctor_reports_scripts())
