@@ -109,6 +109,7 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
   diagnosis.Subject("configuration", "", [&](std::string& good) {
     ExamineConfiguration(&diagnosis, good);
     ExamineExpiryTimers(&diagnosis);
+    ExamineGarbageSchedule(&diagnosis);
     ExamineScripts(&diagnosis);
   });
   if (std::ranges::any_of(nodes, HasStandalonePort)) {

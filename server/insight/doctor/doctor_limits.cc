@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include "base/figures.h"
+
 namespace eddy::insight {
 
 void ExamineExpiryTimers(Diagnosis* diagnosis) {
@@ -16,6 +18,22 @@ void ExamineExpiryTimers(Diagnosis* diagnosis) {
                     node.view.member.name, dropped),
         "free disk space if its disk is full; otherwise raise memory_limit, or renew TTLs less "
         "often");
+  }
+}
+
+void ExamineGarbageSchedule(Diagnosis* diagnosis) {
+  constexpr uint64_t kUptimeSecondsMin = 3600;
+  constexpr uint64_t kBytesPerSecondMax = uint64_t{4} << 20;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.view.status || node.view.status->uptime_seconds < kUptimeSecondsMin) continue;
+    const uint64_t rate =
+        CounterOf(node.view, "reap_live_bytes").value_or(0) / node.view.status->uptime_seconds;
+    if (rate < kBytesPerSecondMax) continue;
+    diagnosis->Warning(
+        fmt::format("{} reads {} of live records a second to find expired and deleted ones, "
+                    "because their list does not fit in its memory",
+                    node.view.member.name, FormatBytes(rate)),
+        "raise memory_limit to 2 GiB, or spread the keys over more nodes");
   }
 }
 

@@ -6,6 +6,7 @@
 namespace eddy::insight {
 
 void ExamineExpiryTimers(Diagnosis* diagnosis);
+void ExamineGarbageSchedule(Diagnosis* diagnosis);
 void ExamineScripts(Diagnosis* diagnosis);
 
 }  // namespace eddy::insight
