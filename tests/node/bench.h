@@ -234,6 +234,9 @@ class Bench {
   void Keep(std::vector<wire::Send>* sends) {
     for (wire::Send& send : *sends) {
       std::move(send).Unfold([&](NodeId to, wire::PeerMessage message) {
+        // These are about the disk's generation, which a new directory does not wait for.
+        const auto* const lease = std::get_if<wire::LeaseAnnouncement>(&message);
+        if (lease != nullptr && lease->actor == ActorId{Self().high, Self().low}) return;
         const auto* const notice = std::get_if<wire::LeaderNotice>(&message);
         if (notice != nullptr && notice->wants_reply) notices_.emplace_back(to, *notice);
         sent_.push_back({to, std::move(message)});
