@@ -6,7 +6,7 @@ import json
 from collections import namedtuple
 
 import transactions
-from deployment import STANDALONE_DATABASE, RespError, harness, wait_until
+from deployment import STANDALONE_DATABASE, RespError, wait_until
 from tables import Table
 from values import MODELS, YEAR_2100_MS, Plain, Step
 

@@ -238,6 +238,24 @@ TEST(TypedTime, ALocalTimeIsTheLatestOneAndNeverAGuess) {
   tzset();
 }
 
+TEST(CheckpointForOldTool, ClaimsOnlyWhatItsRowsNeedAfterAFinishedUpgrade) {
+  const TempDir directory;
+  const auto engine = storage::RocksEngine::Open({.path = directory / "data"}).value();
+  Random random(1);
+  ASSERT_TRUE(storage::OpenIdentity(engine.get(), {.cluster = "eddy"}, &random));
+  Commit(engine.get(),
+         {{Space::kMeta, storage::FormatRowKey(), storage::FormatRowValue(19)},
+          {Space::kMeta, storage::RowsFormatRowKey(), storage::RowsFormatRowValue(17)}});
+  const auto format_for = [&](uint32_t tool_format) {
+    const std::string path = directory / std::to_string(tool_format);
+    EXPECT_TRUE(storage::CheckpointForOldTool(engine.get(), path, {}, tool_format));
+    const auto checkpoint = storage::RocksEngine::OpenToRead(path).value();
+    return storage::PeekIdentity(checkpoint.get()).value().format;
+  };
+  EXPECT_EQ(format_for(18), 17U);
+  EXPECT_EQ(format_for(15), 15U);
+}
+
 TEST(CheckpointForOldTool, CanBeRestoredByItUnlessAClearingIsOpen) {
   const TempDir directory;
   const auto engine = storage::RocksEngine::Open({.path = directory / "data"}).value();

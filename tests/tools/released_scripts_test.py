@@ -8,7 +8,7 @@ import unittest
 from cli_case import BIN, OK, Cluster, daemon_environment, wait_until
 
 RELEASED = pathlib.Path(__file__).resolve().parent / "released"
-NEWEST = "d5a3df8"
+NEWEST = "57d099b"
 
 
 class ReleasedScriptsTest(unittest.TestCase):
