@@ -209,7 +209,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       origin.awaited_regions = 0;  // the coordinator waits
       operations_.recent().HandedOn(request.id, *to);
       if (resender_.Covers(origin, request, bucket, placed->quorum)) {
-        router.Identify(*to, target, request.key, &origin, &routing);
+        router.Identify(*to, target, request, &origin, &routing);
       }
       return forward(*to);
     }
@@ -220,7 +220,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
     if (bucket.log && origin.has_client() && !origin.forwarder()) {
       const bool is_resendable =
           request.IsWrite() && resender_.Covers(origin, request, bucket, placed->quorum);
-      if (is_resendable) router.Identify(kSelf, target, request.key, &origin, &routing);
+      if (is_resendable) router.Identify(kSelf, target, request, &origin, &routing);
       if (is_resendable || !request.IsWrite()) router.Keep(origin, request, deadline);
     }
   } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {

@@ -79,6 +79,8 @@ enum class Count : uint8_t {
   kLogElections,
   kLogVotes,
   kLogQuorumReads,
+  kLogPagesWritten,
+  kLogPagesMissed,
 };
 
 inline constexpr auto kCountNames = std::to_array<std::string_view>({
@@ -150,6 +152,8 @@ inline constexpr auto kCountNames = std::to_array<std::string_view>({
     "log_elections",
     "log_votes",
     "log_quorum_reads",
+    "log_pages_written",
+    "log_pages_missed",
 });
 
 using NodeCounters = CounterArray<Count, kCountNames.size()>;

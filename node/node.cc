@@ -256,6 +256,7 @@ size_t Node::HeldRecordBytes() const {
   return bytes;
 }
 
+size_t Node::log_row_bytes() const { return core_->logs().row_bytes(); }
 size_t Node::score_order_bytes() const {
   return core_->commands().executor().chunks().order_bytes();
 }

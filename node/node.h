@@ -82,6 +82,10 @@ struct NodeOptions {
   size_t patch_bytes_min = 384;
   // A longer reply does not go into the row of a replicated log (node/log/reply_records.h).
   size_t row_reply_bytes_max = size_t{16} << 10;
+  // Of the old replies and messages in that row. More go into pages (node/log/log_pages.h), and so
+  // many pages are rewritten as one.
+  size_t row_kept_bytes_max = size_t{4} << 10;
+  size_t log_pages_max = 256;
   // So many reads for edits in a turn go each by itself, and the others together
   // (node/requests/digest_read.h). Where turns have more than that, only in some of them.
   size_t lone_reads = 1;
@@ -299,6 +303,7 @@ class Node {
   // Of the records that those hold. Visits each that is running.
   size_t HeldRecordBytes() const;
   size_t score_order_bytes() const;  // of the sorted sets that it leads
+  size_t log_row_bytes() const;      // the largest among the replicated logs that it leads
   size_t background_in_flight() const;
   // Each is within its bound after every call, or the node is wrong.
   static constexpr size_t kTables = 10;

@@ -105,6 +105,8 @@ inline constexpr uint32_t kFormatOfTableStreams = 18;
 inline constexpr uint32_t kFormatOfFinishedUpgrades = 19;
 // With the saved finer Merkle trees of colocated databases.
 inline constexpr uint32_t kFormatOfSubtrees = 19;
+// The row of a replicated log names pages (node/log/log_pages.h).
+inline constexpr uint32_t kFormatOfLogPages = 19;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

@@ -8,6 +8,7 @@
 
 #include "node/log/vote_patches.h"
 #include "node/requests/write_router.h"
+#include "node/resend/confirmations.h"
 #include "ring/token.h"
 #include "storage/key.h"
 #include "storage/voted/voted.h"
@@ -175,6 +176,13 @@ void DatabaseLog::AnswerFromRecord(OpContext& context, RequestId request,
       {resent.origin, std::move(reply), resent.deadline, LogReply::Effect::kInEarlierEntry});
 }
 
+void DatabaseLog::Receive(OpContext& context, PeerIndex from, const wire::Publication& notice) {
+  if (notice.kind != wire::Publication::Kind::kLoggedAck || notice.message.empty()) {
+    return messages_.Receive(context, from, notice);
+  }
+  for (const RequestId below : Confirmations::Decode(notice.message)) outcomes_.Confirm(below);
+}
+
 WallTime DatabaseLog::TimeAt(WallTime clock) {
   // A clock that was far ahead must not stop all expiries until its time has come.
   if (clock > time_ || clock + HybridClock::kMaxDrift < time_) time_ = clock;
@@ -297,12 +305,15 @@ void DatabaseLog::Elect(OpContext& context) {
   operations.Settle(op_, made, made.Begin(context));
 }
 
-bool DatabaseLog::Take(OpContext& context, const OpenedKey& elected) {
-  if (reply_records_.Take(context, elected)) return true;
-  if (state_ != State::kElecting || elected.op != op_) return false;
+bool DatabaseLog::Take(OpContext& context, const OpenedKey& opened) {
+  if (reply_records_.Take(context, opened)) return true;
+  if (state_ != State::kElecting) return false;
+  if (page_reads_ ? !page_reads_->Awaits(opened.op) : opened.op != op_) return false;
+  Status recovered = ContinueElection(context, opened);
+  if (recovered && !page_reads_->is_done()) return true;
   op_ = 0;
-  const Status recovered =
-      elected.error ? std::unexpected(*elected.error) : Recover(context, elected);
+  if (recovered) recovered = Recover(context, *page_reads_);
+  page_reads_.reset();
   if (recovered) return true;
   state_ = State::kClosed;
   // Commands may have more time than the election had. The next tick begins another one for them.
@@ -314,8 +325,21 @@ bool DatabaseLog::Take(OpContext& context, const OpenedKey& elected) {
   return true;
 }
 
+Status DatabaseLog::ContinueElection(OpContext& context, const OpenedKey& opened) {
+  if (opened.error) return std::unexpected(*opened.error);
+  if (page_reads_) {
+    page_reads_->Take(opened);
+  } else {
+    page_reads_.emplace(node_, database_, opened);
+  }
+  if (page_reads_->is_done()) return {};
+  const auto placed = Place();
+  return placed ? page_reads_->Advance(context, *placed) : std::unexpected(placed.error());
+}
+
 // The last row may not have been decided, so it is voted on again before it is applied.
-Status DatabaseLog::Recover(OpContext& context, const OpenedKey& elected) {
+Status DatabaseLog::Recover(OpContext& context, const PageReads& found) {
+  const OpenedKey& elected = found.elected();
   const auto row = storage::DecodeLogRow(elected.record);
   if (!row) return std::unexpected(row.error());
   auto changes = storage::JoinChanges(*row);
@@ -324,6 +348,10 @@ Status DatabaseLog::Recover(OpContext& context, const OpenedKey& elected) {
   if (!outcomes) return std::unexpected(outcomes.error());
   auto unconfirmed = LogMessages::Decode(row->messages);
   if (!unconfirmed) return std::unexpected(unconfirmed.error());
+  if (!RecoverLogPages(row->pages, found.records(), &*outcomes, &*unconfirmed)) {
+    context.counters.Add(Count::kLogPagesMissed);
+  }
+  pages_.BeginTerm(row->pages);
   messages_.BeginTerm(*std::move(unconfirmed));
   time_ = voted_time_ = row->time;
   auto cleared = storage::Clearings::Decode(row->clearings);
@@ -412,14 +440,17 @@ bool DatabaseLog::has_due_vote() const {
 }
 
 std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
-  const std::string outcomes = outcomes_.Encode(last_entry);
+  const storage::EntryRange in_row{.begin = pages_.first_entry_in_row(), .end = last_entry + 1};
+  const std::string outcomes = outcomes_.Encode(in_row);
   storage::LogRow row{.ballot = ballot_, .lock_number = lock_number_, .outcomes = outcomes};
-  const std::string unconfirmed = messages_.Encode(last_entry);
+  const std::string unconfirmed = messages_.Encode(in_row);
   row.time = voted_time_;
   row.messages = unconfirmed;
   row_has_messages_ = !messages_.empty();
   const std::string cleared = clearings_.Encode(last_entry);
   row.clearings = cleared;
+  row.pages = pages_.ForRow();
+  pages_.NoteVote(last_entry);
   decided_.AppendTo(&row);
   entry.AppendTo(&row);
   row_has_changes_ = !row.changes.empty();
@@ -450,12 +481,17 @@ void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
   if (!AppliesAlone(decided_)) std::string(rows->back().record).swap(row_);
 }
 
-LogEntry DatabaseLog::TakeNextEntry() {
+LogEntry DatabaseLog::TakeNextEntry(OpContext& context) {
+  const bool updates_pages = MayWritePages() && pages_.NeedsUpdate();
+  if (updates_pages && open_.empty()) OpenEntry();
   const bool fits = !open_.empty() && (decided_.changes.empty() ||
                                        decided_.bytes + open_.front().bytes <= kEntryBytesMax);
   if (!fits || AppliesAlone(decided_)) return {};
   LogEntry entry = std::move(open_.front());
   open_.pop_front();
+  if (updates_pages && pages_.Update(NextLockNumber(context), &entry)) {
+    context.counters.Add(Count::kLogPagesWritten);
+  }
   entry.Seal(node_.options.patch_bytes_min);
   return entry;
 }
@@ -465,7 +501,7 @@ void DatabaseLog::Vote(OpContext& context) {
   const auto placed = Place();
   if (!placed) return Close(context, {.error = placed.error()});
   Voting& voting =
-      voting_.emplace(Voting{.entry = TakeNextEntry(), .confirms = ConfirmationsNeeded()});
+      voting_.emplace(Voting{.entry = TakeNextEntry(context), .confirms = ConfirmationsNeeded()});
   const LogEntry& entry = voting.entry;
   const bool writes = !entry.changes.empty() || entry.has_outcomes;
   const bool finishes =
@@ -562,6 +598,8 @@ void DatabaseLog::Tick(OpContext& context) {
     wants_vote_ |= backlog_.has_records() && now >= voted_at_ + kAppliesAfter;
     wants_vote_ |= row_has_changes_ && now >= voted_at_ + kEmptiesAfter;
     wants_vote_ |= row_has_messages_ && messages_.empty() && now >= voted_at_ + kEmptiesAfter;
+    wants_vote_ |=
+        now >= voted_at_ + kEmptiesAfter && MayWritePages() && pages_.AreMostlyConfirmed();
   } else {
     wants_vote_ |= now >= voted_at_ + kAppliesAfter;
   }

@@ -25,6 +25,8 @@
 #include "node/log/listings.h"
 #include "node/log/log_entry.h"
 #include "node/log/log_messages.h"
+#include "node/log/log_pages.h"
+#include "node/log/page_reads.h"
 #include "node/log/recent_programs.h"
 #include "node/log/replica_backlog.h"
 #include "node/log/reply_records.h"
@@ -90,7 +92,8 @@ class DatabaseLog {
   void AddMessages(std::vector<wire::Publication> published, WallTime now, LogEntry* entry);
   // Answers a request whose outcome is LogOutcomes::kInRecord.
   void AnswerFromRecord(OpContext& context, RequestId request, const Coordination& resent);
-  LogMessages& messages() { return messages_; }
+  // Takes the messages of another leader, or what a member confirms to this one.
+  void Receive(OpContext& context, PeerIndex from, const wire::Publication& notice);
 
   // The time for the next command. It stands still while this node's clock is behind that of an
   // earlier command, so that nothing returns that was seen to have expired.
@@ -136,10 +139,12 @@ class DatabaseLog {
   bool has_due_vote() const;
   void Vote(OpContext& context);
   // False from both: it is the result of another log's operation.
-  bool Take(OpContext& context, const OpenedKey& elected);
+  bool Take(OpContext& context, const OpenedKey& opened);
   bool Take(OpContext& context, const AppendResult& result);
   void Tick(OpContext& context);
 
+  // Of the last vote; 0 unless this node leads.
+  size_t row_bytes() const { return state_ == State::kOpen && !HasOtherLeader() ? row_.size() : 0; }
   bool is_idle() const;
   bool HasAppliedAll() const { return HasApplied(entries_begun_); }
   // Whether a backup could find a script's changes in some replicas' records and not in others'.
@@ -166,11 +171,14 @@ class DatabaseLog {
   bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
   // Whether replies wait until their entry is applied.
   bool WritesThrough() const { return !node_.buckets.Find(database_).keeps_log(); }
+  bool MayWritePages() const { return node_.view.common_format >= storage::kFormatOfLogPages; }
   Result<Topology::Placed> Place() const;
   void Elect(OpContext& context);
-  Status Recover(OpContext& context, const OpenedKey& elected);
+  // Takes the result of the election, or of the read of a page.
+  Status ContinueElection(OpContext& context, const OpenedKey& opened);
+  Status Recover(OpContext& context, const PageReads& found);
   void Open(OpContext& context);
-  LogEntry TakeNextEntry();
+  LogEntry TakeNextEntry(OpContext& context);
   // Whether the entry is applied by a vote of its own, which leaves the row as it is. That costs a
   // sync, and saves every replica from writing the entry's values into a second row.
   bool AppliesAlone(const LogEntry& entry) const;
@@ -194,6 +202,7 @@ class DatabaseLog {
   uint32_t failures_ = 0;
   MonotonicTime elects_at_;
   MonotonicTime election_deadline_;
+  std::optional<PageReads> page_reads_;  // the last part of an election
   MonotonicTime heeds_refusals_at_;
   uint64_t confirmations_needed_ = 0;
   uint64_t confirmed_ = 0;
@@ -212,6 +221,7 @@ class DatabaseLog {
   WallTime voted_time_;
   uint64_t lock_number_ = 0;
   storage::LogOutcomes outcomes_;
+  LogPages pages_{&database_, &node_.options, &outcomes_, &messages_};
   storage::Clearings clearings_;
   Listings listings_;
   std::optional<std::set<std::string>> watched_;  // encoded keys

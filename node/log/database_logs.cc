@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/database_properties.h"
 #include "base/words.h"
+#include "node/requests/write_router.h"
 #include "node/upkeep/background.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -177,7 +178,7 @@ void DatabaseLogs::Receive(OpContext& context, PeerIndex from, const wire::Publi
   const bool is_database =
       notice.channel.starts_with(prefix) && notice.channel.size() <= prefix.size() + 2;
   if (!notice.is_of_log() || !is_database) return context.counters.Add(Count::kRefusedMalformed);
-  Of(notice.channel).messages().Receive(context, from, notice);
+  Of(notice.channel).Receive(context, from, notice);
 }
 
 void DatabaseLogs::NotePromise(std::string_view key) {
@@ -188,8 +189,9 @@ void DatabaseLogs::NotePromise(std::string_view key) {
 
 bool DatabaseLogs::Take(OpContext& context, const OpenedKey& opened) {
   if (logs_.empty() || !storage::HoldsTransactions(storage::BucketIn(opened.key))) return false;
-  return std::ranges::any_of(std::views::values(logs_),
-                             [&](DatabaseLog& log) { return log.Take(context, opened); });
+  const auto takes = [&](DatabaseLog& log) { return log.Take(context, opened); };
+  // The read of a page may outlast an election that has failed.
+  return std::ranges::any_of(std::views::values(logs_), takes) || IsLogPageKey(opened.key);
 }
 
 bool DatabaseLogs::Take(OpContext& context, EndedPart* part) {
@@ -213,6 +215,13 @@ void DatabaseLogs::Vote(OpContext& context) {
 }
 
 void DatabaseLogs::Tick(OpContext& context) {
+  for (auto& [leader, notice] : context.router.confirmations().TakeDue()) {
+    if (leader == kSelf) {
+      Receive(context, kSelf, notice);
+    } else if (context.peers.Connected(leader)) {
+      context.Send(leader, std::move(notice));
+    }
+  }
   const std::vector<std::string> superseded = std::exchange(context.inbox.superseded_logs, {});
   for (DatabaseLog& log : std::views::values(logs_)) {
     if (std::ranges::count(superseded, log.key()) > 0) log.NoteRefusal(context.now.monotonic);
@@ -258,7 +267,8 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
     // A row without a time is of an older release, whose log may have ended long ago.
     if (!row || (!bucket.log && row->time == WallTime())) continue;
     const auto unconfirmed = LogMessages::Decode(row->messages);
-    const bool has_messages = unconfirmed && !unconfirmed->messages.empty();
+    const bool has_messages =
+        row->pages.messages > 0 || (unconfirmed && !unconfirmed->messages.empty());
     if (row->changes.empty() && row->clearings.empty() && !has_messages) continue;
     unfinished_.emplace(database, row->ballot);
     if (const auto seen = before.find(database);
@@ -278,6 +288,12 @@ void DatabaseLogs::ReviewRows(OpContext& context) {
 size_t DatabaseLogs::size() const {
   const auto idle = std::ranges::count_if(std::views::values(logs_), &DatabaseLog::is_idle);
   return waits_.size() + logs_.size() - static_cast<size_t>(idle);
+}
+
+size_t DatabaseLogs::row_bytes() const {
+  size_t largest = 0;
+  for (const auto& [database, log] : logs_) largest = std::max(largest, log.row_bytes());
+  return largest;
 }
 
 size_t DatabaseLogs::CountUnappliedPrograms() const {

@@ -13,6 +13,7 @@ constexpr uint64_t kNumbersPerMillisecond = 1024;
 // A vote copies the row several times, and one script may publish 64 MiB. What the row leaves out
 // is still published. If the leader dies first, the subscribers are disconnected.
 constexpr size_t kMessageBytesInRowMax = size_t{4} << 20;
+constexpr size_t kBytesAroundLogMessage = 11;
 
 void AppendLogMessage(std::string* encoded, const wire::Publication& message) {
   AppendVarint(encoded, message.op);
@@ -47,30 +48,57 @@ void LogMessages::BeginTerm(Decoded found) {
   published_.clear();
   published_bytes_ = 0;
   members_.clear();
-  for (wire::Publication& message : found.messages) {
-    undecided_.push_back({.message = std::move(message)});
-  }
+  for (wire::Publication& message : found.messages) Keep(std::move(message), 0);
+}
+
+void LogMessages::Keep(wire::Publication message, uint64_t entry) {
+  undecided_.push_back({.message = std::move(message), .entry = entry, .offset = next_offset_});
+  next_offset_ += undecided_.back().bytes() + kBytesAroundLogMessage;
 }
 
 void LogMessages::Add(wire::Publication message, uint64_t entry, WallTime now) {
   // Numbers follow the clock, so that they also grow when a lost database starts without its row.
   const auto milliseconds = static_cast<uint64_t>(now.time_since_epoch().count());
   message.op = last_number_ = std::max(last_number_ + 1, milliseconds * kNumbersPerMillisecond);
-  undecided_.push_back({.message = std::move(message), .entry = entry});
+  Keep(std::move(message), entry);
 }
 
-std::string LogMessages::Encode(uint64_t last_entry) const {
+std::array<LogMessages::Messages, 2> LogMessages::MessagesOf(storage::EntryRange entries) const {
+  const auto among = [&](const std::deque<Kept>& all) {
+    const auto first = std::ranges::lower_bound(all, entries.begin, {}, &Kept::entry);
+    return Messages(first,
+                    std::ranges::lower_bound(first, all.end(), entries.end, {}, &Kept::entry));
+  };
+  return {among(published_), among(undecided_)};
+}
+
+size_t LogMessages::BytesOf(storage::EntryRange entries) const {
+  size_t bytes = 0;
+  for (const Messages& some : MessagesOf(entries)) {
+    if (some.empty()) continue;
+    bytes +=
+        some.back().offset - some.front().offset + some.back().bytes() + kBytesAroundLogMessage;
+  }
+  return bytes;
+}
+
+size_t LogMessages::CountOf(storage::EntryRange entries) const {
+  const auto [published, undecided] = MessagesOf(entries);
+  return published.size() + undecided.size();
+}
+
+std::string LogMessages::Encode(storage::EntryRange entries) const {
   std::string encoded;
   if (last_number_ == 0) return encoded;
   std::vector<const Kept*> held;
-  size_t bytes = published_bytes_;
-  for (const Kept& kept : published_) held.push_back(&kept);
-  for (const Kept& kept : undecided_) {
-    if (kept.entry > last_entry) break;
-    held.push_back(&kept);
-    bytes += kept.bytes();
+  size_t bytes = 0;
+  for (const Messages& some : MessagesOf(entries)) {
+    for (const Kept& kept : some) bytes += held.emplace_back(&kept)->bytes();
   }
   uint64_t previous = dropped_;
+  for (const Messages& earlier : MessagesOf({.end = entries.begin})) {
+    if (!earlier.empty()) previous = earlier.back().message.op;
+  }
   auto next = held.begin();
   for (; bytes > kMessageBytesInRowMax; ++next) {
     bytes -= (*next)->bytes();

@@ -1,18 +1,21 @@
 // The messages that the entries of a replicated log publish: those of scripts and transactions, and
-// keyspace events. They stay in the log's row (storage/log/log_row.h) until the reachable members
-// have confirmed them, so the next leader repeats the rest. Members skip the numbers that they
-// know, and disconnect their subscribers if they have missed one. Part of the node, on its thread.
+// keyspace events. They stay in the log's row (storage/log/log_row.h) or its pages until the
+// reachable members have confirmed them, so the next leader repeats the rest. Members skip the
+// numbers that they know, and disconnect their subscribers if they have missed one. Part of the
+// node, on its thread.
 //
 //   messages = last-number(varint) previous(varint) message*      empty if there never was one
 //   message  = number(varint) sharded(1 byte) channel(bytes) payload(bytes)           ascending
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,6 +23,7 @@
 
 #include "base/status.h"
 #include "node/operation.h"
+#include "storage/log/entry_range.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {
@@ -40,8 +44,10 @@ class LogMessages {
   // Begins a term with the messages of the last row, which wait for the first vote.
   void BeginTerm(Decoded found);
   void Add(wire::Publication message, uint64_t entry, WallTime now);
-  // Leaves out the messages of later entries than this one.
-  std::string Encode(uint64_t last_entry) const;
+  // All three are about the unconfirmed messages of these entries.
+  std::string Encode(storage::EntryRange entries) const;
+  size_t BytesOf(storage::EntryRange entries) const;
+  size_t CountOf(storage::EntryRange entries) const;
   // The entries up to this one are decided.
   void Publish(OpContext& context, uint64_t last_entry, std::span<const PeerIndex> members);
   // Sends what members lack, and drops what they have confirmed.
@@ -52,14 +58,14 @@ class LogMessages {
   void Receive(OpContext& context, PeerIndex from, const wire::Publication& notice);
 
  private:
-  // Every vote carries the messages, so a slow member must not keep them in the row for long. It
-  // still gets them, unless the leader dies first.
+  // Beyond these, a slow member still gets the messages, unless the leader dies first.
   static constexpr Duration kUnconfirmedFor = std::chrono::seconds(5);
   static constexpr size_t kUnconfirmedBytesMax = size_t{1} << 20;  // besides the oldest message
 
   struct Kept {
     wire::Publication message;
     uint64_t entry = 0;
+    size_t offset = 0;  // about the encoded bytes of all earlier messages
     MonotonicTime published_at = {};
 
     size_t bytes() const { return message.channel.size() + message.message.size(); }
@@ -70,6 +76,11 @@ class LogMessages {
     std::optional<MonotonicTime> connected_at;  // of the connection on which that was sent
   };
 
+  using Messages = std::ranges::subrange<std::deque<Kept>::const_iterator>;
+
+  // The published ones, and then the undecided ones.
+  std::array<Messages, 2> MessagesOf(storage::EntryRange entries) const;
+  void Keep(wire::Publication message, uint64_t entry);
   void Deliver(OpContext& context, wire::Publication message);
   // The messages up to this number will not come any more.
   void SkipTo(OpContext& context, uint64_t number);
@@ -84,6 +95,7 @@ class LogMessages {
   std::deque<Kept> undecided_;
   std::deque<Kept> published_;
   size_t published_bytes_ = 0;
+  size_t next_offset_ = 0;
   std::map<PeerIndex, Member> members_;
 };
 

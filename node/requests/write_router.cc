@@ -294,13 +294,18 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   Park(context, std::move(write), {});
 }
 
-void WriteRouter::Identify(PeerIndex to, const Target& target, std::string_view key, Origin* origin,
-                           Routing* routing) {
+void WriteRouter::Identify(PeerIndex to, const Target& target, const wire::ClientRequest& request,
+                           Origin* origin, Routing* routing) {
   routing->is_recorded = target.linearizable;
   routing->leader_life = leadership_.LifeOf(to);
+  const uint64_t order = target.linearizable ? OrderOf(target, request.key) : 0;
+  if (target.logged) confirmations_.NoteLeader(order, request.bucket, to);
   if (origin->command) return;
-  origin->command =
-      target.linearizable ? command_ids_.Open(OrderOf(target, key)) : command_ids_.Next();
+  origin->command = target.linearizable ? command_ids_.Open(order) : command_ids_.Next();
+}
+
+void WriteRouter::Close(const wire::CommandId& command, size_t reply_bytes) {
+  if (const auto done = command_ids_.Close(command, reply_bytes)) confirmations_.Add(*done);
 }
 
 void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_done) {
@@ -315,7 +320,7 @@ void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_do
   if (may_be_done) {
     command.repeated = true;
   } else {
-    command_ids_.Close(std::exchange(command, {}));
+    Close(std::exchange(command, {}), 0);
   }
   write.routing = {.has_log = write.routing.has_log};
   Park(context, std::move(write), {});
@@ -379,7 +384,9 @@ void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply)
     }
   }
   if (!kept_.empty()) kept_.erase(origin.position.serial);
-  if (origin.command && !origin.forwarder()) command_ids_.Close(origin.command);
+  if (origin.command && !origin.forwarder()) {
+    Close(origin.command, reply.result.size() + reply.context.size());
+  }
   leadership_.End(origin.ticket);
   lanes_.Leave(origin.position, !reply.error || reply.error->code == Code::kUnknownOutcome);
 }

@@ -10,7 +10,6 @@
 #include <map>
 #include <optional>
 #include <span>
-#include <string_view>
 #include <vector>
 
 #include "base/status.h"
@@ -19,6 +18,7 @@
 #include "node/requests/recent_requests.h"
 #include "node/requests/write_lanes.h"
 #include "node/resend/command_ids.h"
+#include "node/resend/confirmations.h"
 
 namespace eddy::node {
 
@@ -51,6 +51,7 @@ class WriteRouter {
 
   Leadership& leadership() { return leadership_; }
   const Leadership& leadership() const { return leadership_; }
+  Confirmations& confirmations() { return confirmations_; }
 
   // Returns the coordinator, which may be kSelf. nullopt: the write was answered, or it was moved
   // away and comes back from TakeDue.
@@ -60,8 +61,8 @@ class WriteRouter {
   // The node that the write was forwarded to has not done it.
   void Refused(OpContext& context, ParkedWrite&& write, PeerIndex by, wire::ForwardReply&& reply);
   // Gives a write that is about to be forwarded its id, unless it has one.
-  void Identify(PeerIndex to, const Target& target, std::string_view key, Origin* origin,
-                Routing* routing);
+  void Identify(PeerIndex to, const Target& target, const wire::ClientRequest& request,
+                Origin* origin, Routing* routing);
   // The write's leader has failed. `may_be_done`: the first try may have taken effect.
   void Resend(OpContext& context, ParkedWrite&& write, bool may_be_done);
   // The leader of a read has failed.
@@ -107,6 +108,7 @@ class WriteRouter {
                                   const wire::ClientRequest& request, bool needs_leader,
                                   Routing* routing) const;
   void Park(OpContext& context, ParkedWrite&& write, Duration rest);
+  void Close(const wire::CommandId& command, size_t reply_bytes);
   bool IsAbandoned(const Origin& forwarded) const;
   // Call it before a write that routing gives up is answered.
   void NoteFailure(const ParkedWrite& write);
@@ -115,6 +117,7 @@ class WriteRouter {
   Leadership leadership_;
   WriteLanes lanes_;
   CommandIds command_ids_;
+  Confirmations confirmations_;
   // By forwarder, the greatest round of which a command was sent back to be routed again. The rest
   // of that round is sent back too, so that no command overtakes the first one.
   std::map<PeerIndex, uint64_t> redirected_;

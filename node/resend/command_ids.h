@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "wire/peer_message.h"
@@ -17,6 +18,13 @@ namespace eddy::node {
 
 class CommandIds {
  public:
+  // The mark of a series has advanced.
+  struct Done {
+    uint64_t key_hash = 0;
+    RequestId below;
+    size_t reply_bytes = 0;  // of the commands that it has passed
+  };
+
   // `life` differs with each start of the process.
   explicit CommandIds(uint64_t life) : life_(life) {}
 
@@ -28,7 +36,7 @@ class CommandIds {
   // How many outcomes the key has to keep for the series in which Open would continue.
   size_t Unconfirmed(uint64_t key_hash) const;
   // The command is never sent again. Ignores one that is not open.
-  void Close(const wire::CommandId& command);
+  std::optional<Done> Close(const wire::CommandId& command, size_t reply_bytes = 0);
 
  private:
   // A series takes no commands while a slow one holds back so many outcomes, unless it is the last.
@@ -37,7 +45,7 @@ class CommandIds {
 
   // The commands of one key and series, from the oldest open one on.
   struct Window {
-    std::map<uint64_t, bool> is_closed;  // by sequence
+    std::map<uint64_t, std::optional<size_t>> reply_bytes;  // by sequence; nullopt: it is open
     size_t closed = 0;
   };
   using Windows = std::map<std::pair<uint64_t, uint64_t>, Window>;  // by key hash and series

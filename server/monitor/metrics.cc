@@ -51,6 +51,12 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"log_votes", "Entries of replicated logs that this node proposed, empty ones included."},
     {"log_quorum_reads",
      "Keys that this node, as a log's leader, read from a quorum instead of its own memory."},
+    {"log_pages_written",
+     "Times this node moved replies and messages that a slow node had not confirmed out of a log's "
+     "row."},
+    {"log_pages_missed",
+     "Elections after which this node did not find the replies and messages that had been moved "
+     "out of a log's row."},
     {"parcels_sent", "Batches of records that this node sent to other regions."},
     {"parcel_bytes_sent", "Compressed size of the batches that this node sent to other regions."},
     {"parcel_records_sent", "Records that this node sent to other regions."},

@@ -286,6 +286,10 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   page.Gauge("eddy_record_cache_records", "Number of records in the record cache.",
              parts.shard.store().turns().cache().records());
 
+  page.Gauge("eddy_log_row_bytes",
+             "Size of the row that the last vote of a replicated log carried; the largest among "
+             "the logs that this node leads.",
+             parts.shard.node().log_row_bytes());
   page.Gauge("eddy_followed_changes_bytes",
              "Memory used to track changed keys for change-feed subscribers.",
              parts.shard.changes().bytes());

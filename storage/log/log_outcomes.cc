@@ -39,11 +39,11 @@ Result<LogOutcomes> LogOutcomes::Decode(std::string_view encoded) {
   return outcomes;
 }
 
-std::string LogOutcomes::Encode(uint64_t last_entry) const {
+std::string LogOutcomes::Encode(EntryRange entries) const {
   std::string encoded;
   AppendOutcomeTime(&encoded, forgotten_client_);
   AppendOutcomeTime(&encoded, forgotten_node_);
-  const auto is_included = [&](const Kept& each) { return each.entry <= last_entry; };
+  const auto is_included = [&](const Kept& each) { return entries.Contains(each.entry); };
   for (const auto& [client, sender] : senders_) {
     AppendBigEndian64(&encoded, client);
     AppendU8(&encoded, sender.is_node ? 1 : 0);
@@ -58,6 +58,32 @@ std::string LogOutcomes::Encode(uint64_t last_entry) const {
     }
   }
   return encoded;
+}
+
+size_t LogOutcomes::BytesOf(EntryRange entries) const {
+  constexpr size_t kBytesAroundReply = 2;
+  size_t bytes = 0;
+  for (const auto& [client, sender] : senders_) {
+    for (const Kept& each : sender.kept) {
+      if (entries.Contains(each.entry)) bytes += kBytesAroundReply + each.reply.size();
+    }
+  }
+  return bytes;
+}
+
+void LogOutcomes::AddEarlier(LogOutcomes earlier) {
+  for (auto& [client, sender] : senders_) {
+    for (Kept& each : earlier.senders_[client].kept) {
+      if (each.sequence >= sender.below) Keep(&sender, std::move(each));
+    }
+  }
+}
+
+void LogOutcomes::NoteLoss() {
+  for (const auto& [client, sender] : senders_) {
+    WallTime& forgotten = sender.is_node ? forgotten_node_ : forgotten_client_;
+    forgotten = std::max(forgotten, sender.heard_at);
+  }
 }
 
 Result<std::optional<std::string>> LogOutcomes::ReplyTo(const Request& request,
@@ -87,9 +113,7 @@ void LogOutcomes::Add(const Request& request, std::string_view reply, uint64_t e
   sender.client = request.id.client;
   sender.is_node = request.is_command;
   sender.heard_at = std::max(sender.heard_at, now);
-  const uint64_t done_below = std::min(request.done_below, request.id.sequence);
-  while (!sender.kept.empty() && sender.kept.front().sequence < done_below) DropOldest(&sender);
-  sender.below = std::max(sender.below, done_below);
+  DropBelow(&sender, std::min(request.done_below, request.id.sequence));
   if (request.id.sequence < sender.below) return;
   if (reply.size() > Outcomes::kCommandReplyBytesMax) reply = {};
   Keep(&sender, {request.id.sequence, std::string(reply), entry});
@@ -102,6 +126,11 @@ void LogOutcomes::Add(const Request& request, std::string_view reply, uint64_t e
     if (droppable(*largest) == 0) return;
     DropOldest(&largest->second);
   }
+}
+
+void LogOutcomes::Confirm(RequestId below) {
+  const auto sender = senders_.find(below.client);
+  if (sender != senders_.end()) DropBelow(&sender->second, below.sequence);
 }
 
 bool LogOutcomes::HasRoomFor(std::string_view reply) const {
@@ -143,6 +172,11 @@ void LogOutcomes::DropOldest(Sender* sender) {
   --count_;
   bytes_ -= oldest.reply.size();
   sender->kept.pop_front();
+}
+
+void LogOutcomes::DropBelow(Sender* sender, uint64_t sequence) {
+  while (!sender->kept.empty() && sender->kept.front().sequence < sequence) DropOldest(sender);
+  sender->below = std::max(sender->below, sequence);
 }
 
 LogOutcomes::Senders::iterator LogOutcomes::Erase(Senders::iterator sender) {

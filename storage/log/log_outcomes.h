@@ -25,6 +25,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
+#include "storage/log/entry_range.h"
 #include "storage/verb.h"
 
 namespace eddy::storage {
@@ -40,7 +41,7 @@ class LogOutcomes {
   // (node/resend/command_ids.h). In return, it loses none of them to kMax.
   static constexpr size_t kOfNodeMax = 8 * 1024;
   static constexpr size_t kRepliesBytesMax = size_t{4} << 20;
-  // Every vote carries the outcomes, so only this many stay for a sender that has fallen silent.
+  // Only this many stay for a sender that has fallen silent.
   static constexpr size_t kOfSilentSenderMax = 16;
   static constexpr std::chrono::seconds kSilentAfter{10};
   // Of nodes, and as many of clients.
@@ -48,8 +49,14 @@ class LogOutcomes {
 
   // Empty bytes hold no outcomes.
   [[nodiscard]] static Result<LogOutcomes> Decode(std::string_view encoded);
-  // Leaves out the outcomes of later entries than this one.
-  std::string Encode(uint64_t last_entry) const;
+  // All senders, with their outcomes of these entries.
+  std::string Encode(EntryRange entries) const;
+  // About what those outcomes add to the encoding.
+  size_t BytesOf(EntryRange entries) const;
+  // Takes the outcomes of an earlier encoding of the same log, unless they were dropped since.
+  void AddEarlier(LogOutcomes earlier);
+  // Some outcomes are missing, so a resent request that has none may still have taken effect.
+  void NoteLoss();
 
   // Nullopt: the request has not taken effect. kUnknownOutcome: it may have, or its reply was too
   // long to be kept.
@@ -57,6 +64,8 @@ class LogOutcomes {
                                                            WallTime now) const;
   // The request takes effect with this entry of the log.
   void Add(const Request& request, std::string_view reply, uint64_t entry, WallTime now);
+  // The sender has the replies to all its requests before this one.
+  void Confirm(RequestId below);
   // Drops what has become too old.
   void Expire(WallTime now);
   // False: the reply needs a record, because replies like it would push others out.
@@ -85,6 +94,7 @@ class LogOutcomes {
   // Does nothing if the sender has that sequence already.
   void Keep(Sender* sender, Kept kept);
   void DropOldest(Sender* sender);
+  void DropBelow(Sender* sender, uint64_t sequence);
   Senders::iterator Erase(Senders::iterator sender);
   void MakeRoomForSender(bool is_node);
 

@@ -34,11 +34,19 @@ std::string EncodeUpToLogValue(const lattice::Ballot& ballot) {
 }
 
 void AppendLogSections(std::string* value, const LogRow& row) {
-  if (row.time == WallTime() && row.messages.empty() && row.clearings.empty()) return;
+  if (row.time == WallTime() && row.messages.empty() && row.clearings.empty() &&
+      row.pages.count == 0) {
+    return;
+  }
   std::string sections;
   AppendOutcomeTime(&sections, row.time);
   AppendBytes(&sections, row.messages);
   AppendBytes(&sections, row.clearings);
+  if (row.pages.count > 0) {
+    AppendVarint(&sections, row.pages.count);
+    AppendVarint(&sections, row.pages.version_sum);
+    AppendVarint(&sections, row.pages.messages);
+  }
   value->push_back(kLogSectionsMark);
   AppendBytes(value, sections);
 }
@@ -51,7 +59,12 @@ bool ReadLogSections(ByteReader* value, LogRow* row) {
   row->time = ReadOutcomeTime(&sections);
   row->messages = sections.Bytes();
   row->clearings = sections.Bytes();
-  return sections.ok();
+  if (!sections.AtEnd()) {
+    row->pages = {.count = sections.Varint(),
+                  .version_sum = sections.Varint(),
+                  .messages = sections.Varint()};
+  }
+  return sections.ok() && row->pages.count <= LogRow::Pages::kCountMax;
 }
 
 }  // namespace
@@ -122,7 +135,10 @@ uint32_t FormatOfLogRow(std::string_view encoded) {
   ByteReader reader(OnlyValueIn(voted->record).value_or(""));
   reader.Varint();
   reader.Bytes();
-  return reader.rest().starts_with(kLogSectionsMark) ? kFormatOfLogSections : kFormatOfLogs;
+  if (!reader.rest().starts_with(kLogSectionsMark)) return kFormatOfLogs;
+  LogRow row;
+  const bool has_pages = ReadLogSections(&reader, &row) && row.pages.count > 0;
+  return has_pages ? kFormatOfLogPages : kFormatOfLogSections;
 }
 
 Result<std::map<std::string, std::string, std::less<>>> JoinChanges(const LogRow& row) {

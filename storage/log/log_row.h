@@ -8,7 +8,8 @@
 // does no harm. Pure.
 //
 //   value    = lock-number(varint) outcomes(bytes) [0x00 sections(bytes)] change*
-//   sections = time(varint) messages(bytes) clearings(bytes)
+//   sections = time(varint) messages(bytes) clearings(bytes) [pages]
+//   pages    = count(varint) version-sum(varint) messages(varint)
 //   change   = key(bytes) record(bytes)                     oldest first; a key may occur twice
 //
 // No key is empty, so the zero cannot begin a change.
@@ -34,6 +35,14 @@ struct LogRow {
     std::string_view key;  // encoded
     std::string_view record;
   };
+  // The records that hold older outcomes and messages (node/log/log_pages.h).
+  struct Pages {
+    static constexpr uint64_t kCountMax = 4096;
+
+    uint64_t count = 0;
+    uint64_t version_sum = 0;
+    uint64_t messages = 0;  // how many of their last ones are unconfirmed
+  };
 
   lattice::Ballot ballot;
   uint64_t lock_number = 0;        // of the last fencing token
@@ -44,6 +53,7 @@ struct LogRow {
   WallTime time = {};               // no later command runs at an earlier time
   std::string_view messages = {};   // node/log/log_messages.h
   std::string_view clearings = {};  // storage/log/clearings.h
+  Pages pages = {};                 // need kFormatOfLogPages
 };
 
 // The bucket and key of the row. They give it the hash slot and the replicas of the database.

@@ -34,6 +34,7 @@ bool RewriteLogForOldTool(Families* families, const std::string& key, WriteBatch
   if (!row || !row->clearings.empty()) return false;
   row->time = WallTime();
   row->messages = {};
+  row->pages = {};
   std::string plain = EncodeLogRow(*row);
   SealRecord(key, *remembered_since, &plain);
   rows->push_back(Write{Space::kData, key, std::move(plain)});

@@ -13,6 +13,7 @@
 #include "model/types/reply.h"
 #include "node/commands/paced_reads.h"
 #include "node/requests/write_lanes.h"
+#include "node/resend/confirmations.h"
 #include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
@@ -746,6 +747,79 @@ TEST_F(CompleteEntryTest, AReplicaAppliesALargeValueFromTheRowThatItHolds) {
   EXPECT_TRUE(store(applying).ends_with(value));
 }
 
+class LogRowBudgetTest : public CompleteEntryTest {
+ protected:
+  static constexpr uint64_t kCommands = 25;
+
+  LogRowBudgetTest() {
+    bench_.Receive(Bench::Peer(2),
+                   wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
+                                    .stage = {},
+                                    .settings = {},
+                                    .disk_format = storage::kFormatVersion,
+                                    .common_format = storage::kFormatVersion});
+    bench_.node().SetProgramRunner([this](const ProgramInput&) {
+      return ProgramOutput{.reply = std::to_string(++runs_) + std::string(2000, 'r'),
+                           .published = {wire::Publication{.channel = "jobs", .message = "done"}}};
+    });
+  }
+
+  // Peer 2 sends it, and confirms nothing.
+  void Forward(uint64_t sequence, bool repeated = false) {
+    wire::ForwardRequest forward{.op = sequence,
+                                 .request = RequestOf({kProgramCommand, "program", "n"})};
+    forward.command.id = {7, sequence};
+    forward.command.repeated = repeated;
+    bench_.Receive(Bench::Peer(2), std::move(forward));
+  }
+  void Write(size_t votes) {
+    for (; votes > 0; --votes) {
+      Increment();
+      Settle();
+    }
+  }
+  std::string StoredRow() {
+    return bench_.store().PeekExactly(LogKeyOf(database_), storage::Tier::kDisk).value_or("");
+  }
+
+  uint64_t runs_ = 0;
+};
+
+TEST_F(LogRowBudgetTest, UnconfirmedRepliesAndMessagesLeaveTheRowAndReachTheNextTerm) {
+  for (uint64_t sequence = 1; sequence <= kCommands; ++sequence) {
+    Forward(sequence);
+    Settle();
+  }
+  Write(LogPages::kVotesInRow + 3);
+  EXPECT_LT(bench_.node().log_row_bytes(), NodeOptions().row_kept_bytes_max + 1000);
+
+  Increment();
+  AnswerReads();
+  bench_.Sent<wire::ForwardReply>(Bench::Peer(2));
+  AnswerVote(superseded_);
+  bench_.Sent<wire::Publication>(Bench::Peer(2));
+  Forward(3, /*repeated=*/true);
+  SettleFor(3, std::chrono::milliseconds(5), StoredRow());
+  EXPECT_EQ(runs_, kCommands);
+  EXPECT_TRUE(bench_.Sent<wire::ForwardReply>(Bench::Peer(2)).at(0).reply.result.starts_with("3r"));
+  const auto repeated = bench_.Sent<wire::Publication>(Bench::Peer(2));
+  EXPECT_EQ(LogMessages::Decode(repeated.at(0).message)->messages.size(), kCommands);
+}
+
+TEST_F(LogRowBudgetTest, ANoticeOfTheSenderEndsThePagesOfItsReplies) {
+  for (uint64_t sequence = 1; sequence <= kCommands; ++sequence) Forward(sequence);
+  Write(LogPages::kVotesInRow + 3);
+  ASSERT_EQ(bench_.Stored(KeyOfLogPage(database_, 0)).siblings().size(), 1U);
+
+  Confirmations sender;
+  sender.NoteLeader(1, database_, kSelf);
+  sender.Add({.key_hash = 1, .below = {7, kCommands + 1}, .reply_bytes = 2000});
+  bench_.Receive(Bench::Peer(2), std::move(sender.TakeDue().at(0).publication));
+  SettleFor(4, std::chrono::milliseconds(100));
+  EXPECT_TRUE(bench_.Stored(KeyOfLogPage(database_, 0)).siblings().empty());
+  EXPECT_LT(StoredRow().size(), 1000U);
+}
+
 TEST(Listings, NoteOnlyKeysThatAppearOrDisappear) {
   const std::string record = StringOfGeneration(1);
   Listings listings;
@@ -804,7 +878,7 @@ TEST(LogMessages, TheRowHoldsOnlyTheNewestMegabytesAndCountsTheOthersAsDropped) 
   for (int i = 0; i < 10; ++i) {
     messages.Add({.channel = "news", .message = std::string(1'000'000, 'x')}, 1, WallTime());
   }
-  const auto row = LogMessages::Decode(messages.Encode(1));
+  const auto row = LogMessages::Decode(messages.Encode({.end = 2}));
   ASSERT_TRUE(row.has_value());
   EXPECT_EQ(row->previous, 6U);
   ASSERT_EQ(row->messages.size(), 4U);

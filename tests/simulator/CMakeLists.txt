@@ -20,7 +20,7 @@ eddy_library(eddy_sim
           checkers/pending_judge.cc
           checkers/backup_judge.cc
           checkers/batch_judge.cc checkers/counter_judge.cc checkers/feed_judge.cc checkers/job_judge.cc checkers/overwrite_judge.cc checkers/pipeline_judge.cc
-          checkers/entry_judge.cc checkers/sequence_history.cc checkers/sequence_judge.cc
+          checkers/entry_judge.cc checkers/row_checker.cc checkers/sequence_history.cc checkers/sequence_judge.cc
           checkers/database_judge.cc checkers/member_judge.cc
           checkers/cache_judge.cc
           checkers/range_judge.cc

@@ -32,6 +32,7 @@ constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
     {.bug = "log-applied-undecided", .focus = "split"},
     {.bug = "log-promise-ignored", .focus = "split"},
     {.bug = "reply-in-later-entry", .focus = "power-loss"},
+    {.bug = "row-keeps-replies", .focus = "none"},
     // A third replica would repair the damaged record.
     {.bug = "patch-base-lost", .focus = "power-loss", .nodes = 2},
 });

@@ -342,6 +342,11 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
                  .burst_max = plan->focus == kFocusOverload ? 8u : 3u};
   if (linearizable) plan->redis->database = RedisPlan::kLinearizableDatabase;
   plan->redis->has_log = options.log;
+  if (options.seed > kPinnedSeedsMax) {
+    Random pages(options.seed ^ 0x70616765);
+    plan->node.row_kept_bytes_max = pages.Below(uint64_t{4} << pages.Below(8));
+    plan->node.log_pages_max = pages.Between(1, 8);
+  }
   plan->node.chunks.reach_bytes = node::NodeOptions().chunks.reach_bytes;
   if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {
     plan->node.anti_entropy_period = seconds(random.Between(2, 6));

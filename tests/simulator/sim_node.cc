@@ -141,6 +141,7 @@ bool SimNode::Start() {
   if (setting_.bug == PlantedBug::kLimitsForgotten) {
     options.recent_requests_max = node::NodeOptions().recent_requests_max;
   }
+  if (setting_.bug == PlantedBug::kRowKeepsReplies) options.row_kept_bytes_max = SIZE_MAX;
   if (setting_.bug == PlantedBug::kCreditUnlimited) options.cache_credit_percent = 1'000'000;
   if (setting_.bug == PlantedBug::kFallbackAtOnce) options.stand_in_after = Duration{};
   if (setting_.bug == PlantedBug::kLeaveAwaited) options.leave_wait = seconds(3600);

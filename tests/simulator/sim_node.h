@@ -28,6 +28,7 @@
 #include "storage/memory_engine.h"
 #include "storage/store.h"
 #include "storage/turns.h"
+#include "tests/simulator/checkers/row_checker.h"
 #include "tests/simulator/clock.h"
 #include "tests/simulator/network.h"
 #include "tests/simulator/plan.h"
@@ -361,6 +362,7 @@ class SimNode {
   VirtualTime paused_until_;
   uint64_t life_ = 0;
   SimSubscriber subscriber_;
+  RowChecker row_checker_;
   std::set<uint64_t> published_early_;  // the numbers of messages, by an injected bug
   uint64_t reads_ = 0;
 

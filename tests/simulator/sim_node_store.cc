@@ -40,6 +40,11 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   turns_->ReportSecondRound(verb);
+  if (KnowsVersions()) {
+    const TableSize old{"bytes of old replies and messages in a vote",
+                        row_checker_.OldBytesIn(verb), setting_.plan->node.row_kept_bytes_max};
+    if (old.size > old.most) setting_.listener->Overfull(setting_.index, old);
+  }
   for (const wire::Publication& early : PlantEarlyMessages(setting_.bug, verb)) {
     if (published_early_.insert(early.op).second) subscriber_.Hear(life_, early);
   }

@@ -72,7 +72,7 @@ TEST(LogRow, DamagedBytesAreRefusedOrHarmless) {
   const std::string record = RecordWithElement(1);
   LogOutcomes outcomes;
   outcomes.Add(CommandOf(1, 5), "+OK\r\n", 1, kLogTestNow);
-  const std::string packed = outcomes.Encode(1);
+  const std::string packed = outcomes.Encode({.end = 2});
   const std::string sound = EncodeLogRow(
       {.ballot = {{4096, {{1, 1}, 9}}, 3}, .outcomes = packed, .changes = {{key, record}}});
   Random random(1);
@@ -90,7 +90,7 @@ TEST(LogOutcomes, ARowHoldsOnlyTheOutcomesOfItsEntries) {
   LogOutcomes outcomes;
   outcomes.Add(CommandOf(1, 5), "five", 1, kLogTestNow);
   outcomes.Add(CommandOf(1, 4), "four", 2, kLogTestNow);
-  const auto next_leader = LogOutcomes::Decode(outcomes.Encode(1));
+  const auto next_leader = LogOutcomes::Decode(outcomes.Encode({.end = 2}));
   EXPECT_EQ(FindReply(*next_leader, CommandOf(1, 5)), "five");
   EXPECT_EQ(FindReply(*next_leader, CommandOf(1, 4)), "not done");
   EXPECT_EQ(FindReply(*next_leader, CommandOf(2, 5)), "not done");
@@ -112,7 +112,7 @@ TEST(LogOutcomes, ASilentSenderShrinksWithoutHarmToLaterCommands) {
   }
   EXPECT_EQ(FindReply(outcomes, CommandOf(1, 1)), "+OK\r\n");
   outcomes.Expire(kLogTestNow + 2 * LogOutcomes::kSilentAfter);
-  EXPECT_LT(outcomes.Encode(1).size(), 200U);
+  EXPECT_LT(outcomes.Encode({.end = 2}).size(), 200U);
   EXPECT_EQ(FindReply(outcomes, CommandOf(1, 1)), "unknown");
   EXPECT_EQ(FindReply(outcomes, CommandOf(1, 1'000)), "+OK\r\n");
   EXPECT_EQ(FindReply(outcomes, CommandOf(1, 1'001)), "not done");
@@ -144,7 +144,7 @@ TEST(LogOutcomes, ManyClientsDoNotPushOutTheNodes) {
 TEST(LogOutcomes, AReplyRecordGoesWithItsOutcome) {
   LogOutcomes outcomes;
   outcomes.Add(CommandOf(1, 5), LogOutcomes::kInRecord, 1, kLogTestNow);
-  auto next_leader = LogOutcomes::Decode(outcomes.Encode(1));
+  auto next_leader = LogOutcomes::Decode(outcomes.Encode({.end = 2}));
   EXPECT_TRUE(next_leader->TakeDroppedRecords().empty());
   next_leader->Add(CommandOf(1, 6, 6), "six", 2, kLogTestNow);
   EXPECT_TRUE(next_leader->TakeDroppedRecords() == std::vector(1, CommandOf(1, 5).id));
@@ -158,7 +158,7 @@ TEST(LogOutcomes, ALongReplyIsUnknownAndTheTableIsBounded) {
   for (uint64_t sequence = 2; sequence < 1'000; ++sequence) {
     outcomes.Add(CommandOf(1, sequence), std::string(10'000, 'x'), 1, kLogTestNow);
   }
-  EXPECT_LT(outcomes.Encode(1).size(), LogOutcomes::kRepliesBytesMax + 10'000);
+  EXPECT_LT(outcomes.Encode({.end = 2}).size(), LogOutcomes::kRepliesBytesMax + 10'000);
 }
 
 TEST(LogOutcomes, NodesWithinTheirLimitLoseNothing) {
