@@ -115,6 +115,7 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
     const Result<Voted> voted = DecodeVoted(encoded);
     if (!voted) return {};
     Lifetime lifetime = LifetimeOf(voted->record, is_chunk);
+    lifetime.is_tombstone = false;
     if (!voted->holder.empty()) lifetime.garbage_at = Lifetime::kNever;
     if (lifetime.garbage_at == Lifetime::kNever) {
       lifetime.trim_at = Outcomes::TrimTimeIn(voted->outcomes).value_or(Lifetime::kNever);
@@ -125,6 +126,7 @@ Lifetime LifetimeOf(std::string_view encoded, bool is_chunk) {
   ByteReader reader(encoded.substr(1));
   SkipContext(&reader);
   uint64_t siblings = reader.Varint();
+  if (siblings == 0) return {.is_tombstone = true};
   if (siblings == 1 && !has_fields) return LifetimeOfValue(reader);
   KeyVisibility key;
   WallTime last_expiry = Lifetime::kEnded;

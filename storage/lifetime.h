@@ -23,6 +23,7 @@ struct Lifetime {
   WallTime written_at = {};
   // Of a live item: after this time, a vote drops removed data from its receipts.
   WallTime trim_at = kNever;
+  bool is_tombstone = false;  // a plain record without siblings
 };
 
 Lifetime LifetimeOf(std::string_view encoded, bool is_chunk);

@@ -8,6 +8,7 @@
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 
@@ -45,6 +46,10 @@ size_t AppendScannedRow(const ScanVerb& scan, std::string_view row_key, std::str
   }
   if (const auto named = DecodeKey(key); !named.has_value()) {
     row.record = std::unexpected(named.error());
+    return 0;
+  }
+  if (scan.skips_tombstones && !IsVoted(record) && SiblingsIn(record) == 0) {
+    page->rows.pop_back();
     return 0;
   }
   row.digest = RecordDigest(record);
@@ -92,8 +97,9 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
       seeks = from > key;
       return !seeks;
     }
+    const size_t rows = page.rows.size();
     if (is_wanted) bytes += AppendScannedRow(scan, key, key, stored, &page);
-    skipped += is_wanted ? 0 : 1 + stored.size() / 4096;
+    skipped += page.rows.size() > rows ? 0 : 1 + stored.size() / 4096;
     return true;
   };
   // Once other rows have been met, a range ends with its span, because finding the next row would
@@ -101,6 +107,8 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
   // A few spans are worth a seek each from the start, because that block would be much of the cost.
   constexpr size_t kFewSpans = 16;
   bool expects_others = scan.spans.size() <= kFewSpans;
+  // Behind the few rows of a flushed database, the engine may pass millions of removed ones.
+  const bool may_end_with_span = scan.is_strict || (scan.skips_tombstones && expects_others);
   bool ends_with_span = false;
   size_t rows_before = 0;
   const auto next_range = [&]() -> std::optional<Engine::Range> {
@@ -112,7 +120,8 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     Engine::Range range{std::max(from, FirstKeyOf(span->first)), FirstKeyAfter(span->last)};
     const bool has_found = std::exchange(rows_before, page.rows.size()) < page.rows.size();
     const bool is_worth_it = std::exchange(expects_others, false) || has_found;
-    ends_with_span = scan.is_strict && is_worth_it && range.from < range.to && range.to < scan.end;
+    ends_with_span =
+        may_end_with_span && is_worth_it && range.from < range.to && range.to < scan.end;
     if (!ends_with_span) range.to = scan.end;
     return range;
   };

@@ -126,12 +126,15 @@ std::optional<StoreResult> Store::PrepareScan(StoreVerb* verb) const {
   auto& scan = std::get<ScanVerb>(verb->action);
   if (scan.is_strict && census_.IsDroppedBucket(scan.bucket)) return DroppedPage(verb->id);
   if (scan.bucket.empty()) return std::nullopt;
+  scan.skips_tombstones =
+      common_format_ >= kFormatOfLiveListings && BucketDirectory::IsColocated(scan.bucket);
   const TokenSpan tokens = TokensOfScan(*verb);
   if (scan.is_strict && damage_.HoldsAny(tokens.first, tokens.last)) {
     return StoreResult{.id = verb->id, .record = std::unexpected(BeingRepaired())};
   }
   if (tokens.first == tokens.last) return std::nullopt;
-  std::optional<std::vector<TokenSpan>> spans = census_.SpansOf(scan.bucket, tokens);
+  std::optional<std::vector<TokenSpan>> spans =
+      census_.SpansOf(scan.bucket, tokens, scan.skips_tombstones);
   if (!spans && IsOrderedBucket(scan.bucket)) spans = SpansOfTable(scan.bucket, tokens);
   if (spans && spans->empty()) return StoreResult{.id = verb->id, .record = std::string()};
   if (spans) scan.spans = *std::move(spans);

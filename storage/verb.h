@@ -191,6 +191,8 @@ struct ScanVerb {
   bool is_strict = false;
   // Requires a strict scan within one token. The page's `next` is the greatest key that is left.
   bool descends = false;
+  // The store sets it for the `bucket` of a colocated database, from kFormatOfLiveListings on.
+  bool skips_tombstones = false;
 };
 
 // The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied,

@@ -15,11 +15,27 @@ uint64_t SlotBitOf(uint64_t token) { return uint64_t{1} << (TokenRangeOf(token) 
 
 }  // namespace
 
+bool BucketDirectory::IsColocated(std::string_view bucket) {
+  constexpr std::string_view kPrefix = "redis:";
+  return bucket.starts_with(kPrefix) && bucket.size() <= kPrefix.size() + 2 &&
+         bucket.find_first_not_of("0123456789", kPrefix.size()) == std::string_view::npos;
+}
+
+void BucketDirectory::CountLiveRow(std::string_view bucket, uint64_t token, bool is_live) {
+  if (!IsColocated(bucket)) return;
+  auto tokens = live_.find(bucket);
+  if (tokens == live_.end()) tokens = live_.emplace(bucket, LiveTokens()).first;
+  is_live ? tokens->second.Add(token) : tokens->second.Remove(token);
+}
+
 void BucketDirectory::Replace(std::string_view key, const BucketTally::Row& before,
                               const BucketTally::Row& after) {
   const bool is_table = IsOrderedKey(key);
   const bool was_there = before.bytes > 0;
   const bool is_there = after.bytes > 0;
+  const bool was_live = was_there && !before.lifetime.is_tombstone;
+  const bool is_live = is_there && !after.lifetime.is_tombstone;
+  if (was_live != is_live) CountLiveRow(BucketIn(key), after.token, is_live);
   if (was_there == is_there && !(is_table && is_there)) return;
   const std::string_view name = BucketIn(key);
   const uint64_t hash = Hash64(name);
@@ -97,6 +113,21 @@ std::optional<std::vector<TokenSpan>> BucketDirectory::SpansOf(std::string_view 
     if (token >= within.first && token <= within.last) spans.push_back({token, token});
   }
   return spans;
+}
+
+std::optional<std::vector<TokenSpan>> BucketDirectory::LiveSpansOf(std::string_view bucket,
+                                                                   TokenSpan within) const {
+  if (!is_exact_) return std::nullopt;
+  const auto tokens = live_.find(bucket);
+  if (tokens == live_.end()) return std::vector<TokenSpan>();
+  // Reading a few tombstones is cheaper than seeking past them. A few rows are always worth a seek
+  // each, because other buckets in the partition may be large.
+  constexpr uint64_t kRowsPerSeek = 4;
+  constexpr uint64_t kFewRows = 256;
+  const uint64_t live = tokens->second.rows();
+  const Bucket* const all = Find(bucket);
+  const bool is_sparse = live <= kFewRows || (all != nullptr && all->rows > kRowsPerSeek * live);
+  return is_sparse ? tokens->second.Spans(within) : SpansOf(bucket, within);
 }
 
 KeyTotals BucketDirectory::TotalsOfTable(std::string_view bucket) const {

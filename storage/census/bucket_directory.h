@@ -5,6 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +14,7 @@
 
 #include "base/ordered_bucket.h"
 #include "storage/census/bucket_tally.h"
+#include "storage/census/live_tokens.h"
 #include "storage/census/token_schedule.h"
 
 namespace eddy::storage {
@@ -23,12 +26,18 @@ class BucketDirectory {
   // That are listed with their tokens. Beyond, only tables are listed, and as large ones.
   static constexpr size_t kBucketsMax = 64;
 
+  // Whether it is one of the Redis databases that lie in one hash slot.
+  static bool IsColocated(std::string_view bucket);
+
   void Replace(std::string_view key, const BucketTally::Row& before, const BucketTally::Row& after);
   // The row could be of any bucket, and may read well later.
   void NoteUnreadableRow() { is_exact_ = false; }
 
   // Ascending; nullopt: the bucket's rows may be anywhere.
   std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within) const;
+  // Likewise, but they may leave out tombstones. Requires IsColocated.
+  std::optional<std::vector<TokenSpan>> LiveSpansOf(std::string_view bucket,
+                                                    TokenSpan within) const;
   // Of its live items.
   KeyTotals TotalsOfTable(std::string_view bucket) const;
   // The names of some of those that have rows here.
@@ -53,11 +62,13 @@ class BucketDirectory {
   };
 
   const Bucket* Find(std::string_view name) const;
+  void CountLiveRow(std::string_view bucket, uint64_t token, bool is_live);
   static void AddRow(Bucket* bucket, uint64_t token);
   void RemoveRow(Bucket* bucket, uint64_t token);
 
-  std::vector<Bucket> buckets_;  // ascending by hash
-  bool lists_all_ = true;        // of the buckets that are no tables
+  std::vector<Bucket> buckets_;                          // ascending by hash
+  std::map<std::string, LiveTokens, std::less<>> live_;  // by colocated database
+  bool lists_all_ = true;                                // of the buckets that are no tables
   bool is_exact_ = true;
 };
 

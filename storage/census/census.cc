@@ -78,11 +78,13 @@ bool Census::IsDroppedBucket(std::string_view name) const {
   return bucket && settings_.dropped.Contains(bucket->id);
 }
 
-std::optional<std::vector<TokenSpan>> Census::SpansOf(std::string_view bucket,
-                                                      TokenSpan within) const {
+std::optional<std::vector<TokenSpan>> Census::SpansOf(std::string_view bucket, TokenSpan within,
+                                                      bool skips_tombstones) const {
   const uint32_t partition = PartitionOf(within.first);
   if (!counts_[partition] || PartitionOf(within.last) != partition) return std::nullopt;
-  return counts_[partition]->directory().SpansOf(bucket, within);
+  const BucketDirectory& directory = counts_[partition]->directory();
+  return skips_tombstones ? directory.LiveSpansOf(bucket, within)
+                          : directory.SpansOf(bucket, within);
 }
 
 void Census::Fetch(std::span<const std::string_view> keys) const {

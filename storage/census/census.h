@@ -63,7 +63,8 @@ class Census {
   bool IsDropped(std::string_view key) const;
   bool IsDroppedBucket(std::string_view name) const;
   // Where the bucket has rows among these tokens of one partition, ascending; nullopt: anywhere.
-  std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within) const;
+  std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within,
+                                                bool skips_tombstones = false) const;
 
   // Returns the verb's reply, and for a page what ScanCursor::Advance does. kBusy: the partition
   // has to be read again from Begin on.

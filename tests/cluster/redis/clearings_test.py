@@ -38,6 +38,15 @@ class ClearingsTest(unittest.TestCase):
         client.execute_command("FLUSHDB", "SYNC")
         self.assertEqual(client.dbsize(), 0)
 
+    def test_one_page_lists_a_database_that_was_flushed(self):
+        client = self.client(11)
+        for first in range(0, 12000, 2000):
+            client.mset({f"key:{number}": "" for number in range(first, first + 2000)})
+        client.execute_command("FLUSHDB", "SYNC")
+        client.set("later", 1)
+        self.assertEqual(client.scan(), (0, ["later"]))
+        self.assertEqual(client.randomkey(), "later")
+
     def test_a_flush_empties_the_caches_of_clients_on_every_node(self):
         subscribers = []
         for node in self.cluster.nodes:
