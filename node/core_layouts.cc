@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/database_properties.h"
 #include "node/core.h"
 
 namespace eddy::node {
@@ -11,6 +12,11 @@ namespace eddy::node {
 void Node::Core::Follow(Now now, BucketTable table) {
   const bool owners_change = table.ReplicasDigest() != buckets.ReplicasDigest();
   logs_.BeginConversions(now.monotonic, table, router.leadership());
+  for (const std::string& database : ColocatedDatabases()) {
+    if (buckets.Find(database).log && !table.Find(database).log) {
+      commands_.executor().chunks().NoteEndOfLog(database);
+    }
+  }
   buckets = std::move(table);
   topology.Follow(buckets);
   FollowLeaderSettings();

@@ -110,6 +110,10 @@ void ChunkBooks::Doubt(const std::string& key) {
   if (const auto known = entries_.find(key); known != entries_.end()) known->second.doubted = true;
 }
 
+void ChunkBooks::DoubtAllOf(std::string_view bucket) {
+  for (auto& [key, entry] : entries_) entry.doubted |= storage::BucketIn(key) == bucket;
+}
+
 void ChunkBooks::NoteEmpty(const std::string& key) {
   const auto known = entries_.find(key);
   if (known == entries_.end()) return;

@@ -38,6 +38,7 @@ class ChunkBooks {
   void GiveBack(const std::string& key, MonotonicTime now);
   // A chunk is not as it was booked: who takes it next begins anew.
   void Doubt(const std::string& key);
+  void DoubtAllOf(std::string_view bucket);
   // Doubts a book that has any chunks.
   void NoteEmpty(const std::string& key);
   // Another node's write has changed the chunk with this record key. A book that follows other

@@ -56,6 +56,8 @@ class ChunkReader {
   // As in ChunkBooks.
   void NoteChanged(std::string_view chunk_key) { indexes_.NoteChanged(chunk_key); }
   void NoteMissedWrites() { indexes_.NoteMissedWrites(); }
+  // Only with a log does a command notice that a clearing has outdated the key's index.
+  void NoteEndOfLog(std::string_view database) { indexes_.DoubtAllOf(database); }
   size_t order_bytes() const { return indexes_.order_bytes(); }
 
  private:

@@ -40,12 +40,21 @@ class ClearingsTest(unittest.TestCase):
 
     def test_one_page_lists_a_database_that_was_flushed(self):
         client = self.client(11)
-        for first in range(0, 12000, 2000):
-            client.mset({f"key:{number}": "" for number in range(first, first + 2000)})
+        for first in range(0, 12000, 500):
+            client.mset({f"key:{number}": "" for number in range(first, first + 500)})
         client.execute_command("FLUSHDB", "SYNC")
         client.set("later", 1)
         self.assertEqual(client.scan(), (0, ["later"]))
         self.assertEqual(client.randomkey(), "later")
+
+    def test_flushed_collections_stay_deleted_when_the_log_ends(self):
+        client = self.client(13)
+        client.rpush("list", *range(2000))
+        client.sadd("set", *range(2000))
+        client.execute_command("FLUSHDB", "SYNC")
+        ended = self.cluster.nodes[0].ctl("bucket", "set", "redis:13", "log=false", "--yes")
+        self.assertEqual(ended.returncode, harness.OK, ended)
+        self.assertEqual((client.exists("list", "set"), client.scard("set"), client.rpush("list", "new")), (0, 0, 1))
 
     def test_a_flush_empties_the_caches_of_clients_on_every_node(self):
         subscribers = []
