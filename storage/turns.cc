@@ -10,8 +10,10 @@
 #include "base/check.h"
 #include "base/words.h"
 #include "storage/key.h"
+#include "storage/record_codec.h"
 #include "storage/record_patch.h"
 #include "storage/scan.h"
+#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 
@@ -48,6 +50,12 @@ bool IsOfRequest(const StoreVerb& verb) {
                               std::holds_alternative<EditVerb>(verb.action) ||
                               std::holds_alternative<PromiseVerb>(verb.action) ||
                               std::holds_alternative<JoinVerb>(verb.action));
+}
+
+bool JoinsTombstone(const StoreVerb& verb) {
+  const auto* join = std::get_if<JoinVerb>(&verb.action);
+  return join != nullptr && !IsPatch(join->record) && !IsVoted(join->record) &&
+         SiblingsIn(join->record) == 0;
 }
 
 StoreResult Refusal(const StoreVerb& verb, Error error) {
@@ -152,9 +160,20 @@ void Turns::ExecuteNext(std::span<StoreVerb> batch, std::vector<StoreResult>* re
 }
 
 void Turns::ReadMissing(Batch* batch) {
+  // The sweep of a range deletes neighbouring rows. Reading a sample first brings their blocks into
+  // the engine's cache, where the next try finds most others.
+  constexpr size_t kFewDeletes = 16;
+  constexpr size_t kRowsPerSample = 8;
+  const bool samples = !std::exchange(batch->has_read, true);
+  size_t deletes = 0;
   for (size_t part = 0; part < batch->verbs.size(); ++part) {
-    const std::vector<FetchedRow>& rows = batch->fetches[part].rows;
+    std::vector<FetchedRow>& rows = batch->fetches[part].rows;
     if (rows.empty() || rows.back().remembered_since.has_value()) continue;
+    if (samples && JoinsTombstone(batch->verbs[part]) && ++deletes > kFewDeletes &&
+        deletes % kRowsPerSample != 0) {
+      rows.pop_back();
+      continue;
+    }
     ++batch->awaited;
     Read(batch->verbs[part].key, std::move(batch->fetches[part]));
   }

@@ -159,6 +159,7 @@ class Turns {
     std::vector<Fetch> fetches;
     size_t awaited = 0;  // lines in which it is not the first, or rows that are being read
     size_t bytes = 0;    // as charged, because the store may replace a patch by its record
+    bool has_read = false;
   };
   // A verb, or the place of a batch in the line of one of its keys.
   struct Waiter {

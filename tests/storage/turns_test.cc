@@ -292,6 +292,28 @@ TEST_F(TurnsTest, KeepTheOrderOfVerbsOnAKeyThatIsBeingRead) {
   EXPECT_EQ(turns_->counters().disk_reads, 1u);
 }
 
+TEST_F(TurnsTest, ManyDeletesReadASampleOfTheirRowsAndThenWhatIsStillMissing) {
+  Open();
+  lattice::CausalContext all;
+  all.Add({{1, 1}, 0, 1000});
+  lattice::Record tombstone;
+  tombstone.Delete(all);
+  std::vector<StoreVerb> batch;
+  for (int number = 0; number < 200; ++number) {
+    StoreOnDisk(std::to_string(number), "v");
+    batch.push_back({.id = 1,
+                     .key = Key(std::to_string(number)),
+                     .action = JoinVerb{EncodeRecord(tombstone)},
+                     .continues_batch = number < 199});
+  }
+  Execute(std::move(batch));
+  EXPECT_LT(turns_->counters().disk_reads, 50U);
+  ReadAll();
+  CommitAndSync();
+  EXPECT_EQ(turns_->counters().disk_reads, 200U) << "this engine has no blocks";
+  EXPECT_EQ(turns_->Peek(Key("100"), Tier::kDisk), EncodeRecord(tombstone));
+}
+
 TEST_F(TurnsTest, GlanceAtWhatIsAtHandAndWaitForNothing) {
   Open();
   StoreOnDisk("cold", "v");
