@@ -257,6 +257,7 @@ size_t Node::HeldRecordBytes() const {
 }
 
 size_t Node::log_row_bytes() const { return core_->logs().row_bytes(); }
+Duration Node::SweepAge(WallTime now) const { return core_->logs().SweepAge(now); }
 size_t Node::score_order_bytes() const {
   return core_->commands().executor().chunks().order_bytes();
 }

@@ -304,6 +304,8 @@ class Node {
   size_t HeldRecordBytes() const;
   size_t score_order_bytes() const;  // of the sorted sets that it leads
   size_t log_row_bytes() const;      // the largest among the replicated logs that it leads
+  // For how long a flush or another range delete in those has waited for the end of its sweep.
+  Duration SweepAge(WallTime now) const;
   size_t background_in_flight() const;
   // Each is within its bound after every call, or the node is wrong.
   static constexpr size_t kTables = 10;

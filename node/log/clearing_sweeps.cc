@@ -45,11 +45,15 @@ void ClearingSweeps::Tick(OpContext& context) {
     Sweep& sweep = sweeps_[database];
     if (sweep.term != log.term() || sweep.clearing.generation != clearing.generation) {
       log.EndWatch();
+      const std::string from = sweep.clearing.generation == clearing.generation
+                                   ? sweep.applied_up_to
+                                   : RangeToSweep(database, clearing).from;
       sweep = {.log = &log,
                .term = log.term(),
                .clearing = clearing,
                .last_entry = clearing.entry,
-               .from = RangeToSweep(database, clearing).from};
+               .from = from,
+               .applied_up_to = from};
     }
     // A handover waits until the log is idle.
     if (sweep.awaited == 0 && !log.HasOtherLeader()) Advance(context, database, sweep);
@@ -57,9 +61,9 @@ void ClearingSweeps::Tick(OpContext& context) {
 }
 
 void ClearingSweeps::Advance(OpContext& context, const std::string& database, Sweep& sweep) {
-  if (!sweep.log->HasApplied(sweep.last_entry)) {
-    sweep.log->ApplySoon();
-  } else if (!sweep.from.empty()) {
+  if (!sweep.log->HasApplied(sweep.last_entry)) return sweep.log->ApplySoon();
+  sweep.applied_up_to = sweep.from;
+  if (!sweep.from.empty()) {
     BeginPage(context, database, sweep);
   } else if (HaveOlderReadsEnded(sweep)) {
     sweep.log->EndClearing(sweep.clearing.generation);

@@ -6,7 +6,8 @@
 //             └────────────────── log the tombstones ◀───────────────────┘
 //
 // The clearing leaves the log when all tombstones are applied, and all reads have ended that could
-// have missed them. A new term begins again. Part of the node, on its thread.
+// have missed them. A later term of this node continues, and another leader begins again. Part of
+// the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -42,8 +43,9 @@ class ClearingSweeps {
     DatabaseLog* log = nullptr;
     uint64_t term = 0;
     storage::Clearing clearing = {};
-    uint64_t last_entry = 0;  // that has to be applied before the next step
-    std::string from = {};    // where the next page begins; empty: there is none
+    uint64_t last_entry = 0;         // that has to be applied before the next step
+    std::string from = {};           // where the next page begins; empty: there is none
+    std::string applied_up_to = {};  // what `from` was when all its tombstones were applied
     std::optional<std::vector<uint64_t>> older_reads = {};  // after the last page
 
     // Of the current page.

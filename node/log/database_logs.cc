@@ -296,6 +296,15 @@ size_t DatabaseLogs::row_bytes() const {
   return largest;
 }
 
+Duration DatabaseLogs::SweepAge(WallTime now) const {
+  WallTime oldest = now;
+  for (const auto& [database, log] : logs_) {
+    if (log.clearings().empty() || log.HasOtherLeader()) continue;
+    oldest = std::min(oldest, Timestamp{log.clearings().oldest().generation}.wall());
+  }
+  return now - oldest;
+}
+
 size_t DatabaseLogs::CountUnappliedPrograms() const {
   return static_cast<size_t>(
       std::ranges::count_if(std::views::values(logs_), &DatabaseLog::has_unapplied_programs));

@@ -219,6 +219,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_disk_free_percent", "Free space on the file system of the data directory, in percent."},
     {"now_undo_bytes", "Disk space of the history that point_in_time keeps."},
     {"now_undo_window_seconds", "How far back the longest history on this node reaches."},
+    {"now_log_sweep_seconds",
+     "Age of the oldest flush or range delete whose records this node, as a log's leader, is still "
+     "deleting."},
     {"now_undo_shortened", "1 while a full disk has made the history shorter than undo_hours."},
     {"now_out_of_room",
      "1 while the node accepts only deletes because its disk is full or below "

@@ -351,6 +351,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   const storage::HistoryClock& history = undo.state().clock;
   const Duration window =
       history.EndOf(undo.tick()) - history.EndOf(undo.OldestSince().value_or(undo.tick()));
+  add("now_log_sweep_seconds", WholeSecondsOf(shard.node().SweepAge(context_.clock.Read().wall)));
   add("now_undo_bytes", parts_.engine.UndoBytes());
   add("now_undo_window_seconds", WholeSecondsOf(std::max(window, Duration::zero())));
   add("now_undo_shortened", undo.IsShortened() ? 1 : 0);

@@ -666,6 +666,35 @@ TEST_F(CompleteEntryTest, AReplicaFinishesTheRowOfALeaderThatDiedAsTheLogEnded) 
   EXPECT_TRUE(storage::DecodeLogRow(finished)->clearings.empty());
 }
 
+TEST_F(CompleteEntryTest, ASweepContinuesInTheLeadersNextTerm) {
+  storage::Clearings clearings;
+  clearings.Add({.generation = 7});
+  const std::string flush = clearings.Encode(0);
+  const std::string row =
+      storage::EncodeLogRow({.ballot = {{4096, {{9, 9}, 1}}, 1}, .clearings = flush});
+  // Returns where the page begins. It ends before the key "m".
+  const auto answer_page = [&] {
+    SettleFor(3, std::chrono::milliseconds(5), row);
+    std::string from;
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      for (const auto& asked : bench_.Sent<wire::SegmentRequest>(peer)) {
+        from = asked.from;
+        bench_.Receive(peer, wire::SegmentReply{.op = asked.op, .next = KeyOf("m")});
+      }
+    }
+    return from;
+  };
+  Increment();
+  EXPECT_LT(answer_page(), KeyOf("m"));
+  EXPECT_EQ(answer_page(), KeyOf("m"));
+  Increment();
+  AnswerReads();
+  AnswerVote(superseded_);
+  Increment();
+  EXPECT_EQ(answer_page(), KeyOf("m"));
+  EXPECT_GT(bench_.node().SweepAge(bench_.now().wall), Duration::zero());
+}
+
 TEST_F(CompleteEntryTest, AMemberNoticesOnceThatMessagesHaveLeftTheRowWithoutIt) {
   for (const NodeId leader : {Bench::Peer(2), Bench::Peer(3)}) {
     bench_.Receive(leader, wire::Publication{.channel = IncrementRequest().bucket,

@@ -17,6 +17,16 @@ void ExamineKeys(Diagnosis* diagnosis, std::string& good) {
   std::vector<nlohmann::ordered_json> answers;
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (node.keys) answers.push_back(*node.keys);
+    constexpr uint64_t kLongSweepMinutes = 10;
+    const uint64_t minutes = CounterOf(node.view, "now_log_sweep_seconds").value_or(0) / 60;
+    if (minutes < kLongSweepMinutes) continue;
+    diagnosis->Warning(
+        fmt::format(
+            "{} is still removing the records of a flush or a large delete after {} minutes",
+            node.view.member.name, minutes),
+        "this is expected for tens of millions of keys; until it ends, KEYS and DBSIZE are slow "
+        "and a cache evicts nothing, so avoid restarting this node, and check the load on its "
+        "disk");
   }
   const KeyLoads loads = MergeKeyLoads(answers);
   for (const KeyLoad& key : loads.keys) {

@@ -91,6 +91,14 @@ TEST(Doctor, WarnsIfTheHistoryOfAMassDeleteWouldNotFit) {
   EXPECT_THAT(Complaints(nodes, "disk"), HasSubstr("n1 has shortened its recovery window"));
 }
 
+TEST(Doctor, WarnsOfASweepThatLasts) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[0].view.status->counters.push_back({"now_log_sweep_seconds", 60});
+  EXPECT_THAT(Complaints(nodes, "keys"), IsEmpty());
+  nodes[1].view.status->counters.push_back({"now_log_sweep_seconds", 900});
+  EXPECT_THAT(Complaints(nodes, "keys"), HasSubstr("a large delete after 15 minutes"));
+}
+
 TEST(Doctor, NamesAnOutdatedDiskAndASecondCopy) {
   std::vector<NodeFacts> nodes = GoodNodes();
   nodes[1].view.status->counters = {{"now_outdated_disk", 1}};
