@@ -44,11 +44,7 @@ constexpr size_t kScannedMax = 10'000;
 // Where the replicas have no counts, DBSIZE walks so many keys and extrapolates from the part of
 // the ring that it has passed.
 constexpr size_t kCountedMax = 10'000;
-// With a replicated log it goes further for an exact answer, for which it holds the keys in memory.
-constexpr size_t kLoggedCountedMax = 250'000;
-// Either walk also ends after about so many rows, which may all be flushed ones.
-constexpr size_t kCountScannedMax = 1'000'000;
-// Monitors call INFO every few seconds.
+// Monitors call INFO every few seconds, so its walk ends after so many rows, even of flushed keys.
 constexpr size_t kInfoScannedMax = 100'000;
 // How long DBSIZE waits before that for replicas that are still counting after a start.
 constexpr Duration kCountWaitMax = std::chrono::seconds(10);
@@ -66,7 +62,6 @@ struct Wanted {
   CursorRange range = {};
   size_t scanned_max = SIZE_MAX;
   std::vector<CursorRange> shard = {CursorRange()};  // keys elsewhere are skipped; in ring order
-  bool is_for_count = false;  // a sliced walk that gets too long answers with an estimate
 
   bool Matches(std::string_view key) const {
     return GlobMatches(pattern, key) && (visible == nullptr || visible(key));
@@ -167,43 +162,15 @@ RespSteps EndListing(Way way, uint64_t listing, ListingEnded then) {
   then(std::move(way), node::ListingReply::Decode(replies[0].result).changes);
 }
 
-CursorRange RangeOfDatabase(uint32_t database) {
-  return CursorRange::OfBucket(node::BucketTable::RedisBucket(database));
-}
-
-// The size of `shard`, which has so many keys before the cursor.
-void AnswerEstimate(Way* way, size_t keys, const std::vector<CursorRange>& shard, uint64_t cursor) {
-  const CursorRange all = RangeOfDatabase(way->database());
-  double whole = 0;
-  double covered = 0;
-  for (const CursorRange& part : shard) {
-    const uint64_t begin = std::max(part.begin, all.begin);
-    const uint64_t end = std::max(begin, std::min(part.end, all.end));
-    whole += static_cast<double>(end - begin);
-    covered += static_cast<double>(std::clamp(cursor, begin, end) - begin);
-  }
-  way->Integer(std::llround(static_cast<double>(keys) * whole / std::max(covered, 1.0)));
-}
-
-void DropListing(Way* way, uint64_t listing) {
-  way->front().Submit(ListingRequestOf(way->database(), ListingStep::kEnd, listing),
-                      [](const wire::ClientReply& /*reply*/) {});
-}
-
 // A walk that fetches the leader's changes after each slice, so that the leader's memory for them
 // does not grow with the size of the database.
 struct SlicedWalk {
   Wanted wanted;  // of the next slice
   RespKeysListed listed;
   std::set<std::string> keys = {};  // of the earlier slices, corrected
-  size_t found = 0;                 // by those slices
-  size_t slices = 0;
 
   void Correct(const node::KeyChanges& changes) {
-    if (changes.is_flushed) {
-      keys.clear();
-      found = 0;
-    }
+    if (changes.is_flushed) keys.clear();
     for (const auto& [key, exists] : changes.keys) {
       if (!exists) keys.erase(key);
       if (exists && wanted.Matches(key)) keys.insert(key);
@@ -224,7 +191,8 @@ void RenewListing(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t lis
     EndListing(std::move(begun), listing,
                [walk, listing, next](Way ended, const std::optional<node::KeyChanges>& changes) {
                  if (!changes) {
-                   DropListing(&ended, next);
+                   ended.front().Submit(ListingRequestOf(ended.database(), ListingStep::kEnd, next),
+                                        [](const wire::ClientReply& /*reply*/) {});
                    // The caller finds the first listing closed too, and begins again.
                    return walk->listed(std::move(ended), {}, listing);
                  }
@@ -238,23 +206,10 @@ void WalkSlice(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t listin
   walk->wanted.scanned_max = listing == 0 ? SIZE_MAX : kScannedMax;
   WalkKeys(std::move(way), walk->wanted, [walk, listing](Way* answered, Walked walked) {
     if (!walked.cursor) return walk->Finish(std::move(*answered), std::move(walked.keys), listing);
-    walk->found += walked.keys.size();
-    if (walk->wanted.is_for_count &&
-        (walk->found > kLoggedCountedMax || ++walk->slices >= kCountScannedMax / kScannedMax)) {
-      DropListing(answered, listing);
-      return AnswerEstimate(answered, walk->found, walk->wanted.shard, *walked.cursor);
-    }
     for (std::string& key : walked.keys) walk->keys.insert(std::move(key));
     walk->wanted.range.begin = *walked.cursor;
     RenewListing(std::move(*answered), walk, listing);
   });
-}
-
-void WalkInSlices(Way way, const Wanted& wanted, RespKeysListed listed) {
-  const auto walk =
-      std::make_shared<SlicedWalk>(SlicedWalk{.wanted = wanted, .listed = std::move(listed)});
-  BeginListing(std::move(way),
-               [walk](Way begun, uint64_t listing) { WalkSlice(std::move(begun), walk, listing); });
 }
 
 // With a replicated log, finds the keys that the database has at one moment.
@@ -271,7 +226,7 @@ void ListAllKeys(Way way, const Wanted& wanted, const AnswerWalk& answer, int tr
                  answer(&ended, {std::move(found), std::nullopt});
                });
   };
-  WalkInSlices(std::move(way), wanted, correct);
+  RespListKeys(std::move(way), wanted.pattern, wanted.visible, correct);
 }
 
 bool ListsSerially(const RespCall& call) {
@@ -350,6 +305,10 @@ RespSteps Flush(Way way, std::vector<FlushedDatabase> databases) {
   way.Ok();
 }
 
+CursorRange RangeOfDatabase(uint32_t database) {
+  return CursorRange::OfBucket(node::BucketTable::RedisBucket(database));
+}
+
 void WriteWalkedKeys(const std::vector<std::string>& keys, RespWriter* writer) {
   writer->Array(keys.size());
   for (const std::string& key : keys) writer->Bulk(key);
@@ -373,11 +332,20 @@ void AnswerSize(Way* way, const Walked& walked) {
 
 // Exact up to kCountedMax keys; beyond, it extrapolates from the part of `shard` that it has
 // walked.
-void EstimateSize(Way way, std::vector<CursorRange> shard, size_t scanned_max = kCountScannedMax) {
+void EstimateSize(Way way, std::vector<CursorRange> shard, size_t scanned_max = SIZE_MAX) {
+  const CursorRange all = RangeOfDatabase(way.database());
   const Wanted wanted{.count = kCountedMax + 1, .scanned_max = scanned_max, .shard = shard};
-  WalkKeys(std::move(way), wanted, [shard](Way* walked_way, const Walked& walked) {
+  WalkKeys(std::move(way), wanted, [all, shard](Way* walked_way, const Walked& walked) {
     if (!walked.cursor) return AnswerSize(walked_way, walked);
-    AnswerEstimate(walked_way, walked.keys.size(), shard, *walked.cursor);
+    double whole = 0;
+    double covered = 0;
+    for (const CursorRange& part : shard) {
+      const uint64_t begin = std::max(part.begin, all.begin);
+      const uint64_t end = std::max(begin, std::min(part.end, all.end));
+      whole += static_cast<double>(end - begin);
+      covered += static_cast<double>(std::clamp(*walked.cursor, begin, end) - begin);
+    }
+    walked_way->Integer(std::llround(static_cast<double>(walked.keys.size()) * whole / covered));
   });
 }
 
@@ -452,7 +420,7 @@ RespSteps CountLoggedKeys(Way way, uint64_t listing) {
     if (!counted.error && counted.answered > 0 && changes && !changes->is_flushed) {
       return ended.Integer(KeptCountIn(counted).count.keys);
     }
-    ListAllKeys(std::move(ended), Wanted{.is_for_count = true}, AnswerSize, 0);
+    ListAllKeys(std::move(ended), Wanted(), AnswerSize, 0);
   };
   EndListing(std::move(way), listing, answer);
 }
@@ -553,7 +521,10 @@ static void RespRunKeys(const RespCall& call) {
 void RespListKeys(RespSteps::Way way, std::string pattern,
                   std::function<bool(std::string_view key)> visible, RespKeysListed listed) {
   const Wanted wanted{.pattern = std::move(pattern), .visible = std::move(visible)};
-  WalkInSlices(std::move(way), wanted, std::move(listed));
+  const auto walk =
+      std::make_shared<SlicedWalk>(SlicedWalk{.wanted = wanted, .listed = std::move(listed)});
+  BeginListing(std::move(way),
+               [walk](Way begun, uint64_t listing) { WalkSlice(std::move(begun), walk, listing); });
 }
 
 static void RespRunDbSize(const RespCall& call) {
