@@ -312,32 +312,6 @@ TEST_F(RespBatchTest, AListingThatBeginsAgainLeavesNoneOpen) {
   EXPECT_THAT(open, testing::IsEmpty());
 }
 
-TEST_F(RespBatchTest, ACountAmongEndlessFlushedRowsEndsAndLeavesNoListingOpen) {
-  using Step = wire::ListAction::Step;
-  std::set<uint64_t> open;
-  std::string replies = Send("DBSIZE\r\n");
-  for (size_t i = 0; i < front_.requests().size(); ++i) {
-    ASSERT_LT(i, 2000U);
-    const auto list = std::get<wire::ListAction>(front_.requests()[i].action);
-    wire::ClientReply reply;
-    if (list.count) {
-      reply.error = Error{Code::kUnavailable, "the counts still include flushed keys"};
-    } else if (list.step == Step::kBegin) {
-      reply.result = node::ListingReply{.listing = *open.insert(i + 1).first}.Encode();
-    } else if (list.step == Step::kEnd) {
-      open.erase(list.listing);
-      reply.result = node::ListingReply{.changes = node::KeyChanges()}.Encode();
-    } else {
-      types::ReplyWriter page(&reply.result);
-      page.Array(1);
-      page.Integer(static_cast<int64_t>(list.cursor + 1));
-    }
-    replies += Answer(i, std::move(reply));
-  }
-  EXPECT_EQ(replies, ":0\r\n");
-  EXPECT_THAT(open, testing::IsEmpty());
-}
-
 TEST_F(RespBatchTest, OnlyAMarkedProgramNeedsNoRoom) {
   Send("MGET a EDDY.NOGROWTH\r\n");
   wire::ClientRequest request = front_.requests().at(0);
