@@ -71,7 +71,8 @@ function(eddy_library name)
   endif()
   # g++ lets a unit grow by 40 % for inlining. A large unit has used that up before a string's move is inlined.
   if(EDDY_UNITS AND NOT EDDY_PROFILE AND name MATCHES "^eddy_(node|resp|rocks_engine|server|storage|types|wire)$")
-    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
+    set_property(SOURCE ${PROJECT_BINARY_DIR}/units/${name}_o2.cc APPEND PROPERTY COMPILE_OPTIONS
+      $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=150>)
     # g++ 12 moves an id or a digest from two registers into a vector through the stack, and that load stalls.
     target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-tree-slp-vectorize>)
   endif()
