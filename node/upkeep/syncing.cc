@@ -44,6 +44,9 @@ void Syncing::StartRows(OpContext& context) {
       errands.Begin<SyncRow>(*this, exchange->id(), peer, exchange->TakeRow()).Begin(context);
     }
     if (!exchange->WantsPage() || errands.full()) continue;
+    // A partition without its tree cannot be repaired at all, so a long comparison waits for that.
+    const bool is_long = exchange->equal_bytes() > wire::kSegmentPageBytes;
+    if (is_long && trees_.missing_build_began_at()) continue;
     const SyncPage::Mode mode = exchange->page_mode();
     if (!context.budget.Take(context.now.monotonic, SyncPage::BytesOf(mode))) return;
     errands.Begin<SyncPage>(*this, exchange->id(), peer, exchange->TakePage(), mode).Begin(context);
