@@ -76,7 +76,8 @@ class HandoverTest : public ::testing::Test {
             .journal = journal_,
             .outbox = outbox_,
             .recent = recent_,
-            .parked = parked_};
+            .parked = parked_,
+            .scripts = scripts_};
   }
 
   // Hands over a partition of two rows, which their replicas hold. The store removes so many and
@@ -126,6 +127,7 @@ class HandoverTest : public ::testing::Test {
   Outbox outbox_{1, {}};
   RecentRequests recent_{0};
   ParkedRequests parked_;
+  ScriptTime scripts_;
   WriteRouter router_{&peers_, 1};
   Staleness staleness_;
   Topology topology_;
