@@ -40,6 +40,19 @@ Duration TimeForVote(const NodeOptions& options, const LogEntry& applied, const 
           (applied.bytes + next.bytes) / kEntryBytesMax);
 }
 
+// A large vote has more time than a command. The commands behind it have run, so a late reply is
+// better than an unknown outcome, unless their client has set a deadline.
+void WaitForLargeVote(OpContext& context, LogEntry* entry) {
+  const Duration wait = context.options.deadline_default;
+  for (LogReply& reply : entry->replies) {
+    if (!reply.origin.patient || reply.deadline > context.now.monotonic + wait) continue;
+    reply.deadline = context.now.monotonic + 2 * wait;
+    if (const ToForwarder* const from = reply.origin.forwarder()) {
+      context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = 2 * wait});
+    }
+  }
+}
+
 PlaceMask FullReplicas(const OpContext& context, const Placement& placement) {
   PlaceMask full = 0;
   for (size_t place = 0; place < placement.replicas.size(); ++place) {
@@ -583,6 +596,12 @@ void DatabaseLog::Tick(OpContext& context) {
   listings_.Expire(now);
   if (state_ == State::kClosed && has_waiters()) Elect(context);
   if (state_ != State::kOpen) return;
+  if (voting_ &&
+      TimeForVote(node_.options, decided_, voting_->entry) > 2 * node_.options.deadline_default) {
+    WaitForLargeVote(context, &decided_);
+    WaitForLargeVote(context, &voting_->entry);
+    for (LogEntry& entry : open_) WaitForLargeVote(context, &entry);
+  }
   decided_.AnswerLate(context);
   if (voting_) voting_->entry.AnswerLate(context);
   for (LogEntry& entry : open_) entry.AnswerLate(context);

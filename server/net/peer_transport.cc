@@ -347,7 +347,7 @@ bool PeerTransport::SendShared(NodeId to, const wire::PeerMessage& message,
   std::vector<NodeId> receivers = {to};
   receivers.insert(receivers.end(), also_to.begin(), also_to.end());
   for (const NodeId receiver : receivers) {
-    Link* const link = LinkWithRoom(receiver);
+    Link* const link = LinkWithRoom(receiver, message);
     if (link == nullptr) continue;
     TellTick(link);
     const size_t waiting = link->connection->unsent_bytes();
@@ -357,21 +357,29 @@ bool PeerTransport::SendShared(NodeId to, const wire::PeerMessage& message,
   return true;
 }
 
-PeerTransport::Link* PeerTransport::LinkWithRoom(NodeId to) {
+PeerTransport::Link* PeerTransport::LinkWithRoom(NodeId to, const wire::PeerMessage& message) {
   const auto found = links_.find(to);
   Link* link = found == links_.end() ? nullptr : &found->second;
-  if (link != nullptr && link->connection != nullptr && !TooMuchWaits(*link)) return link;
-  ++counters_.messages_dropped;
-  return nullptr;
+  const auto* const write = std::get_if<wire::WriteRequest>(&message);
+  // A dropped replica write becomes a hint, but a dropped forward would leave a client without an
+  // outcome. Admission bounds the forwards, so they may join a full queue. So may the later parts
+  // of a write, because one that is larger than the queue could otherwise never arrive.
+  const auto may_join = [&] {
+    return std::holds_alternative<wire::ForwardRequest>(message) ||
+           (write != nullptr && write->op == link->write_op && write->key != link->write_key);
+  };
+  if (link == nullptr || link->connection == nullptr || (TooMuchWaits(*link) && !may_join())) {
+    ++counters_.messages_dropped;
+    return nullptr;
+  }
+  if (write != nullptr && std::exchange(link->write_op, write->op) != write->op) {
+    link->write_key = write->key;
+  }
+  return link;
 }
 
 void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::string_view* frame) {
-  // A dropped replica write becomes a hint, but a dropped forward would leave a client without an
-  // outcome. Admission bounds the forwards, so they may join a full queue.
-  const bool is_forward = std::holds_alternative<wire::ForwardRequest>(message);
-  const auto found = is_forward ? links_.find(to) : links_.end();
-  const bool may_join = found != links_.end() && found->second.connection != nullptr;
-  Link* const link = may_join ? &found->second : LinkWithRoom(to);
+  Link* const link = LinkWithRoom(to, message);
   if (link == nullptr) return;
   if (options_.faults != nullptr) {
     wire::PeerMessage copy = message;

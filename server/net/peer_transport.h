@@ -246,6 +246,9 @@ class PeerTransport {
     bool ignored = false;    // one of its hellos was left unanswered since the last connection
     uint64_t told_tick = 0;  // on this connection
     LargestWaiting largest;
+    // Of the last write that was queued.
+    std::optional<uint64_t> write_op;
+    std::string write_key;
     MonotonicTime down_since;
     // Something that wants an answer was sent, and nothing heard since.
     bool asked = false;
@@ -273,7 +276,7 @@ class PeerTransport {
   bool TooMuchWaits(const Link& link) const;
   bool Smaller(NodeId other) const { return options_.hello.node < other; }
   // Null: the message that was meant for it is dropped, and counted.
-  Link* LinkWithRoom(NodeId to);
+  Link* LinkWithRoom(NodeId to, const wire::PeerMessage& message);
   // Queues one copy of a large record for all receivers. False: it is no such message.
   bool SendShared(NodeId to, const wire::PeerMessage& message, std::span<const NodeId> also_to);
   // `waiting`: the bytes that were queued before it.

@@ -359,6 +359,20 @@ TEST_F(PeerTransportTest, DropsWhatAPeerIsTooSlowToTake) {
   EXPECT_TRUE(loop_.Until([&] { return b->received.size() == 12; }));
 }
 
+TEST_F(PeerTransportTest, SendsAllPartsOfAWriteThatIsLargerThanTheQueue) {
+  Peer* a = Start(0, {.queues_bytes_max = 100'000});
+  Peer* b = Start(1);
+  ASSERT_TRUE(Connect(a, b));
+  const std::string record(200'000, 'r');
+  for (const uint64_t op : {1U, 2U}) {
+    for (const char* key : {"a", "b", "c", "d"}) {
+      a->transport->Send(b->id, wire::WriteRequest{.op = op, .key = key, .record = record});
+    }
+  }
+  EXPECT_EQ(a->transport->counters().messages_dropped, 4u) << "all of the second write";
+  EXPECT_TRUE(loop_.Until([&] { return b->received.size() == 4; }));
+}
+
 TEST_F(PeerTransportTest, HasRoomForOthersBehindALargeMessageWhileThatWaits) {
   Peer* a = Start(0, {.queues_bytes_max = 1'000'000});
   Peer* b = Start(1);
