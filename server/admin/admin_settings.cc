@@ -462,6 +462,13 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   for (const Json& json : *changes) {
     auto change = ReadChange(json);
     if (!change) return std::unexpected(change.error());
+    // Version 0.4 cannot restore a backup that has this setting.
+    if (change->name == ScriptTimeLimit::kSetting && change->value &&
+        process.cluster.common_format() < storage::kFormatOfFinishedUpgrades) {
+      return Fail(Code::kConflict,
+                  "lua-time-limit can be set once the upgrade is finished (see 'eddyctl upgrade "
+                  "status'); until then, set script_time_ms in each node's [limits]");
+    }
     order.changes.push_back(*std::move(change));
   }
   std::set<std::string> unused;

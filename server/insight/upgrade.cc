@@ -21,7 +21,10 @@ struct FormatFeature {
 
 // What waits for the finish. Add a row with each use of the common format.
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
-    {19, "keeping the finer Merkle trees of colocated databases across a restart"},
+    {19, "CONFIG SET lua-time-limit"},
+    {19, "cheap listings after a flush"},
+    {19, "small votes in a replicated log while a member is slow or dead"},
+    {19, "restarts without rebuilding the Merkle trees of colocated databases"},
 });
 
 std::vector<std::string_view> WaitingFeatures(const Upgrade& upgrade) {
@@ -79,7 +82,7 @@ std::string SayUpgrade(const Upgrade& upgrade) {
                         upgrade.common_format)
           : "not held: nodes can return to the previous release only until all run the new one";
   if (const auto features = WaitingFeatures(upgrade); !features.empty()) {
-    text += fmt::format(". Waiting for the finish: {}", fmt::join(features, "; "));
+    text += fmt::format(". These features wait for the finish: {}", fmt::join(features, "; "));
   }
   return text;
 }

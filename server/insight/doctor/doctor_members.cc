@@ -248,11 +248,12 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
   } else if (nodes.size() > 1) {
     std::vector<std::string> parts;
     for (const auto& [software, names] : nodes) {
-      parts.push_back(fmt::format("{} runs {}", Listed(names), software));
+      parts.push_back(
+          fmt::format("{} {} {}", Listed(names), names.size() == 1 ? "runs" : "run", software));
     }
-    diagnosis->Warning(
-        fmt::format("{}", fmt::join(parts, "; ")),
-        "mixed versions are supported only during a rolling upgrade: upgrade the remaining nodes");
+    diagnosis->Warning(fmt::format("{}", fmt::join(parts, "; ")),
+                       "mixed versions are supported only during a rolling upgrade: 'eddyctl "
+                       "upgrade status' shows the next step");
   } else if (!nodes.empty()) {
     good = fmt::format("all nodes run {}", nodes.begin()->first);
     if (!nodes.begin()->first.ends_with(fmt::format(" {}", version))) {

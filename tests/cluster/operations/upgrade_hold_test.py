@@ -20,8 +20,8 @@ class UpgradeHoldTest(unittest.TestCase):
         for node in self.cluster.nodes:
             shutil.copytree(os.path.join(OLD_DATA, node.name), node.directory)
 
-    def upgrade(self, node, verb):
-        ended = node.ctl("upgrade", verb, "--json")
+    def upgrade(self, node, *words):
+        ended = node.ctl("upgrade", *words, "--json")
         self.assertEqual(ended.returncode, OK, ended)
         return json.loads(ended.stdout)
 
@@ -49,7 +49,11 @@ class UpgradeHoldTest(unittest.TestCase):
             self.assertIn(b"held at format 18", b" ".join(self.n2.ctl(command).stdout.split()), command)
         shown = self.upgrade(self.n2, "status")
         self.assertTrue(shown["can_roll_back"] and shown["waiting_features"], shown)
-        shown = self.upgrade(self.n2, "finish")
+        self.assertEqual(shown["members_without_hold"], [])
+        with self.n1.resp() as client:
+            self.assertRaisesRegex(harness.RespError, "upgrade is finished", client.ask, "CONFIG", "SET", "lua-time-limit", 9000)
+        self.assert_refused("finish", b"--yes")
+        shown = self.upgrade(self.n2, "finish", "--yes")
         self.assertFalse(shown["can_roll_back"] or shown["waiting_features"], shown)
         self.assert_refused("hold", b"there is no upgrade to hold")
         self.assertGreater(self.format_after_stop(self.n2), OLD_FORMAT)
@@ -63,7 +67,7 @@ class UpgradeHoldTest(unittest.TestCase):
         self.n2.environment = {"EDDY_HOLD_UPGRADE": "true"}
         self.cluster.start()
         wait_until(lambda: self.n1.counter("now_upgrade_held"), "n1 to learn of the hold")
-        self.upgrade(self.n1, "finish")
+        self.upgrade(self.n1, "finish", "--yes")
         self.n2.stop()
         self.n2.restart()
         self.assertEqual(self.n2.counter("now_upgrade_held"), 0)

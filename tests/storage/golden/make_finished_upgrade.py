@@ -21,7 +21,7 @@ def main():
     with harness.Cluster(2, environment={**SETTINGS, "EDDY_BOOTSTRAP_DATABASES": "linearizable"}) as cluster:
         n1, n2 = cluster.nodes
         redis.Redis(n1.address, harness.RESP, 1).mset({f"key-{number}": number for number in range(KEYS)})
-        for words in (["upgrade", "finish"], ["repair", "--all", "--wait"]):
+        for words in (["upgrade", "finish", "--yes"], ["repair", "--all", "--wait"]):
             ended = n1.ctl(*words)
             assert ended.returncode == harness.OK, ended
         n1.stop()

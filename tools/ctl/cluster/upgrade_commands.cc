@@ -38,13 +38,18 @@ Result<UpgradeViews> AskUpgradeViews(const GlobalOptions& global) {
   return AskMemberViews(global, *first);
 }
 
-// Whether each member that answers has the hold. Version 0.4 shows it only in its history.
-std::vector<Result<bool>> AskForHold(const GlobalOptions& global, const UpgradeViews& views) {
+std::vector<AskedMember> AnsweringMembers(const UpgradeViews& views) {
   std::vector<AskedMember> members;
   for (const insight::NodeView& view : views) {
     if (!view.status || view.status->layout_newest == 0) continue;
     members.push_back({view.member.id, view.member.name, AddressOf(view.member)});
   }
+  return members;
+}
+
+// Whether each of those has the hold. Version 0.4 shows it only in its history.
+std::vector<Result<bool>> AskForHold(const GlobalOptions& global, const UpgradeViews& views) {
+  const std::vector<AskedMember> members = AnsweringMembers(views);
   const auto changes = nlohmann::ordered_json::array(
       {wire::UpgradeHoldEntry(insight::UpgradeOf(views).common_format)});
   const auto has_hold = [&](const nlohmann::ordered_json& history, size_t /*member*/) {
@@ -60,19 +65,26 @@ ExitCode ShowUpgrade(const GlobalOptions& global) {
   const auto views = AskUpgradeViews(global);
   if (!views) return output.Fail(views.error());
   insight::Upgrade upgrade = insight::UpgradeOf(*views);
-  if (upgrade.newest_format == 0) {
-    for (const Result<bool>& has : AskForHold(global, *views)) {
-      if (!has) return output.Fail(has.error());
-      upgrade.is_held |= *has;
+  std::vector<std::string> without_hold;
+  if (upgrade.newest_format == 0 || upgrade.is_held) {
+    const std::vector<AskedMember> members = AnsweringMembers(*views);
+    const std::vector<Result<bool>> holds = AskForHold(global, *views);
+    for (size_t i = 0; i < members.size(); ++i) {
+      if (!holds[i] && upgrade.newest_format == 0) return output.Fail(holds[i].error());
+      upgrade.is_held |= holds[i].value_or(false);
+      if (!holds[i].value_or(true)) without_hold.push_back(members[i].name);
     }
   }
   nlohmann::ordered_json json = insight::UpgradeToJson(upgrade);
+  if (upgrade.is_held) json["members_without_hold"] = without_hold;
+  if (!upgrade.is_finished()) json["next"] = insight::AdviseOnUpgrade(upgrade);
   std::vector<std::vector<std::string>> rows = {{"node", "version", "format in use"}};
   for (const insight::NodeView& view : *views) {
     const auto format = insight::CounterOf(view, "now_common_format");
     rows.push_back({view.member.name, view.status ? insight::ReleaseOf(view) : "(unreachable)",
                     format ? std::to_string(*format) : "-"});
     if (view.status) json["versions"][view.member.name] = insight::ReleaseOf(view);
+    if (format) json["formats"][view.member.name] = *format;
   }
   if (output.json()) {
     output.Json(json);
@@ -80,7 +92,14 @@ ExitCode ShowUpgrade(const GlobalOptions& global) {
   }
   output.Paragraph(fmt::format("The upgrade is {}.", insight::SayUpgrade(upgrade)));
   for (const std::string& line : FormatTable(rows)) output.Line(line);
-  if (!upgrade.is_finished()) output.Advice("Next: " + insight::AdviseOnUpgrade(upgrade));
+  if (upgrade.is_held && !without_hold.empty()) {
+    output.Advice(
+        fmt::format("WARNING: the hold has not reached {}, so it can still be lost. Check the "
+                    "network with 'eddyctl doctor', and run 'eddyctl upgrade hold' again.",
+                    fmt::join(without_hold, ", ")));
+  } else if (!upgrade.is_finished()) {
+    output.Advice("Next: " + insight::AdviseOnUpgrade(upgrade));
+  }
   return ExitCode::kOk;
 }
 
@@ -169,9 +188,12 @@ ExitCode FinishUpgrade(const GlobalOptions& global, bool yes) {
   if (!views) return output.Fail(views.error());
   if (insight::UpgradeOf(*views).is_finished()) return ShowUpgrade(global);
   Status ok = CallUpgradedMember(global, *views, "upgrade.finish", {{"plan", true}});
-  if (ok)
-    ok = WarnOfLosses(output, yes, {"After this, no node can return to the previous release."});
-  if (ok) ok = CallUpgradedMember(global, *views, "upgrade.finish", {{"by", Somebody()}});
+  if (!ok) return output.Fail(ok.error());
+  const auto refused =
+      ConfirmLosses(output, yes, {"After this, no node can return to the previous release."},
+                    "leave the upgrade held");
+  if (refused) return *refused;
+  ok = CallUpgradedMember(global, *views, "upgrade.finish", {{"by", Somebody()}});
   if (ok) ok = AwaitUpgradeStep(global, HasFinishSpread);
   return ok ? ShowUpgrade(global) : output.Fail(ok.error());
 }
