@@ -1816,3 +1816,44 @@ paths:
           content:
             application/json: {schema: {type: object}}
         default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/upgrade.finish:
+    post:
+      operationId: upgradeFinish
+      tags: [admin]
+      summary: "Begins the new disk format, after which no node can return to the previous release."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "plan": {type: boolean}
+                "by": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/upgrade.hold:
+    post:
+      operationId: upgradeHold
+      tags: [admin]
+      summary: "Keeps the disk format of the previous release until upgrade.finish."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "by": {type: string}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {type: object}}
+        default: {$ref: "#/components/responses/Error"}
