@@ -466,7 +466,10 @@ void SimNode::PeerUp(NodeId peer) {
   CHECK(running());
   cluster_->PeerUp(MachineNow(), peer);
   Now now = ProcessNow();
-  if (setting_.bug == PlantedBug::kReconnectionTrusted) now.monotonic -= seconds(2);
+  // Not at the start, because a leader notice cannot carry a negative clock.
+  if (setting_.bug == PlantedBug::kReconnectionTrusted && world_->now > VirtualTime(seconds(4))) {
+    now.monotonic -= seconds(2);
+  }
   node_->PeerUp(now, peer);
   region_bugs_.NoteConnection(peer, false);
   Perform();
