@@ -113,13 +113,15 @@ TEST(Doctor, NamesAnOutdatedDiskAndASecondCopy) {
 TEST(Doctor, ReportsFailingTreeBuildsAndACostlySearchForGarbage) {
   std::vector<NodeFacts> nodes = GoodNodes();
   nodes[1].view.status->equal_seconds_ago.reset();
-  nodes[1].view.status->uptime_seconds = 4096;
-  nodes[1].view.status->counters = {{"now_trees_failing", 1}, {"reap_live_bytes", 1ULL << 35}};
+  nodes[1].view.status->counters = {{"now_trees_failing", 1}};
   Weight worst = Weight::kGood;
   const std::string said = Complaints(nodes, "replicas", &worst);
   EXPECT_THAT(said, HasSubstr("n2 keeps failing to build"));
   EXPECT_THAT(said, testing::Not(HasSubstr("has not completed")));
   EXPECT_EQ(worst, Weight::kProblem);
+  nodes = GoodNodes();
+  nodes[1].view.status->uptime_seconds = 4096;
+  nodes[1].view.status->counters = {{"reap_live_bytes", 1ULL << 35}};
   EXPECT_THAT(Complaints(nodes, "configuration"), HasSubstr("n2 reads 8.0 MiB of live records"));
 }
 
