@@ -28,7 +28,11 @@ void AllowTimeForLongScript(OpContext& context, Run& run) {
 }  // namespace
 
 bool LongScripts::Pause(OpContext& context, Run& run, Keys* lacking) {
-  if (run.slow_evaluations > 0 && !run.outcome.taken_back) AllowTimeForLongScript(context, run);
+  if (run.slow_evaluations > 0 && !run.outcome.taken_back) {
+    AllowTimeForLongScript(context, run);
+    // The commands that follow it wait for that too.
+    if (run.coordination().logged) context.hangs.AnnounceBusy(context, node_.topology.others());
+  }
   const size_t many = run.outcome.taken_back ? kStoppedScriptKeysMin : kLongScriptKeysMin;
   if (lacking->size() < many || !run.coordination().logged || run.is_group()) return false;
   context.hangs.AnnounceBusy(context, node_.topology.others());
