@@ -96,7 +96,7 @@ eddy_library(eddy_server
           net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
           net/tcp_listener.cc
           net/peer_tunnels.cc net/tunnel_notice.cc net/tunnel_relay.cc
-          net/client_memory.cc
+          net/call_relay.cc net/client_memory.cc
           net/announcement.cc
           auth/first_user.cc
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc

@@ -21,6 +21,7 @@
 #include "server/resp/resp_session.h"
 #include "server/tables/table_service.h"
 #include "storage/identity.h"
+#include "wire/port_switch.h"
 
 namespace eddy::server {
 
@@ -233,9 +234,7 @@ Status Listeners::Open() {
                         .hello_max = kNativeHelloMax,
                         .full_reply = native_.FullReply(),
                         .tls = options_.tls->native()},
-                       [this](TcpConnection* connection) {
-                         return native_.MakeSession(connection, connection->peer_address());
-                       });
+                       std::bind_front(&Listeners::MakeNativeSession, this));
   if (!ok) return ok;
   ok = OpenPort({.door = "http",
                  .flag = "--http-port",
@@ -274,6 +273,29 @@ Status Listeners::OpenPort(ListenerOptions options, TcpListener::MakeSession mak
   if (Status ok = port->Listen(); !ok) return ok;
   ports_.push_back(std::move(port));
   return {};
+}
+
+std::unique_ptr<Session> Listeners::MakeNativeSession(TcpConnection* connection) {
+  connection->ExpectPreamble(wire::EncodePortSwitch({}),
+                             std::bind_front(&Listeners::SwitchPort, this, connection));
+  return native_.MakeSession(connection, connection->peer_address());
+}
+
+void Listeners::SwitchPort(TcpConnection* connection, std::string_view preamble) {
+  using wire::PortSwitch;
+  const auto wanted = wire::DecodePortSwitch(preamble);
+  if (!wanted) return connection->Close("does not speak the native protocol");
+  const bool is_http = wanted->protocol == PortSwitch::Protocol::kHttp;
+  char answer = PortSwitch::kSwitched;
+  if ((is_http ? context_.config.http : context_.config.resp) == 0) answer = PortSwitch::kPortIsOff;
+  if (wanted->cluster != native_.hello().layout) answer = PortSwitch::kOtherCluster;
+  connection->out()->push_back(answer);
+  if (answer != PortSwitch::kSwitched) return connection->CloseAfterFlush();
+  const TlsGate* const gate = is_http ? options_.tls->http() : options_.tls->resp();
+  if (gate->context != nullptr) connection->ExpectTls(gate);
+  connection->Start(is_http ? http_->MakeSession(connection, connection->peer_address())
+                            : MakeRedisSession(RespPort::kCluster, connection),
+                    context_.monotonic());
 }
 
 std::unique_ptr<Session> Listeners::MakeRedisSession(RespPort port, TcpConnection* connection) {
@@ -336,6 +358,7 @@ void Listeners::Serve(const Backend& backend) {
   backend_ = backend;
   tcp_.memory = &backend.shard->memory();
   native_.SetSelf(backend.shard->node().id());
+  native_.SetRelay(&backend.admin->relay());
   key_watch_.Start(backend.shard->node().id());
   // Beyond this machine the network's operator chooses the names, and proxies pass on their own.
   const HttpHosts hosts = HostsOfHttp(context_.config);
@@ -347,7 +370,8 @@ void Listeners::Serve(const Backend& backend) {
                             .hosts = checks_host ? std::optional(hosts) : std::nullopt,
                             .hosts_of_orders = hosts,
                             .tables = backend.tables,
-                            .cors_origins = SplitNames(context_.config.cors_origins)});
+                            .cors_origins = SplitNames(context_.config.cors_origins),
+                            .identity = &native_.hello()});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
   resp_clients_.lua().set_on_busy(options_.on_script_busy);
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {
@@ -386,7 +410,10 @@ void Listeners::Follow(const cluster::Settings& settings) {
   }
 }
 
-void Listeners::Follow(const cluster::View& view) { view_ = view; }
+void Listeners::Follow(const cluster::View& view) {
+  view_ = view;
+  if (view.layouts) native_.SetCluster(view.layouts->origin());
+}
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
   native_.ReviewConnections(revoked);

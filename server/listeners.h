@@ -118,7 +118,8 @@ class Listeners {
   const MemoryAccount& state_memory() const { return state_memory_; }
   size_t change_subscribers() const;
   TableService* tables() const { return backend_.tables; }
-  const HttpDoor& http() const { return *http_; }  // from Serve on
+  const CallRelay* relay() const { return native_.relay(); }  // null before Serve
+  const HttpDoor& http() const { return *http_; }             // from Serve on
   const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
   KeyWatch& key_watch() { return key_watch_; }
   const KeyWatch& key_watch() const { return key_watch_; }
@@ -128,6 +129,9 @@ class Listeners {
 
   Status OpenRedisPort(RespPort port, const std::string& name, uint16_t number);
   Status OpenPort(ListenerOptions options, TcpListener::MakeSession make_session);
+  std::unique_ptr<Session> MakeNativeSession(TcpConnection* connection);
+  // As wire/port_switch.h describes it.
+  void SwitchPort(TcpConnection* connection, std::string_view preamble);
   std::unique_ptr<Session> MakeRedisSession(RespPort port, TcpConnection* connection);
   bool IsMasterOf(std::string_view key);
   bool IsInRegions(NodeId peer, ring::RegionMask regions) const;

@@ -495,6 +495,7 @@ void Process::OnPeerUp(NodeId peer) {
 void Process::OnPeerDown(NodeId peer, bool closed) {
   listeners_->shard_interest().Forget(peer);
   listeners_->subscriber_counts().PeerDown(peer);
+  admin_->relay().PeerDown(peer);
   cluster_->PeerDown(peer);
   shard_->PeerDown(peer, closed);
 }
@@ -560,7 +561,7 @@ void Process::BeginStop(Shutdown::Then then) {
   shutdown_.Begin(clock(), then);
   cluster_->BeginStop(clock_.ReadOwn());
   shard_->node().BeginStop();
-  admin_->change_hub().Stop(now());
+  admin_->BeginStop(now());
   tables_->service().BeginStop();
   listeners_->StopConsuming();
 }

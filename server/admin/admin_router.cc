@@ -61,6 +61,7 @@ AdminRouter::AdminRouter(const ProcessContext& context, const Parts& parts, Rand
     : context_(context),
       parts_(parts),
       random_(random),
+      relay_(std::bind_front(&AdminRouter::SendRelayed, this)),
       settings_sync_(&parts.cluster, context.config.deadline,
                      std::bind_front(&PeerTransport::Ask, &parts.transport)),
       change_desk_(&parts.shard.changes(), [this] { return parts_.shard.node().equal_since(); }),
@@ -280,6 +281,41 @@ Status AdminRouter::AskMember(NodeId member, wire::AdminRequest question) {
   return {};
 }
 
+Status AdminRouter::SendRelayed(NodeId member, const wire::AdminRequest& request) {
+  const ring::LayoutHistory* const layouts = parts_.cluster.layouts();
+  for (const NodeId node : {member, parts_.cluster.id()}) {
+    if (layouts != nullptr && layouts->newest().Find(node) != nullptr) continue;
+    return Fail(Code::kUnavailable, "calls are passed on only from one member to another");
+  }
+  return parts_.transport.Ask(member, request);
+}
+
+void AdminRouter::RunRelayed(const ring::Member& relay, wire::AdminRequest request,
+                             Front::Answered answered) {
+  if (stopping_) {
+    return answered(RefusedAdminCall(request.id, {Code::kUnavailable, "the node is stopping"}));
+  }
+  if (request.call == kStatusQuestion) {
+    wire::NodeStatus status = parts_.monitor.Status();
+    // The client has the ring of the relaying node as well.
+    if (status.owners.size() * sizeof(uint32_t) > wire::kAdminDataBytesMax / 2) status.owners = {};
+    return answered(StatusAnswer(request.id, status));
+  }
+  if (request.call == CallRelay::kKeyListCall) {
+    auto wanted = CallRelay::KeyListIn(request);
+    if (!wanted) return answered(RefusedAdminCall(request.id, wanted.error()));
+    return ListKeys(*std::move(wanted),
+                    [answered = std::move(answered)](const wire::KeyListReply& reply) mutable {
+                      answered(CallRelay::AnswerWith(reply));
+                    });
+  }
+  if (const AdminCall* const call = FindAdminCall(request.call); call != nullptr && call->changes) {
+    parts_.authority.Record({},
+                            fmt::format("admin call {} by a client of {}", call->name, relay.name));
+  }
+  Run(std::move(request), std::move(answered));
+}
+
 void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
   const RequestId id = request.id;
   const bool is_self = from == parts_.shard.node().id();
@@ -292,6 +328,9 @@ void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
   if (!is_self && (layouts == nullptr || layouts->newest().Find(from) == nullptr)) {
     return answer(
         RefusedAdminCall(id, {Code::kDenied, "a node answers only members of its cluster"}));
+  }
+  if (!is_self && CallRelay::IsMine(id)) {
+    return RunRelayed(*layouts->newest().Find(from), std::move(request), answer);
   }
   // Only nodes ask these three, so the table has no rows for them.
   if (request.call == kStatusQuestion) {
@@ -314,6 +353,7 @@ void AdminRouter::OnPeerAsks(NodeId from, wire::AdminRequest request) {
 }
 
 void AdminRouter::OnPeerAnswers(NodeId from, wire::AdminReply reply) {
+  if (CallRelay::IsMine(reply.id)) return relay_.Take(from, std::move(reply));
   if (ChangeHub::IsMine(reply.id)) return change_hub_.Take(from, reply);
   if (SettingsSync::IsMine(reply.id)) return settings_sync_.Take(context_.monotonic(), from, reply);
   rounds_.Take(from, std::move(reply), context_.clock.Read().wall);

@@ -19,6 +19,7 @@
 #include "server/changes/change_hub.h"
 #include "server/front.h"
 #include "server/monitor/monitor.h"
+#include "server/net/call_relay.h"
 #include "server/net/fault_table.h"
 #include "server/net/peer_transport.h"
 #include "server/process_context.h"
@@ -59,7 +60,8 @@ class AdminRouter final : private ChangeHost {
     settings_sync_.Begin(context_.monotonic(), std::move(synced));
   }
 
-  // Answers only members, and only calls that change nothing and return no files.
+  // Answers only members. Unless a call is relayed for a client, it must change nothing and return
+  // no files.
   void OnPeerAsks(NodeId from, wire::AdminRequest request);
   void OnPeerAnswers(NodeId from, wire::AdminReply reply);
 
@@ -75,6 +77,13 @@ class AdminRouter final : private ChangeHost {
   // Ends the thread for backups. The loop must run once more after it.
   void Close() { backup_thread_.Close(); }
 
+  // Ends the change feeds, and takes no more relayed calls.
+  void BeginStop(Now now) {
+    stopping_ = true;
+    change_hub_.Stop(now);
+  }
+
+  CallRelay& relay() { return relay_; }
   ChangeHub& change_hub() { return change_hub_; }
 
  private:
@@ -85,6 +94,8 @@ class AdminRouter final : private ChangeHost {
   Status AskMember(NodeId member, wire::AdminRequest question) override;
   const node::BucketTable& Buckets() override { return parts_.shard.buckets(); }
 
+  Status SendRelayed(NodeId member, const wire::AdminRequest& request);
+  void RunRelayed(const ring::Member& relay, wire::AdminRequest request, Front::Answered answered);
   void RunOnMembers(wire::AdminRequest request, Front::Answered answered);
   void RunHere(wire::AdminRequest request, Front::Answered answered);
   void RunWithDatabaseUse(wire::AdminRequest request, Front::Answered answered);
@@ -97,6 +108,8 @@ class AdminRouter final : private ChangeHost {
   const Parts parts_;
   Random random_;
 
+  bool stopping_ = false;
+  CallRelay relay_;
   SettingsSync settings_sync_;
   SettingsWaits settings_waits_;
   MemberRounds rounds_;

@@ -135,6 +135,16 @@ HttpReply TellQuorum(Front* front, std::string_view query) {
   return TextReply(503, "no quorum: this node reaches too few working replicas; use another node");
 }
 
+// Clients check these on each new connection, before they send a password.
+void AddIdentity(const wire::Hello* identity, HttpReply* reply) {
+  if (identity == nullptr) return;
+  reply->headers.emplace_back("X-Eddy-Cluster", identity->cluster);
+  reply->headers.emplace_back("X-Eddy-Node-Id", identity->node.ToHex());
+  if (const Digest id = identity->layout; id != Digest()) {
+    reply->headers.emplace_back("X-Eddy-Cluster-Id", IdToHex(id.high, id.low));
+  }
+}
+
 HttpReply TellOf(Front* front, const HttpTables* tables, const HttpRequest& request,
                  std::string_view client_address) {
   const std::string_view path = request.path();
@@ -278,7 +288,9 @@ class HttpSession final : public Session {
     }
     if (request.path() == kTransactionPath) return AskTransaction(request, *user, asked);
     if (!IsKvPath(request.path())) {
-      return Reply(TellOf(door_->front_, door_->tables_.get(), request, from_), asked);
+      HttpReply reply = TellOf(door_->front_, door_->tables_.get(), request, from_);
+      if (request.path() == "/livez") AddIdentity(door_->options_.identity, &reply);
+      return Reply(reply, asked);
     }
     auto call = ReadKvCall(std::move(request), door_->front_->now().wall);
     if (!call) return Reply(call.error(), asked);

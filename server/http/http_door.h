@@ -47,6 +47,7 @@ struct HttpOptions {
   std::optional<HttpHosts> hosts_of_orders = {};
   TableService* tables = nullptr;              // borrowed; null: there are none
   std::vector<std::string> cors_origins = {};  // whose pages may use DynamoDB's API
+  const wire::Hello* identity = nullptr;       // borrowed; for the headers of /livez
 };
 
 class HttpSession;

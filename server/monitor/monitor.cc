@@ -294,6 +294,10 @@ std::vector<wire::Counter> Monitor::Counters() const {
     counters.push_back({.name = std::move(name), .value = value});
   };
   parts_.peers.AddCounters(&counters);
+  if (const CallRelay* const relay = parts_.listeners.relay()) {
+    add("relayed_calls", relay->calls_sent());
+    add("relayed_calls_refused", relay->calls_refused());
+  }
   add("client_bytes_read", parts_.listeners.tcp().bytes_read);
   add("client_bytes_written", parts_.listeners.tcp().bytes_written);
   uint64_t accepted = 0;

@@ -1,9 +1,11 @@
 #include "server/net/native_door.h"
 
+#include <functional>
 #include <utility>
 
 #include <fmt/core.h>
 
+#include "server/admin/admin_table.h"
 #include "server/auth/door_access.h"
 #include "server/changes/change_hub.h"
 #include "server/net/handshake.h"
@@ -39,7 +41,10 @@ NativeSession::NativeSession(NativeDoor* door, Outlet* outlet, std::string from)
   door_->sessions_.emplace(number_, this);
 }
 
-NativeSession::~NativeSession() { door_->sessions_.erase(number_); }
+NativeSession::~NativeSession() {
+  door_->sessions_.erase(number_);
+  if (relays()) door_->relay_->Forget(number_);
+}
 
 void NativeSession::Review(const RevokedUsers& revoked) {
   if (!greeted_ || !revoked.contains(user_)) return;
@@ -50,6 +55,7 @@ void NativeSession::Review(const RevokedUsers& revoked) {
 }
 
 bool NativeSession::paused() const {
+  if (relays() && in_flight_ >= CallRelay::kCallsPerSessionMax) return true;
   return revoked_ || in_flight_ >= door_->options_.pipeline_max ||
          pipeline_bytes_ >= door_->options_.pipeline_bytes_max ||
          (in_flight_ > 0 && outlet_->crowded()) || !outlet_->MayStart(reads_in_flight_);
@@ -70,16 +76,19 @@ size_t NativeSession::Consume(std::string_view input) {
       used += (*frame)->size;
       ok = OnFrame(**frame);
     }
-    if (ok) continue;
-    ended_ = true;
-    door_->encoder_.AppendRefusal(ok.error(), outlet_->out());
-    outlet_->CloseAfterFlush();
+    if (!ok) Refuse(ok.error());
   }
   return used;
 }
 
+void NativeSession::Refuse(const Error& error) {
+  ended_ = true;
+  door_->encoder_.AppendRefusal(error, outlet_->out());
+  outlet_->CloseAfterFlush();
+}
+
 Status NativeSession::OnFrame(const wire::Frame& frame) {
-  if (greeted_ != (frame.kind != wire::FrameKind::kHello)) {
+  if (greeted_ != (frame.kind != wire::FrameKind::kHello) || (relays() && !greeted_)) {
     return Fail(Code::kInvalidArgument,
                 "a connection begins with one hello: is this a client of the native protocol?");
   }
@@ -108,13 +117,36 @@ Status NativeSession::OnHello(std::string_view payload) {
   const auto hello = wire::DecodeHello(payload);
   if (!hello) return std::unexpected(hello.error());
   if (auto ok = JudgeClient(door_->options_.hello, *hello); !ok) return ok;
+  // A node that has dialled the wrong port gives its own id, and also its name.
+  const bool wants_member = !hello->node.IsNone() && hello->node_name.empty();
+  if (wants_member && hello->node != door_->hello().node && door_->relay_ != nullptr) {
+    member_ = hello->node;
+    door_->relay_->AskStatus(route(), std::bind_front(&NativeSession::GreetAsMember, this));
+  } else {
+    Greet(door_->hello());
+  }
+  return {};
+}
+
+// Only once the member has answered, so that a hello proves that the whole route works.
+void NativeSession::GreetAsMember(const Result<wire::NodeStatus>& status) {
+  if (ended_) return;
+  if (!status) return Refuse(status.error());
+  Greet({.cluster = status->cluster,
+         .software = status->software,
+         .node = status->node,
+         .node_name = status->name,
+         .layout = door_->hello().layout});
+  outlet_->Wake();
+}
+
+void NativeSession::Greet(const wire::Hello& hello) {
   greeted_ = true;
   if (door_->options_.authority != nullptr) {
     user_ = door_->options_.authority->UserOf(outlet_->certified_name());
   }
   pipeline_bytes_ = 0;
-  door_->encoder_.AppendHello(door_->options_.hello, outlet_->out());
-  return {};
+  door_->encoder_.AppendHello(hello, outlet_->out());
 }
 
 Status NativeSession::OnRequest(std::string_view payload) {
@@ -147,6 +179,16 @@ Status NativeSession::OnRequest(std::string_view payload) {
 Status NativeSession::OnStatusRequest(std::string_view payload) {
   const auto id = wire::DecodeStatusRequest(payload);
   if (!id) return std::unexpected(id.error());
+  if (relays()) {
+    ++in_flight_;
+    door_->relay_->AskStatus(route(), [this, asked = *id](const Result<wire::NodeStatus>& status) {
+      if (!Land()) return;
+      if (!status) return Refuse(status.error());
+      door_->encoder_.AppendStatusReply(asked, *status, outlet_->out());
+      Send();
+    });
+    return {};
+  }
   door_->encoder_.AppendStatusReply(*id, door_->front_->StatusFor(from_), outlet_->out());
   if (in_flight_ == 0) pipeline_bytes_ = 0;
   return {};
@@ -161,6 +203,10 @@ Status NativeSession::OnKeyListRequest(std::string_view payload) {
     return {};
   }
   ++in_flight_;
+  if (relays()) {
+    door_->relay_->ListKeys(route(), *request, std::bind_front(&NativeSession::OnKeyList, this));
+    return {};
+  }
   door_->front_->ListKeys(*std::move(request),
                           [door = door_, number = number_](const wire::KeyListReply& reply) {
                             const auto session = door->sessions_.find(number);
@@ -185,11 +231,19 @@ Status NativeSession::OnAdminRequest(std::string_view payload) {
   }
   ++in_flight_;
   auto poll = request->call == kNextChangesCall ? std::optional(*request) : std::nullopt;
-  door_->front_->Admin(*std::move(request), [door = door_, number = number_,
-                                             poll = std::move(poll)](wire::AdminReply reply) {
+  auto answered = [door = door_, number = number_, poll = std::move(poll)](wire::AdminReply reply) {
     const auto session = door->sessions_.find(number);
     if (session != door->sessions_.end()) session->second->OnAdmin(std::move(reply), poll);
-  });
+  };
+  // This node refuses unknown calls itself, because it cannot tell which rights they need.
+  const AdminCall* const relayed = relays() ? FindAdminCall(request->call) : nullptr;
+  if (relayed == nullptr) {
+    door_->front_->Admin(*std::move(request), std::move(answered));
+  } else if (auto late = relayed->changes ? door_->front_->RefuseIfLate() : std::nullopt) {
+    answered({.id = request->id, .error = std::move(late)});
+  } else {
+    door_->relay_->Admin(route(), *std::move(request), std::move(answered));
+  }
   return {};
 }
 

@@ -1,6 +1,7 @@
 // The native protocol's server side: a hello each way, then requests, pipelined, answered in the
 // order in which they are done. Bytes that are no message of ours get a refusal frame, and the
-// connection closes. Loop thread only.
+// connection closes. A client whose hello names another member gets that member's hello, status,
+// key listings and admin replies (server/net/call_relay.h). Loop thread only.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +12,7 @@
 
 #include "server/auth/authority.h"
 #include "server/front.h"
+#include "server/net/call_relay.h"
 #include "server/net/session.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
@@ -36,6 +38,11 @@ class NativeDoor {
 
   // Who this node is: before the loop runs, where the options did not say it yet.
   void SetSelf(NodeId self) { options_.hello.node = self; }
+  void SetCluster(Digest origin) { options_.hello.layout = origin; }
+  const wire::Hello& hello() const { return options_.hello; }
+  // It outlives the sessions. Without one, the node answers every client as itself.
+  void SetRelay(CallRelay* relay) { relay_ = relay; }
+  const CallRelay* relay() const { return relay_; }
   // `from`: the client's address.
   std::unique_ptr<Session> MakeSession(Outlet* outlet, std::string from = {});
 
@@ -49,6 +56,7 @@ class NativeDoor {
 
   Front* const front_;
   NativeOptions options_;
+  CallRelay* relay_ = nullptr;
   wire::Encoder encoder_;
   // By number, for replies that come when the client may have left.
   std::unordered_map<uint64_t, NativeSession*> sessions_;
@@ -63,13 +71,19 @@ class NativeSession final : public Session {
   size_t Consume(std::string_view input) override;
   size_t MessageBytes(std::string_view left) const override { return wire::FrameBytes(left); }
   bool paused() const override;
-  bool awaiting() const override { return in_flight_ > 0; }
+  // A relayed call has no deadline, so it must not keep the connection of a client that has left.
+  bool awaiting() const override { return in_flight_ > 0 && !relays(); }
   void Review(const RevokedUsers& revoked);
 
  private:
   // Of one whole frame; an error ends the session.
   Status OnFrame(const wire::Frame& frame);
   Status OnHello(std::string_view payload);
+  void Greet(const wire::Hello& hello);
+  void GreetAsMember(const Result<wire::NodeStatus>& status);
+  void Refuse(const Error& error);
+  bool relays() const { return !member_.IsNone(); }
+  CallRelay::Route route() const { return {.session = number_, .member = member_}; }
   Status OnRequest(std::string_view payload);
   Status OnStatusRequest(std::string_view payload);
   Status OnKeyListRequest(std::string_view payload);
@@ -90,6 +104,7 @@ class NativeSession final : public Session {
   const uint64_t number_;
   const std::string from_;
   std::string user_;
+  NodeId member_;  // that the client wants, if that is not this node
   bool greeted_ = false;
   bool ended_ = false;
   bool revoked_ = false;  // it takes no more requests

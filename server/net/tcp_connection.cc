@@ -372,7 +372,7 @@ void TcpConnection::OnRead(ssize_t size, char* buffer) {
   std::string_view bytes(buffer, static_cast<size_t>(size));
   if (preamble_ != nullptr) {
     bytes = bytes.substr(0, TakePreamble(buffer, bytes.size()));
-    if (bytes.empty() || closed()) return;
+    if (bytes.empty() || !open()) return;
   }
   if (const TlsGate* const gate = std::exchange(gate_, nullptr)) {
     if (tls::BeginsWithTls(bytes)) {
