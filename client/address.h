@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/ids.h"
 #include "base/status.h"
 
 namespace eddy::client {
@@ -14,6 +15,13 @@ inline constexpr uint16_t kNativePortDefault = 7400;
 struct Address {
   std::string host;  // a name or a number; IPv6 without brackets
   uint16_t port = kNativePortDefault;
+  // The member that must answer, if the cluster has announced this address. None if the user has
+  // given it.
+  NodeId node = {};
+  std::string tls_name = {};  // that the certificate must have instead of `host`
+
+  const std::string& certified_host() const { return tls_name.empty() ? host : tls_name; }
+  bool IsAt(const Address& other) const { return host == other.host && port == other.port; }
 
   friend auto operator<=>(const Address&, const Address&) = default;
 };

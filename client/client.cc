@@ -136,7 +136,7 @@ class Client::Core {
 };
 
 Client::Core::Core(ClientOptions options)
-    : options_(std::move(options)),
+    : options_(WithSharedState(std::move(options))),
       random_(Seed()),
       client_(random_.Next() | 1),
       pool_(options_, NextId()) {}

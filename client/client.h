@@ -26,6 +26,9 @@
 // while no node there answers (client/region_choice.h). A write of unknown outcome is never
 // repeated in another region, which could not recognise it.
 //
+// It stays in one cluster (client/cluster_pin.h). One reachable node is enough, because nodes
+// forward requests.
+//
 // One thread at a time. Connects on first use.
 #pragma once
 
@@ -46,6 +49,9 @@
 #include "wire/tls/context.h"
 
 namespace eddy::client {
+
+class ClusterPin;
+class NameLookups;
 
 struct ClientOptions {
   std::vector<Address> nodes;  // some of the cluster; the others are found through them
@@ -82,6 +88,10 @@ struct ClientOptions {
   // Operations, and bytes of their requests, that are under way at once.
   size_t window = 128;
   size_t window_bytes = 64 * 1024 * 1024;
+
+  // To share these with other clients; null: the client has its own.
+  std::shared_ptr<ClusterPin> pin = nullptr;
+  std::shared_ptr<NameLookups> lookups = nullptr;
 };
 
 class Client {

@@ -1,5 +1,6 @@
 #include "client/connection.h"
 
+#include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -13,6 +14,8 @@
 #include <fmt/format.h>
 
 #include "base/base64.h"
+#include "client/cluster_pin.h"
+#include "client/name_lookup.h"
 
 namespace eddy::client {
 
@@ -27,6 +30,12 @@ constexpr size_t kBufferBytesKept = 1024 * 1024;
 // In one call, so that one busy connection does not keep the others waiting.
 constexpr size_t kFillBytesMax = 1024 * 1024;
 
+bool IsNumericHost(const std::string& host) {
+  in6_addr parsed{};
+  return ::inet_pton(AF_INET, host.c_str(), &parsed) == 1 ||
+         ::inet_pton(AF_INET6, host.c_str(), &parsed) == 1;
+}
+
 }  // namespace
 
 int PollMilliseconds(TimePoint until) {
@@ -37,7 +46,9 @@ int PollMilliseconds(TimePoint until) {
 
 Connection::Connection(Address address, ConnectionOptions options)
     : address_(std::move(address)), options_(std::move(options)) {
-  encoder_.AppendHello(wire::Hello{.cluster = options_.cluster, .software = options_.software},
+  encoder_.AppendHello(wire::Hello{.cluster = options_.cluster,
+                                   .software = options_.software,
+                                   .node = options_.relayed ? address_.node : NodeId()},
                        &out_);
 }
 
@@ -48,10 +59,16 @@ Connection::~Connection() { CloseSocket(); }
 Result<std::unique_ptr<Connection>> Connection::Open(const Address& address,
                                                      ConnectionOptions options) {
   std::unique_ptr<Connection> connection(new Connection(address, std::move(options)));
-  if (Status resolved = connection->dialer_.Resolve(address); !resolved) {
+  if (!IsNumericHost(address.host)) {
+    NameLookups* const lookups = connection->options_.lookups.get();
+    connection->lookup_ = lookups ? lookups->StartOrJoin(address) : NameLookup::Start(address);
+    connection->tried_at_ = std::chrono::steady_clock::now();
+    connection->FinishLookup();
+  } else if (Status resolved = connection->dialer_.Resolve(address); !resolved) {
     return std::unexpected(resolved.error());
+  } else {
+    connection->StartConnecting();
   }
-  connection->StartConnecting();
   if (connection->broken_) return std::unexpected(*connection->broken_);
   return connection;
 }
@@ -63,16 +80,38 @@ Result<std::unique_ptr<Connection>> Connection::Connect(const Address& address,
   if (!connection) return connection;
   Connection& opened = **connection;
   while (!opened.ready_) {
-    pollfd poll_fd{.fd = opened.fd_, .events = opened.events(), .revents = 0};
+    pollfd poll_fd{.fd = opened.fd(), .events = opened.events(), .revents = 0};
     ::poll(&poll_fd, 1, PollMilliseconds(opened.WakeAt(deadline)));
     opened.Advance();
     if (opened.broken_) return std::unexpected(*opened.broken_);
     if (!opened.ready_ && std::chrono::steady_clock::now() >= deadline) {
-      return Fail(Code::kUnavailable,
-                  fmt::format("{} does not answer (is a node running there?)", ToString(address)));
+      return std::unexpected(opened.WhySilent());
     }
   }
   return connection;
+}
+
+Error Connection::WhySilent() const {
+  return {Code::kUnavailable,
+          lookup_ != nullptr
+              ? fmt::format("cannot find the host '{}': the name server is silent", address_.host)
+              : fmt::format("{} does not answer (is a node running there?)", ToString(address_))};
+}
+
+int Connection::fd() const { return lookup_ != nullptr ? lookup_->fd() : fd_; }
+
+void Connection::FinishLookup() {
+  const bool done = lookup_->done();
+  if (!done && !IsOutOfPatience()) return;
+  Result<Dialer> found = done ? lookup_->result() : *lookup_->last_good();
+  lookup_.reset();
+  if (!found) {
+    broken_ = std::move(found.error());
+    if (!address_.node.IsNone()) broken_->code = Code::kUnavailable;
+    return;
+  }
+  dialer_ = *std::move(found);
+  StartConnecting();
 }
 
 void Connection::StartConnecting() {
@@ -85,6 +124,7 @@ void Connection::StartConnecting() {
 }
 
 void Connection::FinishConnecting() {
+  if (lookup_ != nullptr) return FinishLookup();
   pollfd poll_fd{.fd = fd_, .events = POLLOUT, .revents = 0};
   if (::poll(&poll_fd, 1, 0) != 1) {
     if (!IsOutOfPatience()) return;
@@ -95,12 +135,15 @@ void Connection::FinishConnecting() {
   if (!dialer_.Succeeded(fd_)) return StartConnecting();
   connected_ = true;
   if (options_.tls != nullptr) {
-    tls_ = std::make_unique<tls::Session>(*options_.tls, tls::Session::Side::kDials, address_.host);
+    tls_ = std::make_unique<tls::Session>(*options_.tls, tls::Session::Side::kDials,
+                                          address_.certified_host());
   }
 }
 
 TimePoint Connection::WakeAt(TimePoint until) const {
-  const bool tries_others = !connected_ && !broken_ && dialer_.addresses_left() > 1;
+  const bool tries_others = lookup_ != nullptr
+                                ? lookup_->last_good().has_value()
+                                : !connected_ && !broken_ && dialer_.addresses_left() > 1;
   return tries_others ? std::min(until, tried_at_ + patience_) : until;
 }
 
@@ -124,6 +167,7 @@ void Connection::Abandon() {
 // ---- Bytes
 
 short Connection::events() const {
+  if (lookup_ != nullptr) return POLLIN;
   if (!connected_) return POLLOUT;
   // Until both sides know each other, there is nothing to send but what is sealed.
   const bool sends = tls_ == nullptr || tls_->ready() ? unsent() > 0 : sealed_.size() > out_sent_;
@@ -287,6 +331,15 @@ void Connection::CheckHello() {
                      hello_.version_oldest, hello_.version, wire::kProtocolVersionOldest,
                      wire::kProtocolVersion)});
   }
+  if (!address_.node.IsNone() && hello_.node != address_.node) {
+    return BreakStream({Code::kUnavailable,
+                        fmt::format("another node, {} of cluster '{}', answers at this address",
+                                    hello_.node_name, hello_.cluster)});
+  }
+  if (options_.pin != nullptr) {
+    if (Status ours = options_.pin->Check(address_, hello_); !ours)
+      return BreakStream(ours.error());
+  }
   ready_ = true;
   if (!options_.user.empty()) LogIn();
   out_.append(held_);
@@ -408,7 +461,7 @@ Result<Reply> Connection::Receive(TimePoint deadline) {
     if (std::chrono::steady_clock::now() >= deadline) {
       return Fail(Code::kTimeout, fmt::format("{}: no reply by the deadline", ToString(address_)));
     }
-    pollfd poll_fd{.fd = fd_, .events = events(), .revents = 0};
+    pollfd poll_fd{.fd = fd(), .events = events(), .revents = 0};
     ::poll(&poll_fd, 1, PollMilliseconds(WakeAt(deadline)));
     Advance();
   }
@@ -416,6 +469,8 @@ Result<Reply> Connection::Receive(TimePoint deadline) {
 
 void Connection::Break(Code code, std::string_view text) {
   if (broken_) return;
+  // Anything may answer at an announced address, so its refusal says nothing about the member.
+  if (!ready_ && !address_.node.IsNone()) code = Code::kUnavailable;
   broken_ = Error{code, fmt::format("{}: {}", ToString(address_), text)};
   CloseSocket();
 }

@@ -34,6 +34,10 @@
 
 namespace eddy::client {
 
+class ClusterPin;
+class NameLookup;
+class NameLookups;
+
 using TimePoint = std::chrono::steady_clock::time_point;
 
 inline TimePoint TimeIn(Duration duration) { return std::chrono::steady_clock::now() + duration; }
@@ -52,6 +56,11 @@ struct ConnectionOptions {
   // Requests without a reply, and bytes not yet sent, beyond which Send says kBusy.
   size_t in_flight_max = 4096;
   size_t unsent_bytes_max = 32 * 1024 * 1024;
+  // What the connections of one client share; either may be null.
+  std::shared_ptr<ClusterPin> pin = nullptr;
+  std::shared_ptr<NameLookups> lookups = nullptr;
+  // Asks whichever node answers to pass calls on to Address::node.
+  bool relayed = false;
 };
 
 struct StatusAnswer {
@@ -62,8 +71,8 @@ using Reply = std::variant<wire::ClientReply, StatusAnswer, wire::KeyListReply, 
 
 class Connection {
  public:
-  // Starts to connect. A host that is a name is looked up, which may block; a number is not.
-  // kInvalidArgument when there is no such host.
+  // Starts to connect. Only the hello is sent until the node has shown that it is Address::node,
+  // and of the right cluster. kInvalidArgument, here or later, when there is no such host.
   [[nodiscard]] static Result<std::unique_ptr<Connection>> Open(const Address& address,
                                                                 ConnectionOptions options);
   // Connects and exchanges hellos. kUnavailable when the node cannot be reached by the deadline,
@@ -95,8 +104,13 @@ class Connection {
   // given up on the node, and asks another. (What the node's kernel has taken may still be done.)
   void Abandon();
 
+  // Something has accepted the TCP connection.
+  bool connected() const { return connected_; }
+  const std::optional<Error>& broken() const { return broken_; }
   // The hellos were exchanged: the node's is there.
   bool ready() const { return ready_; }
+  // The error for an owner that gives up before that.
+  Error WhySilent() const;
   const wire::Hello& hello() const { return hello_; }
   const Address& address() const { return address_; }
   // When the last bytes came of a message that has not come whole; nullopt: there is none.
@@ -105,7 +119,7 @@ class Connection {
   }
 
   // For an owner that polls: `fd` (which may change until ready()) and the events to wait for.
-  int fd() const { return fd_; }
+  int fd() const;
   short events() const;
   // When to call Advance at the latest though nothing has happened, if that is before `until`: an
   // address of the host that does not answer is left for the next one.
@@ -120,6 +134,7 @@ class Connection {
 
  private:
   Connection(Address address, ConnectionOptions options);
+  void FinishLookup();
   void StartConnecting();
   bool IsOutOfPatience() const;
   void FinishConnecting();
@@ -149,6 +164,7 @@ class Connection {
   const ConnectionOptions options_;
 
   int fd_ = -1;
+  std::shared_ptr<const NameLookup> lookup_;  // until the dialer has its addresses
   Dialer dialer_;
   // After this silence the next address is tried, and each has more time than the one before.
   Duration patience_ = std::chrono::milliseconds(200);

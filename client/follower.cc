@@ -8,7 +8,9 @@
 
 #include "base/base64.h"
 #include "base/hash.h"
+#include "client/cluster_pin.h"
 #include "client/node_pool.h"
+#include "client/routing.h"
 
 namespace eddy::client {
 
@@ -36,10 +38,18 @@ std::string QuestionOf(const FollowerOptions& options, milliseconds wait) {
 }  // namespace
 
 Follower::Follower(ClientOptions client, FollowerOptions options)
-    : access_(std::move(client)),
+    : access_(WithSharedState(std::move(client))),
       options_(std::move(options)),
       client_(std::make_unique<Client>(access_)),
       shown_(kShownSlots) {}
+
+Follower Follower::Resumed() const {
+  // A forked child has neither the threads of running lookups nor those that hold a lock.
+  ClientOptions access = access_;
+  access.pin = nullptr;
+  access.lookups = nullptr;
+  return {std::move(access), options_};
+}
 
 bool Follower::IsFinal(const Error& error) {
   return error.code == Code::kInvalidArgument || error.code == Code::kTooLarge ||
@@ -64,12 +74,16 @@ Status Follower::AskForPage(milliseconds wait) {
   for (size_t tried = 0; tried < access_.nodes.size(); ++tried) {
     const Result<std::string> answer = AskFirstNode(wait);
     if (answer) return TakePage(*answer);
-    last = answer.error();
+    const Code code = answer.error().code;
+    // One address that leads to another cluster must not end the feed while the others are down.
+    if (tried == 0 || code != Code::kWrongCluster) last = answer.error();
     connection_.reset();
-    // The next member may be of a newer version.
-    if ((IsFinal(last) && last.code != Code::kUnsupported) || options_.interrupted()) break;
+    // The next member may be of a newer version, or of the right cluster.
+    const bool is_of_node = code == Code::kUnsupported || code == Code::kWrongCluster;
+    if ((IsFinal(last) && !is_of_node) || options_.interrupted()) return std::unexpected(last);
     std::ranges::rotate(access_.nodes, std::next(access_.nodes.begin()));
   }
+  if (access_.pin->FollowRebuiltCluster()) last.code = Code::kUnavailable;
   return std::unexpected(last);
 }
 
@@ -108,9 +122,15 @@ void Follower::MeetMembers() {
   const auto status = client_->Status(access_.nodes.front());
   if (!status) return;
   for (const wire::MemberStatus& member : status->members) {
-    const Address address{member.doors.host, member.doors.native};
-    if (member.doors.native != 0 && std::ranges::count(access_.nodes, address) == 0)
+    if (member.doors.native == 0) continue;
+    const Address address = AddressOf(member);
+    const auto known = std::ranges::find_if(
+        access_.nodes, [&](const Address& each) { return each.IsAt(address); });
+    if (known == access_.nodes.end()) {
       access_.nodes.push_back(address);
+    } else if (!known->node.IsNone()) {
+      known->node = member.id;
+    }
   }
   // It talks to nobody before the first change, and those that it was given may be dead by then.
   client_ = std::make_unique<Client>(access_);

@@ -60,7 +60,7 @@ class Follower {
   const std::string& position() const { return options_.since; }
 
   // Another one with the same nodes and keys that goes on from position(), and shares nothing.
-  Follower Resumed() const { return {access_, options_}; }
+  Follower Resumed() const;
 
   // Whether the same would come of trying again.
   static bool IsFinal(const Error& error);

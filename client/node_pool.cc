@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "client/cluster_pin.h"
+#include "client/name_lookup.h"
 #include "client/routing.h"
 
 namespace eddy::client {
@@ -16,6 +18,8 @@ constexpr Duration kDownMin = std::chrono::milliseconds(100);
 constexpr Duration kDownMax = std::chrono::seconds(5);
 // Of a member that never answered: perhaps its address means nothing where the client is.
 constexpr Duration kDownMaxStranger = std::chrono::seconds(60);
+// While another node works, a request waits only this part of connect_timeout for such a member.
+constexpr int kFirstContactDivisor = 5;
 // The members of a layout, and as many that were members before.
 constexpr size_t kNodesMax = 2 * ring::kMembersMax;
 // That most keys have.
@@ -35,6 +39,7 @@ NodePool::NodePool(const ClientOptions& options, RequestId status_id)
   for (const Address& address : options_.nodes) {
     nodes_.push_back(std::make_unique<Node>());
     nodes_.back()->address = address;
+    nodes_.back()->id = address.node;
   }
 }
 
@@ -55,7 +60,12 @@ std::optional<NodeIndex> NodePool::Choose(ring::Token token, const std::set<Node
     return std::nullopt;
   };
   const auto sound = first([&](NodeIndex node) { return nodes_[node]->failures == 0; });
-  return sound ? sound : first([&](NodeIndex node) { return Usable(node, now); });
+  if (sound) return sound;
+  // Asking a node again is better than waiting for an address that has never worked.
+  const bool skips_unproven = HasReadyNode();
+  return first([&](NodeIndex node) {
+    return Usable(node, now) && !(skips_unproven && nodes_[node]->is_unproven());
+  });
 }
 
 std::optional<NodeIndex> NodePool::ChooseQuick(ring::Token token, bool write,
@@ -95,7 +105,21 @@ bool NodePool::Usable(NodeIndex node, TimePoint now) const {
 
 bool NodePool::IsInRegion(NodeIndex node) const {
   const std::optional<std::string>& region = nodes_[node]->region;
-  return region_.current() == nullptr || !region || *region == *region_.current();
+  return region_.current() == nullptr || !region || *region == *region_.current() ||
+         (nodes_[node]->is_given() && LacksWayIntoRegion());
+}
+
+bool NodePool::LacksWayIntoRegion() const {
+  return region_.moves() == 0 && std::ranges::all_of(nodes_, [&](const auto& node) {
+           return node->region != *region_.current() || (node->is_unproven() && node->failures > 0);
+         });
+}
+
+bool NodePool::HasReadyNode() const {
+  for (NodeIndex node = 0; node < nodes_.size(); ++node) {
+    if (Ready(node) && IsInRegion(node)) return true;
+  }
+  return false;
 }
 
 bool NodePool::Ready(NodeIndex node) const {
@@ -124,12 +148,20 @@ std::vector<Address> NodePool::addresses() const {
 
 // ---- Connections
 
+ClientOptions WithSharedState(ClientOptions options) {
+  if (options.pin == nullptr) options.pin = std::make_shared<ClusterPin>(options.nodes);
+  if (options.lookups == nullptr) options.lookups = std::make_shared<NameLookups>();
+  return options;
+}
+
 ConnectionOptions ConnectionOptionsOf(const ClientOptions& options) {
   return {.cluster = options.cluster,
           .software = options.software,
           .user = options.user,
           .password = options.password,
-          .tls = options.tls};
+          .tls = options.tls,
+          .pin = options.pin,
+          .lookups = options.lookups};
 }
 
 Result<Connection*> NodePool::ConnectionTo(NodeIndex index, TimePoint now) {
@@ -142,7 +174,9 @@ Result<Connection*> NodePool::ConnectionTo(NodeIndex index, TimePoint now) {
     }
     node.connection = *std::move(opened);
     node.greeted = false;
-    node.connect_deadline = now + options_.connect_timeout;
+    const bool is_optional = node.is_unproven() && node.failures == 0 && HasReadyNode();
+    node.connect_deadline =
+        now + options_.connect_timeout / (is_optional ? kFirstContactDivisor : 1);
   }
   return node.connection.get();
 }
@@ -152,10 +186,34 @@ void NodePool::Fail(NodeIndex index, const Error& error, TimePoint now) {
   if (node.connection != nullptr) node.connection->Abandon();
   node.connection.reset();
   node.last_error = error;
-  const bool stranger = !node.worked && index >= options_.nodes.size();
-  node.down_until = now + std::min(stranger ? kDownMaxStranger : kDownMax,
+  node.down_until = now + std::min(node.is_unproven() ? kDownMaxStranger : kDownMax,
                                    kDownMin * (1 << std::min(node.failures, 10u)));
   ++node.failures;
+  FollowRebuiltCluster();
+}
+
+void NodePool::FailSilent(NodeIndex index, TimePoint now, const Events& events) {
+  const Error error = nodes_[index]->connection->WhySilent();
+  Fail(index, error, now);
+  // The other announced addresses are likely to be as silent, so only probes wait for them.
+  for (NodeIndex other = 0; nodes_[index]->is_unproven() && other < nodes_.size(); ++other) {
+    Node& node = *nodes_[other];
+    if (!node.is_unproven() || node.failures > 0 || !IsInRegion(other)) continue;
+    node.failures = 1;
+    node.last_error = error;
+  }
+  events.on_failure(index, error, false);
+}
+
+void NodePool::FollowRebuiltCluster() {
+  for (NodeIndex index = 0; index < nodes_.size(); ++index) {
+    if (Ready(index) || (IsInRegion(index) && nodes_[index]->failures == 0)) return;
+  }
+  if (options_.pin == nullptr || !options_.pin->FollowRebuiltCluster()) return;
+  ForgetLayout();
+  for (const auto& node : nodes_) {
+    if (node->is_given()) node->down_until = {};
+  }
 }
 
 void NodePool::Probe(TimePoint now) {
@@ -197,11 +255,7 @@ void NodePool::Poll(TimePoint until, const Events& events, int wakes) {
       Advance(polled_[i], now, events);
     } else if (const Node& node = *nodes_[polled_[i]];
                !node.connection->ready() && now >= node.connect_deadline) {
-      const Error error{
-          Code::kUnavailable,
-          fmt::format("{} does not answer; is a node running there?", ToString(node.address))};
-      Fail(polled_[i], error, now);
-      events.on_failure(polled_[i], error, false);
+      FailSilent(polled_[i], now, events);
     }
   }
 }
@@ -253,6 +307,11 @@ void NodePool::AskLayout(NodeIndex index, TimePoint now) {
 }
 
 void NodePool::TakeLayout(const wire::NodeStatus& status) {
+  // A member can move without a new layout.
+  for (const wire::MemberStatus& member : status.members) {
+    const auto known = std::ranges::find(nodes_, member.id, &Node::id);
+    if (known != nodes_.end()) Add(AddressOf(member));
+  }
   TakeRegions(status);
   const std::string* const region = region_.current();
   if (region != nullptr && !status.owners.empty() &&
@@ -267,7 +326,7 @@ void NodePool::TakeLayout(const wire::NodeStatus& status) {
   layout_ = *std::move(layout);
   node_of_member_.clear();
   for (const ring::Member& member : layout_->members()) {
-    node_of_member_.push_back(Add(member.id, {member.doors.host, member.doors.native}));
+    node_of_member_.push_back(Add({member.doors.host, member.doors.native, member.id}));
   }
 }
 
@@ -275,7 +334,7 @@ void NodePool::TakeRegions(const wire::NodeStatus& status) {
   if (status.regions.size() < 2 && region_.current() == nullptr) return;
   for (const auto& node : nodes_) node->is_member = false;
   for (const wire::MemberStatus& member : status.members) {
-    const auto index = Add(member.id, {member.doors.host, member.doors.native});
+    const auto index = Add(AddressOf(member));
     if (!index) continue;
     nodes_[*index]->region = member.region;
     nodes_[*index]->is_member = true;
@@ -295,7 +354,8 @@ void NodePool::ReviewRegion(TimePoint now) {
     return node->is_member && node->failures == 0 && node->region == *region_.current();
   };
   const uint64_t moves = region_.moves();
-  region_.NoteAnswers(std::ranges::any_of(nodes_, answers), now);
+  region_.NoteAnswers(
+      std::ranges::any_of(nodes_, answers) || (LacksWayIntoRegion() && HasReadyNode()), now);
   if (region_.moves() != moves) ForgetLayout();
   if (now < return_due_) return;
   return_due_ = now + kTestPeriod;
@@ -310,17 +370,24 @@ void NodePool::ForgetLayout() {
   layout_due_ = {};
 }
 
-std::optional<NodeIndex> NodePool::Add(NodeId id, const Address& address) {
-  for (NodeIndex index = 0; index < nodes_.size(); ++index) {
-    Node& node = *nodes_[index];
-    if (node.id == id || node.address == address) {
-      node.id = id;
-      return index;
-    }
+std::optional<NodeIndex> NodePool::Add(const Address& address) {
+  const bool is_dialable = !address.host.empty() && address.port != 0;
+  auto found = std::ranges::find(nodes_, address.node, &Node::id);
+  if (found == nodes_.end()) {
+    // A node that has said who it is keeps its place: a tunnel may be at a member's address.
+    found = std::ranges::find_if(nodes_, [&](const auto& node) {
+      return node->address.IsAt(address) && (node->connection == nullptr || !node->greeted);
+    });
   }
-  if (address.host.empty() || address.port == 0 || nodes_.size() >= kNodesMax) return std::nullopt;
+  if (found != nodes_.end()) {
+    Node& node = **found;
+    node.id = address.node;
+    if (!node.is_given() && is_dialable) node.address = address;
+    return static_cast<NodeIndex>(found - nodes_.begin());
+  }
+  if (!is_dialable || nodes_.size() >= kNodesMax) return std::nullopt;
   nodes_.push_back(std::make_unique<Node>());
-  nodes_.back()->id = id;
+  nodes_.back()->id = address.node;
   nodes_.back()->address = address;
   return nodes_.size() - 1;
 }

@@ -27,6 +27,8 @@ namespace eddy::client {
 // A node's place in the pool; it keeps it as long as the pool is.
 using NodeIndex = size_t;
 
+// Adds a pin and lookups where the options have none.
+ClientOptions WithSharedState(ClientOptions options);
 ConnectionOptions ConnectionOptionsOf(const ClientOptions& options);
 
 class NodePool {
@@ -87,8 +89,18 @@ class NodePool {
     unsigned failures = 0;  // since it last worked
     Error last_error{Code::kUnavailable, {}};
     std::array<AnswerTime, 2> times;  // of reads, and of writes
+
+    bool is_given() const { return address.node.IsNone(); }
+    // Its announced address may mean nothing where the client is.
+    bool is_unproven() const { return !worked && !is_given(); }
   };
 
+  bool HasReadyNode() const;
+  // Whether requests must go through given nodes outside the region, such as an arbiter at the end
+  // of a tunnel, because no node in it has ever been reached.
+  bool LacksWayIntoRegion() const;
+  void FailSilent(NodeIndex index, TimePoint now, const Events& events);
+  void FollowRebuiltCluster();
   // Connects to the nodes that were down for long enough.
   void Probe(TimePoint now);
   void Advance(NodeIndex index, TimePoint now, const Events& events);
@@ -101,7 +113,7 @@ class NodePool {
   void ReviewRegion(TimePoint now);
   void ForgetLayout();
   // The node with this id or address, added if there is none; nothing when the pool is full.
-  std::optional<NodeIndex> Add(NodeId id, const Address& address);
+  std::optional<NodeIndex> Add(const Address& address);
 
   const ClientOptions& options_;  // the owner's
   const RequestId status_id_;

@@ -17,7 +17,8 @@ target_include_directories(eddy PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/c
 # with each change that breaks a program which was linked with an older one.
 set_target_properties(eddy PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/eddy.map)
 if(kind STREQUAL SHARED)
-  target_link_options(eddy PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/eddy.map )
+  # nodelete: the lookup of a name can outlast its client, so dlclose must leave the code in place.
+  target_link_options(eddy PRIVATE -Wl,-z,nodelete -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/eddy.map )
 endif()
 set_target_properties(eddy eddy_base eddy_lattice eddy_ring eddy_replies eddy_tls eddy_wire eddy_client_core PROPERTIES
   POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)

@@ -511,6 +511,36 @@ TEST(ClientRouting, GoesRoundAReplicaThatIsDown) {
   }
 }
 
+TEST(ClientRouting, SendsNothingToAnotherNodeAtAnAnnouncedAddress) {
+  Ring ring;
+  ring.node(1).Stop();
+  FakeNode stranger({.hello = {.cluster = "test", .node = {9, 9}}}, ring.node(1).address().port);
+  const auto client = ring.ClientOfFirst(For({ring.node(0).address()}));
+  for (int i = 0; i < 50; ++i) {
+    EXPECT_TRUE(client->Put("bucket", "key" + std::to_string(i), "value").has_value());
+  }
+  EXPECT_FALSE(stranger.hellos().empty());
+  EXPECT_TRUE(stranger.requests().empty());
+}
+
+FakeNodeOptions NodeOfCluster(uint64_t id) {
+  return {.hello = {.cluster = "test", .node = {id, 1}, .layout = {id, id}}};
+}
+
+TEST(ClientIdentity, MovesToAnotherClusterOnlyIfThatAnswersAtEveryGivenAddress) {
+  FakeNode first(NodeOfCluster(1));
+  FakeNode second(NodeOfCluster(2));
+  Client client(For({first.address(), second.address()}));
+  ASSERT_TRUE(client.Get("bucket", "key").has_value());
+  first.Stop();
+  EXPECT_FALSE(client.Get("bucket", "key").has_value());
+  EXPECT_TRUE(second.requests().empty());
+
+  FakeNode rebuilt(NodeOfCluster(2), first.address().port);
+  const TimePoint deadline = TimeIn(std::chrono::seconds(30));
+  while (!client.Get("bucket", "key")) ASSERT_LT(TimeIn({}), deadline);
+}
+
 TEST(ClientRouting, StaysWithTheGivenNodeWhereThatIsAsked) {
   Ring ring;
   ClientOptions options = For({ring.node(2).address()});

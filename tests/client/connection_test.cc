@@ -99,9 +99,22 @@ TEST(Connection, SaysThatNobodyIsThere) {
 }
 
 TEST(Connection, SaysThatThereIsNoSuchHost) {
-  const auto opened = Connection::Open({"no such host", 7400}, {});
-  ASSERT_FALSE(opened.has_value());
-  EXPECT_TRUE(Mentions(opened.error(), "no such host")) << opened.error().text;
+  const Error error = ConnectError({"no such host", 7400});
+  EXPECT_TRUE(Mentions(error, "no such host")) << error.text;
+}
+
+TEST(Connection, FindsAHostByItsName) {
+  FakeNode node;
+  EXPECT_TRUE(Connection::Connect({"localhost", node.address().port}, {}, Soon()).has_value());
+}
+
+TEST(Connection, SendsOnlyItsHelloToAnotherNodeThanTheOneThatIsMeant) {
+  FakeNode node;  // would abort on a login
+  Address address = node.address();
+  address.node = {7, 7};
+  const Error error = ConnectError(address, {.user = "ann", .password = "secret"});
+  EXPECT_EQ(error.code, Code::kUnavailable);
+  EXPECT_TRUE(Mentions(error, "another node")) << error.text;
 }
 
 TEST(Connection, ConnectEndsAtItsDeadline) {

@@ -1,0 +1,64 @@
+#include "client/name_lookup.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+namespace eddy::client {
+
+NameLookup::NameLookup(std::optional<Dialer> last_good)
+    : last_good_(std::move(last_good)), fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+
+NameLookup::~NameLookup() {
+  if (fd_ >= 0) ::close(fd_);
+}
+
+std::shared_ptr<const NameLookup> NameLookup::Start(const Address& address,
+                                                    std::optional<Dialer> last_good) {
+  auto lookup = std::make_shared<NameLookup>(std::move(last_good));
+  // A process that is out of descriptors or threads has to wait for the answer.
+  if (lookup->fd_ < 0) {
+    lookup->Run(address);
+    return lookup;
+  }
+  try {
+    std::thread(&NameLookup::Run, lookup, address).detach();
+  } catch (const std::system_error&) {
+    lookup->Run(address);
+  }
+  return lookup;
+}
+
+void NameLookup::Run(const Address& address) {
+  Dialer dialer;
+  if (const Status found = dialer.Resolve(address)) {
+    promise_.set_value(std::move(dialer));
+  } else if (last_good_) {
+    promise_.set_value(*last_good_);
+  } else {
+    promise_.set_value(std::unexpected(found.error()));
+  }
+  ::eventfd_write(fd_, 1);
+}
+
+bool NameLookup::done() const {
+  return result_.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+}
+
+std::shared_ptr<const NameLookup> NameLookups::StartOrJoin(const Address& address) {
+  const std::scoped_lock lock(mutex_);
+  if (names_.size() >= kNamesMax) names_.clear();
+  Name& name = names_[ToString(address)];
+  if (auto running = name.running.lock(); running != nullptr && !running->done()) return running;
+  const bool is_known = name.last.valid() && name.last.get().has_value();
+  auto lookup =
+      NameLookup::Start(address, is_known ? std::optional(*name.last.get()) : std::nullopt);
+  name = {.running = lookup, .last = lookup->result_};
+  return lookup;
+}
+
+}  // namespace eddy::client
