@@ -13,6 +13,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/connection.h"
+#include "tools/ctl/cluster_access.h"
 #include "tools/ctl/session.h"
 
 namespace eddy::tools {
@@ -34,16 +35,10 @@ class Channel {
   Channel(const GlobalOptions& global, BackupSource* source) : global_(global), source_(*source) {}
 
   [[nodiscard]] Status Connect() {
-    auto connection = client::Connection::Connect(source_.address, ConnectionOptionsFor(global_),
-                                                  client::TimeIn(global_.timeout));
+    auto connection = global_.access->Connect(global_, source_.address);
     if (!connection) return std::unexpected(connection.error());
     connection_ = std::move(*connection);
-    const wire::Hello& hello = connection_->hello();
-    if (hello.node != source_.id) {
-      return Fail(Code::kConflict,
-                  fmt::format("another node, {}, answers at its address", hello.node_name));
-    }
-    source_.software = hello.software;
+    source_.software = connection_->hello().software;
     return {};
   }
 

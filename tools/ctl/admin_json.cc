@@ -40,10 +40,6 @@ Result<nlohmann::ordered_json> AskJson(const GlobalOptions& global, const client
   return std::move(AskEachJson(global, {node}, call, arguments).front());
 }
 
-client::Address AddressOf(const wire::MemberStatus& member) {
-  return {.host = member.doors.host, .port = member.doors.native};
-}
-
 std::vector<wire::MemberStatus> MembersByName(const wire::NodeStatus& status) {
   std::vector<wire::MemberStatus> members = CurrentMembers(status);
   std::ranges::sort(members, NaturalLess, &wire::MemberStatus::name);

@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "client/address.h"
+#include "client/routing.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 
@@ -26,7 +27,8 @@ Result<nlohmann::ordered_json> AskJson(const GlobalOptions& global, const client
                                        const std::string& call,
                                        const nlohmann::ordered_json& arguments);
 
-client::Address AddressOf(const wire::MemberStatus& member);
+using client::AddressOf;  // NOLINT(misc-unused-using-decls)
+
 // Those that are left by the newest layout, in the order of their names.
 std::vector<wire::MemberStatus> MembersByName(const wire::NodeStatus& status);
 

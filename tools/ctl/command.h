@@ -17,6 +17,9 @@
 
 namespace eddy::tools {
 
+class ClusterAccess;
+std::shared_ptr<ClusterAccess> MakeClusterAccess();
+
 // The options that stand before or after any verb.
 struct GlobalOptions {
   std::vector<std::string> nodes;  // HOST[:PORT]
@@ -24,15 +27,16 @@ struct GlobalOptions {
   std::string user;  // who logs in; empty: nobody
   std::string password;
   std::shared_ptr<const tls::Context> tls;  // null: without TLS
+  std::string tls_name;                     // in the certificates of `nodes`; empty: their hosts
   Duration timeout = std::chrono::seconds(5);
   // How long a member is waited for that is one of several to look at: so that what the others say
   // is not held up by one that hangs.
   Duration member_timeout = timeout;
-  // Set once a node has said that the cluster has several regions, whose members take longer.
-  mutable bool spans_regions = false;
+  // Shared by all copies of these options, which therefore stay in one cluster.
+  std::shared_ptr<ClusterAccess> access = MakeClusterAccess();
   Output output;
-  // --ca, --cert and --password-file as they were given, for the eddyctl processes that this one
-  // runs.
+  // --ca, --cert, --tls-name and --password-file as they were given, for the eddyctl processes
+  // that this one runs.
   std::vector<std::string> credential_words;
 };
 

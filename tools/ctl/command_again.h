@@ -32,8 +32,8 @@ class CommandAgain {
 };
 
 // The options without which a proposed command would reach another cluster, or be refused.
-inline constexpr std::array<std::string_view, 6> kConnectionOptions = {
-    "--node", "--cluster", "--ca", "--cert", "--user", "--password-file"};
+inline constexpr std::array<std::string_view, 7> kConnectionOptions = {
+    "--node", "--cluster", "--ca", "--cert", "--tls-name", "--user", "--password-file"};
 
 // " --node n1": those of them that were typed; what the environment says is there the next time,
 // too.

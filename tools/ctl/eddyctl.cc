@@ -110,6 +110,16 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
       .Value("FILE (env EDDY_CERT)");
   program
       .Read(
+          "--tls-name",
+          [options](const std::string& name) {
+            options->credential_words.insert(options->credential_words.end(), {"--tls-name", name});
+            options->tls_name = name;
+            return Status();
+          },
+          "Name that the certificate of --node must have, if that is a tunnel or a port forward")
+      .Value("HOST");
+  program
+      .Read(
           "--password-file",
           [options](const std::string& file) {
             options->credential_words.insert(options->credential_words.end(),

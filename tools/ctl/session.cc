@@ -1,18 +1,13 @@
 #include "tools/ctl/session.h"
 
-#include <poll.h>
-
 #include <algorithm>
-#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
 #include <utility>
 #include <variant>
 
-#include <fmt/format.h>
-
-#include "base/version.h"
+#include "tools/ctl/cluster_access.h"
 
 namespace eddy::tools {
 
@@ -20,89 +15,17 @@ namespace {
 
 constexpr RequestId kQuestion{.client = 1, .sequence = 1};
 
-// A node that was asked and has not answered yet.
-struct Asked {
-  std::unique_ptr<client::Connection> connection;
-  std::optional<Result<client::Reply>> answer;
-};
-
-using Send = std::function<Status(client::Connection*)>;
-
-void Ask(const GlobalOptions& global, const client::Address& node, const Send& send, Asked* asked) {
-  auto connection = client::Connection::Open(node, ConnectionOptionsFor(global));
-  if (!connection) {
-    asked->answer = std::unexpected(connection.error());
-    return;
-  }
-  asked->connection = std::move(*connection);
-  if (const Status sent = send(asked->connection.get()); !sent) {
-    asked->answer = std::unexpected(sent.error());
-  }
-}
-
-void TakeAnswer(Asked* asked) {
-  asked->connection->Advance();
-  auto reply = asked->connection->Next();
-  if (!reply) {
-    asked->answer = std::unexpected(reply.error());
-  } else if (*reply) {
-    asked->answer = *std::move(*reply);
-  }
-}
-
-// How long all are waited for together, and whether one good answer is enough.
-struct Patience {
-  Duration wait;
-  bool for_one = false;
-};
-
-// What each of these nodes replies, asked at the same time; in their order.
-std::vector<Result<client::Reply>> AskAll(const GlobalOptions& global,
-                                          const std::vector<client::Address>& nodes,
-                                          const Send& send, Patience patience) {
-  std::vector<Asked> asked(nodes.size());
-  for (size_t i = 0; i < nodes.size(); i++) Ask(global, nodes[i], send, &asked[i]);
-
-  const client::TimePoint deadline = client::TimeIn(patience.wait);
-  for (;;) {
-    std::vector<pollfd> polled;
-    for (Asked& one : asked) {
-      if (one.answer) continue;
-      TakeAnswer(&one);
-      if (one.answer) continue;
-      polled.push_back(
-          {.fd = one.connection->fd(), .events = one.connection->events(), .revents = 0});
-    }
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-    const bool enough = patience.for_one && std::ranges::any_of(asked, [](const Asked& one) {
-                          return one.answer && one.answer->has_value();
-                        });
-    if (polled.empty() || enough || left.count() <= 0) break;
-    poll(polled.data(), polled.size(), static_cast<int>(left.count()));
-  }
-
-  std::vector<Result<client::Reply>> answers;
-  for (Asked& one : asked) {
-    if (one.answer) {
-      answers.push_back(std::move(*one.answer));
-    } else {
-      answers.emplace_back(Fail(Code::kTimeout, "does not answer"));
-    }
-  }
-  return answers;
-}
-
 Error NotAsked() { return {Code::kCorruption, "the node sent an unexpected reply"}; }
 
 std::vector<Result<wire::NodeStatus>> AskStatuses(const GlobalOptions& global,
                                                   const std::vector<client::Address>& nodes,
-                                                  Patience patience) {
-  const Send send = [](client::Connection* connection) {
+                                                  ClusterAccess::Question question) {
+  question.only_reads = true;
+  question.send = [](client::Connection* connection) {
     return connection->SendStatusRequest(kQuestion);
   };
   std::vector<Result<wire::NodeStatus>> answers;
-  for (auto& reply : AskAll(global, nodes, send, patience)) {
+  for (auto& reply : global.access->Ask(global, nodes, question)) {
     if (!reply) {
       answers.emplace_back(std::unexpected(reply.error()));
     } else if (auto* status = std::get_if<client::StatusAnswer>(&*reply)) {
@@ -123,34 +46,27 @@ bool OnlyLooks(std::string_view call) {
          call == "key.trace" || call == "keys.top";
 }
 
-Duration WaitForMembers(const GlobalOptions& global) {
-  // A connection with TLS and a login takes five round trips, of up to 500 ms each.
-  constexpr Duration kFarMemberTimeout = std::chrono::seconds(3);
-  const Duration least = global.spans_regions ? kFarMemberTimeout : Duration();
-  return std::min(global.timeout, std::max(global.member_timeout, least));
+// The first answer of these nodes, whose sender becomes the entry node; or else the last error.
+Result<wire::NodeStatus> AskForEntry(const GlobalOptions& global,
+                                     const std::vector<client::Address>& nodes, Duration wait) {
+  const client::TimePoint began = client::TimeIn({});
+  auto answers = AskStatuses(global, nodes, {.wait = wait, .one_is_enough = true});
+  const auto took = std::chrono::duration_cast<Duration>(client::TimeIn({}) - began);
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (!answers[i]) continue;
+    global.access->NoteEntry(nodes[i], *answers[i], took);
+    return std::move(answers[i]);
+  }
+  if (const auto refusal = RefusalAmong(answers)) return std::unexpected(*refusal);
+  if (answers.back().error().code != Code::kTimeout) return std::move(answers.back());
+  return Fail(Code::kUnavailable,
+              client::ToString(nodes.back()) + " does not answer (is a node running there?)");
 }
 
 }  // namespace
 
 client::ClientOptions ClientOptionsOf(const GlobalOptions& global) {
-  client::ClientOptions options;
-  options.cluster = global.cluster;
-  options.software = "eddyctl " + std::string(FullVersion());
-  options.user = global.user;
-  options.password = global.password;
-  options.tls = global.tls.get();
-  options.timeout = global.timeout;
-  // Who waits longer means large values or slow nodes, and not more attempts.
-  options.attempt_timeout = std::max(options.attempt_timeout, global.timeout / 3);
-  return options;
-}
-
-client::ConnectionOptions ConnectionOptionsFor(const GlobalOptions& global) {
-  return {.cluster = global.cluster,
-          .software = "eddyctl " + std::string(FullVersion()),
-          .user = global.user,
-          .password = global.password,
-          .tls = global.tls.get()};
+  return global.access->ClientOptions(global);
 }
 
 Result<std::vector<client::Address>> AddressesOf(const GlobalOptions& global) {
@@ -158,6 +74,7 @@ Result<std::vector<client::Address>> AddressesOf(const GlobalOptions& global) {
   for (const std::string& node : global.nodes) {
     auto address = client::ParseAddress(node);
     if (!address) return std::unexpected(address.error());
+    address->tls_name = global.tls_name;
     addresses.push_back(std::move(*address));
   }
   return addresses;
@@ -181,42 +98,36 @@ Result<std::unique_ptr<client::Client>> OpenClient(const GlobalOptions& global, 
   return std::make_unique<client::Client>(std::move(options));
 }
 
-static Result<wire::NodeStatus> AskFirstStatus(const GlobalOptions& global) {
-  if (const auto nodes = AddressesOf(global); nodes && nodes->size() > 1) {
-    auto first = AskStatuses(global, {nodes->front()}, {.wait = kFirstAlone});
-    if (first.front()) return std::move(first.front());
-    for (auto& answer :
-         AskStatuses(global, *nodes, {.wait = WaitForMembers(global), .for_one = true})) {
-      if (answer) return std::move(answer);
-    }
-  }
-  auto client = OpenClient(global, Routing::kGivenNodes);
-  if (!client) return std::unexpected(client.error());
-  return (*client)->Status();
-}
-
 Result<wire::NodeStatus> AskStatus(const GlobalOptions& global) {
-  Result<wire::NodeStatus> status = AskFirstStatus(global);
-  if (status && status->regions.size() > 1) global.spans_regions = true;
-  return status;
+  const auto nodes = AddressesOf(global);
+  if (!nodes) return std::unexpected(nodes.error());
+  if (nodes->empty()) return Fail(Code::kInvalidArgument, "no node is configured; give one");
+  if (nodes->size() > 1) {
+    if (auto first = AskForEntry(global, {nodes->front()}, kFirstAlone)) return first;
+  }
+  const Duration wait = std::min(global.timeout, ClientOptionsOf(global).attempt_timeout);
+  return AskForEntry(global, *nodes, wait);
 }
 
 std::vector<Result<wire::NodeStatus>> AskStatusOfAll(const GlobalOptions& global,
                                                      const std::vector<client::Address>& nodes) {
-  return AskStatuses(global, nodes, {.wait = WaitForMembers(global)});
+  return AskStatuses(global, nodes, {.wait = global.access->MemberTimeout(global)});
 }
 
 std::vector<Result<std::string>> AskAdminOfAll(const GlobalOptions& global,
                                                const std::vector<client::Address>& nodes,
                                                const std::string& call,
                                                const std::string& arguments) {
-  const Send send = [&](client::Connection* connection) {
+  const auto send = [&](client::Connection* connection) {
     return connection->SendAdminRequest({.id = kQuestion, .call = call, .arguments = arguments});
   };
   const bool in_passing = nodes.size() > 1 && OnlyLooks(call);
   std::vector<Result<std::string>> answers;
-  for (auto& reply : AskAll(global, nodes, send,
-                            {.wait = in_passing ? WaitForMembers(global) : global.timeout})) {
+  const ClusterAccess::Question question{
+      .send = send,
+      .wait = in_passing ? global.access->MemberTimeout(global) : global.timeout,
+      .only_reads = OnlyLooks(call)};
+  for (auto& reply : global.access->Ask(global, nodes, question)) {
     if (!reply) {
       answers.emplace_back(std::unexpected(reply.error()));
     } else if (auto* said = std::get_if<wire::AdminReply>(&*reply)) {

@@ -21,8 +21,6 @@ enum class Routing {
   kReplicas,    // each request to a replica of its key, wherever that is
 };
 
-// How every connection of eddyctl's begins.
-client::ConnectionOptions ConnectionOptionsFor(const GlobalOptions& global);
 // Without nodes.
 client::ClientOptions ClientOptionsOf(const GlobalOptions& global);
 [[nodiscard]] Result<std::vector<client::Address>> AddressesOf(const GlobalOptions& global);
@@ -30,7 +28,8 @@ client::ClientOptions ClientOptionsOf(const GlobalOptions& global);
                                                                  Routing routing,
                                                                  size_t window = 1);
 
-// What the first of the given nodes that answers says of the cluster.
+// What the first of the given nodes that answers says of the cluster. That node then passes
+// calls on to the members that cannot be reached directly (tools/ctl/cluster_access.h).
 [[nodiscard]] Result<wire::NodeStatus> AskStatus(const GlobalOptions& global);
 // What each of these nodes says, asked at the same time; in their order. Who is silent is waited
 // for no longer than GlobalOptions::member_timeout.

@@ -12,6 +12,7 @@
 #include "client/address.h"
 #include "wire/codec.h"
 #include "wire/frame.h"
+#include "wire/port_switch.h"
 
 namespace eddy::tools {
 
@@ -26,7 +27,8 @@ Status LoadSocket::Dial() {
 
 Result<LoadSocket> LoadSocket::Connect(const LoadTarget& target, Door door,
                                        const LoadAccess& access) {
-  const client::Address address{.host = target.host, .port = target.port};
+  const client::Address address{
+      .host = target.host, .port = target.port, .tls_name = target.tls_name};
   const bool is_eddy = door == Door::kNative || door == Door::kResp;
   LoadSocket made(door, is_eddy ? access : LoadAccess(), client::ToString(address));
   if (const Status found = made.dialer_.Resolve(address); !found) {
@@ -34,10 +36,24 @@ Result<LoadSocket> LoadSocket::Connect(const LoadTarget& target, Door door,
   }
   if (const Status started = made.Dial(); !started) return std::unexpected(started.error());
   if (made.access_.tls != nullptr) {
-    made.tls_ =
-        std::make_unique<tls::Session>(*access.tls, tls::Session::Side::kDials, target.host);
+    made.tls_ = std::make_unique<tls::Session>(*access.tls, tls::Session::Side::kDials,
+                                               address.certified_host());
   }
+  made.preamble_ = target.preamble;
   return made;
+}
+
+Status LoadSocket::SendPreamble() {
+  state_ = State::kSwitching;
+  if (send(fd_.get(), preamble_.data(), preamble_.size(), MSG_NOSIGNAL) >= 0) return {};
+  return Fail(Code::kUnavailable, fmt::format("{}: {}", name_, std::strerror(errno)));
+}
+
+Status LoadSocket::TakeSwitchAnswer() {
+  char answer = 0;
+  if (recv(fd_.get(), &answer, 1, 0) < 0 && errno == EAGAIN) return {};
+  state_ = State::kSecuring;
+  return wire::CheckPortSwitched(answer, name_);
 }
 
 Status LoadSocket::GoOn() {
@@ -45,7 +61,10 @@ Status LoadSocket::GoOn() {
   Status status;
   if (state_ == State::kConnecting) {
     if (!dialer_.Succeeded(fd_.get())) return Dial();
+    if (!preamble_.empty()) return SendPreamble();
     state_ = State::kSecuring;
+  } else if (state_ == State::kSwitching) {
+    if (Status taken = TakeSwitchAnswer(); !taken || state_ == State::kSwitching) return taken;
   } else {
     in_.resize(in_size_ + kSetupReadBytes);
     status = Receive(&in_, &in_size_);

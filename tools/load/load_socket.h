@@ -20,6 +20,8 @@ namespace eddy::tools {
 struct LoadTarget {
   std::string host;
   uint16_t port = 0;
+  std::string tls_name = {};  // in the certificate; empty: the host
+  std::string preamble = {};  // of wire/port_switch.h; empty: none
 };
 
 // For Eddy's own ports; the other servers of a comparison never get it.
@@ -32,7 +34,7 @@ struct LoadAccess {
 
 class LoadSocket {
  public:
-  enum class State { kConnecting, kSecuring, kGreeting, kLoggingIn, kUp };
+  enum class State { kConnecting, kSwitching, kSecuring, kGreeting, kLoggingIn, kUp };
 
   // Begins to connect. kUnavailable: it is refused already, or there is no such host; kIo.
   [[nodiscard]] static Result<LoadSocket> Connect(const LoadTarget& target, Door door,
@@ -59,6 +61,8 @@ class LoadSocket {
       : door_(door), access_(std::move(access)), name_(std::move(name)) {}
 
   [[nodiscard]] Status Dial();
+  [[nodiscard]] Status SendPreamble();
+  [[nodiscard]] Status TakeSwitchAnswer();
   // Each appends the next request of the setup to `*out`, and advances the state.
   void Greet(std::string* out);
   void LogIn(std::string* out);
@@ -70,6 +74,7 @@ class LoadSocket {
   Door door_;
   LoadAccess access_;
   std::string name_;  // of the target
+  std::string preamble_;
   State state_ = State::kConnecting;
   std::unique_ptr<tls::Session> tls_;
   std::string sealed_;    // encrypted, and not sent yet

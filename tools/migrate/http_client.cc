@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <sys/select.h>
 
+#include <algorithm>
 #include <chrono>
 #include <system_error>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "base/check.h"
 #include "base/figures.h"
 #include "base/text.h"
+#include "tools/migrate/socket.h"
 
 namespace eddy::tools {
 
@@ -70,7 +72,7 @@ bool TakeHeader(std::string_view line, std::map<std::string, std::string>* heade
 }
 
 HttpClient::HttpClient(const client::Address& address, Wait wait)
-    : name_(client::ToString(address)), host_(address.host), wait_(std::move(wait)) {
+    : name_(client::ToString(address)), address_(address), wait_(std::move(wait)) {
   CHECK(multi_ != nullptr && easy_ != nullptr);
   curl_easy_setopt(easy_, CURLOPT_PROXY, "");
   curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, 1L);  // ".." is a legal key
@@ -89,10 +91,19 @@ HttpClient::HttpClient(const client::Address& address, Wait wait)
 }
 
 HttpClient::HttpClient(const client::Address& address, const tls::Context* tls,
-                       Duration silence_max)
+                       Duration silence_max, std::string preamble)
     : HttpClient(address, Wait()) {
   tls_ = tls;
   silence_max_ = silence_max;
+  preamble_ = std::move(preamble);
+  if (!preamble_.empty()) {
+    const curl_sockopt_callback is_connected = [](void*, curl_socket_t, curlsocktype) {
+      return CURL_SOCKOPT_ALREADY_CONNECTED;
+    };
+    curl_easy_setopt(easy_, CURLOPT_OPENSOCKETFUNCTION, &OnOpenSocket);
+    curl_easy_setopt(easy_, CURLOPT_OPENSOCKETDATA, this);
+    curl_easy_setopt(easy_, CURLOPT_SOCKOPTFUNCTION, is_connected);
+  }
   if (tls_ == nullptr) return;
   // Fails if the program was linked with a libcurl that does not use OpenSSL.
   const CURLcode hooked = curl_easy_setopt(easy_, CURLOPT_SSL_CTX_FUNCTION, &OnTlsContext);
@@ -137,6 +148,8 @@ void HttpClient::Start(std::string_view path, const std::vector<std::string>& he
   attempts_ = 0;
   curl_slist_free_all(std::exchange(headers_, nullptr));
   for (const std::string& line : headers) headers_ = curl_slist_append(headers_, line.c_str());
+  // The node need not know the name of a tunnel.
+  if (!preamble_.empty()) headers_ = curl_slist_append(headers_, "Host: localhost");
   curl_easy_setopt(easy_, CURLOPT_HTTPHEADER, headers_);
   const std::string url = fmt::format("{}://{}{}", tls_ != nullptr ? "https" : "http", name_, path);
   curl_easy_setopt(easy_, CURLOPT_URL, url.c_str());
@@ -205,16 +218,39 @@ Error HttpClient::ErrorOf(CURLcode code) const {
     return {Code::kUnsupported, fmt::format("{} did not answer with HTTP", name_)};
   }
   if (!wait_ && code == CURLE_COULDNT_RESOLVE_HOST) {
-    return {Code::kUnavailable, fmt::format("cannot find the host '{}'", host_)};
+    return {Code::kUnavailable, fmt::format("cannot find the host '{}'", address_.host)};
   }
   if (!wait_) return NodeTransferError(easy_, code, error_text_.data(), name_);
   return {Code::kUnavailable, fmt::format("{}: {}", name_, curl_easy_strerror(code))};
 }
 
 CURLcode HttpClient::OnTlsContext(CURL*, void* context, HttpClient* self) {
-  return self->tls_->ConfigureClient(static_cast<SSL_CTX*>(context), self->host_)
+  return self->tls_->ConfigureClient(static_cast<SSL_CTX*>(context),
+                                     self->address_.certified_host())
              ? CURLE_OK
              : CURLE_SSL_CERTPROBLEM;
+}
+
+Result<int> HttpClient::OpenSwitchedSocket() const {
+  const auto wait = [this](int fd, short events, Duration most) -> Status {
+    pollfd polled{.fd = fd, .events = events, .revents = 0};
+    const auto ms = std::min(most, silence_max_) / std::chrono::milliseconds(1);
+    if (poll(&polled, 1, static_cast<int>(ms)) == 1) return {};
+    return Fail(Code::kUnavailable, "does not answer");
+  };
+  const auto socket = Socket::Connect(address_, wait);
+  if (!socket) return std::unexpected(socket.error());
+  const Status switched = (*socket)->SwitchPort(preamble_);
+  if (!switched) return std::unexpected(switched.error());
+  return (*socket)->Release();
+}
+
+curl_socket_t HttpClient::OnOpenSocket(HttpClient* self, curlsocktype, curl_sockaddr*) {
+  // libcurl asks again for each address of the host, all of which have been tried.
+  if (!self->answer_) return CURL_SOCKET_BAD;
+  const Result<int> socket = self->OpenSwitchedSocket();
+  if (!socket) self->answer_ = std::unexpected(socket.error());
+  return socket.value_or(CURL_SOCKET_BAD);
 }
 
 // libcurl repeats any request whose reused connection closes before the answer begins.

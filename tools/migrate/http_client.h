@@ -41,8 +41,9 @@ class HttpClient {
   // For the source of an import. It waits only through `wait`, so that writes continue meanwhile.
   HttpClient(const client::Address& address, Wait wait);
   // For a node. It blocks, and gives up when the node is silent for `silence_max`. Borrows `tls`,
-  // which may be null.
-  HttpClient(const client::Address& address, const tls::Context* tls, Duration silence_max);
+  // which may be null. Each connection begins with `preamble` (wire/port_switch.h), if given.
+  HttpClient(const client::Address& address, const tls::Context* tls, Duration silence_max,
+             std::string preamble = {});
   ~HttpClient();
   HttpClient(const HttpClient&) = delete;
   HttpClient& operator=(const HttpClient&) = delete;
@@ -65,12 +66,15 @@ class HttpClient {
   bool Poll();
   Error ErrorOf(CURLcode code) const;
   static CURLcode OnTlsContext(CURL*, void* context, HttpClient* self);
+  Result<int> OpenSwitchedSocket() const;
+  static curl_socket_t OnOpenSocket(HttpClient* self, curlsocktype, curl_sockaddr*);
   static int OnAttempt(HttpClient* self, char*, char*, int, int);
   static size_t OnHeader(char* bytes, size_t, size_t count, HttpClient* self);
   static size_t OnBody(char* bytes, size_t, size_t count, HttpClient* self);
 
   const std::string name_;
-  const std::string host_;
+  const client::Address address_;
+  std::string preamble_;
   const Wait wait_;  // empty for a node
   const tls::Context* tls_ = nullptr;
   Duration silence_max_ = {};  // of a node

@@ -15,6 +15,10 @@ Result<std::unique_ptr<Socket>> ConnectToRedis(const client::Address& address,
                                                const RedisAccess& access,
                                                const std::string& tls_name) {
   auto socket = Socket::Connect(address, access.wait);
+  if (socket && !access.preamble.empty()) {
+    const Status switched = (*socket)->SwitchPort(access.preamble);
+    if (!switched) return std::unexpected(switched.error());
+  }
   if (!socket || access.tls == nullptr) return socket;
   const Status secured = (*socket)->StartTls(*access.tls, tls_name);
   if (!secured) return std::unexpected(secured.error());
@@ -36,7 +40,7 @@ std::vector<std::string> LibrariesInFunctionList(const RedisReply& reply) {
 
 Result<std::shared_ptr<RedisClient>> RedisClient::Open(const client::Address& address,
                                                        const RedisAccess& access) {
-  auto socket = ConnectToRedis(address, access, address.host);
+  auto socket = ConnectToRedis(address, access, address.certified_host());
   if (!socket && socket.error().code == Code::kDenied && !access.tls_name.empty() &&
       access.tls_name != address.host) {
     socket = ConnectToRedis(address, access, access.tls_name);

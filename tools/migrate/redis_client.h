@@ -46,6 +46,7 @@ struct RedisAccess {
   // while their certificates often have only the name by which the cluster is known.
   std::string tls_name = {};
   Wait wait = {};
+  std::string preamble = {};  // of wire/port_switch.h, for the native port of an Eddy node
 };
 
 class RedisClient {

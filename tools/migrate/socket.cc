@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "client/dialer.h"
+#include "wire/port_switch.h"
 
 namespace eddy::tools {
 
@@ -47,6 +48,13 @@ std::unexpected<Error> Socket::Lost(std::string_view why) const {
 bool Socket::IsUsable() const {
   pollfd readable{.fd = fd_.get(), .events = POLLIN, .revents = 0};
   return poll(&readable, 1, 0) == 0;
+}
+
+Status Socket::SwitchPort(std::string_view preamble) {
+  if (const Status sent = Send(preamble); !sent) return sent;
+  const Result<std::string> answer = Take(1);
+  if (!answer) return std::unexpected(answer.error());
+  return wire::CheckPortSwitched(answer->front(), name_);
 }
 
 Status Socket::StartTls(const tls::Context& tls, const std::string& host) {

@@ -23,6 +23,10 @@ class Socket {
   // kUnavailable: nobody answers there.
   [[nodiscard]] static Result<std::unique_ptr<Socket>> Connect(const client::Address& address,
                                                                Wait wait);
+  // Sends a preamble of wire/port_switch.h, before TLS, and checks the node's answer.
+  [[nodiscard]] Status SwitchPort(std::string_view preamble);
+  // Gives the connection away. Requires that it has no TLS.
+  int Release() { return fd_.Release(); }
   // Borrows the context. kDenied if the server's certificate is not for `host`, or if the server
   // rejects this client.
   [[nodiscard]] Status StartTls(const tls::Context& tls, const std::string& host);

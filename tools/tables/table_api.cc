@@ -11,6 +11,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster_access.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
@@ -67,8 +68,7 @@ TableApi::TableApi(const GlobalOptions& global, const wire::NodeStatus& status, 
     const bool is_self = member.id == self->id;
     if (member.doors.http == 0 || member.region != self->region) continue;
     if (!is_self && !member.reachable) continue;
-    addresses_.insert(is_self ? addresses_.begin() : addresses_.end(),
-                      {.host = member.doors.host, .port = member.doors.http});
+    members_.insert(is_self ? members_.begin() : members_.end(), member);
   }
 }
 
@@ -84,13 +84,32 @@ void TableApi::Send(std::string_view operation, std::string_view body) {
   Transmit();
 }
 
+Result<std::unique_ptr<HttpClient>> TableApi::Connect() const {
+  Result<ClusterAccess::Port> port =
+      Fail(Code::kUnsupported,
+           "tables are served on the HTTP port, and no member that answers has one: check "
+           "'eddyctl status'");
+  if (!members_.empty()) {
+    port = global_->access->FindPort(*global_, members_[next_ % members_.size()],
+                                     wire::PortSwitch::Protocol::kHttp);
+  } else if (!addresses_.empty()) {
+    port = ClusterAccess::Port{.address = addresses_[next_ % addresses_.size()]};
+  }
+  if (!port) return std::unexpected(port.error());
+  // Longer than the node's own deadline, so that its error is the one that is shown.
+  const Duration silence_max = std::min<Duration>(2 * global_->timeout, std::chrono::minutes(2));
+  return std::make_unique<HttpClient>(port->address, global_->tls.get(), silence_max,
+                                      port->preamble);
+}
+
 void TableApi::Transmit() {
-  if (addresses_.empty()) return;
   if (http_ == nullptr) {
-    // Longer than the node's own deadline, so that its error is the one that is shown.
-    const Duration silence_max = std::min<Duration>(2 * global_->timeout, std::chrono::minutes(2));
-    http_ = std::make_unique<HttpClient>(addresses_[next_ % addresses_.size()], global_->tls.get(),
-                                         silence_max);
+    auto http = Connect();
+    if (!http) {
+      unreachable_ = http.error();
+      return;
+    }
+    http_ = *std::move(http);
   }
   std::vector<std::string> headers = {"X-Amz-Target: " + TargetOfOperation(operation_),
                                       "Content-Type: application/x-amz-json-1.0"};
@@ -104,11 +123,7 @@ void TableApi::Transmit() {
 
 Result<std::string> TableApi::Receive() {
   constexpr int kOk = 200;
-  if (addresses_.empty()) {
-    return Fail(Code::kUnsupported,
-                "tables are served on the HTTP port, and no member that answers has one: check "
-                "'eddyctl status'");
-  }
+  if (http_ == nullptr) return std::unexpected(unreachable_);
   auto answer = http_->Take();
   if (!answer) {
     const Code code = answer.error().code;

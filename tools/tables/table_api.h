@@ -1,4 +1,4 @@
-// A client of DynamoDB's API on the nodes' HTTP ports, with eddyctl's login and TLS options. It has
+// A client of the members' DynamoDB API, with eddyctl's login and TLS options. It has
 // one request under way at a time, and moves on to the next member when one fails. One thread.
 #pragma once
 
@@ -25,7 +25,7 @@ class TableApi {
   // Uses the members in the region of the node that gave `status`, beginning `first` members after
   // that node. Borrows `global`, and connects only when it sends.
   TableApi(const GlobalOptions& global, const wire::NodeStatus& status, size_t first = 0);
-  // `addresses`: of HTTP ports.
+  // `addresses`: the HTTP ports of nodes that this process has started, which need no check.
   TableApi(const GlobalOptions& global, std::vector<client::Address> addresses, size_t first)
       : global_(&global), addresses_(std::move(addresses)), next_(first) {}
   [[nodiscard]] static Result<TableApi> Open(const GlobalOptions& global);
@@ -48,13 +48,17 @@ class TableApi {
                                    const std::function<bool(std::string_view item)>& take);
 
  private:
+  Result<std::unique_ptr<HttpClient>> Connect() const;
   void Transmit();
   Result<std::string> Receive();
 
   const GlobalOptions* global_;
+  // One of these two is empty.
+  std::vector<wire::MemberStatus> members_;
   std::vector<client::Address> addresses_;
-  size_t next_;  // counts round the addresses
+  size_t next_;  // counts round them
   std::unique_ptr<HttpClient> http_;
+  Error unreachable_{Code::kUnavailable, {}};  // why a request has found no http_
   // Of the current request.
   std::string operation_;
   std::string body_;

@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/routing.h"
+#include "tools/ctl/cluster_access.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
 
@@ -37,9 +39,8 @@ KeysOfCluster::KeysOfCluster(const GlobalOptions& global,
       bucket_(std::move(bucket)),
       walk_({.bucket = bucket_}, KeyWalk::Members{members.size()}) {
   for (const wire::MemberStatus& member : members) {
-    listers_.push_back({.name = member.name,
-                        .address = {.host = member.doors.host, .port = member.doors.native},
-                        .connection = nullptr});
+    listers_.push_back(
+        {.name = member.name, .address = client::AddressOf(member), .connection = nullptr});
   }
 }
 
@@ -114,8 +115,7 @@ Result<wire::KeyListReply> KeysOfCluster::Ask(Lister* lister, wire::KeyListReque
     return std::unexpected(error);
   };
   if (lister->connection == nullptr) {
-    auto connection =
-        client::Connection::Connect(lister->address, ConnectionOptionsFor(global_), deadline);
+    auto connection = global_.access->Connect(global_, lister->address);
     if (!connection) return failed(connection.error());
     lister->connection = std::move(*connection);
   }

@@ -95,7 +95,7 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   auto client = OpenClient(global, run.direct ? Routing::kGivenNodes : Routing::kReplicas,
                            run.options.window + 1);
   if (!client) return output.Fail(client.error());
-  const auto status = (*client)->Status();
+  const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   auto terms = AskTerms(global);
   if (!terms) return output.Fail(terms.error());

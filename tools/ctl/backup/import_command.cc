@@ -330,7 +330,7 @@ class ImportCommand {
     if (!client) return std::unexpected(client.error());
     client_ = *std::move(client);
     // Before the file is read: where nobody answers, one clear error and not one a line.
-    const auto status = client_->Status();
+    const auto status = AskStatus(global_);
     if (!status) return std::unexpected(status.error());
     has_standalone_port_ = std::ranges::any_of(
         status->members,

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "model/rdb/file.h"
+#include "tools/ctl/cluster_access.h"
 #include "tools/ctl/session.h"
 #include "tools/migrate/redis_client.h"
 
@@ -25,7 +26,9 @@ Result<std::shared_ptr<RedisClient>> OpenOwnRedisPort(const GlobalOptions& globa
   Result<std::shared_ptr<RedisClient>> node = Fail(Code::kUnavailable, "no node has a Redis port");
   for (const wire::MemberStatus& member : status->members) {
     if (!member.reachable || member.doors.resp == 0) continue;
-    node = RedisClient::Open({.host = member.doors.host, .port = member.doors.resp}, access);
+    const auto port = global.access->FindPort(global, member, wire::PortSwitch::Protocol::kRedis);
+    if (port) access.preamble = port->preamble;
+    node = port ? RedisClient::Open(port->address, access) : std::unexpected(port.error());
     if (node || node.error().code == Code::kDenied) break;
   }
   return node;

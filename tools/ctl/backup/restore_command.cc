@@ -115,7 +115,7 @@ class RestoreWork {
     if (!client) return std::unexpected(client.error());
     client_ = std::move(*client);
     // Before anything is read: where nobody answers, one clear error and not one a record.
-    const auto status = client_->Status();
+    const auto status = AskStatus(global_);
     if (!status) return std::unexpected(status.error());
     if (status->cluster != source_.cluster() && !flags_.another_cluster) {
       return Fail(Code::kWrongCluster,

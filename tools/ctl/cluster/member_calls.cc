@@ -91,14 +91,14 @@ void NoteUnreachableMachines(const Output& output, const Moving& moving,
 std::vector<client::Address> AddressesOfMembers(const wire::NodeStatus& status) {
   std::vector<client::Address> addresses;
   for (const wire::MemberStatus& member : CurrentMembers(status)) {
-    addresses.push_back({.host = member.doors.host, .port = member.doors.native});
+    addresses.push_back(AddressOf(member));
   }
   return addresses;
 }
 
 client::Address AddressOfSelf(const wire::NodeStatus& status) {
   for (const wire::MemberStatus& member : status.members) {
-    if (member.id == status.node) return {.host = member.doors.host, .port = member.doors.native};
+    if (member.id == status.node) return AddressOf(member);
   }
   // A node that has left still knows the members.
   const std::vector<client::Address> members = AddressesOfMembers(status);

@@ -134,7 +134,7 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
   std::vector<client::Address> self;
   for (const wire::MemberStatus& member : status->members) {
     if (member.id != status->node) continue;
-    self.push_back({.host = member.doors.host, .port = member.doors.native});
+    self.push_back(client::AddressOf(member));
   }
   if (self.empty()) {
     return output.Fail({Code::kUnavailable, "the node is not a member of a cluster"});

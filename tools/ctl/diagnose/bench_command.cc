@@ -21,6 +21,7 @@
 #include "base/figures.h"
 #include "base/limits.h"
 #include "base/nearest.h"
+#include "tools/ctl/cluster_access.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
@@ -158,13 +159,13 @@ Result<std::vector<BenchCell>> Plan(BenchOptions* bench) {
   return cells;
 }
 
-// The targets of a door: as given, but RESP as each node says of itself.
+// The targets of a door: as given, but RESP of an older node at the port that it announces.
 Result<std::vector<LoadTarget>> TargetsOf(const GlobalOptions& global, Door door) {
   const auto addresses = AddressesOf(global);
   if (!addresses) return std::unexpected(addresses.error());
   std::vector<LoadTarget> targets;
   for (const client::Address& address : *addresses) {
-    targets.push_back({.host = address.host, .port = address.port});
+    targets.push_back({.host = address.host, .port = address.port, .tls_name = address.tls_name});
   }
   if (door != Door::kResp && (door != Door::kNative || global.user.empty())) return targets;
   // This also logs in once at each node, which limits how many new passwords it checks at a time.
@@ -175,6 +176,12 @@ Result<std::vector<LoadTarget>> TargetsOf(const GlobalOptions& global, Door door
   if (door == Door::kNative) return targets;
   for (size_t i = 0; i < targets.size(); i++) {
     if (!answers[i]) return std::unexpected(answers[i].error());
+    const auto node = global.access->Connect(global, (*addresses)[i]);
+    if (!node) return std::unexpected(node.error());
+    if (const Digest cluster = (*node)->hello().layout; cluster != Digest()) {
+      targets[i].preamble = wire::EncodePortSwitch({wire::PortSwitch::Protocol::kRedis, cluster});
+      continue;
+    }
     for (const wire::MemberStatus& member : answers[i]->members) {
       if (member.id == answers[i]->node) targets[i].port = member.doors.resp;
     }
