@@ -138,7 +138,8 @@ HttpReply TellQuorum(Front* front, std::string_view query) {
 // Clients check these on each new connection, before they send a password.
 void AddIdentity(const wire::Hello* identity, HttpReply* reply) {
   if (identity == nullptr) return;
-  reply->headers.emplace_back("X-Eddy-Cluster", identity->cluster);
+  reply->headers.emplace_back("X-Eddy-Cluster-Base64",
+                              EncodeBase64(identity->cluster, Base64::kStandard));
   reply->headers.emplace_back("X-Eddy-Node-Id", identity->node.ToHex());
   if (const Digest id = identity->layout; id != Digest()) {
     reply->headers.emplace_back("X-Eddy-Cluster-Id", IdToHex(id.high, id.low));

@@ -7,6 +7,7 @@ const https = require("node:https");
 const { performance } = require("node:perf_hooks");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { checkOptions, regionNames } = require("./arguments.js");
+const { pinAgent } = require("./cluster_pin.js");
 const { EddyError, errorOf } = require("./errors.js");
 const { PATIENCE_MS, RegionChoice } = require("./region_choice.js");
 const { REPORT_PATH, reportFromMetrics } = require("./region_report.js");
@@ -35,7 +36,7 @@ const isAnswer = (response) => response.status < 500 || !NOT_AN_ANSWER.has(error
 class NoResponse extends EddyError {
   // `sent`: the node may have received the request. `untrusted`: its certificate was refused.
   constructor(address, cause, sent, untrusted) {
-    const advice = untrusted ? "does `tls.ca` have the cluster's CA?" : "is a node running there?";
+    const advice = untrusted ? "does `tls.ca` have the cluster's CA?" : cause.advice ?? "is a node running there?";
     super("unavailable", `${address}: ${cause.message || cause.code} (${advice})`);
     this.sent = sent;
     this.untrusted = untrusted;
@@ -82,13 +83,15 @@ class Node {
       const secure = this.#options.agent instanceof https.Agent;
       const length = body === undefined ? {} : { "Content-Length": body.length };
       const auth = anonymous ? undefined : this.#options.auth;
-      const request = (secure ? https : http).request({ ...this.#options, auth, method, path, headers: { ...headers, ...length } });
+      const within = (ms) => Math.max(0, Math.min(ms, deadline - performance.now(), TIMER_MAX_MS));
+      const options = { ...this.#options, listedAddress: this.#address, connectMs: within(silenceMs) };
+      const request = (secure ? https : http).request({ ...options, auth, method, path, headers: { ...headers, ...length } });
       let timer;
       let sent = false;
       const allow = (ms) => {
         clearTimeout(timer);
         const late = () => request.destroy(new Error("no response in time"));
-        timer = setTimeout(late, Math.max(0, Math.min(ms, deadline - performance.now(), TIMER_MAX_MS)));
+        timer = setTimeout(late, within(ms));
       };
       const connected = () => {
         sent = true;
@@ -96,11 +99,10 @@ class Node {
       };
       const fail = (error) => {
         clearTimeout(timer);
-        reject(new NoResponse(this.#address, error, sent, !sent && Boolean(request.socket?.authorizationError)));
+        reject(new NoResponse(this.#address, error, sent, !sent && Boolean(error.untrusted)));
       };
-      allow(silenceMs);
       request.on("error", fail);
-      request.on("socket", (socket) => (request.reusedSocket ? connected() : socket.once(secure ? "secureConnect" : "connect", connected)));
+      request.on("socket", connected);
       request.on("response", (response) => {
         const finish = (rest) => {
           clearTimeout(timer);
@@ -131,10 +133,10 @@ class Cluster {
 
   constructor(nodes, options) {
     const { user, password, tls, regions, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
-    this.#agent = new (tls ? https : http).Agent({ ...tls, keepAlive: true });
     const auth = user || password ? `${user ?? ""}:${password ?? ""}` : undefined;
-    const addresses = Array.isArray(nodes) ? nodes : nodes.split(",");
-    this.#nodes = addresses.map((address) => new Node(address.trim(), { agent: this.#agent, auth }));
+    const addresses = (Array.isArray(nodes) ? nodes : nodes.split(",")).map((address) => address.trim());
+    this.#agent = pinAgent(new (tls ? https : http).Agent({ ...tls, keepAlive: true }), addresses);
+    this.#nodes = addresses.map((address) => new Node(address, { agent: this.#agent, auth }));
     if (this.#nodes.length === 0) throw new TypeError("no node to talk to: give at least one");
     // Each client prefers another node, which spreads the load.
     const ranks = this.#nodes.map(() => Math.random());

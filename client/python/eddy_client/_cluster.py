@@ -16,7 +16,8 @@ import time
 import urllib.parse
 from typing import Iterator, Mapping, Sequence, Union
 
-from . import _region_report
+from . import _cluster_pin, _region_report
+from ._cluster_pin import ClusterPin
 from ._connection import Connection, Limit, Response
 from ._errors import EddyError, UnknownOutcome, error_from_json
 from ._region_choice import PATIENCE_SECONDS, RegionChoice
@@ -90,18 +91,24 @@ class Stream(Response):
         self.connection = connection
 
 
+class _OtherCluster(ConnectionError):
+    pass
+
+
 class _NoResponse(EddyError):
     def __init__(self, node: Node, cause: OSError, sent: bool):
         self.sent = sent  # whether the node may have received the whole request
         self.untrusted = isinstance(cause, ssl.SSLCertVerificationError)
         advice = "does `tls` trust the cluster's CA?" if self.untrusted else "is a node running there?"
+        if isinstance(cause, _OtherCluster):
+            advice = "check the addresses"
         super().__init__("unavailable", f"{node.address}: {str(cause) or type(cause).__name__} ({advice})")
 
 
 class Node:
     """One address, its recent failures, and the idle connections to it."""
 
-    def __init__(self, address: str, tls: ssl.SSLContext | None, runtime: Runtime):
+    def __init__(self, address: str, tls: ssl.SSLContext | None, runtime: Runtime, pin: ClusterPin):
         parts = urllib.parse.urlsplit("//" + address)
         if not parts.hostname or parts.path:
             raise ValueError(f"{address!r} is not an address: give HOST or HOST:PORT")
@@ -110,6 +117,7 @@ class Node:
         self._authority = f"[{self._host}]:{self._port}" if ":" in self._host else f"{self._host.encode('idna').decode()}:{self._port}"
         self._tls = tls
         self._runtime = runtime
+        self._pin = pin
         # No lock, because a thread that held one at a fork would never release it in the child.
         self._idle: collections.deque[Connection] = collections.deque()
         self._failures = 0
@@ -176,6 +184,16 @@ class Node:
             if connection.is_reusable():
                 return connection
             connection.close()
+        with contextlib.ExitStack() as unless_kept:
+            connection = await Connection.open(self._runtime, self._host, self._port, self._tls, limit)
+            unless_kept.callback(connection.close)
+            await connection.send(self._encode(Request("HEAD", _cluster_pin.PATH)), limit)
+            if not self._pin.admits(self.address, (await connection.read_head(limit)).headers):
+                raise _OtherCluster("the node belongs to another cluster than the node that answered first")
+            if connection.is_reusable():
+                unless_kept.pop_all()
+                return connection
+        # Some proxies allow only one request on a connection.
         return await Connection.open(self._runtime, self._host, self._port, self._tls, limit)
 
 
@@ -193,7 +211,9 @@ class Cluster:
         self.runtime = runtime
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
-        self._nodes = [Node(address.strip(), tls, runtime) for address in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+        addresses = [address.strip() for address in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+        self._pin = ClusterPin(addresses)
+        self._nodes = [Node(address, tls, runtime, self._pin) for address in addresses]
         if not self._nodes:
             raise ValueError("no node to talk to: give at least one")
         self._tls = tls
@@ -311,7 +331,7 @@ class Cluster:
         return chosen
 
     def _probe_blocking(self, index: int) -> None:
-        with contextlib.closing(Node(self._nodes[index].address, self._tls, BlockingRuntime())) as node:
+        with contextlib.closing(Node(self._nodes[index].address, self._tls, BlockingRuntime(), self._pin)) as node:
             run_blocking(self._probe(index, node, PATIENCE_SECONDS))
 
     async def _probe(self, index: int, node: Node, seconds: float) -> None:

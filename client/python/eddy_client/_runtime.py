@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import contextlib
 import select
 import socket
 import threading
@@ -67,7 +68,25 @@ class BlockingRuntime:
         time.sleep(seconds)
 
     async def resolve(self, host: str, port: int, seconds: float) -> list[Any]:
-        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        with contextlib.suppress(socket.gaierror):
+            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        found: concurrent.futures.Future[list[Any]] = concurrent.futures.Future()
+
+        def look_up() -> None:
+            try:
+                found.set_result(socket.getaddrinfo(host, port, type=socket.SOCK_STREAM))
+            except OSError as error:
+                found.set_exception(error)
+
+        # getaddrinfo has no timeout, and another node may be able to serve the request.
+        try:
+            threading.Thread(target=look_up, name="eddy-lookup", daemon=True).start()
+        except RuntimeError:  # the interpreter is exiting
+            look_up()
+        try:
+            return found.result(min(seconds, threading.TIMEOUT_MAX))
+        except concurrent.futures.TimeoutError:
+            raise TimeoutError("the name was not resolved in time") from None
 
     async def run_workers(self, worker: Worker, count: int) -> None:
         # The calling thread is one of the workers, so that it notices a KeyboardInterrupt.
