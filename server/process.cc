@@ -278,7 +278,8 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                   .exposure = exposure_,
                                   .shutdown = shutdown_,
                                   .faults = faults_.get(),
-                                  .compactor = directory_.compactor()},
+                                  .compactor = directory_.compactor(),
+                                  .log = options_.levels},
                    start);
   tables_ = std::make_unique<ProcessTables>(listeners_->http_front(), &*cluster_, &shard_->node(),
                                             &shard_->admission(), &*inspector_, config_.deadline,
@@ -524,6 +525,7 @@ void Process::OnSignal(int signal) {
   }
   if (!shutdown_.serving()) {
     log_.Log(LogLevel::kWarning, "received a second signal: exiting at once");
+    if (options_.levels != nullptr) options_.levels->Flush();
     _exit(static_cast<int>(ExitCode::kFailed));
   }
   log_.Log(LogLevel::kInfo, fmt::format("{}: finishing the requests in progress, then stopping",

@@ -1,8 +1,10 @@
 #include "server/run_node.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 #include <functional>
 #include <string>
 #include <vector>
@@ -25,11 +27,26 @@ LineLog::Form LogFormOf(const Config& config) {
   return json ? LineLog::Form::kJson : LineLog::Form::kText;
 }
 
+// The loop waits for that disk anyway, and without a buffer a crash loses no line.
+bool LogsToDataDisk(const Config& config) {
+  struct stat log{};
+  if (fstat(STDERR_FILENO, &log) != 0 || !S_ISREG(log.st_mode)) return false;
+  std::error_code ignored;
+  // The directory may not exist yet.
+  for (auto path = std::filesystem::absolute(config.data_dir, ignored); path.has_relative_path();
+       path = path.parent_path()) {
+    if (struct stat data{}; stat(path.c_str(), &data) == 0) return data.st_dev == log.st_dev;
+  }
+  return false;
+}
+
 LineLog LogOf(const Config& config) {
+  constexpr size_t kLogBufferBytes = 1024 * 1024;
   return LineLog({.fd = STDERR_FILENO,
                   .form = LogFormOf(config),
                   .least = config.log_level,
-                  .node = config.name});
+                  .node = config.name,
+                  .buffer_bytes = LogsToDataDisk(config) ? 0 : kLogBufferBytes});
 }
 
 ExitCode RunMember(Config config, const Process::Reread& reread,
@@ -60,6 +77,7 @@ ExitCode RunWith(const std::function<CommandLine()>& read) {
     fputs(line.text.c_str(), *line.exit == ExitCode::kOk ? stdout : stderr);
     return *line.exit;
   }
+  // Not for the forked cores, which lack its thread.
   LineLog log = LogOf(line.config);
   const auto reread = [&](unsigned core) -> Process::Reread {
     return [&, core]() -> Result<Config> {
@@ -71,14 +89,14 @@ ExitCode RunWith(const std::function<CommandLine()>& read) {
   const auto run = [&](const Config& config, unsigned core, const std::function<void()>& started) {
     const auto advice = core == 1 ? CoresLeftOut(line.config) : std::nullopt;
     if (!advice) return RunMember(config, reread(core), started);
-    log.Log(LogLevel::kError, *advice);
+    LogOf(line.config).Log(LogLevel::kError, *advice);
     return ExitCode::kDataDirectory;
   };
   const auto run_core = [&](unsigned core, const std::function<void()>& started) {
     // One that is started again must not undo a reload, which may have ended trust_local.
     const Result<Config> config = reread(core)();
     if (config) return run(*config, core, started);
-    log.Log(LogLevel::kError, config.error().text);
+    LogOf(line.config).Log(LogLevel::kError, config.error().text);
     return ExitCode::kConfig;
   };
   LogFatalSignals(LogFormOf(line.config), line.config.name);

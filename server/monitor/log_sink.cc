@@ -1,7 +1,5 @@
 #include "server/monitor/log_sink.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <chrono>
 
@@ -9,6 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/text.h"
+#include "server/monitor/log_buffer.h"
 
 namespace eddy::server {
 
@@ -36,6 +35,13 @@ void AppendEscaped(std::string_view text, bool json, std::string* out) {
       }
     }
   }
+}
+
+std::string LogLineOfNow(const LineLog::Options& options, LogLevel level, std::string_view text) {
+  const auto wall =
+      std::chrono::time_point_cast<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  return FormatLogLine(options.form, WallTime(wall.time_since_epoch()), level, options.node, text) +
+         '\n';
 }
 
 }  // namespace
@@ -81,20 +87,31 @@ std::string FormatLogLine(LineLog::Form form, WallTime at, LogLevel level, std::
   return line;
 }
 
+LineLog::LineLog(Options options) : options_(std::move(options)), least_(options_.least) {
+  if (options_.buffer_bytes == 0) return;
+  const auto describe_gap = [own = options_](uint64_t lines) {
+    return LogLineOfNow(own, LogLevel::kWarning,
+                        fmt::format("log lines dropped here: {}. Check the program that reads this "
+                                    "log, because it was too slow",
+                                    lines));
+  };
+  buffer_ = std::make_shared<LogBuffer>(options_.fd, options_.buffer_bytes, describe_gap);
+}
+
+void LineLog::Flush() {
+  if (buffer_ != nullptr) buffer_->Flush(std::chrono::seconds(1));
+}
+
+uint64_t LineLog::lines_dropped() const { return buffer_ == nullptr ? 0 : buffer_->dropped(); }
+
 void LineLog::Log(LogLevel level, std::string_view text) {
   if (level >= least_) LogAlways(level, text);
 }
 
 void LineLog::LogAlways(LogLevel level, std::string_view text) {
-  const std::lock_guard lock(mutex_);
-  const auto wall =
-      std::chrono::time_point_cast<std::chrono::milliseconds>(std::chrono::system_clock::now());
-  line_ =
-      FormatLogLine(options_.form, WallTime(wall.time_since_epoch()), level, options_.node, text);
-  line_ += '\n';
-  // One write, so that lines of several processes on one pipe do not mix. A log that cannot be
-  // written is no reason to stop serving.
-  [[maybe_unused]] const ssize_t written = ::write(options_.fd, line_.data(), line_.size());
+  std::string line = LogLineOfNow(options_, level, text);
+  if (buffer_ == nullptr) return WriteLogLine(options_.fd, line);
+  buffer_->Add(std::move(line));
 }
 
 void LimitedLog::Log(MonotonicTime now, std::string_view cause, LogLevel level,

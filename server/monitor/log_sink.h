@@ -6,7 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
-#include <mutex>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +16,8 @@
 
 namespace eddy::server {
 
+class LogBuffer;
+
 class LineLog final : public LogSink {
  public:
   enum class Form { kText, kJson };
@@ -24,9 +26,12 @@ class LineLog final : public LogSink {
     Form form = Form::kText;
     LogLevel least = LogLevel::kInfo;
     std::string node;  // on every line; empty: not shown
+    // For lines that wait for the reader (server/monitor/log_buffer.h). Zero: Log itself writes.
+    size_t buffer_bytes = 0;
   };
 
-  explicit LineLog(Options options) : options_(std::move(options)), least_(options_.least) {}
+  explicit LineLog(Options options);
+  ~LineLog() override { Flush(); }
 
   // Any thread.
   void Log(LogLevel level, std::string_view text) override;
@@ -34,12 +39,14 @@ class LineLog final : public LogSink {
   void LogAlways(LogLevel level, std::string_view text);
   LogLevel least() const { return least_; }
   void SetLeast(LogLevel least) { least_ = least; }
+  // Before the process ends: gives the reader a second to take the buffered lines.
+  void Flush();
+  uint64_t lines_dropped() const;
 
  private:
   const Options options_;
   std::atomic<LogLevel> least_;
-  std::mutex mutex_;
-  std::string line_;  // scratch; guarded by mutex_
+  std::shared_ptr<LogBuffer> buffer_;  // null without one
 };
 
 std::string_view LogLevelName(LogLevel level);

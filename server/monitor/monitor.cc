@@ -309,6 +309,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("client_requests_too_late", shard.too_late());
   add("client_requests_crowded_out", shard.crowded_out());
   add("freed_memory_returned", memory_returns_);
+  add("log_lines_dropped", parts_.log == nullptr ? 0 : parts_.log->lines_dropped());
   add("loop_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(0));
   add("sync_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(1));
   add("client_connections_accepted", accepted);

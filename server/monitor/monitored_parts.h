@@ -29,6 +29,7 @@ struct MonitoredParts {
   const Shutdown& shutdown;
   const FaultTable* faults;       // null without fault injection
   storage::Compactor* compactor;  // null for the engine in memory
+  const LineLog* log = nullptr;
 };
 
 }  // namespace eddy::server

@@ -1,6 +1,10 @@
 // The daemon's log: lines that machines can read whatever is in them, and no floods.
 #include "server/monitor/log_sink.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
 #include <string>
 #include <vector>
 
@@ -18,6 +22,27 @@ constexpr WallTime kMoment{std::chrono::milliseconds(1'700'000'000'123)};
 TEST(LineLog, WritesTextForPeople) {
   EXPECT_EQ(FormatLogLine(LineLog::Form::kText, kMoment, LogLevel::kWarning, "n1", "not ready"),
             "2023-11-14T22:13:20.123Z warning n1  not ready");
+}
+
+TEST(LineLog, DropsAndCountsLinesWhileNobodyReadsAndThenSaysSo) {
+  std::array<int, 2> ends{};
+  ASSERT_EQ(pipe(ends.data()), 0);
+  std::string seen(static_cast<size_t>(fcntl(ends[1], F_GETPIPE_SZ)), ' ');
+  ASSERT_EQ(write(ends[1], seen.data(), seen.size()), std::ssize(seen));
+  {
+    LineLog log({.fd = ends[1], .buffer_bytes = 1});
+    for (const char* text : {"first", "second", "third"}) log.Log(LogLevel::kInfo, text);
+    EXPECT_EQ(log.lines_dropped(), 2U);
+    for (seen.clear(); !seen.contains("too slow");) {
+      std::array<char, 4096> bytes{};
+      const ssize_t count = read(ends[0], bytes.data(), bytes.size());
+      ASSERT_GT(count, 0);
+      seen.append(bytes.data(), static_cast<size_t>(count));
+    }
+  }
+  EXPECT_LT(seen.find("first"), seen.find("dropped here"));
+  EXPECT_TRUE(seen.contains("dropped here: 2.") && !seen.contains("second"));
+  for (const int end : ends) close(end);
 }
 
 TEST(LineLog, WritesOneJsonObjectALine) {
