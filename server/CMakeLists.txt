@@ -97,7 +97,7 @@ eddy_library(eddy_server
           net/tcp_listener.cc
           net/peer_tunnels.cc net/tunnel_notice.cc net/tunnel_relay.cc
           net/call_relay.cc net/client_memory.cc
-          net/announcement.cc
+          net/announcement.cc net/resolver.cc
           auth/first_user.cc
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
           auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc

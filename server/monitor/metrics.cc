@@ -178,6 +178,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"peer_connections_made", "Connections established with other nodes."},
     {"peer_connections_lost", "Connections with other nodes that were lost."},
     {"log_lines_dropped", "Log lines that were dropped because their reader was too slow."},
+    {"name_lookups_failed", "Failed lookups of other nodes' names. The last good address stays."},
     {"relayed_calls", "Calls that this node passed on to a member that eddyctl did not reach."},
     {"relayed_calls_refused", "Calls that were not passed on, because too many were waiting."},
     {"tunnels_opened", "Connections with other nodes that were made through a relay."},

@@ -1,6 +1,5 @@
 #include "server/net/gossip_door.h"
 
-#include <netdb.h>
 #include <netinet/in.h>
 
 #include <algorithm>
@@ -14,12 +13,6 @@
 
 namespace eddy::server {
 
-struct GossipDoor::Lookup {
-  uv_getaddrinfo_t request;
-  GossipDoor* door;
-  gossip::Address of;
-};
-
 // The one that is used stays so, where it is still among them.
 void GossipDoor::Name::Take(std::vector<sockaddr_storage> found) {
   const auto is_used = [&](const sockaddr_storage& address) {
@@ -32,11 +25,12 @@ void GossipDoor::Name::Take(std::vector<sockaddr_storage> found) {
 }
 
 GossipDoor::GossipDoor(uv_loop_t* loop, gossip::Address at, Receive receive, Clock clock,
-                       FaultTable* faults)
+                       Resolver* resolver, FaultTable* faults)
     : loop_(loop),
       at_(std::move(at)),
       receive_(std::move(receive)),
       clock_(std::move(clock)),
+      resolver_(resolver),
       faults_(faults) {}
 
 GossipDoor::~GossipDoor() { CHECK(empty()); }
@@ -183,10 +177,11 @@ bool GossipDoor::SendTo(const sockaddr_storage& address, std::string_view bytes)
 }
 
 bool GossipDoor::SendToName(const gossip::Address& to, std::string_view bytes) {
-  Name* name = Find(to);
-  if (name == nullptr) return false;
-  const bool due = name->addresses.empty() || clock_() - name->looked_up_at >= kKnownFor;
-  if (due && !name->looking) LookUp(to, name);
+  auto found = resolver_->Find(to.host, to.port, clock_(), kKnownFor);
+  if (!found) return false;
+  if (names_.size() >= kNamesMax && !names_.contains(to)) names_.clear();
+  Name* const name = &names_[to];
+  name->Take(*std::move(found));
   const bool heard = name->heard_at && clock_() - *name->heard_at < kHeardFor;
   // One of another family than this socket's fails at once.
   for (size_t i = 0; i < name->addresses.size(); ++i) {
@@ -196,12 +191,6 @@ bool GossipDoor::SendToName(const gossip::Address& to, std::string_view bytes) {
     if (sent) return true;
   }
   return false;
-}
-
-GossipDoor::Name* GossipDoor::Find(const gossip::Address& to) {
-  if (names_.size() >= kNamesMax && !names_.contains(to) && lookups_ == 0) names_.clear();
-  if (names_.size() >= kNamesMax && !names_.contains(to)) return nullptr;
-  return &names_[to];
 }
 
 void GossipDoor::Heard(const sockaddr* from) {
@@ -215,30 +204,6 @@ void GossipDoor::Heard(const sockaddr* from) {
     name.used = static_cast<size_t>(found - name.addresses.begin());
     name.heard_at = clock_();
   }
-}
-
-void GossipDoor::LookUp(const gossip::Address& to, Name* name) {
-  auto lookup = std::make_unique<Lookup>(Lookup{.request = {}, .door = this, .of = to});
-  lookup->request.data = lookup.get();
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_DGRAM;
-  const int failed = uv_getaddrinfo(
-      loop_, &lookup->request,
-      [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
-        const std::unique_ptr<Lookup> owned(static_cast<Lookup*>(request->data));
-        GossipDoor* door = owned->door;
-        --door->lookups_;
-        Name& looked_up = door->names_[owned->of];
-        looked_up.looking = false;
-        looked_up.looked_up_at = door->clock_();
-        if (status == 0) looked_up.Take(AddressesOf(found));
-        uv_freeaddrinfo(found);
-      },
-      to.host.c_str(), std::to_string(to.port).c_str(), &hints);
-  if (failed != 0) return;
-  name->looking = true;
-  ++lookups_;
-  static_cast<void>(lookup.release());  // the callback owns it
 }
 
 void GossipDoor::Close() {

@@ -23,6 +23,7 @@
 #include "gossip/member.h"
 #include "gossip/packet.h"
 #include "server/net/fault_table.h"
+#include "server/net/resolver.h"
 #include "wire/tls/datagram.h"
 
 namespace eddy::server {
@@ -40,8 +41,8 @@ class GossipDoor {
   using Receive = std::function<void(const gossip::Address& from, std::string_view bytes)>;
   using Clock = std::function<MonotonicTime()>;
 
-  // The port 0 opens no door. `faults` may be null, and outlives the door.
-  GossipDoor(uv_loop_t* loop, gossip::Address at, Receive receive, Clock clock,
+  // The port 0 opens no door. `faults` may be null. It and `resolver` outlive the door.
+  GossipDoor(uv_loop_t* loop, gossip::Address at, Receive receive, Clock clock, Resolver* resolver,
              FaultTable* faults = nullptr);
   ~GossipDoor();
   GossipDoor(const GossipDoor&) = delete;
@@ -60,7 +61,7 @@ class GossipDoor {
   void Tick(MonotonicTime now);
 
   void Close();
-  bool empty() const { return socket_ == nullptr && lookups_ == 0; }
+  bool empty() const { return socket_ == nullptr; }
   const Counters& counters() const { return counters_; }
 
  private:
@@ -83,12 +84,9 @@ class GossipDoor {
     std::vector<sockaddr_storage> addresses;  // empty: none was found yet
     size_t used = 0;                          // of them; the next one that is sent to
     std::optional<MonotonicTime> heard_at;    // when something came from that one last
-    MonotonicTime looked_up_at;
-    bool looking = false;
 
     void Take(std::vector<sockaddr_storage> found);
   };
-  struct Lookup;
 
   void CloseSocket();
 
@@ -99,23 +97,20 @@ class GossipDoor {
   bool Passes(FaultTable::Direction direction, const gossip::Address& peer, std::string_view bytes);
   bool SendTo(const sockaddr_storage& address, std::string_view bytes);
   bool SendToName(const gossip::Address& to, std::string_view bytes);
-  // Null where no more names are remembered.
-  Name* Find(const gossip::Address& to);
   void Heard(const sockaddr* from);
-  void LookUp(const gossip::Address& to, Name* name);
   void OnDatagram(std::string_view bytes, const sockaddr* from);
 
   uv_loop_t* const loop_;
   const gossip::Address at_;
   const Receive receive_;
   const Clock clock_;
+  Resolver* const resolver_;
   FaultTable* const faults_;
 
   // Heap-allocated, since libuv uses it until its close callback, which frees it.
   uv_udp_t* socket_ = nullptr;
   bool closing_ = false;
   std::map<gossip::Address, Name> names_;
-  size_t lookups_ = 0;
   std::deque<Kept> kept_;
   // One byte more, so that a longer datagram is seen to be one.
   std::array<char, kDatagramBytesMax + 1> buffer_{};

@@ -6,17 +6,8 @@
 #include <fmt/core.h>
 
 #include "server/net/peer_transport.h"
-#include "server/net/socket_address.h"
 
 namespace eddy::server {
-
-// A name that the system is looking up for a dial.
-struct PeerTransport::Lookup {
-  uv_getaddrinfo_t request;
-  PeerTransport* transport;
-  Target* target;
-  uint64_t dial;  // Target::dials when it began
-};
 
 void PeerTransport::TickDials(MonotonicTime now) {
   for (auto& [id, link] : links_) {
@@ -54,8 +45,10 @@ void PeerTransport::TickDials(MonotonicTime now) {
 void PeerTransport::Dial(Target* target, const Path& path, MonotonicTime now) {
   const std::string& host = path.relay != nullptr ? path.relay->doors.host : target->host;
   const uint16_t port = path.relay != nullptr ? path.relay->doors.peer : target->port;
+  // A peer that has to be dialled may have moved, so its name is looked up again soon.
+  const auto addresses = resolver_.Find(host, port, now, options_.redial_max);
+  if (addresses && addresses->empty()) return;  // the next tick tries again
   target->path = path;
-  ++target->dials;
   target->dialling = true;
   target->connection = nullptr;
   // Half of the pause is drawn, so that nodes that started together do not dial together.
@@ -67,41 +60,9 @@ void PeerTransport::Dial(Target* target, const Path& path, MonotonicTime now) {
   if (options_.faults != nullptr && options_.faults->Cuts(host, port)) {
     return DialFailed(target, "an injected fault");
   }
-
-  sockaddr_storage address{};
-  if (NumericAddress(host, port, &address)) {
-    return DialAddresses(target, {address});
-  }
-  auto lookup =
-      std::make_unique<Lookup>(Lookup{.transport = this, .target = target, .dial = target->dials});
-  lookup->request.data = lookup.get();
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  const int failed = uv_getaddrinfo(
-      shared_.loop, &lookup->request,
-      [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
-        const std::unique_ptr<Lookup> owned(static_cast<Lookup*>(request->data));
-        PeerTransport* self = owned->transport;
-        --self->lookups_;
-        const bool cancelled = !owned->target->dialling || owned->target->dials != owned->dial;
-        if (cancelled) return uv_freeaddrinfo(found);
-        if (status != 0) {
-          self->DialFailed(owned->target, uv_strerror(status));
-        } else if (!self->closing_) {
-          self->DialAddresses(owned->target, AddressesOf(found));
-        }
-        uv_freeaddrinfo(found);
-      },
-      host.c_str(), std::to_string(port).c_str(), &hints);
-  if (failed != 0) return DialFailed(target, uv_strerror(failed));
-  ++lookups_;
-  static_cast<void>(lookup.release());  // the callback owns it
-}
-
-void PeerTransport::DialAddresses(Target* target, std::vector<sockaddr_storage> addresses) {
-  std::ranges::reverse(addresses);
-  target->untried = std::move(addresses);
-  if (!DialNext(target)) DialFailed(target, "the name has no address");
+  if (!addresses) return DialFailed(target, addresses.error().text);
+  target->untried.assign(addresses->rbegin(), addresses->rend());
+  target->dialling = DialNext(target);
 }
 
 bool PeerTransport::DialNext(Target* target) {

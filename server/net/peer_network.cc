@@ -42,7 +42,7 @@ PeerNetwork::PeerNetwork(const ProcessContext& context, const Options& options, 
       gossip_(
           context.loop, gossip::Address{context.config.listen, *context.config.peer},
           [this](const gossip::Address& from, std::string_view bytes) { OnDatagram(from, bytes); },
-          [this] { return clock_.Read().monotonic; }, options.faults),
+          [this] { return clock_.Read().monotonic; }, &transport_.resolver(), options.faults),
       last_round_(options.last_round),
       on_busy_(options.on_busy),
       on_script_(options.on_script) {}
@@ -171,6 +171,7 @@ void PeerNetwork::AddCounters(std::vector<wire::Counter>* counters) const {
   add("peer_refusals", peers.refusals);
   add("peer_bytes_read", transport_.bytes_read());
   add("peer_bytes_written", transport_.bytes_written());
+  add("name_lookups_failed", transport_.resolver().failures());
   add("tunnels_opened", peers.tunnels_opened);
   add("tunnel_bytes_relayed", transport_.relay().bytes_relayed());
   add("now_tunnels", transport_.Tunnels().size());

@@ -39,6 +39,7 @@
 #include "server/monitor/log_sink.h"
 #include "server/net/fault_gate.h"
 #include "server/net/fault_table.h"
+#include "server/net/resolver.h"
 #include "server/net/route_policy.h"
 #include "server/net/second_copy.h"
 #include "server/net/tcp_connection.h"
@@ -156,7 +157,7 @@ class PeerTransport {
   void Tick(MonotonicTime now);
 
   void Close();
-  bool empty() const { return listener_.empty() && dialled_.empty() && lookups_ == 0; }
+  bool empty() const { return listener_.empty() && dialled_.empty(); }
 
   // As its hello said, and before one was heard, as SetCluster did; null: of an unknown node.
   const ring::Doors* DoorsOf(NodeId node) const;
@@ -174,6 +175,8 @@ class PeerTransport {
   std::map<std::string, std::string> Tunnels() const;
   // How many of those it still cannot reach directly.
   size_t CountBrokenLinks() const;
+  Resolver& resolver() { return resolver_; }
+  const Resolver& resolver() const { return resolver_; }
   const TunnelRelay& relay() const { return relay_; }
   const Counters& counters() const { return counters_; }
   uint64_t bytes_read() const { return shared_.bytes_read; }
@@ -216,7 +219,6 @@ class PeerTransport {
     MonotonicTime dial_at;
     Duration backoff{};
     Path path = {};  // of the last dial
-    uint64_t dials = 0;
 
     bool JoinsTunnel() const { return dialling && path.relay != nullptr; }
     bool HasAddressOf(const Target& other) const {
@@ -259,7 +261,6 @@ class PeerTransport {
 
     const ring::Doors& next_hop() const { return relay != nullptr ? relay->doors : doors; }
   };
-  struct Lookup;
   struct Apart {
     ring::Doors doors;
     MonotonicTime called_at;
@@ -302,7 +303,6 @@ class PeerTransport {
   // Dialling (peer_dialling.cc).
   void TickDials(MonotonicTime now);
   void Dial(Target* target, const Path& path, MonotonicTime now);
-  void DialAddresses(Target* target, std::vector<sockaddr_storage> addresses);
   // Dials the next address, if there is one left.
   bool DialNext(Target* target);
   void DialFailed(Target* target, std::string_view why);
@@ -360,7 +360,7 @@ class PeerTransport {
   size_t members_ = 0;
   std::optional<MonotonicTime> began_at_;
   std::unordered_map<TcpConnection*, std::unique_ptr<TcpConnection>> dialled_;
-  size_t lookups_ = 0;
+  Resolver resolver_;
   bool closing_ = false;
   MonotonicTime times_checked_at_;
   Counters counters_;

@@ -50,11 +50,12 @@ class GossipDoorTest : public ::testing::Test {
         [end](const gossip::Address& from, std::string_view bytes) {
           end->heard.emplace_back(from, bytes);
         },
-        RealTime, end == &a_ ? &faults_ : nullptr);
+        RealTime, &resolver_, end == &a_ ? &faults_ : nullptr);
     return end->door->Open();
   }
 
   FaultTable faults_{Random(1)};  // of a
+  Resolver resolver_;
   TestLoop loop_;
   End a_;
   End b_;
