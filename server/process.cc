@@ -17,6 +17,7 @@
 #include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
+#include "server/detached_call.h"
 #include "server/net/announcement.h"
 #include "server/process_tables.h"
 #include "server/reload.h"
@@ -451,11 +452,16 @@ void Process::Tick() {
     monitor_->Sample(moment.monotonic);
     monitor_->events().WriteOn(&*inspector_);
     admin_->CheckBackup();
-    tls_.Refresh(moment.monotonic);
     listeners_->ReportFileShortage();
     listeners_->CheckTimes(moment.monotonic);
   }
   monitor_->Tick(moment.monotonic);
+  tls_.Refresh(moment.monotonic);
+  // A finished reload includes the certificates, unless their files hang.
+  if (HasReturned(reread_) &&
+      (!tls_.is_reading() || moment.monotonic > reload_began_ + kSampleEvery)) {
+    FinishReload(reread_.get());
+  }
 
   if (!shutdown_.serving()) {
     AdvanceStop();
@@ -537,7 +543,12 @@ void Process::Reload() {
   if (!options_.reread || !shutdown_.serving()) return;
   TellServiceManager(fmt::format("RELOADING=1\nMONOTONIC_USEC={}", uv_hrtime() / 1000));
   tls_.Reload();
-  const Result<Config> read = options_.reread();
+  reload_began_ = clock();
+  reread_ = CallDetached(options_.reread);
+}
+
+void Process::FinishReload(const Result<Config>& read) {
+  if (!shutdown_.serving()) return;
   if (!read) {
     log_.Log(LogLevel::kError,
              fmt::format("SIGHUP: the configuration has mistakes, and nothing was changed: {}",

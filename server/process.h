@@ -20,6 +20,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -60,6 +61,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
     ExitCode exit;
     std::string text;
   };
+  // Runs as server/detached_call.h says.
   using Reread = std::function<Result<Config>()>;
   struct Options {
     // The same object as `log`, if its level may be changed while the process runs.
@@ -135,11 +137,12 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   // From within a script: keeps its time from passing for a failure, here and on the other members.
   void NoteScriptBusy();
   void Reload();
+  void FinishReload(const Result<Config>& read);
   void BeginStop(Shutdown::Then then);
   void AdvanceStop();
   void Close();
 
-  Config config_;  // changed by Reload alone
+  Config config_;  // changed by FinishReload alone
   const Options options_;
   LogSink& log_;
   LimitedLog limited_log_{&log_};
@@ -175,6 +178,8 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   uint64_t settings_version_ = 0;  // that the shard and the listeners use
   uint64_t view_ = 0;              // which of cluster_->views() the shard uses
   MonotonicTime sampled_at_;
+  std::future<Result<Config>> reread_;  // of a reload in progress
+  MonotonicTime reload_began_;
   cluster::Effects effects_;  // scratch
 };
 

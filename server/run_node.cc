@@ -80,7 +80,7 @@ ExitCode RunWith(const std::function<CommandLine()>& read) {
   // Not for the forked cores, which lack its thread.
   LineLog log = LogOf(line.config);
   const auto reread = [&](unsigned core) -> Process::Reread {
-    return [&, core]() -> Result<Config> {
+    return [read, core]() -> Result<Config> {
       const CommandLine now = read();
       if (now.exit) return Fail(Code::kInvalidArgument, now.text);
       return ConfigOfCore(now.config, core);
@@ -113,7 +113,7 @@ int RunNode(int argc, char** argv) {
   for (char** variable = environ; *variable != nullptr; ++variable) {
     environment.emplace_back(*variable);
   }
-  return static_cast<int>(RunWith([&] { return ReadCommandLine(argc, argv, environment); }));
+  return static_cast<int>(RunWith([=] { return ReadCommandLine(argc, argv, environment); }));
 }
 
 }  // namespace eddy::server

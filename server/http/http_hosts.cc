@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <fstream>
+#include <set>
 #include <sstream>
 #include <utility>
 
 #include "base/text.h"
+#include "server/clock.h"
+#include "server/detached_call.h"
 #include "server/http/http_message.h"
 #include "server/net/socket_address.h"
 
@@ -23,8 +26,40 @@ std::string NameOf(std::string_view host) {
 
 }  // namespace
 
+class HttpHosts::HostsFile {
+ public:
+  explicit HostsFile(std::string path) : path_(std::move(path)), names_(Read(path_)) {}
+
+  bool Has(const std::string& name) {
+    if (HasReturned(reading_)) names_ = reading_.get();
+    if (!reading_.valid() && Moment() >= read_again_at_) {
+      read_again_at_ = Moment() + std::chrono::seconds(1);
+      reading_ = CallDetached([path = path_] { return Read(path); });
+    }
+    return names_.contains(name);
+  }
+
+ private:
+  static std::set<std::string> Read(const std::string& path) {
+    std::set<std::string> names;
+    std::ifstream file(path);
+    for (std::string line; std::getline(file, line);) {
+      std::istringstream words(line.substr(0, line.find('#')));
+      std::string word;
+      words >> word;  // the address
+      while (words >> word) names.insert(LowerCase(word));
+    }
+    return names;
+  }
+
+  const std::string path_;
+  std::set<std::string> names_;
+  std::future<std::set<std::string>> reading_;
+  MonotonicTime read_again_at_;
+};
+
 HttpHosts::HttpHosts(std::vector<std::string> names, std::string hosts_file)
-    : names_(std::move(names)), hosts_file_(std::move(hosts_file)) {
+    : names_(std::move(names)), hosts_file_(std::make_shared<HostsFile>(std::move(hosts_file))) {
   for (std::string& name : names_) name = LowerCase(name);
 }
 
@@ -32,20 +67,7 @@ bool HttpHosts::Knows(std::string_view host) const {
   const std::string name = NameOf(host);
   sockaddr_storage address{};
   return name == "localhost" || name.ends_with(".localhost") || NumericAddress(name, 0, &address) ||
-         std::ranges::find(names_, name) != names_.end() || IsInHostsFile(name);
-}
-
-bool HttpHosts::IsInHostsFile(std::string_view name) const {
-  std::ifstream file(hosts_file_);
-  for (std::string line; std::getline(file, line);) {
-    std::istringstream words(line.substr(0, line.find('#')));
-    std::string word;
-    words >> word;  // the address
-    while (words >> word) {
-      if (LowerCase(word) == name) return true;
-    }
-  }
-  return false;
+         std::ranges::find(names_, name) != names_.end() || hosts_file_->Has(name);
 }
 
 std::vector<std::string> SplitNames(std::string_view text) {

@@ -3,6 +3,7 @@
 // the server that they came from. The request's Host has that name, and by it they are refused.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,8 +12,8 @@ namespace eddy::server {
 
 class HttpHosts {
  public:
-  // `names`: the node's own. `hosts_file`: where the machine keeps names; it is read for each name
-  // that is not known otherwise.
+  // `names`: the node's own. `hosts_file`: where the machine keeps names; it is read now, and
+  // again on another thread after a request for a name that is not known otherwise.
   explicit HttpHosts(std::vector<std::string> names, std::string hosts_file = "/etc/hosts");
 
   // `host` with or without a port, as a Host header has it. Addresses are always known, since
@@ -20,10 +21,10 @@ class HttpHosts {
   bool Knows(std::string_view host) const;
 
  private:
-  bool IsInHostsFile(std::string_view name) const;
+  class HostsFile;
 
-  std::vector<std::string> names_;  // in lower case
-  std::string hosts_file_;
+  std::vector<std::string> names_;         // in lower case
+  std::shared_ptr<HostsFile> hosts_file_;  // shared by copies
 };
 
 // A value that lists names, separated by commas and spaces.

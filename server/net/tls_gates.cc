@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 
 #include "server/config/cores.h"
+#include "server/detached_call.h"
 #include "server/http/http_hosts.h"
 #include "wire/codec.h"
 #include "wire/tls/issue.h"
@@ -58,7 +59,13 @@ Status CheckTlsFiles(const Config& config) {
                                std::time(nullptr));
 }
 
+TlsGates::~TlsGates() {
+  // OpenSSL frees its state when the process exits, which a running check would still use.
+  if (reading_.valid()) reading_.wait_for(std::chrono::seconds(1));
+}
+
 Status TlsGates::Load(const Config& config, LogSink* log) {
+  log_ = log;
   if (UsesTls(config)) {
     auto loaded =
         tls::NodeCertificates::Load(CertificateOptionsOf(config), log, std::time(nullptr));
@@ -88,13 +95,24 @@ Status TlsGates::Load(const Config& config, LogSink* log) {
 
 void TlsGates::Refresh(MonotonicTime now) {
   if (certificates_ == nullptr) return;
+  if (HasReturned(reading_)) {
+    certificates_->Apply(reading_.get());
+    checks_missed_ = 0;
+  }
   if (now < checked_at_ + kCheckCertificatesEvery) return;
   checked_at_ = now;
-  certificates_->Refresh(std::time(nullptr));
+  if (!reading_.valid()) {
+    reading_ = CallDetached(certificates_->Reader(std::time(nullptr), /*is_asked_for=*/false));
+  } else if (++checks_missed_ == 2) {
+    log_->Log(LogLevel::kWarning,
+              "reading the certificate files hangs, so the node keeps the ones in use: check their "
+              "file system, and then reload the node");
+  }
 }
 
 void TlsGates::Reload() {
-  if (certificates_ != nullptr) certificates_->Reload(std::time(nullptr));
+  if (certificates_ == nullptr) return;
+  reading_ = CallDetached(certificates_->Reader(std::time(nullptr), /*is_asked_for=*/true));
 }
 
 }  // namespace eddy::server

@@ -2,6 +2,7 @@
 // when their files change, so that a renewal costs no restart and no connection. Loop thread only.
 #pragma once
 
+#include <future>
 #include <memory>
 
 #include "base/log.h"
@@ -18,12 +19,15 @@ namespace eddy::server {
 
 class TlsGates {
  public:
+  ~TlsGates();
+
   // Before any port opens. `log` outlives this.
   [[nodiscard]] Status Load(const Config& config, LogSink* log);
-  // Reads the files if they have changed; looks at them every few seconds at most.
+  // Call it often. Has the files read on another thread every few seconds, and uses what it finds.
   void Refresh(MonotonicTime now);
-  // Reads them now.
+  // Has them read now, even if an earlier read hangs.
   void Reload();
+  bool is_reading() const { return reading_.valid(); }
 
   // Valid as long as this object, also across renewals.
   const TlsGate* peer() const { return &peer_; }
@@ -35,6 +39,9 @@ class TlsGates {
 
  private:
   std::unique_ptr<tls::NodeCertificates> certificates_;
+  LogSink* log_ = nullptr;
+  std::future<tls::NodeCertificates::Reading> reading_;
+  int checks_missed_ = 0;  // because reading_ has not ended
   MonotonicTime checked_at_;
   TlsGate peer_;
   TlsGate native_;

@@ -1,6 +1,6 @@
 // Who this process is to others on TLS connections, and whom it trusts: a certificate with its key,
 // and the certificate of an authority. Files are read again by Reload; connections that there are
-// go on with what they began with. One thread.
+// go on with what they began with. One thread, but a copy can be reloaded on another.
 #pragma once
 
 #include <ctime>
@@ -63,9 +63,9 @@ class Context {
   Context(Files files, Trust trust) : files_(std::move(files)), trust_(trust) {}
   Result<Owned> Make() const;
 
-  const Files files_;
-  const Trust trust_;
-  Owned context_;
+  Files files_;
+  Trust trust_;
+  std::shared_ptr<SSL_CTX> context_;
   std::optional<std::time_t> authority_expiry_;
   std::optional<std::time_t> intermediate_expiry_;
 };

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <ctime>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,21 +37,30 @@ class NodeCertificates {
   const Context* clients() const { return clients_.get(); }
   const Context* peers() const { return peers_.get(); }
 
-  // Reloads the files if their contents changed or they were waiting to become valid. Logs each
-  // outcome once.
-  void Refresh(std::time_t now);
-  // Reloads the files and logs the outcome, whether or not they changed.
-  void Reload(std::time_t now);
+  using Digests = std::array<size_t, 3>;
+  // What the files held at one time.
+  struct Reading {
+    Digests digests{};
+    bool was_asked_for = false;
+    bool is_news = false;
+    std::optional<Error> refusal = {};
+    std::optional<Context> clients = {};
+    std::optional<Context> peers = {};
+    std::vector<std::string> hosts_dropped = {};
+  };
+  // A function that reads and checks the files. It blocks, borrows nothing, and runs on any thread.
+  // Unless `is_asked_for`, it skips files that were tried before and are not about to become valid.
+  std::function<Reading()> Reader(std::time_t now, bool is_asked_for) const;
+  // Takes the result of the last Reader. Logs each outcome once, and a refusal again if asked for.
+  void Apply(Reading reading);
 
   // Status counters, by name.
   std::vector<std::pair<std::string_view, uint64_t>> Gauges() const;
 
  private:
-  using Digests = std::array<size_t, 3>;
-
   NodeCertificates(Options options, LogSink* log) : options_(std::move(options)), log_(log) {}
-  Digests ReadDigests() const;
-  void TryFiles(std::time_t now);
+  static Digests ReadDigests(const Files& files);
+  static void ReloadContexts(const Options& options, std::time_t now, Reading* reading);
   Context& any() const { return peers_ ? *peers_ : *clients_; }
 
   const Options options_;

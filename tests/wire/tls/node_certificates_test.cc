@@ -53,7 +53,7 @@ class RenewalTest : public ::testing::Test, public LogSink {
   std::string Renew(const std::string& authorities, const Issued& node) {
     Install(authorities, node);
     log_.clear();
-    node_->Refresh(now_);
+    node_->Apply(node_->Reader(now_, /*is_asked_for=*/false)());
     return log_;
   }
   void ExpectRefused(const std::string& authorities, const Issued& node, const std::string& why) {
@@ -133,10 +133,10 @@ TEST_F(RenewalTest, BadFilesNeverReplaceGoodOnes) {
 TEST_F(RenewalTest, ACertificateIsLoadedOnceItIsValid) {
   Start(true);
   Install(authority_.certificate, *Issue(authority_, Node(), 60));
-  node_->Refresh(now_ - 7200);
+  node_->Apply(node_->Reader(now_ - 7200, /*is_asked_for=*/false)());
   EXPECT_THAT(log_, HasSubstr("refused"));
   EXPECT_LE(node_->peers()->days_left(), 30);
-  node_->Refresh(now_);
+  node_->Apply(node_->Reader(now_, /*is_asked_for=*/false)());
   EXPECT_GE(node_->peers()->days_left(), 59);
   EXPECT_GE(node_->clients()->days_left(), 59);
   EXPECT_EQ(Refused(), 0U);
@@ -174,7 +174,7 @@ TEST_F(RenewalTest, AReloadOnRequestRepeatsTheReason) {
   Start(true);
   Renew(authority_.certificate, *Issue(authority_, Node(), -1));
   log_.clear();
-  node_->Reload(now_);
+  node_->Apply(node_->Reader(now_, /*is_asked_for=*/true)());
   EXPECT_THAT(log_, HasSubstr("expired on"));
   EXPECT_EQ(Refused(), 1U);
 }
