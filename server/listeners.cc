@@ -187,6 +187,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
       own_front_(std::make_unique<PortFront>(this, std::nullopt)),
       client_memory_(options_.memory->client_buffers()),
       state_memory_(options_.memory->client_state()),
+      batch_(context.config.io_uring),
       native_(native_front_.get(), {.hello = options_.hello,
                                     .pipeline_max = context.config.pipeline_max,
                                     .authority = options_.authority}),

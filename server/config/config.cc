@@ -307,7 +307,7 @@ std::vector<Section> SectionsOf(Config* config) {
         PortField("peer", &config->peer), PortField("resp", &config->resp),
         PortField("standalone", &config->standalone), PortField("shard", &config->shard),
         PortField("http", &config->http), TextField("http_names", &config->http_names),
-        SwitchField("check_host", &config->check_host),
+        SwitchField("check_host", &config->check_host), SwitchField("io_uring", &config->io_uring),
         TextField("cors_origins", &config->cors_origins), PortField("sentinel", &config->sentinel),
         TextField("sentinel_names", &config->sentinel_names),
         SwitchField("trust_local", &config->trust_local),

@@ -74,8 +74,9 @@ struct Config {
   // Where other machines could do everything without logging in: true, it is meant so; false, the
   // node does not start; not set, it warns.
   std::optional<bool> insecure;
-  std::string http_names;    // further ones of this node, where that door is on loopback alone
-  bool check_host = false;   // HTTP accepts only those names on any address
+  std::string http_names;   // further ones of this node, where that door is on loopback alone
+  bool check_host = false;  // HTTP accepts only those names on any address
+  bool io_uring = true;
   std::string cors_origins;  // of the web pages that may use DynamoDB's API
 
   // [announce]: where clients reach the node, if not at `host` and the ports above

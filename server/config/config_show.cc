@@ -64,6 +64,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "Extra host names, separated by commas, that HTTP accepts when it checks the Host header."},
     {"listeners", "check_host",
      "Check the Host header of HTTP requests on every address, and not only on loopback."},
+    {"listeners", "io_uring",
+     "Read and write several client sockets in one system call, if the kernel allows io_uring."},
     {"listeners", "cors_origins",
      "Origins of web pages that may use DynamoDB's API, separated by commas, such as "
      "https://app.example. There are no wildcards."},

@@ -232,6 +232,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "disk_reserve_percent."},
     {"now_tunnels", "Members that this node reaches through a relay because of a broken link."},
     {"now_broken_links", "Tunnels of this node whose direct link has not recovered yet."},
+    {"now_io_uring", "1 if client sockets use io_uring; 0 if it is turned off or not allowed."},
     {"now_tunnels_relayed", "Tunnels between other nodes that this node relays."},
     {"now_founded_apart",
      "Nodes in contact that belong to a separately bootstrapped cluster of the same name."},

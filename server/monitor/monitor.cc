@@ -298,6 +298,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
     add("relayed_calls", relay->calls_sent());
     add("relayed_calls_refused", relay->calls_refused());
   }
+  add("now_io_uring", parts_.listeners.tcp().batch->uses_io_uring() ? 1 : 0);
   add("client_bytes_read", parts_.listeners.tcp().bytes_read);
   add("client_bytes_written", parts_.listeners.tcp().bytes_written);
   uint64_t accepted = 0;

@@ -16,6 +16,10 @@ namespace eddy::server {
 
 class ConnectionBatch {
  public:
+  explicit ConnectionBatch(bool try_io_uring = true) : sockets_(try_io_uring) {}
+
+  bool uses_io_uring() const { return sockets_.uses_io_uring(); }
+
   // The connection's socket has input.
   void ReadLater(TcpConnection* connection);
   // Before the connection is destroyed.

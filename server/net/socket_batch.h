@@ -30,6 +30,7 @@ class SocketBatch {
   // Both take up to kSocketsMax transfers, and set the result of each.
   void Receive(std::span<Transfer> transfers) { Run(Direction::kReceive, transfers); }
   void Send(std::span<Transfer> transfers) { Run(Direction::kSend, transfers); }
+  bool uses_io_uring() const { return ring_ != nullptr; }
 
  private:
   enum class Direction { kReceive, kSend };
