@@ -46,6 +46,27 @@ TEST(ChaosAvailability, FailuresLateRepliesAndElectionsBreakTheRun) {
   EXPECT_TRUE(verdict.loads.at(ChaosLoad::kCache).safe);
 }
 
+TEST(ChaosAvailability, AnOutageCountsOnlyOnAMachineThatIsNotOverloaded) {
+  ChaosHistory history = HistoryWithFrozenNode();
+  history.probes.resize(10);
+  history.baseline = ChaosWindow{.ended = std::chrono::seconds(3)};
+  history.probes[6].succeeded = history.probes[7].succeeded = false;
+  EXPECT_FALSE(JudgeChaos(history).kept());
+
+  ChaosHistory slow = history;
+  slow.probes[1].ended += std::chrono::milliseconds(500);
+  ChaosHistory saturated = history;
+  saturated.windows[0].idle_percent = 0;
+  for (ChaosHistory* overloaded : {&slow, &saturated}) {
+    const ChaosVerdict verdict = JudgeChaos(*overloaded);
+    EXPECT_TRUE(verdict.kept());
+    EXPECT_EQ(verdict.unjudged.size(), 1U);
+    EXPECT_FALSE(verdict.loads.at(ChaosLoad::kCache).available.has_value());
+    overloaded->probes[6].succeeded = true;
+    EXPECT_EQ(JudgeChaos(*overloaded).loads.at(ChaosLoad::kCache).available, true);
+  }
+}
+
 TEST(ChaosAvailability, AStaleValueMakesOnlyTheCacheUnsafe) {
   ChaosHistory history = HistoryWithFrozenNode();
   history.probes[0].stale = true;

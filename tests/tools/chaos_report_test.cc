@@ -49,7 +49,16 @@ TEST(ChaosReport, AnythingAmissBreaksIt) {
   report = SomeReport();
   report.verdict.broken = {{"nothing is lost", 2}};
   EXPECT_FALSE(ChaosKept(report));
-  EXPECT_THAT(ChaosVerdictLine(report), HasSubstr("not \"nothing is lost\" 2 times"));
+  EXPECT_THAT(ChaosVerdictLine(report), HasSubstr("the check \"nothing is lost\" failed 2 times"));
+}
+
+TEST(ChaosReport, OverloadMakesItInconclusiveButExcusesNoLostWrite) {
+  ChaosReport report = SomeReport();
+  report.verdict.unjudged = {"slow node n1, cache: n2 served no write"};
+  EXPECT_FALSE(ChaosKept(report));
+  EXPECT_THAT(ChaosVerdictLine(report), testing::StartsWith("INCONCLUSIVE: "));
+  report.verdict.broken = {{"nothing is lost", 1}};
+  EXPECT_THAT(ChaosVerdictLine(report), testing::StartsWith("BROKEN: "));
 }
 
 TEST(ChaosReport, EachSecondIsCounted) {

@@ -3,6 +3,9 @@
 //   Clients are served.   Of each workload's probes at healthy nodes, at most one fails or takes
 //                         over a second, and each such node serves at least one.
 //   Elections stop.       The logs begin at most four elections, which a handover can need.
+//
+// A failed check is no violation if the machine was overloaded: a probe of the baseline failed or
+// took a quarter of that second, or the processors were saturated in the baseline or the window.
 #pragma once
 
 #include "tools/chaos/chaos_history.h"
@@ -10,7 +13,7 @@
 
 namespace eddy::tools {
 
-// Adds to `violations`, and sets the availability in `loads`.
+// Adds to `violations` or `unjudged`, and sets the availability in `loads`.
 void CheckAvailability(const ChaosHistory& history, ChaosVerdict* verdict);
 
 }  // namespace eddy::tools

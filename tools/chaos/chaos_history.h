@@ -127,6 +127,7 @@ struct ChaosWindow {
   Duration began{};
   Duration ended{};
   uint64_t elections = 0;
+  uint64_t idle_percent = 100;  // of the machine's processors
 };
 
 struct ChaosHistory {
@@ -143,6 +144,7 @@ struct ChaosHistory {
   ChaosTableChecks tables = {};
   std::vector<ChaosProbe> probes = {};
   std::vector<ChaosWindow> windows = {};
+  std::optional<ChaosWindow> baseline = {};  // before the first fault
 };
 
 }  // namespace eddy::tools

@@ -45,7 +45,7 @@ struct ChaosViolation {
 
 struct ChaosLoadVerdict {
   bool safe = true;
-  std::optional<bool> available = {};  // nullopt: the run had no lasting fault
+  std::optional<bool> available = {};  // nullopt: no lasting fault, or it cannot be judged
   // Of the whole run, including the probes at nodes that were down or cut off.
   uint64_t probes = 0;
   uint64_t served = 0;
@@ -65,6 +65,9 @@ struct ChaosVerdict {
   std::map<std::string, uint64_t> broken;  // how often, by promise
   std::vector<ChaosViolation> violations;  // the first ones
   std::map<ChaosLoad, ChaosLoadVerdict> loads = {};
+  // Outages that an overloaded machine can explain, and the evidence of that overload.
+  std::vector<std::string> unjudged = {};
+  std::string overload = {};
 
   static constexpr size_t kViolationsMax = 20;
   static constexpr size_t kOperationsShown = 40;  // of a violation's key

@@ -43,7 +43,7 @@ const data = /*DATA*/null;
 /*HELPERS*/
 
 $("verdict").textContent = data.verdict;
-$("verdict").className = "verdict " + (data.kept ? "kept" : "broken");
+$("verdict").className = "verdict " + data.result.toLowerCase();
 $("about").textContent = `Eddy ${data.version}, ${data.nodes} ${data.machines}, N = 3 and mostly ` +
   `R = W = 2; ${data.seconds.toFixed(0)} s of faults with seed ${data.seed}, ` +
   `${data.disks_lost} ${data.disks_lost === 1 ? "disk" : "disks"} taken away; then ` +
@@ -193,19 +193,20 @@ addTable("Workloads", ["workload", "safe", "available", "probes served, at all n
                            `${w.served} of ${w.probes}`]));
 if (data.workloads.some(w => w.available === null)) {
   make(more, "p", {class: "soft"}, "Availability is judged during lasting faults, which only a " +
-    "run of at least 60 seconds in one region has.");
+    "run of at least 60 seconds in one region has, and only if the machine is not overloaded.");
 }
 if (data.violations.length) {
   make(more, "h2", {}, "Promises that were broken");
   for (const violation of data.violations) {
     const card = make(more, "div", {class: "card"});
-    make(card, "p", {class: "broken"}, `not "${violation.promise}": ${violation.text}`);
+    make(card, "p", {class: "broken"}, `"${violation.promise}" failed: ${violation.text}`);
     const details = make(card, "details", {});
     make(details, "summary", {class: "soft"}, "what happened to this key");
     make(details, "pre", {}, violation.operations.join("\n"));
   }
 }
 for (const [title, lines] of [["Processes that ended by themselves", data.crashes],
+                              ["Outages that overload can explain", data.unjudged],
                               ["Notes", data.notes]]) {
   if (!lines.length) continue;
   make(more, "h2", {}, title);

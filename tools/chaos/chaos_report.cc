@@ -70,18 +70,26 @@ Json ChaosLoadsJson(const ChaosVerdict& verdict) {
   return loads;
 }
 
+const char* ChaosVerdictWord(const ChaosReport& report) {
+  if (ChaosBroken(report)) return "BROKEN";
+  return ChaosKept(report) ? "KEPT" : "INCONCLUSIVE";
+}
+
 }  // namespace
 
+bool ChaosBroken(const ChaosReport& report) {
+  return !report.verdict.kept() || !report.outcome.crashes.empty() || !report.outcome.converged_in;
+}
+
 bool ChaosKept(const ChaosReport& report) {
-  return report.verdict.kept() && report.outcome.crashes.empty() && report.outcome.converged_in;
+  return !ChaosBroken(report) && report.verdict.unjudged.empty();
 }
 
 std::string ChaosVerdictLine(const ChaosReport& report) {
   const ChaosVerdict& verdict = report.verdict;
   std::string line = fmt::format(
-      "{}: seed {}, {} writes acknowledged, {} lost, {} unknown, {}",
-      ChaosKept(report) ? "KEPT" : "BROKEN", report.options.seed,
-      FormatCount(verdict.writes_acknowledged), FormatCount(verdict.lost),
+      "{}: seed {}, {} writes acknowledged, {} lost, {} unknown, {}", ChaosVerdictWord(report),
+      report.options.seed, FormatCount(verdict.writes_acknowledged), FormatCount(verdict.lost),
       FormatCount(verdict.writes_unknown),
       report.outcome.converged_in
           ? fmt::format("converged in {:.1f} s", SecondsIn(*report.outcome.converged_in))
@@ -90,7 +98,13 @@ std::string ChaosVerdictLine(const ChaosReport& report) {
     line += fmt::format(", {} processes ended by themselves", report.outcome.crashes.size());
   }
   for (const auto& [promise, count] : verdict.broken) {
-    line += fmt::format(", not \"{}\" {} times", promise, FormatCount(count));
+    line += fmt::format(", the check \"{}\" failed {}", promise,
+                        count == 1 ? "once" : FormatCount(count) + " times");
+  }
+  if (!verdict.unjudged.empty()) {
+    line += fmt::format(
+        "; availability could not be judged, because {}: use a quieter machine, or a lower --rate",
+        verdict.overload);
   }
   return line;
 }
@@ -114,6 +128,7 @@ Json ChaosReportJson(const ChaosReport& report) {
   }
   return {
       {"kept", ChaosKept(report)},
+      {"result", ChaosVerdictWord(report)},
       {"verdict", ChaosVerdictLine(report)},
       {"version", FullVersion()},
       {"seed", report.options.seed},
@@ -121,6 +136,7 @@ Json ChaosReportJson(const ChaosReport& report) {
       {"regions", report.options.regions},
       {"machines", report.machines},
       {"seconds", SecondsIn(outcome.faults_ended)},
+      {"total_seconds", SecondsIn(report.took)},
       {"operations", verdict.operations},
       {"reads", verdict.reads},
       {"writes_acknowledged", verdict.writes_acknowledged},
@@ -137,6 +153,7 @@ Json ChaosReportJson(const ChaosReport& report) {
       {"workloads", ChaosLoadsJson(verdict)},
       {"broken", verdict.broken},
       {"violations", std::move(violations)},
+      {"unjudged", verdict.unjudged},
       {"crashes", outcome.crashes},
       {"notes", outcome.notes},
       {"faults", std::move(bands)},

@@ -18,9 +18,12 @@ struct ChaosReport {
   std::string machines = "processes";  // what the nodes were
   ChaosOutcome outcome;
   ChaosVerdict verdict;
+  Duration took{};  // from the start of the nodes to their removal
 };
 
-// Every promise was kept, nothing ended by itself, and the replicas became equal in time.
+// A check failed, a process ended by itself, or the replicas did not become equal in time.
+bool ChaosBroken(const ChaosReport& report);
+// Nothing is broken, and nothing was left unjudged. A run that is neither is inconclusive.
 bool ChaosKept(const ChaosReport& report);
 
 // "KEPT: 12,345 acknowledged, 0 lost, ..", with the seed.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
 #include <iterator>
 #include <map>
 #include <thread>
@@ -33,11 +34,34 @@ constexpr Duration kQuietMax = std::chrono::seconds(45);
 constexpr size_t kMembersMin = 4;
 constexpr Duration kDiskFullMin = std::chrono::seconds(2);
 constexpr Duration kClockOffsetMax = std::chrono::seconds(5);
-// A run of this length begins with the lasting faults, which take about as long again.
+// A run of this length begins with the baseline and the lasting faults.
 constexpr Duration kLastingFaultsFrom = std::chrono::seconds(60);
 constexpr Duration kLastingFaultSettles = std::chrono::seconds(12);
 constexpr Duration kLastingFaultChecked = std::chrono::seconds(5);
 constexpr uint32_t kSlowNodeMilliseconds = 200;
+
+// The first requests elect leaders and open connections, which the baseline leaves out.
+constexpr Duration kWarmUp = std::chrono::seconds(3);
+
+// Of the whole machine, since it started.
+struct ProcessorTicks {
+  uint64_t idle = 0;
+  uint64_t all = 0;
+};
+
+ProcessorTicks ReadProcessorTicks() {
+  // cpu user nice system idle iowait irq softirq steal
+  std::ifstream file("/proc/stat");
+  std::string label;
+  file >> label;
+  ProcessorTicks ticks;
+  uint64_t count = 0;
+  for (int column = 0; column < 8 && file >> count; ++column) {
+    ticks.all += count;
+    if (column == 3 || column == 4) ticks.idle += count;
+  }
+  return ticks;
+}
 
 class Director {
  public:
@@ -79,7 +103,7 @@ class Director {
     if (has(ChaosLoad::kQueues)) queues.emplace(load);
     ChaosProbes probes(load, loads);
     outcome_.history.keys = workload.keys();
-    if (options_.seconds >= kLastingFaultsFrom && options_.regions == 1) RunLastingFaults(workload);
+    if (LastingFaultsTime(options_) > Duration::zero()) RunLastingFaults(workload);
     const Duration end = Elapsed() + options_.seconds;
     ScheduleNode();
     ScheduleNetwork();
@@ -179,6 +203,8 @@ class Director {
   // --- lasting faults, one at a time
 
   void RunLastingFaults(const ChaosWorkload& workload) {
+    RunFor(workload, kWarmUp);
+    outcome_.history.baseline = Measure(workload, {});
     const size_t first = FindLeader(workload);
     NoteFailed(cluster_.Pause(first));
     const size_t second = HoldFault(workload, "long freeze", nodes()[first].name, first);
@@ -205,15 +231,25 @@ class Director {
                    std::optional<size_t> impaired) {
     const size_t band = OpenBand(kind, what, !impaired);
     RunFor(workload, kLastingFaultSettles);
-    ChaosWindow window{
-        .fault = fmt::format("{} {}", kind, what), .impaired = impaired, .began = Elapsed()};
-    for (const uint64_t each : GrowthOf("log_elections", workload, kLastingFaultChecked))
-      window.elections += each;
-    window.ended = Elapsed();
+    ChaosWindow window =
+        Measure(workload, {.fault = fmt::format("{} {}", kind, what), .impaired = impaired});
     if (!Interrupted()) outcome_.history.windows.push_back(std::move(window));
     const size_t leader = FindLeader(workload);
     CloseBand(band);
     return leader;
+  }
+
+  ChaosWindow Measure(const ChaosWorkload& workload, ChaosWindow window) {
+    const ProcessorTicks before = ReadProcessorTicks();
+    window.began = Elapsed();
+    for (const uint64_t each : GrowthOf("log_elections", workload, kLastingFaultChecked))
+      window.elections += each;
+    window.ended = Elapsed();
+    if (const ProcessorTicks after = ReadProcessorTicks(); after.all > before.all) {
+      window.idle_percent =
+          100 * (std::max(after.idle, before.idle) - before.idle) / (after.all - before.all);
+    }
+    return window;
   }
 
   // Of the busiest log. Released versions report no leader, but all count their votes.
@@ -605,6 +641,13 @@ class Director {
 };
 
 }  // namespace
+
+std::chrono::seconds LastingFaultsTime(const ChaosOptions& options) {
+  if (options.seconds < kLastingFaultsFrom || options.regions > 1) return {};
+  constexpr Duration kBetweenFaults = std::chrono::seconds(6);  // to find leaders, and to thaw one
+  return std::chrono::ceil<std::chrono::seconds>(kWarmUp + kLastingFaultChecked + kBetweenFaults +
+                                                 3 * (kLastingFaultSettles + kLastingFaultChecked));
+}
 
 Result<ChaosOutcome> RunChaos(const ChaosOptions& options, ChaosMachines* machines,
                               const ChaosProgress& progress) {

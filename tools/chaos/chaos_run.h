@@ -47,6 +47,9 @@ struct ChaosOutcome {
   std::vector<std::string> notes;    // faults that were left out, and why
 };
 
+// How long the baseline and the lasting faults take, before ChaosOptions::seconds; may be zero.
+std::chrono::seconds LastingFaultsTime(const ChaosOptions& options);
+
 // A line for people, about once a second.
 using ChaosProgress = std::function<void(const std::string&)>;
 

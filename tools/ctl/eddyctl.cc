@@ -43,6 +43,7 @@ Exit codes:
   3 key not found               8 a node is down or not ready
   4 unavailable, try again      9 refused: login, rights, wrong cluster, conflict
                                10 chaos: a guarantee was violated
+                               11 chaos: too overloaded to judge availability
                               130 interrupted with Ctrl-C
 
 For the options of one command: eddyctl help COMMAND)";

@@ -18,6 +18,7 @@ enum class ExitCode : int {
   kUnhealthy = 8,       // status, health, repair: a node does not answer or is not ready
   kRefused = 9,         // another cluster, or a state that contradicts the request
   kBroken = 10,         // chaos: a promise was broken, or the cluster did not recover
+  kInconclusive = 11,   // chaos: the data is safe, but the machine was too busy to judge outages
   kInterrupted = 130,   // stopped by Ctrl-C, after a report of what was done
 };
 

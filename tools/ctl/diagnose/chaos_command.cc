@@ -100,15 +100,29 @@ ExitCode Tell(const Output& output, const ChaosFlags& flags, const ChaosReport& 
   }
   for (const std::string& crash : report.outcome.crashes) output.Note(crash);
   for (const ChaosViolation& violation : report.verdict.violations) {
-    output.Note(fmt::format("not \"{}\": {}", violation.promise, violation.text));
+    output.Note(fmt::format("the check \"{}\" failed: {}", violation.promise, violation.text));
   }
+  for (const std::string& outage : report.verdict.unjudged) output.Note("not judged: " + outage);
+  output.Note(fmt::format("The run took {} s.", report.took / std::chrono::seconds(1)));
   output.Note(fmt::format("Report: {} and report.json", (base / "report.html").string()));
   if (output.json()) {
     output.Json(json);
   } else {
     output.Line(ChaosVerdictLine(report));
   }
-  return ChaosKept(report) ? ExitCode::kOk : ExitCode::kBroken;
+  if (ChaosBroken(report)) return ExitCode::kBroken;
+  return ChaosKept(report) ? ExitCode::kOk : ExitCode::kInconclusive;
+}
+
+std::string SayChaosDuration(const ChaosOptions& options) {
+  const std::chrono::seconds lasting = LastingFaultsTime(options);
+  std::string text = fmt::format("This takes {} s, plus the start and the final checks",
+                                 (lasting + options.seconds).count());
+  if (lasting.count() > 0) {
+    text += fmt::format(": {} s for a baseline and lasting faults, and {} s of random faults",
+                        lasting.count(), options.seconds.count());
+  }
+  return text + ".";
 }
 
 ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
@@ -131,6 +145,8 @@ ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
     return output.Fail(machines.error());
   }
 
+  output.Note(SayChaosDuration(options));
+  const auto began = std::chrono::steady_clock::now();
   Teller teller(output);
   ChaosReport report{.options = options,
                      .machines = flags.docker ? "containers" : "processes",
@@ -150,6 +166,7 @@ ExitCode Chaos(const GlobalOptions& global, ChaosFlags flags) {
   teller.Tell("removing the cluster");
   if (Status ok = (*machines)->Remove(); !ok) output.Note(ok.error().text);
   teller.End();
+  report.took = std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - began);
   if (keep) {
     output.Note(fmt::format("Data and logs of the nodes: {}", *directory));
   } else {
@@ -166,7 +183,7 @@ void AddChaosCommand(Verb app) {
       "Start a test cluster, inject faults, and check that the consistency guarantees hold");
   const auto flags = std::make_shared<ChaosFlags>();
   verb.Take("--seconds", &flags->seconds,
-            "Seconds of random faults; from 60 on, a minute of lasting faults comes first [300]")
+            "Seconds of random faults; from 60 on, a baseline and lasting faults add 65 [300]")
       .Within(1, kSecondsMax)
       .Value("COUNT");
   verb.Take("--seed", &flags->options.seed, "Random seed for faults and clients [1]")
