@@ -15,7 +15,7 @@ void PeerTransport::TickDials(MonotonicTime now) {
     if (!target.is_member || link.connection != nullptr || target.dialling) continue;
     const bool ours = Smaller(id) || now >= std::max(link.down_since, *began_at_) +
                                                 options_.dial_out_of_turn_after;
-    if (ours && now >= target.dial_at) Dial(&target, {}, now);
+    if (ours && now >= target.dial_at && !IsTakenByStranger(target)) Dial(&target, {}, now);
   }
   for (size_t i = 0; i < seeds_.size(); ++i) {
     Target& seed = seeds_[i];
@@ -40,6 +40,14 @@ void PeerTransport::TickDials(MonotonicTime now) {
     const bool is_first = i < options_.seeds_dialled && member == nullptr;
     if (is_first || now >= *began_at_ + options_.dial_out_of_turn_after) Dial(&seed, {}, now);
   }
+}
+
+bool PeerTransport::IsTakenByStranger(const Target& member) const {
+  return std::ranges::any_of(links_, [&](const auto& entry) {
+    const Link& other = entry.second;
+    return !other.target.is_member && other.connection != nullptr &&
+           other.doors.host == member.host && other.doors.peer == member.port;
+  });
 }
 
 void PeerTransport::Dial(Target* target, const Path& path, MonotonicTime now) {

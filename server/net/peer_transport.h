@@ -302,6 +302,9 @@ class PeerTransport {
 
   // Dialling (peer_dialling.cc).
   void TickDials(MonotonicTime now);
+  // Whether a connected node that is not a member has this member's address, as after the loss of
+  // its disk. Each dial would only replace the connection with that node.
+  bool IsTakenByStranger(const Target& member) const;
   void Dial(Target* target, const Path& path, MonotonicTime now);
   // Dials the next address, if there is one left.
   bool DialNext(Target* target);

@@ -622,6 +622,16 @@ TEST_F(PeerTransportTest, TakesTheNewerOfTwoConnectionsOfOnePeer) {
   }));
 }
 
+TEST_F(PeerTransportTest, KeepsOneConnectionWithAnEmptyNodeAtAMembersAddress) {
+  Peer* a = Start(0);
+  Peer* b = Start(1);
+  ASSERT_TRUE(Connect(a, b));
+  a->transport->SetCluster({1, 1}, {{.id = IdOf("lost"), .name = "b", .doors = a->DoorsOf(*b)}});
+  const MonotonicTime until = time_ + std::chrono::seconds(5);
+  ASSERT_TRUE(loop_.Until([&] { return time_ >= until; }));
+  EXPECT_LE(b->up[a->id], 2);
+}
+
 TEST_F(PeerTransportTest, FindsAPeerByItsName) {
   for (Seed& seed : seeds_) seed.host = "localhost";
   Peer* a = Start(0);
