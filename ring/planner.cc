@@ -203,9 +203,9 @@ std::vector<std::string> Planner::Warnings() const {
   }
   const bool uses_zones = shape_.zones.size() > 1 || !shape_.zones.front().name.empty();
   if (uses_zones && shape_.zones.size() < request_.n) {
-    warnings.push_back(
-        fmt::format("{} replicas in {} zones: the loss of one zone takes several replicas of a key",
-                    request_.n, shape_.zones.size()));
+    warnings.push_back(fmt::format(
+        "{} replicas in {} zone{}: the loss of one zone takes several replicas of a key",
+        request_.n, shape_.zones.size(), shape_.zones.size() == 1 ? "" : "s"));
   }
   if (holders > shape_.n) WarnOfWeights(&warnings);
   return warnings;

@@ -305,7 +305,7 @@ std::string Membership::SayWhoIsMissing(const std::vector<std::string_view>& sil
   }
   return fmt::format(
       "waiting for {}, which may know the cluster: start those that are down, or repair the "
-      "network. Only if there never was a cluster, 'eddyctl cluster found' bootstraps one without "
+      "network. Only if there never was a cluster, 'eddyctl cluster bootstrap' starts one without "
       "them",
       names);
 }

@@ -407,7 +407,7 @@ TEST_F(StrangerTest, FoundsNothingWhileASeedIsSilentAndSaysWhatToDo) {
   Receive(2, wire::JoinRequest{.member = NumberedMember(2), .replaces = {}});
   Tick(std::chrono::milliseconds(5));
   EXPECT_THAT(cluster_->View().awaits, HasSubstr("waiting for n3, "));
-  EXPECT_THAT(cluster_->View().awaits, HasSubstr("eddyctl cluster found"));
+  EXPECT_THAT(cluster_->View().awaits, HasSubstr("eddyctl cluster bootstrap"));
   // Also when the one that is there has found a cluster meanwhile, and asks here no more.
   Tick(std::chrono::hours(1));
   Receive(3, wire::JoinRequest{.member = NumberedMember(3), .replaces = {}});

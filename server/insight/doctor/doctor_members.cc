@@ -322,8 +322,9 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
                     weight_of_zone.size() == 1 ? "" : "s"),
         "use at least three zones, so that all keys stay available when a whole zone fails");
   }
-  good = fmt::format("version {} on every node, {} members in {} zones",
-                     newest.empty() ? 0 : *newest.begin(), members, weight_of_zone.size());
+  good = fmt::format("version {} on every node, {} member{} in {} zone{}",
+                     newest.empty() ? 0 : *newest.begin(), members, members == 1 ? "" : "s",
+                     weight_of_zone.size(), weight_of_zone.size() == 1 ? "" : "s");
 }
 
 }  // namespace eddy::insight

@@ -33,9 +33,9 @@ class FoundingTest(unittest.TestCase):
         shutil.rmtree(n1.directory)
         n1.start()
         wait_for_reason(n1, "waiting for n2, n3")
-        harness.wait_until(lambda: "cluster found" in n1.log(), "its log to say what to do")
+        harness.wait_until(lambda: "cluster bootstrap" in n1.log(), "its log to say what to do")
         self.assertFalse(n1.is_ready())
-        self.assertIn(b"cluster found", n1.ctl("status").stdout)
+        self.assertIn(b"cluster bootstrap", n1.ctl("status").stdout)
         self.assertEqual(n1.put("customer:2", "Bob"), NOT_DONE)
         self.assertEqual(n1.ctl("get", "customer:1").returncode, NOT_DONE)
         with n1.resp() as client:

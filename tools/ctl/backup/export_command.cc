@@ -18,6 +18,7 @@
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/session.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -118,6 +119,13 @@ ExitCode RunExportCommand(const GlobalOptions& global, ExportRun run) {
   for (const std::string& node : cluster.left_out()) {
     output.Aside(fmt::format("eddyctl: skipped {}; keys that only it holds are missing", node));
   }
+  if (run.all_buckets && !file) {
+    for (const auto& [name, table] : AskTables(global, *status).value_or(TablesByName())) {
+      output.Aside(fmt::format(
+          "eddyctl: table {} is not in this export; 'eddyctl table export' writes its items",
+          name));
+    }
+  }
   ExitCode exit_code = ExitCode::kOk;
   if (end.source_error) {
     exit_code = output.Fail(*end.source_error);
@@ -139,7 +147,7 @@ void AddExportCommand(Verb app) {
   const Verb verb = app.Add("export", "Print keys and their values as JSON Lines");
   const auto run = std::make_shared<ExportRun>();
   verb.Take("--bucket", &run->bucket, "The bucket [default]").Value("NAME");
-  verb.Flag("--all-buckets", &run->all_buckets, "Export every bucket");
+  verb.Flag("--all-buckets", &run->all_buckets, "Export every bucket, but no tables");
   verb.Take("--keys", &run->keys_file,
             "Export only the keys listed in this JSON Lines file, such as one that was imported; - "
             "for standard input")

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/table.h"
+#include "base/text.h"
 #include "ring/machine.h"
 #include "server/insight/leaders.h"
 #include "tools/ctl/admin_json.h"
@@ -73,8 +74,10 @@ ExitCode ListLeaders(const GlobalOptions& global) {
     }
     const std::string penalty(insight::PenaltyName(view.status->penalty));
     if (!penalty.empty()) json["penalties"][name] = penalty;
-    for (const std::string& database : view.status->leads) json["leaders"][database] = name;
-    const std::string leads = fmt::format("{}", fmt::join(view.status->leads, " "));
+    std::vector<std::string> databases = view.status->leads;
+    std::ranges::sort(databases, NaturalLess);
+    for (const std::string& database : databases) json["leaders"][database] = name;
+    const std::string leads = fmt::format("{}", fmt::join(databases, " "));
     rows.push_back({name, penalty.empty() ? "-" : penalty, leads.empty() ? "-" : leads});
   }
   if (output.json()) {

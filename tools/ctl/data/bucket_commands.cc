@@ -143,11 +143,15 @@ bool AsksToGiveUpLog(const Json& settings, const BucketOptions& options) {
 
 // For `bucket set` with a name that no bucket has.
 std::string SayNoSuchBucket(const GlobalOptions& global, BucketOptions options) {
-  const std::string name = options.bucket;
+  // As ACL rules and HTTP paths name a table.
+  constexpr std::string_view kTablePrefix = "table:";
+  const bool means_table = options.bucket.starts_with(kTablePrefix);
+  const std::string name = options.bucket.substr(means_table ? kTablePrefix.size() : 0);
   const auto status = AskStatus(global);
   const TablesByName defined =
       status ? AskTables(global, *status).value_or(TablesByName()) : TablesByName();
   if (!defined.contains(name)) {
+    if (means_table) return "there is no such table: 'eddyctl table list' shows the tables";
     return fmt::format(
         "bucket {} has no keys and no properties; to create it: eddyctl bucket create {}",
         Quoted(name), ArgumentsOf(options));

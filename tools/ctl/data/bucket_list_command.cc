@@ -166,9 +166,7 @@ void AddUsageOfTables(const GlobalOptions& global, const Json& settings, UsageBy
   }
 }
 
-CountedSizes SizesWithTables(const GlobalOptions& global, const Json& settings,
-                             UsageByBucket usage) {
-  AddUsageOfTables(global, settings, &usage);
+CountedSizes SizesOfUsage(const UsageByBucket& usage) {
   CountedSizes sizes;
   for (const auto& [name, of] : usage) sizes[name] = {.keys = of.keys, .bytes = of.bytes};
   return sizes;
@@ -194,6 +192,7 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
     auto counted = CountUsage(global);
     if (!counted) return output.Fail(counted.error(), ExitCode::kPartial);
     usage = *std::move(counted);
+    AddUsageOfTables(global, *settings, &usage);
     for (const auto& [name, of] : usage) buckets.try_emplace(name, Json::object());
   }
   const BucketsWithData with_data = options.usage ? BucketsWithData() : FindBucketsWithData(global);
@@ -232,13 +231,13 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
     Json answer = {{"defaults", defaults}, {"buckets", std::move(listed)}};
     if (!options.usage) answer["with_data"] = JsonOf(with_data);
     std::vector<insight::BucketVerdict> verdicts = AskBucketVerdicts(global);
-    if (options.usage) insight::SetSizes(SizesWithTables(global, *settings, usage), &verdicts);
+    if (options.usage) insight::SetSizes(SizesOfUsage(usage), &verdicts);
     answer["placement"] = insight::ToJson(verdicts);
     output.Json(answer);
     return ExitCode::kOk;
   }
   if (options.placement) {
-    const auto sizes = options.usage ? SizesWithTables(global, *settings, usage) : CountedSizes();
+    const auto sizes = options.usage ? SizesOfUsage(usage) : CountedSizes();
     PrintPlacements(output, AskBucketVerdicts(global), buckets, options.usage ? &sizes : nullptr);
     return ExitCode::kOk;
   }

@@ -51,7 +51,8 @@ ExitCode SetFaults(const GlobalOptions& global, const FaultOptions& options) {
   } else {
     const bool machine = options.clock_offset_ms != 0 || options.disk_full;
     if (rules.empty() && !machine) output.Line("all faults cleared");
-    if (!rules.empty()) output.Line(fmt::format("{} rules are in force", rules.size()));
+    if (rules.size() == 1) output.Line("1 rule is in force");
+    if (rules.size() > 1) output.Line(fmt::format("{} rules are in force", rules.size()));
     if (machine) output.Line("the clock and disk faults are in force");
   }
   return ExitCode::kOk;
