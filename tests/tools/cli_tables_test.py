@@ -112,6 +112,9 @@ class ReadTest(TableCase):
         self.assertEqual(self.ctl("keys", "--all-buckets"), b"shop\tk\n")
         self.assertEqual(len(self.ctl("export", "--all-buckets").splitlines()), 1)
         self.assertNotIn(b"table/", self.ctl("bucket", "list", "--usage", "--json"))
+        self.assertRegex(self.ctl("bucket", "list", "--usage").decode(), r"shop +2 ")
+        self.assertIn(b"table listed is not in this export", self.run_ctl("export", "--all-buckets").stderr)
+        self.fails(("bucket", "set", "table:listed", "n=5"), USAGE, "is a table", "bucket set shop n=5")
 
     def test_an_access_key_shows_its_secret_once(self):
         self.fails(("user", "key", "add", "nobody"), USAGE, "no user 'nobody'")

@@ -91,11 +91,12 @@ class ClusterAccess::Call {
     // The member's own address says most about why it is missing.
     const auto own = std::ranges::find(routes_, false, &Route::is_detour);
     const std::optional<Error>& error = (own == routes_.end() ? routes_.front() : *own).error;
-    if (error) reply_ = std::unexpected(*error);
+    reply_ = error ? std::unexpected(*error) : Silence();
     done_ = std::ranges::all_of(routes_, [](const Route& each) { return each.error.has_value(); });
     if (is_too_old_ && done_) {
       reply_.error().text += "; a node before version 0.5 takes this call only directly";
     }
+    if (newcomer_) reply_ = client::StatusAnswer{.status = *newcomer_};
   }
 
   void Dial(Route* route) {
@@ -121,7 +122,22 @@ class ClusterAccess::Call {
         client::TimeIn({}) >= route->began + kLastRouteConnectMax) {
       route->error = connection.WhySilent();
     }
-    if (route->error) route->connection.reset();
+    if (!route->error) return;
+    if (question_->is_for_status && !route->address.node.IsNone()) NoteNewcomer(*route);
+    route->connection.reset();
+  }
+
+  void NoteNewcomer(const Route& route) {
+    const wire::Hello& hello = route.connection->hello();
+    // An older node does not say whether it has joined.
+    if (hello.node.IsNone() || hello.layout != Digest() || !TakesRelayedCalls(hello.software))
+      return;
+    if (hello.node == route.address.node || !route.options.pin->Check(route.address, hello)) return;
+    newcomer_ = wire::NodeStatus{.cluster = hello.cluster,
+                                 .software = hello.software,
+                                 .node = hello.node,
+                                 .name = hello.node_name,
+                                 .reason = "a node that is not a member answers at its address"};
   }
 
   void Choose(Route route) {
@@ -144,6 +160,7 @@ class ClusterAccess::Call {
   bool chosen_ = false;
   bool done_ = false;
   bool is_too_old_ = false;
+  std::optional<wire::NodeStatus> newcomer_;
   Result<client::Reply> reply_ = Silence();  // the result if the call ended now
 };
 

@@ -33,6 +33,9 @@ class ClusterAccess {
     Duration wait{};  // for all nodes together
     bool one_is_enough = false;
     bool only_reads = false;  // so a member of version 0.4 answers it through the entry node too
+    // Then a node that has not joined, at the address of a member that cannot be reached, counts as
+    // an answer, because it may be that member without its disk. Only its hello is used.
+    bool is_for_status = false;
   };
   // Where to connect for another protocol, and what to send first (wire/port_switch.h).
   struct Port {

@@ -20,7 +20,7 @@ Error NotAsked() { return {Code::kCorruption, "the node sent an unexpected reply
 std::vector<Result<wire::NodeStatus>> AskStatuses(const GlobalOptions& global,
                                                   const std::vector<client::Address>& nodes,
                                                   ClusterAccess::Question question) {
-  question.only_reads = true;
+  question.only_reads = question.is_for_status = true;
   question.send = [](client::Connection* connection) {
     return connection->SendStatusRequest(kQuestion);
   };

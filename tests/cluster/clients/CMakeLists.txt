@@ -1,4 +1,5 @@
 eddy_python_test(any_keys_test SCRIPT any_keys_test.py)
+eddy_python_test(cluster_identity_test SCRIPT cluster_identity_test.py)
 eddy_python_test(collections_test SCRIPT collections_test.py COST 15)
 eddy_python_test(conditions_test SCRIPT conditions_test.py QUICK)
 eddy_python_test(examples_test SCRIPT examples_test.py)

@@ -1,6 +1,7 @@
 """Clients that do not read: the others are served, the node's memory stays bounded, and only the largest consumers are closed."""
 
 import contextlib
+import os
 import http.client
 import socket
 import unittest
@@ -20,7 +21,9 @@ class SlowClientsTest(unittest.TestCase):
     def setUp(self):
         self.stack = self.enterContext(contextlib.ExitStack())
         flags = ("--memory-limit", "%dMiB" % LIMIT_MIB, "--durability", "os")
-        cluster = self.stack.enter_context(harness.Cluster(1, flags=flags))
+        # The suite runs twice, because most containers forbid io_uring.
+        settings = {"EDDY_LISTENERS_IO_URING": os.environ.get("IO_URING", "true")}
+        cluster = self.stack.enter_context(harness.Cluster(1, flags=flags, environment=settings))
         self.node = cluster.nodes[0]
         self.other = self.connect()
         self.other.ask("SET", "small", "x")

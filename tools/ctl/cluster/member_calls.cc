@@ -73,6 +73,16 @@ Result<Moving> LookAtMoves(const GlobalOptions& global,
   return moving;
 }
 
+// A replacement has a new id even at the old address, and only it knows how much it has received.
+void AddNewMembers(const GlobalOptions& global, std::vector<client::Address>* addresses) {
+  const auto status = AskStatus(global);
+  if (!status) return;
+  for (client::Address& member : AddressesOfMembers(*status)) {
+    if (std::ranges::count(*addresses, member.node, &client::Address::node) > 0) continue;
+    addresses->push_back(std::move(member));
+  }
+}
+
 // Names each machine once, and not for a brief absence. `looks` counts how often each was missed.
 void NoteUnreachableMachines(const Output& output, const Moving& moving,
                              std::map<std::string, int>* looks) {
@@ -114,18 +124,20 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
   // Nodes that move data can be slow to answer.
   constexpr std::chrono::seconds kSilenceMax{30};
   auto answered_at = std::chrono::steady_clock::now();
+  std::vector<client::Address> members = addresses;
   int settled = 0;
   Moving moving;
   std::map<std::string, int> looks_missed;
   const auto waited = WaitFor(output, "comparisons", [&]() -> Result<HowFar> {
     try {
-      auto now = LookAtMoves(global, addresses);
+      auto now = LookAtMoves(global, members);
       if (!now && now.error().code == Code::kUnavailable &&
           std::chrono::steady_clock::now() - answered_at < kSilenceMax) {
         return HowFar{.done = moving.filled, .total = moving.fills, .ended = false};
       }
       if (!now) return std::unexpected(now.error());
       answered_at = std::chrono::steady_clock::now();
+      if (now->version != moving.version) AddNewMembers(global, &members);
       moving = *std::move(now);
     } catch (const Json::exception&) {
       return std::unexpected(kUnreadable);
