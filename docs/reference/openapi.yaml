@@ -893,6 +893,10 @@ paths:
       responses:
         "200":
           description: The node is alive.
+          headers:
+            X-Eddy-Cluster-Base64: {description: The cluster's name., schema: {type: string}}
+            X-Eddy-Cluster-Id: {description: The cluster's id. Absent until the node has joined., schema: {type: string}}
+            X-Eddy-Node-Id: {description: The node's id., schema: {type: string}}
           content:
             text/plain: {schema: {type: string}}
         default: {$ref: "#/components/responses/Error"}
