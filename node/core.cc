@@ -148,12 +148,9 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   const ring::Token token = ring::TokenOf(request.bucket, request.key);
   const BucketProperties& bucket = buckets.Find(request.bucket);
   const bool has_regions = topology.spans_regions();
-  // As on a Redis server, commands wait for a long script.
-  const Duration usual = bucket.log && hangs.is_any_busy()
-                             ? std::max(options_.deadline_default, HangDetector::kBusyFor)
-                             : options_.deadline_default;
-  const Duration wait =
-      request.deadline == Duration{} ? usual : std::min(request.deadline, options_.deadline_max);
+  const Duration wait = request.deadline == Duration{}
+                            ? options_.deadline_default
+                            : std::min(request.deadline, options_.deadline_max);
   MonotonicTime deadline = now.monotonic + wait;
   origin.patient |= origin.Is<ToClient>() && request.deadline == Duration{};
   HomeState home = HomeState::kNone;

@@ -39,8 +39,14 @@ void HangDetector::Await(OpContext& context, PeerIndex peer) {
   if (!was_heard && context.peers.Reachable(peer)) WatchOf(context, peer).is_own = true;
 }
 
+void HangDetector::NoteBusy(OpContext& context, PeerIndex member) {
+  const MonotonicTime now = context.now.monotonic;
+  busy_until_[member] = now + kBusyFor;
+  context.scripts.Note(now, now + kBusyFor);
+}
+
 void HangDetector::AnnounceBusy(OpContext& context, std::span<const PeerIndex> members) {
-  busy_until_[kSelf] = context.now.monotonic + kBusyFor;
+  NoteBusy(context, kSelf);
   TellOfFailure(context, members, FailureKind::kBusy, kSelf);
 }
 
@@ -48,7 +54,7 @@ void HangDetector::Receive(OpContext& context, PeerIndex from, const wire::Failu
   if (notice.kind == FailureKind::kPing) {
     return context.Send(from, wire::FailureNotice{.kind = FailureKind::kPong, .node = notice.node});
   }
-  if (notice.kind == FailureKind::kBusy) busy_until_[from] = context.now.monotonic + kBusyFor;
+  if (notice.kind == FailureKind::kBusy) NoteBusy(context, from);
   if (notice.kind != FailureKind::kSilent && notice.kind != FailureKind::kHung) return;
   const auto peer = context.peers.Find(notice.node);
   if (!peer || *peer == kSelf || !context.peers.Reachable(*peer)) return;

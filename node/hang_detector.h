@@ -27,7 +27,8 @@ void TellOfFailure(OpContext& context, std::span<const PeerIndex> members,
 class HangDetector {
  public:
   static constexpr Duration kHungAfter = std::chrono::milliseconds(1100);
-  // The silence of a peer does not count for so long after it has said that it is busy.
+  // For so long after a member has said that it is busy, its silence does not count, and requests
+  // wait for it (node/script_time.h).
   static constexpr Duration kBusyFor = std::chrono::seconds(10);
 
   // Any sign of life.
@@ -40,7 +41,6 @@ class HangDetector {
   void Await(OpContext& context, PeerIndex peer);
   // This node is about to run a long script. `members`: all but this node.
   void AnnounceBusy(OpContext& context, std::span<const PeerIndex> members);
-  bool is_any_busy() const { return !busy_until_.empty(); }
   void Receive(OpContext& context, PeerIndex from, const wire::FailureNotice& notice);
   // Returns the peers that count as hung from now on. `members`: all but this node.
   std::vector<PeerIndex> Tick(OpContext& context, std::span<const PeerIndex> members);
@@ -53,6 +53,7 @@ class HangDetector {
     std::set<PeerIndex> votes = {};
   };
 
+  void NoteBusy(OpContext& context, PeerIndex member);
   Watch& WatchOf(OpContext& context, PeerIndex peer);
 
   std::vector<MonotonicTime> heard_at_;  // by peer index

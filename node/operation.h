@@ -109,7 +109,7 @@ struct OpContext {
   Outbox& outbox;
   RecentRequests& recent;
   ParkedRequests& parked;
-  const ScriptTime& scripts;
+  ScriptTime& scripts;
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;

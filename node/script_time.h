@@ -19,10 +19,11 @@ class ScriptTime {
   // A deadline that has passed, however it is extended.
   static MonotonicTime SurelyPast(MonotonicTime now) { return now - kExtensionMax; }
 
-  // Periods may overlap. `until` must not decrease.
+  // Periods may overlap, and may end in the future. None may lie wholly before an earlier one.
   void Note(MonotonicTime since, MonotonicTime until) {
     for (; !periods_.empty() && periods_.back().until >= since; periods_.pop_back()) {
       since = std::min(since, periods_.back().since);
+      until = std::max(until, periods_.back().until);
     }
     if (periods_.size() == kPeriodsMax) periods_.erase(periods_.begin());
     periods_.push_back({since, until});

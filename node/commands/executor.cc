@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "node/commands/chunks/large_request.h"
+#include "node/hang_detector.h"
 #include "node/log/database_logs.h"
 #include "node/time_limit.h"
 
@@ -295,6 +296,8 @@ void Executor::RunPrograms(OpContext& context, Run& run) {
 }
 
 void Executor::Evaluate(OpContext& context, Run& run) {
+  // Reading its keys has used up a part of the time that was announced.
+  if (run.is_long) context.hangs.AnnounceBusy(context, node_.topology.others());
   if (run.IsGuessRight()) return Conclude(context, run);
   auto lacking = programs_.Evaluate(context, run, &ungrouped_);
   if (!lacking) return Refuse(context, run, lacking.error());

@@ -255,6 +255,17 @@ TEST_F(ExecutorTest, TheTimeOfAScriptCountsOnlyTowardsATimeoutThatTheClientHasSe
   EXPECT_NE(bench_.Reply(patient), nullptr);
 }
 
+TEST_F(ExecutorTest, ARequestThatIsUnderWayWaitsForALongScriptThatIsAnnouncedLater) {
+  const uint64_t read = bench_.Submit({.bucket = "b", .key = tag_, .action = wire::GetAction{}});
+  bench_.Advance(std::chrono::seconds(1));
+  bench_.Receive(peers_[0],
+                 wire::FailureNotice{.kind = wire::FailureNotice::Kind::kBusy, .node = peers_[0]});
+  for (int second = 0; second < 10; ++second) bench_.Advance(std::chrono::seconds(1));
+  EXPECT_EQ(bench_.Reply(read), nullptr);
+  bench_.Advance(std::chrono::seconds(1));
+  EXPECT_NE(bench_.Reply(read), nullptr);
+}
+
 TEST(ScriptTime, NeitherRevivesADeadlineNorExtendsOneForEver) {
   using std::chrono::seconds;
   const auto at = [](int second) { return MonotonicTime(seconds(second)); };
