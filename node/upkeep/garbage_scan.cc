@@ -10,6 +10,7 @@ namespace eddy::node {
 void GarbageScan::Plan(uint32_t partition, const storage::GarbageTimes& since) {
   // Its spans would pile up while it cannot be read.
   if (std::ranges::find(failed_, partition, &Visit::partition) != failed_.end()) return;
+  if (std::ranges::find(visits_, partition, &Visit::partition) != visits_.end()) return;
   visits_.push_back({.partition = partition, .since = since});
 }
 
@@ -73,7 +74,11 @@ void GarbageScan::OnScanned(OpContext& context, size_t spans, storage::StoreResu
     return visit.from.empty() || span.last < storage::TokenOfKey(visit.from);
   };
   for (; spans > 0 && is_read(visit.spans.front()); --spans) visit.spans.pop_front();
-  if (visit.spans.empty()) visits_.pop_front();
+  if (visit.spans.empty()) return visits_.pop_front();
+  // Partitions take turns, but a collection's chunks have to follow its first record.
+  if (const auto next = storage::DecodeKey(visit.from); next && next->IsChunk()) return;
+  visits_.push_back(std::move(visit));
+  visits_.pop_front();
 }
 
 }  // namespace eddy::node

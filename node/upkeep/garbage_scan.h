@@ -24,7 +24,8 @@ class GarbageScan {
 
   GarbageScan(Errands& errands, OnPage on_page) : errands_(errands), on_page_(std::move(on_page)) {}
 
-  // Will read what has been garbage in the partition since those times, or longer.
+  // Will read what has been garbage in the partition since those times, or longer. Does nothing if
+  // the partition is planned already.
   void Plan(uint32_t partition, const storage::GarbageTimes& since);
   // Will read again what could not be read before.
   void PlanRetries();

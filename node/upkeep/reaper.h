@@ -66,7 +66,7 @@ class Reaper final : public Activity {
   // older write. So a record stays if its reachable owners differ, if another member holds a write
   // that they lack, or if the members that are down could hold all copies of an acknowledged write.
   void ReleaseExpired() { release_wanted_ = true; }
-  // False while data moves, because no pass runs then.
+  // False while data moves, because no such pass runs then.
   bool releases_expired() const;
 
   // What a member said to the question or fence `id`; nullopt: it keeps something for others, or
@@ -106,7 +106,8 @@ class Reaper final : public Activity {
   static constexpr std::chrono::minutes kItemAge{10};
 
   enum class Step : uint8_t { kIdle, kLevelling, kAsking, kFencing };
-  enum class Mode : uint8_t { kWaiting, kReaping, kReleasing, kReleasingAtOnce };
+  // kMoving: data moves, so only the keys of replicated logs expire, which their leaders decide.
+  enum class Mode : uint8_t { kWaiting, kMoving, kReaping, kReleasing, kReleasingAtOnce };
 
   // A key that was found dead. Its name alone: a record that waits here could be brought back to
   // others when they have forgotten it. A row reads it anew, as an operation that fences wait for.
@@ -133,6 +134,7 @@ class Reaper final : public Activity {
   // How long garbage of this kind waits at this node; nullopt: it is left alone in this mode.
   std::optional<Duration> WaitOf(storage::Garbage kind, size_t rank) const;
   size_t RankIn(const OpContext& context, uint32_t partition) const;
+  bool HoldsLog(uint32_t partition) const;
   void Find(OpContext& context);
   void PlanPass(OpContext& context);
   size_t OnPage(OpContext& context, uint32_t partition, storage::StoreResult& page);
@@ -170,6 +172,7 @@ class Reaper final : public Activity {
   bool quiet_ = false;                       // this node keeps nothing for others
   std::optional<MonotonicTime> blocked_at_;  // since then nothing can be reaped
   uint64_t planned_survey_ = 0;
+  MonotonicTime planned_at_;
   Duration pause_per_row_{};  // that is read in vain
   MonotonicTime scan_at_;
   std::string shown_;   // the last key of which chunks were shown

@@ -11,6 +11,7 @@
 #include "model/types/elements.h"
 #include "node/requests/inbox.h"
 #include "node/upkeep/reaper.h"
+#include "ring/token.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 #include "storage/record_codec.h"
@@ -95,6 +96,7 @@ bool Reaper::MayRelease(const OpContext& context, const BucketProperties& bucket
 
 Reaper::Mode Reaper::ModeNow(const OpContext& context) const {
   if (clock_is_uncertain_) return Mode::kWaiting;
+  if (!setting_.topology.settled()) return after_ == Duration{} ? Mode::kWaiting : Mode::kMoving;
   if (release_wanted_ && scrubber_.all_counted()) return Mode::kReleasingAtOnce;
   if (after_ == Duration{}) return Mode::kWaiting;
   if (!blocked_at_) return Mode::kReaping;
@@ -104,6 +106,7 @@ Reaper::Mode Reaper::ModeNow(const OpContext& context) const {
 std::optional<Duration> Reaper::WaitOf(Garbage kind, size_t rank) const {
   const bool expired = kind == Garbage::kExpired || kind == Garbage::kCacheExpired;
   if (mode_ == Mode::kWaiting || (mode_ != Mode::kReaping && !expired)) return std::nullopt;
+  if (mode_ == Mode::kMoving && kind != Garbage::kCacheExpired) return std::nullopt;
   if (mode_ == Mode::kReleasingAtOnce) return kReleaseAfter;
   const bool in_cache = kind == Garbage::kCacheTombstone || kind == Garbage::kCacheExpired;
   Duration age = in_cache ? std::min<Duration>(after_, kCacheAge) : after_;
@@ -124,16 +127,34 @@ size_t Reaper::RankIn(const OpContext& context, uint32_t partition) const {
   return rank;
 }
 
+bool Reaper::HoldsLog(uint32_t partition) const {
+  for (uint32_t database = 1; database <= BucketTable::kStandaloneDatabase; ++database) {
+    const std::string name = BucketTable::RedisBucket(database);
+    if (setting_.buckets.Find(name).log &&
+        setting_.topology.layout().PartitionOf(ring::TokenOf(name, "")).value == partition) {
+      return true;
+    }
+  }
+  return false;
+}
+
 void Reaper::Find(OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
-  if (!setting_.topology.settled() || now < scan_at_) return;
+  if (now < scan_at_) return;
+  if (!setting_.topology.settled()) {
+    release_wanted_ |= mode_ == Mode::kReleasingAtOnce && !scan_.done();
+    mode_ = ModeNow(context);
+  }
   if (to_release_.size() >= kReleasesMax || found_.size() >= kRoundKeysMax ||
       found_bytes_ >= kRoundKeyBytesMax) {
     return;
   }
   const bool release_is_ending =
       mode_ == Mode::kReleasingAtOnce && (!to_release_.empty() || being_released_ > 0);
-  if (scan_.done() && !release_is_ending && planned_survey_ != scrubber_.surveys()) {
+  // A large database can take half an hour, for which the other partitions must not wait.
+  const bool is_long =
+      now >= planned_at_ + kCacheAge && !release_wanted_ && mode_ != Mode::kReleasingAtOnce;
+  if ((scan_.done() || is_long) && !release_is_ending && planned_survey_ != scrubber_.surveys()) {
     PlanPass(context);
   }
   scan_.Continue(context);
@@ -141,6 +162,7 @@ void Reaper::Find(OpContext& context) {
 
 void Reaper::PlanPass(OpContext& context) {
   planned_survey_ = scrubber_.surveys();
+  planned_at_ = context.now.monotonic;
   if (quiet_ && scrubber_.undated_until() && AllAreHere(context)) {
     blocked_at_.reset();
   } else if (!blocked_at_) {
@@ -177,7 +199,7 @@ void Reaper::PlanPass(OpContext& context) {
     const auto is_due = [&](const storage::GarbageTimes& since) {
       return !std::ranges::equal(survey.first_garbage, since, std::ranges::greater());
     };
-    if (!is_due(of_first_owner)) continue;
+    if (!is_due(of_first_owner) || (mode_ == Mode::kMoving && !HoldsLog(partition))) continue;
     const storage::GarbageTimes since = times_for(RankIn(context, partition));
     if (is_due(since)) scan_.Plan(partition, since);
   }
@@ -250,8 +272,10 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   const bool is_due = wait && died_at <= dead_since;
   const bool in_chunks =
       key->IsChunk() || storage::HasChunks(*row->record) || storage::HasVotedChunks(*row->record);
-  const bool may_go =
-      (is_due || in_chunks) && MayGo(context, row->key, *row->record, next, dead_since);
+  const bool must_stay =
+      (mode_ == Mode::kMoving || !setting_.topology.settled()) && !expires_by_log;
+  const bool may_go = !must_stay && (is_due || in_chunks) &&
+                      MayGo(context, row->key, *row->record, next, dead_since);
   // A visit that is due may come to nothing, so there is always another one.
   if (garbage_at != Lifetime::kNever) {
     const bool is_far = died_at > Lifetime::kNever - std::chrono::years(100);
@@ -260,7 +284,7 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
                 : is_far ? died_at
                          : WallTimeBefore(died_at, -delay)});
   }
-  if (!is_due || !may_go || !setting_.topology.settled()) return false;
+  if (!is_due || !may_go) return false;
   const ring::PartitionId partition = setting_.topology.layout().PartitionOf({key->token});
   Found found{.key = {},
               .digest = row->digest,
@@ -272,8 +296,9 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
   if (std::ranges::count(found.owners, kSelf) == 0) return false;
   if (expires_by_log) {
     // Each is a command for the leader, whose clients must not be crowded out.
-    constexpr Duration kPausePerKey = std::chrono::microseconds(50);
-    scan_at_ = std::max(scan_at_, context.now.monotonic) + kPausePerKey;
+    constexpr Duration kPausePerKey = std::chrono::microseconds(40);
+    constexpr Duration kPageTimeMax = std::chrono::milliseconds(10);  // which counts as pause
+    scan_at_ = std::max(scan_at_, context.now.monotonic - kPageTimeMax) + kPausePerKey;
     expired_.push_back(std::move(row->key));
     return true;
   }
