@@ -120,6 +120,7 @@ class Listeners {
   TableService* tables() const { return backend_.tables; }
   const CallRelay* relay() const { return native_.relay(); }  // null before Serve
   const HttpDoor& http() const { return *http_; }             // from Serve on
+  const CountingLimit& counting_limit() const { return resp_clients_.counting_limit; }
   const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
   KeyWatch& key_watch() { return key_watch_; }
   const KeyWatch& key_watch() const { return key_watch_; }

@@ -197,6 +197,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "Timers for expired and hexpired events that found no room in memory or on disk."},
     {"now_expiry_timer_file_bytes",
      "Disk space of the timers for expired and hexpired events that do not fit in memory."},
+    {"dbsize_walks",
+     "DBSIZE commands that walked over 100,000 keys, because the replicas' counts were not "
+     "usable."},
     {"scripts_timed_out", "Lua scripts that this node has stopped at their time limit."},
     {"now_script_timed_out_recently",
      "1 for an hour after a script has timed out, or until lua-time-limit is raised."},

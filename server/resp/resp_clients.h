@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/time.h"
+#include "server/resp/commands/counting_limit.h"
 #include "server/resp/commands/replica_waits.h"
 #include "server/resp/commands/resp_keyspace.h"
 #include "server/resp/commands/resp_sentinel.h"
@@ -137,6 +138,7 @@ class RespClients {
   // Those whose replicas acknowledge a write before they have synced it.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
   RespBatchLimits batch_limits;
+  CountingLimit counting_limit;
   // Of a logged database; null if it takes no batches. Eviction has to see a request for each key.
   const RespBatchLimits* BatchingOf(uint32_t database) const {
     return size_limits_.Of(database).evicts() ? nullptr : &batch_limits;

@@ -44,6 +44,8 @@ constexpr size_t kScannedMax = 10'000;
 // Where the replicas have no counts, DBSIZE walks so many keys and extrapolates from the part of
 // the ring that it has passed.
 constexpr size_t kCountedMax = 10'000;
+// Likewise with a replicated log, where the error is then about a thousandth.
+constexpr size_t kLoggedCountedMax = 1'000'000;
 // Monitors call INFO every few seconds, so its walk ends after so many rows, even of flushed keys.
 constexpr size_t kInfoScannedMax = 100'000;
 // How long DBSIZE waits before that for replicas that are still counting after a start.
@@ -62,6 +64,8 @@ struct Wanted {
   CursorRange range = {};
   size_t scanned_max = SIZE_MAX;
   std::vector<CursorRange> shard = {CursorRange()};  // keys elsewhere are skipped; in ring order
+  bool keeps_names = true;
+  CountingLimit* limit = nullptr;  // set: a listing that exceeds it answers with a number
 
   bool Matches(std::string_view key) const {
     return GlobMatches(pattern, key) && (visible == nullptr || visible(key));
@@ -84,6 +88,7 @@ std::vector<CursorRange> ShardOf(const RespCall& call) {
 struct Walked {
   std::vector<std::string> keys;
   std::optional<uint64_t> cursor;  // nothing: the range has no more keys
+  size_t found = 0;                // by WalkKeys, also without their names
 };
 using AnswerWalk = std::function<void(Way* way, Walked walked)>;
 
@@ -107,7 +112,7 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
     const CursorRange range{.begin = std::max(part.begin, wanted.range.begin),
                             .end = std::min(part.end, wanted.range.end)};
     if (range.begin >= range.end) continue;
-    if (walked.keys.size() >= wanted.count || scanned >= wanted.scanned_max) {
+    if (walked.found >= wanted.count || scanned >= wanted.scanned_max) {
       walked.cursor = range.begin;
       break;
     }
@@ -116,7 +121,7 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
          .filter = filter,
          .read = KeyWalk::Read::kType,
          .type = wanted.type,
-         .count = wanted.count - walked.keys.size(),
+         .count = wanted.count - walked.found,
          .round_keys_max = round_keys_max},
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = range});
     while (!walk.done()) {
@@ -124,8 +129,10 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
       DropBusyTail(&replies);
       if (way.Failed(replies)) co_return;
       walk.Take(std::move(replies));
-      for (KeyWalk::Found& found : walk.TakeFound())
-        walked.keys.push_back(std::move(found.key.key));
+      for (KeyWalk::Found& found : walk.TakeFound()) {
+        ++walked.found;
+        if (wanted.keeps_names) walked.keys.push_back(std::move(found.key.key));
+      }
       if (scanned + walk.rows_scanned() >= wanted.scanned_max) walk.StopListing();
     }
     scanned += walk.rows_scanned();
@@ -133,6 +140,31 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
     if (walked.cursor) break;
   }
   answer(&way, std::move(walked));
+}
+
+CursorRange RangeOfDatabase(uint32_t database) {
+  return CursorRange::OfBucket(node::BucketTable::RedisBucket(database));
+}
+
+// Exact up to `counted_max` keys; beyond, it extrapolates from the part of `shard` that it has
+// walked.
+void EstimateSize(Way way, std::vector<CursorRange> shard, size_t scanned_max = SIZE_MAX,
+                  size_t counted_max = kCountedMax) {
+  const CursorRange all = RangeOfDatabase(way.database());
+  const Wanted wanted{
+      .count = counted_max + 1, .scanned_max = scanned_max, .shard = shard, .keeps_names = false};
+  WalkKeys(std::move(way), wanted, [all, shard](Way* walked_way, const Walked& walked) {
+    if (!walked.cursor) return walked_way->Integer(static_cast<int64_t>(walked.found));
+    double whole = 0;
+    double covered = 0;
+    for (const CursorRange& part : shard) {
+      const uint64_t begin = std::max(part.begin, all.begin);
+      const uint64_t end = std::max(begin, std::min(part.end, all.end));
+      whole += static_cast<double>(end - begin);
+      covered += static_cast<double>(std::clamp(*walked.cursor, begin, end) - begin);
+    }
+    walked_way->Integer(std::llround(static_cast<double>(walked.found) * whole / covered));
+  });
 }
 
 wire::ClientRequest ListingRequestOf(uint32_t database, ListingStep step, uint64_t listing = 0) {
@@ -160,6 +192,11 @@ RespSteps EndListing(Way way, uint64_t listing, ListingEnded then) {
   const auto replies = co_await way.Ask(std::move(request));
   if (replies[0].error) co_return way.Answer(replies[0]);
   then(std::move(way), node::ListingReply::Decode(replies[0].result).changes);
+}
+
+void AbandonListing(Way* way, uint64_t listing) {
+  way->front().Submit(ListingRequestOf(way->database(), ListingStep::kEnd, listing),
+                      [](const wire::ClientReply& /*reply*/) {});
 }
 
 // A walk that fetches the leader's changes after each slice, so that the leader's memory for them
@@ -191,8 +228,7 @@ void RenewListing(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t lis
     EndListing(std::move(begun), listing,
                [walk, listing, next](Way ended, const std::optional<node::KeyChanges>& changes) {
                  if (!changes) {
-                   ended.front().Submit(ListingRequestOf(ended.database(), ListingStep::kEnd, next),
-                                        [](const wire::ClientReply& /*reply*/) {});
+                   AbandonListing(&ended, next);
                    // The caller finds the first listing closed too, and begins again.
                    return walk->listed(std::move(ended), {}, listing);
                  }
@@ -205,11 +241,24 @@ void RenewListing(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t lis
 void WalkSlice(Way way, const std::shared_ptr<SlicedWalk>& walk, uint64_t listing) {
   walk->wanted.scanned_max = listing == 0 ? SIZE_MAX : kScannedMax;
   WalkKeys(std::move(way), walk->wanted, [walk, listing](Way* answered, Walked walked) {
+    if (CountingLimit* const limit = walk->wanted.limit;
+        limit != nullptr && walk->keys.size() + walked.found > limit->names_max) {
+      ++limit->exceeded;
+      AbandonListing(answered, listing);
+      return EstimateSize(std::move(*answered), {CursorRange()}, SIZE_MAX, kLoggedCountedMax);
+    }
     if (!walked.cursor) return walk->Finish(std::move(*answered), std::move(walked.keys), listing);
     for (std::string& key : walked.keys) walk->keys.insert(std::move(key));
     walk->wanted.range.begin = *walked.cursor;
     RenewListing(std::move(*answered), walk, listing);
   });
+}
+
+void WalkInSlices(Way way, const Wanted& wanted, RespKeysListed listed) {
+  const auto walk =
+      std::make_shared<SlicedWalk>(SlicedWalk{.wanted = wanted, .listed = std::move(listed)});
+  BeginListing(std::move(way),
+               [walk](Way begun, uint64_t listing) { WalkSlice(std::move(begun), walk, listing); });
 }
 
 // With a replicated log, finds the keys that the database has at one moment.
@@ -226,7 +275,7 @@ void ListAllKeys(Way way, const Wanted& wanted, const AnswerWalk& answer, int tr
                  answer(&ended, {std::move(found), std::nullopt});
                });
   };
-  RespListKeys(std::move(way), wanted.pattern, wanted.visible, correct);
+  WalkInSlices(std::move(way), wanted, correct);
 }
 
 bool ListsSerially(const RespCall& call) {
@@ -305,10 +354,6 @@ RespSteps Flush(Way way, std::vector<FlushedDatabase> databases) {
   way.Ok();
 }
 
-CursorRange RangeOfDatabase(uint32_t database) {
-  return CursorRange::OfBucket(node::BucketTable::RedisBucket(database));
-}
-
 void WriteWalkedKeys(const std::vector<std::string>& keys, RespWriter* writer) {
   writer->Array(keys.size());
   for (const std::string& key : keys) writer->Bulk(key);
@@ -328,25 +373,6 @@ void AnswerKeys(Way* way, const Walked& walked) {
 
 void AnswerSize(Way* way, const Walked& walked) {
   way->Integer(static_cast<int64_t>(walked.keys.size()));
-}
-
-// Exact up to kCountedMax keys; beyond, it extrapolates from the part of `shard` that it has
-// walked.
-void EstimateSize(Way way, std::vector<CursorRange> shard, size_t scanned_max = SIZE_MAX) {
-  const CursorRange all = RangeOfDatabase(way.database());
-  const Wanted wanted{.count = kCountedMax + 1, .scanned_max = scanned_max, .shard = shard};
-  WalkKeys(std::move(way), wanted, [all, shard](Way* walked_way, const Walked& walked) {
-    if (!walked.cursor) return AnswerSize(walked_way, walked);
-    double whole = 0;
-    double covered = 0;
-    for (const CursorRange& part : shard) {
-      const uint64_t begin = std::max(part.begin, all.begin);
-      const uint64_t end = std::max(begin, std::min(part.end, all.end));
-      whole += static_cast<double>(end - begin);
-      covered += static_cast<double>(std::clamp(*walked.cursor, begin, end) - begin);
-    }
-    walked_way->Integer(std::llround(static_cast<double>(walked.keys.size()) * whole / covered));
-  });
 }
 
 void AnswerOne(Way* way, const Walked& walked) {
@@ -404,15 +430,15 @@ RespSteps CountKeys(Way way, std::vector<CursorRange> shard) {
 }
 
 // A settled count is that after some entry, unless a flush is being swept.
-RespSteps CountLoggedKeys(Way way, uint64_t listing) {
+RespSteps CountLoggedKeys(CountingLimit* limit, Way way, uint64_t listing) {
   if (listing == 0) {
     CountKeys(std::move(way), {CursorRange()});
     co_return;
   }
   wire::ClientRequest request = CountRequestOf(way.database(), kCountWaitMax);
   const auto replies = co_await way.Ask(std::move(request));
-  const auto answer = [counted = replies[0]](Way ended,
-                                             const std::optional<node::KeyChanges>& changes) {
+  const auto answer = [limit, counted = replies[0]](
+                          Way ended, const std::optional<node::KeyChanges>& changes) {
     if (counted.error && counted.error->code == Code::kBusy &&
         counted.error->reason != Reason::kSuperseded) {
       return EstimateSize(std::move(ended), {CursorRange()});
@@ -420,7 +446,7 @@ RespSteps CountLoggedKeys(Way way, uint64_t listing) {
     if (!counted.error && counted.answered > 0 && changes && !changes->is_flushed) {
       return ended.Integer(KeptCountIn(counted).count.keys);
     }
-    ListAllKeys(std::move(ended), Wanted(), AnswerSize, 0);
+    ListAllKeys(std::move(ended), {.limit = limit}, AnswerSize, 0);
   };
   EndListing(std::move(way), listing, answer);
 }
@@ -520,16 +546,13 @@ static void RespRunKeys(const RespCall& call) {
 
 void RespListKeys(RespSteps::Way way, std::string pattern,
                   std::function<bool(std::string_view key)> visible, RespKeysListed listed) {
-  const Wanted wanted{.pattern = std::move(pattern), .visible = std::move(visible)};
-  const auto walk =
-      std::make_shared<SlicedWalk>(SlicedWalk{.wanted = wanted, .listed = std::move(listed)});
-  BeginListing(std::move(way),
-               [walk](Way begun, uint64_t listing) { WalkSlice(std::move(begun), walk, listing); });
+  WalkInSlices(std::move(way), {.pattern = std::move(pattern), .visible = std::move(visible)},
+               std::move(listed));
 }
 
 static void RespRunDbSize(const RespCall& call) {
-  if (ListsSerially(call)) return RunSteps(call, BeginListing, CountLoggedKeys);
-  RunSteps(call, CountKeys, ShardOf(call));
+  if (!ListsSerially(call)) return RunSteps(call, CountKeys, ShardOf(call));
+  RunSteps(call, BeginListing, std::bind_front(CountLoggedKeys, &call.clients.counting_limit));
 }
 
 void RespCountKeys(Front* front, uint32_t database, RespCounted counted) {

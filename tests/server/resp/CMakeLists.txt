@@ -4,5 +4,5 @@ eddy_test(resp_test IN resp_test
           resp_pipeline_test.cc resp_session_test.cc
           resp_ports_test.cc resp_sentinel_test.cc
           resp_moves_test.cc resp_streams_test.cc
-          resp_cost_test.cc resp_recent_commands_test.cc subscriber_counts_test.cc
+          counting_limit_test.cc resp_cost_test.cc resp_recent_commands_test.cc subscriber_counts_test.cc
   LINKS eddy_resp)
