@@ -6,6 +6,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_buffer_manager.h>
 
 #include "storage/rocks/rocks_block_policy.h"
@@ -41,6 +42,13 @@ void CompactFirstLevelBySize(size_t memtable_bytes, rocksdb::ColumnFamilyOptions
   options->max_bytes_for_level_base = std::min<uint64_t>(options->max_bytes_for_level_base,
                                                          kMemtablesPerCompaction * memtable_bytes);
   options->level0_file_num_compaction_trigger = kFirstLevelTablesUsualMax;
+}
+
+// A seek passes every delete marker before the next row, and an idle node would keep those of a
+// flushed database for ever. Only long runs count, because scattered ones cost a seek little.
+std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> CompactRunsOfDeletes() {
+  constexpr size_t kRows = 32 * 1024;
+  return rocksdb::NewCompactOnDeletionCollectorFactory(kRows, kRows - kRows / 32);
 }
 
 constexpr double kBloomBitsPerKey = 10;
@@ -152,8 +160,8 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   // small enough for the processor's cache.
   space(Space::kData).memtable_prefix_bloom_size_ratio = 0.005;
   space(Space::kData).merge_operator = MakePatchOperator();
-  space(Space::kData).table_properties_collector_factories = {MakeFileContentsCollector(),
-                                                              MakeRunCollector()};
+  space(Space::kData).table_properties_collector_factories = {
+      MakeFileContentsCollector(), MakeRunCollector(), CompactRunsOfDeletes()};
   space(Space::kHints) =
       MakeSpaceOptions(kHintsMemtableBytes, sizes, cache, /*holds_records=*/true);
   rocksdb::ColumnFamilyOptions& undo = space(Space::kUndo);
