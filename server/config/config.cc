@@ -338,6 +338,7 @@ std::vector<Section> SectionsOf(Config* config) {
         ChoiceField("durability", kDurabilities, &config->durability),
         BytesField("memory_limit", uint64_t{16} << 20, uint64_t{1} << 44,
                    &config->memory_limit_bytes),
+        NumberField("reader_threads", 1, 64, &config->reader_threads),
         NumberField("disk_reserve_percent", 0, 90, &config->disk_reserve_percent)}},
       {"log",
        {ChoiceField<LogLevel>("level",

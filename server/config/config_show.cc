@@ -120,6 +120,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"storage", "memory_limit",
      "Memory budget of the process. Defaults to a quarter of the machine's or cgroup's memory, at "
      "least 256MiB but at most half of that memory."},
+    {"storage", "reader_threads",
+     "Disk reads that each core runs at a time. Use 16 on network disks."},
     {"storage", "disk_reserve_percent",
      "With less free disk space than this, the node refuses all writes except deletes. 0 disables "
      "the check."},

@@ -200,6 +200,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"dbsize_walks",
      "DBSIZE commands that walked over 100,000 keys, because the replicas' counts were not "
      "usable."},
+    {"now_store_reads_waiting", "Storage operations that wait for one of the reader_threads."},
     {"scripts_timed_out", "Lua scripts that this node has stopped at their time limit."},
     {"now_script_timed_out_recently",
      "1 for an hour after a script has timed out, or until lua-time-limit is raised."},

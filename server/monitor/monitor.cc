@@ -325,6 +325,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_script_timed_out_recently", scripts.HasRecentTimeout(context_.monotonic()) ? 1 : 0);
   add("logins_failed", parts_.authority.logins_failed());
   const storage::Turns::Counters& store = shard.store().turns().counters();
+  add("now_store_reads_waiting", shard.store().turns().reads_waiting());
   add("store_verbs", store.verbs);
   add("store_disk_reads", store.disk_reads);
   add("store_commits", store.commits);

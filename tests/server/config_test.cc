@@ -53,6 +53,7 @@ http = 4
 engine = "memory"
 durability = "os"
 memory_limit = "96MiB"
+reader_threads = 16
 disk_reserve_percent = 12
 
 [log]
@@ -127,6 +128,7 @@ w = 1
   EXPECT_EQ(config.reap_after, std::chrono::minutes(5));
   EXPECT_EQ(config.hint_bytes_max, uint64_t{3} << 30);
   EXPECT_EQ(config.scrub_period, std::chrono::hours(48));
+  EXPECT_EQ(config.reader_threads, 16u);
   EXPECT_EQ(config.disk_reserve_percent, 12u);
 
   EXPECT_EQ(config.buckets.Find("any").n, 5);

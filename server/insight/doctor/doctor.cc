@@ -110,6 +110,8 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
     ExamineConfiguration(&diagnosis, good);
     ExamineExpiryTimers(&diagnosis);
     ExamineGarbageSchedule(&diagnosis);
+    ExamineHotLeaves(&diagnosis);
+    ExamineReaders(&diagnosis);
     ExamineScripts(&diagnosis);
   });
   if (std::ranges::any_of(nodes, HasStandalonePort)) {

@@ -7,6 +7,8 @@ namespace eddy::insight {
 
 void ExamineExpiryTimers(Diagnosis* diagnosis);
 void ExamineGarbageSchedule(Diagnosis* diagnosis);
+void ExamineHotLeaves(Diagnosis* diagnosis);
+void ExamineReaders(Diagnosis* diagnosis);
 void ExamineScripts(Diagnosis* diagnosis);
 
 }  // namespace eddy::insight

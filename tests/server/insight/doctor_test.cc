@@ -125,6 +125,17 @@ TEST(Doctor, ReportsFailingTreeBuildsAndACostlySearchForGarbage) {
   EXPECT_THAT(Complaints(nodes, "configuration"), HasSubstr("n2 reads 8.0 MiB of live records"));
 }
 
+TEST(Doctor, ReportsLastingComparisonsInVainAndALongQueueOfReads) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].view.status->uptime_seconds = 1 << 12;
+  nodes[1].view.status->counters = {{"sync_equal_bytes", 1ULL << 37}};
+  EXPECT_THAT(Complaints(nodes, "configuration"), testing::Not(HasSubstr("equal records")));
+  nodes[1].view.status->uptime_seconds = 1 << 17;
+  EXPECT_THAT(Complaints(nodes, "configuration"), HasSubstr("n2 has read 1.0 MiB of equal"));
+  nodes[1].view.status->counters = {{"now_store_reads_waiting", 9000}};
+  EXPECT_THAT(Complaints(nodes, "configuration"), HasSubstr("9000 reads wait for the disk of n2"));
+}
+
 TEST(Doctor, NamesNodesOfAClusterThatWasFoundedApart) {
   std::vector<NodeFacts> nodes = GoodNodes();
   for (const size_t i : {size_t{0}, size_t{2}}) {
