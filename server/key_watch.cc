@@ -11,6 +11,7 @@
 #include "base/words.h"
 #include "model/types/reply.h"
 #include "node/program.h"
+#include "ring/machine.h"
 
 namespace eddy::server {
 
@@ -29,6 +30,9 @@ constexpr std::chrono::hours kExpiryRetriedFor{1};
 constexpr size_t kSavedBytesMax = size_t{16} << 20;
 // Every renewal adds to the file, so it could grow far beyond the keys themselves.
 constexpr uint64_t kTimerFileBytesPerMemoryByte = 128;
+
+// Follows the receiver's id in the channel of a notice about fields.
+constexpr std::string_view kFieldTimersSuffix = "/fields";
 
 void AppendSavedTimer(std::string* saved, const ExpiryTimers::Expiry& expiry) {
   AppendVarint(saved, static_cast<uint64_t>(expiry.at.time_since_epoch().count()));
@@ -75,7 +79,9 @@ void KeyWatch::Follow(const cluster::Settings& settings) {
       letters.is_string() ? RespEvents::Parse(letters.get<std::string>()) : std::nullopt;
   events_ = events.value_or(RespEvents());
   events_.version = value == nullptr ? 0 : value->version;
-  events_.on_field_expiry = std::bind_front(&FieldExpiries::Add, &fields_);
+  events_.on_field_expiry = [this](Key key, std::span<const std::string_view> fields, WallTime at) {
+    fields_.Add(FieldExpiries::TimerOf(key, fields, at));
+  };
   if (!events_.tells_expiry()) expiries_.Clear();
 }
 
@@ -141,24 +147,35 @@ void KeyWatch::Await(const Place& place, WallTime expires_at) {
   copies_.NoteSet({place, expires_at});
 }
 
-// The next member of this region keeps the copies, because another region may miss a renewal.
 void KeyWatch::SendTimers() {
-  std::string notice = copies_.TakeNotice();
+  SendTimerNotice(copies_.TakeNotice(), {});
+  SendTimerNotice(fields_.TakeNotice(), kFieldTimersSuffix);
+}
+
+// The next member of this region keeps the copies, because another region may miss a renewal.
+void KeyWatch::SendTimerNotice(std::string notice, std::string_view suffix) {
   if (notice.empty()) return;
   const ring::Layout& layout = front_.layout();
   const ring::Member* const own = layout.Find(self_);
   if (own == nullptr) return;
   std::vector<NodeId> nearby;
   for (const ring::Member& member : layout.members()) {
-    if (member.region == own->region) nearby.push_back(member.id);
+    // The cores of one machine crash together.
+    const bool is_apart =
+        member.id == self_ || ring::MachineOf(member.name) != ring::MachineOf(own->name);
+    if (member.region == own->region && is_apart) nearby.push_back(member.id);
   }
   const auto next = std::ranges::find(nearby, self_) + 1;
-  front_.Publish({.channel = (next == nearby.end() ? nearby.front() : *next).ToHex(),
+  front_.Publish({.channel = (next == nearby.end() ? nearby.front() : *next).ToHex().append(suffix),
                   .message = std::move(notice),
                   .kind = wire::Publication::Kind::kTimers});
 }
 
 void KeyWatch::Receive(const wire::Publication& notice) {
+  if (notice.channel.ends_with(kFieldTimersSuffix)) {
+    if (notice.channel.starts_with(self_.ToHex())) fields_.Receive(notice.message);
+    return;
+  }
   copies_.Receive(notice.message, notice.channel == self_.ToHex(), [this](const Expiry& ended) {
     expiries_.Remove(ended);  // its copy may have been used while this node hung
     recovery_.NoteEnded(ended);
@@ -217,7 +234,7 @@ void KeyWatch::Restore(std::string_view saved, bool has_crashed) {
     if (reader.ok() && !place.first.empty()) {
       Await(place, at);
     } else if (const auto words = UnpackWords(place.second); words && words->size() == 2) {
-      fields_.Restore({Place(words->front(), words->back()), at});
+      fields_.Add({Place(words->front(), words->back()), at});
     } else {
       lacks_some = true;
     }

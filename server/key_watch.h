@@ -17,8 +17,8 @@
 #include "node/cluster/settings.h"
 #include "node/log/key_events.h"
 #include "server/expiry_timers.h"
+#include "server/field_timers.h"
 #include "server/front.h"
-#include "server/resp/pubsub/field_expiries.h"
 #include "server/resp/pubsub/resp_events.h"
 #include "server/timer_copies.h"
 #include "server/timer_queue.h"
@@ -73,6 +73,7 @@ class KeyWatch final : public node::KeyEvents {
   Front::Done WatchWrite(const wire::ClientRequest& request, Front::Done done);
   // What a write that is done may have given an expiry.
   void NoteExpiry(const wire::ClientRequest& request);
+  void SendTimerNotice(std::string notice, std::string_view suffix);
   // Moves the timers of keys to `saved_`, as far as they fit.
   void SaveKeyTimers();
   void TellExpiredFields(Key key);
@@ -91,7 +92,7 @@ class KeyWatch final : public node::KeyEvents {
   TimerQueue expiries_;
   TimerCopies copies_;
   TimerRecovery recovery_;
-  FieldExpiries fields_;
+  FieldTimers fields_;
   uint64_t left_to_reaper_ = 0;  // expiries that got no timer
   std::string saved_;
   size_t looks_ = 0;  // for expired keys, in flight

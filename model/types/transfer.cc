@@ -21,6 +21,7 @@
 #include "base/hash.h"
 #include "model/types/list_position.h"
 #include "model/types/run.h"
+#include "model/types/whole.h"
 
 namespace eddy::types {
 
@@ -181,6 +182,24 @@ std::string PayloadOf(const Collection& collection) {
   }
   AppendU64(&payload, Hash64(payload));
   return payload;
+}
+
+FieldsByExpiry ExpiringFieldsOf(std::span<const std::string_view> words) {
+  FieldsByExpiry fields;
+  const auto add = [&](std::string_view name, WallTime at) {
+    if (at != kNoExpiry) fields[at].push_back(name);
+  };
+  if (words.size() < kLoadHeadWords) return fields;
+  if (words[0] == "EDDY.LOAD" && TypeNamed(words[1]) == Type::kHash) {
+    for (size_t i = kLoadHeadWords; i + 2 < words.size(); i += WordsOfElement(Type::kHash)) {
+      if (const auto ms = ParseInteger(words[i + 2])) add(words[i], ExpiryOfLoad(*ms));
+    }
+  } else if (WordIs(words[0], "RESTORE")) {
+    const auto payload = PayloadBody(words[2]).and_then(ReadPayload);
+    if (!payload) return fields;
+    for (const PayloadElement& element : payload->elements) add(element.name, element.expires_at);
+  }
+  return fields;
 }
 
 std::span<const Command> TransferCommands() {

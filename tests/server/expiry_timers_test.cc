@@ -128,8 +128,8 @@ TEST(KeyWatch, ATimerOfFieldsSurvivesTheFileARestartAndAFailedRead) {
   const auto logged = [](std::string_view) { return node::LoggedEvents::kAll; };
   KeyWatch before(&front, &events, {testing::TempDir(), 0}, nullptr, logged);
   before.Follow(cluster::Settings());
-  const std::vector<std::string_view> words = {"HEXPIRE", "1", "FIELDS", "1", "f"};
-  events.on_field_expiry({"redis:0", "hash"}, words, front.wall + std::chrono::seconds(1));
+  const std::vector<std::string_view> fields = {"f"};
+  events.on_field_expiry({"redis:0", "hash"}, fields, front.wall + std::chrono::seconds(1));
   EXPECT_GT(before.usage().file_bytes, 0U);
 
   KeyWatch after(&front, &events, SmallTimerSpace(), nullptr, logged);

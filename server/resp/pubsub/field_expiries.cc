@@ -1,13 +1,10 @@
 #include "server/resp/pubsub/field_expiries.h"
 
-#include <algorithm>
 #include <chrono>
 #include <string>
 #include <vector>
 
-#include "base/text.h"
 #include "base/words.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
 
 namespace eddy::server {
@@ -21,19 +18,16 @@ constexpr int64_t kNoSuchField = -2;  // from HPEXPIRETIME
 
 }  // namespace
 
-void FieldExpiries::Add(Key key, std::span<const std::string_view> words, WallTime at) {
-  const std::span<const std::string_view> rest(
-      std::ranges::find_if(words, [](std::string_view word) { return WordIs(word, "FIELDS"); }),
-      words.end());
-  if (rest.size() < 3) return;
-  const int64_t count = types::ParseInteger(rest[1]).value_or(0);
-  const size_t step = WordIs(words[0], "HSETEX") ? 2 : 1;
+ExpiryTimers::Expiry FieldExpiries::TimerOf(Key key, std::span<const std::string_view> fields,
+                                            WallTime at) {
   std::vector<std::string_view> names = {key.name};
-  for (size_t i = 2; i < rest.size() && std::ssize(names) <= count; i += step)
-    names.push_back(rest[i]);
+  for (const std::string_view field : fields) names.push_back(field);
+  return {{std::string(key.bucket), PackWords(names)}, at};
+}
+
+void FieldExpiries::Add(const ExpiryTimers::Expiry& timer) {
   // If the time is very near, the first read must not overtake the command.
-  announced_.Add({{std::string(key.bucket), PackWords(names)}, at},
-                 front_.now().wall + 2 * kFieldReadMargin);
+  announced_.Add(timer, front_.now().wall + 2 * kFieldReadMargin);
 }
 
 void FieldExpiries::Tick(WallTime now) {
@@ -41,7 +35,10 @@ void FieldExpiries::Tick(WallTime now) {
   for (size_t begun = reads_; begun < kFieldReadsMax; ++begun) {
     auto due = announced_.TakeDue(now + kFieldReadMargin);
     if (!due) due = confirmed_.TakeDue(now - kFieldReadMargin);
-    if (!due) return;
+    if (!due) {
+      reviewed_until_ = now;
+      return;
+    }
     Read(*due);
   }
 }
@@ -82,7 +79,7 @@ void FieldExpiries::Review(const ExpiryTimers::Expiry& expiry, std::string_view 
   if (waiting.size() > 1) {
     confirmed_.Add({{expiry.place.first, PackWords(waiting)}, expiry.at}, now);
   } else if (is_any_gone && now >= expiry.at) {
-    on_expired_({expiry.place.first, names[0]});
+    on_expired_({expiry.place.first, names[0]}, expiry.at);
   }
 }
 

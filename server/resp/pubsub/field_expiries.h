@@ -21,23 +21,29 @@ namespace eddy::server {
 class FieldExpiries {
  public:
   using Key = node::KeyEvents::Key;
+  using OnExpired = std::function<void(Key key, WallTime at)>;
+
+  // In place of a key, it has the key and these fields, packed.
+  static ExpiryTimers::Expiry TimerOf(Key key, std::span<const std::string_view> fields,
+                                      WallTime at);
 
   // This must outlive the requests that it gives to `front`.
-  FieldExpiries(Front* front, const TimerSpace& space, std::function<void(Key key)> on_expired)
+  FieldExpiries(Front* front, const TimerSpace& space, OnExpired on_expired)
       : front_(*front),
         on_expired_(std::move(on_expired)),
         announced_(space.Part(2)),
         confirmed_(space.Part(2)) {}
 
-  // `words`: of a command that has given this expiry to some of its FIELDS. Submits nothing.
-  void Add(Key key, std::span<const std::string_view> words, WallTime at);
+  // Submits nothing.
+  void Add(const ExpiryTimers::Expiry& timer);
   void Tick(WallTime now);
+  // Roughly up to which time the timers have been read, apart from reads that have failed.
+  WallTime reviewed_until() const { return reviewed_until_; }
 
-  // For a restart: removes a timer, whose place only Restore understands.
+  // For a restart: removes a timer.
   std::optional<ExpiryTimers::Expiry> TakeAny() {
     return confirmed_.empty() ? announced_.TakeAny() : confirmed_.TakeAny();
   }
-  void Restore(const ExpiryTimers::Expiry& expiry) { announced_.Add(expiry); }
   TimerUsage usage() const { return announced_.usage() + confirmed_.usage(); }
 
  private:
@@ -45,11 +51,11 @@ class FieldExpiries {
   void Review(const ExpiryTimers::Expiry& expiry, std::string_view reply);
 
   Front& front_;
-  const std::function<void(Key key)> on_expired_;
-  // In place of a key, these have the key and its fields, packed.
+  const OnExpired on_expired_;
   TimerQueue announced_;
   TimerQueue confirmed_;
   size_t reads_ = 0;  // in flight
+  WallTime reviewed_until_;
 };
 
 }  // namespace eddy::server

@@ -7,8 +7,10 @@
 
 #include "base/text.h"
 #include "base/words.h"
+#include "model/types/number.h"
 #include "model/types/reply.h"
 #include "model/types/run.h"
+#include "model/types/transfer.h"
 #include "node/bucket.h"
 #include "server/resp/pubsub/resp_channels.h"
 
@@ -35,6 +37,20 @@ bool Shows(types::Event::When when, std::span<const std::string_view> words,
   const bool shows_old = WordIs(words[0], "SET") &&
                          std::ranges::any_of(words, [](auto word) { return WordIs(word, "GET"); });
   return !nothing || shows_old;
+}
+
+// The names after FIELDS, as in HEXPIRE.
+std::vector<std::string_view> FieldsNamedIn(std::span<const std::string_view> words) {
+  const std::span<const std::string_view> rest(
+      std::ranges::find_if(words, [](std::string_view word) { return WordIs(word, "FIELDS"); }),
+      words.end());
+  if (rest.size() < 3) return {};
+  const int64_t count = types::ParseInteger(rest[1]).value_or(0);
+  const size_t step = WordIs(words[0], "HSETEX") ? 2 : 1;
+  std::vector<std::string_view> names;
+  for (size_t i = 2; i < rest.size() && std::ssize(names) < count; i += step)
+    names.push_back(rest[i]);
+  return names;
 }
 
 // nullopt: it is of none of Redis's databases.
@@ -150,8 +166,13 @@ std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
   while (const auto event = reader.NextEvent()) {
     add(event->letter, event->name);
     if (event->expires_ms > 0 && !published.empty() && on_field_expiry) {
-      on_field_expiry(key, words, WallTime(std::chrono::milliseconds(event->expires_ms)));
+      on_field_expiry(key, FieldsNamedIn(words),
+                      WallTime(std::chrono::milliseconds(event->expires_ms)));
     }
+  }
+  if (shows && any() && (kinds_ & KindOf('h')) != 0 && on_field_expiry && DatabaseOf(key.bucket)) {
+    for (const auto& [at, fields] : types::ExpiringFieldsOf(words))
+      on_field_expiry(key, fields, at);
   }
   const bool sets_expiry = shows && command->name == "SET" && words.size() > 2 &&
                            std::ranges::any_of(words.subspan(2), [](std::string_view word) {

@@ -29,8 +29,8 @@ class RespEvents {
 
   // Of the settings in which this was changed last; 0: it never was.
   uint64_t version = 0;
-  // Hears of each command that publishes `hexpire`, perhaps before it is committed. May be null.
-  std::function<void(node::KeyEvents::Key key, std::span<const std::string_view> words,
+  // Hears of the fields that a command gives an expiry, perhaps before its commit. May be null.
+  std::function<void(node::KeyEvents::Key key, std::span<const std::string_view> fields,
                      WallTime at)>
       on_field_expiry;
 

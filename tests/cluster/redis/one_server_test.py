@@ -50,6 +50,20 @@ class OneServerTest(unittest.TestCase):
             client.ask("HPEXPIRE", "k", 1000, "FIELDS", 1, "fleeting")
             self.assertEqual([subscriber.receive()[2] for _ in range(3)], [b"hset", b"hexpire", b"hexpired"], port)
 
+    def test_hexpired_follows_a_copied_hash_and_survives_the_leader(self) -> None:
+        self.enable_events("Eh")
+        leader = leader_of(self.cluster, "redis:0")
+        other = next(number for number, node in enumerate(self.cluster.nodes) if node is not leader)
+        client = self.connect(node=other)
+        client.ask("HSET", "old", "lasting", 1, "fleeting", 2)
+        client.ask("HEXPIRE", "old", 4, "FIELDS", 1, "fleeting")
+        client.ask("RESTORE", "restored", 0, client.ask("DUMP", "old"))
+        client.ask("RENAME", "old", "renamed")
+        leader.kill()
+        client.ask("HLEN", "renamed")  # waits for the next leader
+        client.ask("SUBSCRIBE", "__keyevent@0__:hexpired")
+        self.assertEqual({client.receive()[2] for _ in range(2)}, {b"renamed", b"restored"})
+
     def test_watch_notices_a_member_that_came_and_went(self) -> None:
         client = self.connect()
         for size in 1, 600:

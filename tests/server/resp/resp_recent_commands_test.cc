@@ -11,7 +11,7 @@
 
 #include "model/types/command.h"
 #include "model/types/reply.h"
-#include "server/resp/pubsub/field_expiries.h"
+#include "server/field_timers.h"
 #include "server/resp/resp_clients.h"
 #include "tests/server/resp/resp_fakes.h"
 
@@ -53,24 +53,30 @@ TEST_F(RespRecentCommandsTest, HashFieldsExpire) {
   EXPECT_EQ(Ask("EXISTS h"), ":0");
 }
 
-TEST_F(RespRecentCommandsTest, OnlyFieldsThatReachTheirExpiryAreReported) {
-  std::string expired;
-  // Without memory, so that every timer passes through the file.
-  FieldExpiries expiries(&front_, {testing::TempDir(), 0},
-                         [&](FieldExpiries::Key key) { expired += key.name; });
-  const std::vector<std::string_view> words = {"HSETEX", "EX", "1", "FIELDS", "1", "f", "v"};
-  for (const char* key : {"kept", "deleted", "renewed"}) {
-    Ask(std::string("HSETEX ") + key + " EX 1 FIELDS 1 f v");
-    expiries.Add({"redis", key}, words, front_.now().wall + std::chrono::seconds(1));
+TEST_F(RespRecentCommandsTest, OnlyFieldsThatReachTheirExpiryAreReportedAndByOneNode) {
+  for (const bool first_crashes : {false, true}) {
+    std::string expired;
+    const auto publish = [&](FieldTimers::Key key) { expired += key.name; };
+    // Without memory, so that every timer passes through the file.
+    FieldTimers first(&front_, {testing::TempDir(), 0}, publish);
+    FieldTimers second(&front_, {testing::TempDir(), 0}, publish);
+    const std::vector<std::string_view> fields = {"f"};
+    for (const char* key : {"kept", "deleted", "renewed"}) {
+      Ask(std::string("HSETEX ") + key + " EX 1 FIELDS 1 f v");
+      first.Add(FieldExpiries::TimerOf({"redis", key}, fields,
+                                       front_.now().wall + std::chrono::seconds(1)));
+    }
+    Ask("HDEL deleted f");
+    Ask("HEXPIRE renewed 60 FIELDS 1 f");
+    for (int tick = 0; tick < 120; ++tick) {
+      second.Receive(first.TakeNotice());
+      front_.Advance(std::chrono::milliseconds(50));
+      if (!first_crashes) first.Tick(front_.now().wall);
+      second.Tick(front_.now().wall);
+      while (front_.Step()) connection_.Turn();
+    }
+    EXPECT_EQ(expired, "kept") << first_crashes;
   }
-  Ask("HDEL deleted f");
-  Ask("HEXPIRE renewed 60 FIELDS 1 f");
-  for (int tick = 0; tick < 40; ++tick) {
-    front_.Advance(std::chrono::milliseconds(50));
-    expiries.Tick(front_.now().wall);
-    while (front_.Step()) connection_.Turn();
-  }
-  EXPECT_EQ(expired, "kept");
 }
 
 TEST_F(RespRecentCommandsTest, HSetExTakesValkeysConditionsOnTheKey) {
