@@ -459,6 +459,7 @@ void Cluster::TakeDown(NodeIndex node, Fault how) {
 }
 
 void Cluster::BlackOut() {
+  if (phase_ != Phase::kBreaking) return;
   for (NodeIndex node; node.value < plan_.nodes; ++node.value) {
     if (!At(node).running()) continue;
     TakeDown(node, Fault::kPowerLoss);

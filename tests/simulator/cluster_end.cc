@@ -48,6 +48,12 @@ void Cluster::EnterPhase(Phase phase, Duration at_most) {
   phase_ends_by_ = world_.now + at_most;
 }
 
+void Cluster::StopClients() {
+  workload_->Quiesce();
+  if (redis_) redis_->Quiesce();
+  if (tables_) tables_->Quiesce();
+}
+
 void Cluster::BeginLimp() {
   limping_ = NodeIndex{static_cast<uint8_t>(random_.Below(plan_.nodes))};
   limp_known_at_ = world_.now + kLimpUnknown;
@@ -123,14 +129,20 @@ void Cluster::OnPhase() {
       world_.trace.Tell(world_.now, "faults stop");
       faults_->Heal();
       if (availability_) availability_->Heal();
-      workload_->Quiesce();
-      if (redis_) redis_->Quiesce();
-      if (tables_) tables_->Quiesce();
+      if (!plan_.converges_under_writes) StopClients();
       // The upgrade ends.
       if (plan_.MixesVersions() && nodes_[0]->running() && nodes_[0]->life() == 1) {
         TakeDown(NodeIndex{0}, Fault::kKill);
       }
       for (uint8_t i = 0; i < plan_.nodes; ++i) ScheduleStart(NodeIndex{i}, Duration{});
+      converged_at_ = world_.now;
+      EnterPhase(plan_.converges_under_writes ? Phase::kCatchingUp : Phase::kHealing, kHealMax);
+      break;
+    case Phase::kCatchingUp:
+      LetIn(true);
+      if (!AllProvenEqual()) break;
+      world_.trace.Tell(world_.now, "all replicas are verified, and the clients stop");
+      StopClients();
       EnterPhase(Phase::kHealing, kHealMax);
       break;
     case Phase::kHealing:
@@ -194,8 +206,9 @@ void Cluster::OnPhase() {
   if (phase_ == Phase::kOver) return;
   if (world_.now > phase_ends_by_) {
     TellDifferences();
-    static constexpr std::array<std::string_view, 9> kUnfinished = {
+    static constexpr std::array<std::string_view, 10> kUnfinished = {
         "",
+        "the replicas did not catch up while clients wrote",
         "the cluster did not heal",
         "a node limped too long",
         "hints were left undelivered",

@@ -42,6 +42,9 @@ void Cluster::Sent(NodeIndex from, NodeId to, wire::PeerMessage&& message) {
     accepted_on_[vote->version].insert(
         {plan_.MachineOf(from.value), plan_.MachineOf(IndexOf(to).value)});
   }
+  if (bug_ == PlantedBug::kRepairAwaitsRest && phase_ < Phase::kHealing) {
+    if (auto* reply = std::get_if<wire::TreeReply>(&message)) reply->known = false;
+  }
   if (availability_) availability_->NoteSent(from, message);
   Machines::Sent(from, to, std::move(message));
 }

@@ -85,6 +85,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   enum class Phase : uint8_t {
     kBreaking,
+    kCatchingUp,
     kHealing,
     kLimping,
     kDelivering,
@@ -156,6 +157,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   void OnPhase();
   void EnterPhase(Phase phase, Duration at_most);
+  void StopClients();
   // One node is slow from now on, or no more.
   void BeginLimp();
   void EndLimp();

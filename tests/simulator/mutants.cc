@@ -9,6 +9,7 @@
 
 #include "model/types/number.h"
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/region_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/tables/table_plan.h"
 
@@ -51,7 +52,21 @@ void NarrowHunt(PlantedBug bug, RunOptions* options) {
     options->plan.nodes = 3;
     options->plan.operations_per_second = 1;
     options->plan.log = true;
+  } else if (bug == PlantedBug::kNoteWithoutRecord) {
+    options->plan.schedule = "dropped-hints";
   }
+}
+
+// False if the seed's world lacks what the bug needs, which costs far less to tell than a run.
+bool MayExpose(PlantedBug bug, uint64_t seed) {
+  const PlanOptions options = OptionsOfHunt(bug, seed).plan;
+  if (bug == PlantedBug::kRepairAwaitsRest) return DrawPlan(options).converges_under_writes;
+  if (bug == PlantedBug::kStrandedWriteCrosses)
+    return DrawRegionPlan(options).regions->strands_writes;
+  if (bug != PlantedBug::kFillBeforeNotes) return true;
+  const Plan plan = DrawRegionPlan(options);
+  return plan.regions->change == RegionPlan::Change::kAdd &&
+         plan.node.anti_entropy_period == Duration{};
 }
 
 Mutant RunMutant(PlantedBug bug, uint64_t seed) {
@@ -109,9 +124,11 @@ Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known
       if (seed->second >= begin) first = begin;
     }
   }
-  const uint64_t last = std::min(seeds_max, first + tries_max - 1);
-  for (uint64_t seed = first; seed <= last && mutant.violation.empty(); ++seed) {
+  for (uint64_t seed = first; seed <= seeds_max && tries_max > 0 && mutant.violation.empty();
+       ++seed) {
+    if (!MayExpose(bug, seed)) continue;
     mutant = RunMutant(bug, seed);
+    --tries_max;
   }
   return mutant;
 }

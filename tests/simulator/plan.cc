@@ -469,6 +469,9 @@ Plan DrawPlan(const PlanOptions& options) {
   if (Random limits(options.seed ^ 0x6c696d69); limits.Chance(1, 2)) {
     plan.scan_changes_max = limits.Between(1, 3);
     plan.node.garbage_entries_max = limits.Between(4, 64);
+    const Duration period = plan.node.anti_entropy_period;
+    plan.converges_under_writes =
+        options.seed > kPinnedSeedsMax && period > Duration{} && period <= seconds(6);
   }
   return plan;
 }

@@ -256,6 +256,8 @@ struct Plan {
   node::NodeOptions node;
   // At the end the replicas must become equal with no read at all; needs node.anti_entropy_period.
   bool converge_unread = false;
+  // After the faults, clients write on until anti-entropy has verified every replica.
+  bool converges_under_writes = false;
   std::vector<BucketPlan> buckets;
   NetworkPlan network;
   DiskPlan disk;

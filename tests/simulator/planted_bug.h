@@ -39,6 +39,8 @@ enum class PlantedBug : uint8_t {
   kTreeMissed,          // now and then a hash tree is not told of a change
   kTreeSameAlways,      // a replica says that its tree is the same without looking
   kTreesOutlive,        // the hash trees of an older stop are believed after a crash
+  kSubtreeSameAlways,   // a replica says that the fine leaves of a colocated database are equal
+  kRepairAwaitsRest,    // a replica has no Merkle tree while clients write
   kBuildForgetsStaged,  // the build of a tree forgets writes that its next page does not show
   kTreeKeepsOld,        // a hash tree is not told when a write takes the place of others
   kSegmentForgets,      // a list of the records in some leaves lacks its last
@@ -287,6 +289,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "tree-missed",
                         "tree-same-always",
                         "trees-outlive",
+                        "subtree-same-always",
+                        "repair-awaits-rest",
                         "build-forgets-staged",
                         "tree-keeps-old",
                         "segment-forgets",
@@ -520,6 +524,7 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
+    PlantedBug::kHeldUntold,          PlantedBug::kSubtreeSameAlways,
     PlantedBug::kForgetHistory,       PlantedBug::kHintUnacked,
     PlantedBug::kHintAsOwn,           PlantedBug::kDamageForgotten,
     PlantedBug::kScriptUnvoted,       PlantedBug::kHolderHidden,

@@ -321,6 +321,14 @@ void RegionWorld::StrandWrites() {
   if (!stranded_) {
     if (phase_ != Phase::kFaults || !Healthy()) return;
     stranded_ = DrawNode();
+    // Only the key leader of a counter can strand its increments.
+    const ring::Layout& layout = *NewestLayout();
+    const ring::Member* const member = layout.Find(At(*stranded_).id());
+    if (member != nullptr && random_.Chance(3, 4)) {
+      const ring::Token token = ring::TokenOf(kEverywhereBucket, HomeJudge::kKey);
+      const auto replicas = layout.RegionOf(*member).Walk(layout.PartitionOf(token));
+      if (!replicas.empty()) stranded_ = IndexOf(layout.member(replicas.front()).id);
+    }
     return for_neighbours(&Network::Slow);
   }
   SimNode& node = At(*stranded_);

@@ -358,6 +358,10 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kTreeSameAlways) {
     if (auto* reply = std::get_if<wire::TreeReply>(message)) reply->same = reply->known = true;
   }
+  if (setting_.bug == PlantedBug::kSubtreeSameAlways) {
+    auto* reply = std::get_if<wire::TreeReply>(message);
+    if (reply != nullptr && reply->hashes.size() > storage::HashTree::kFan) reply->same = true;
+  }
   if (setting_.bug == PlantedBug::kSegmentForgets) {
     auto* reply = std::get_if<wire::SegmentReply>(message);
     if (reply != nullptr && !reply->rows.empty()) reply->rows.pop_back();

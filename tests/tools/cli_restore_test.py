@@ -193,6 +193,7 @@ class LoggedCollectionTest(CliTest):
             wait_until(lambda: self.edits() > flushed + 3, "more chunks")
             process.kill()
         self.ctl("faults", "set", "[]", "--clock-offset", "180000")  # beyond the lease
+        # A node keeps the agreed time until it next compares clocks (node/cluster/cluster_clock.h).
         wait_until(lambda: not self.is_being_restored("jobs"), "the lease to end")
         self.assertEqual(self.redis.ask("LLEN", "jobs"), 0)
         self.redis.ask("RPUSH", "jobs", "new")

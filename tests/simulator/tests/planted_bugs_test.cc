@@ -43,7 +43,8 @@ TEST_P(PlantedBugs, AreFound) {
   const auto& plan = without_bug.plan;
   if (checked
           .emplace(plan.seed, plan.regions, plan.tables, plan.streams, plan.log, plan.admission,
-                   plan.availability, plan.rewind, plan.focus, plan.nodes.value_or(0))
+                   plan.availability, plan.rewind, plan.focus + plan.schedule,
+                   plan.nodes.value_or(0))
           .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   }
