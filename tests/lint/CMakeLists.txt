@@ -11,8 +11,8 @@ foreach(linter clang_tidy flake8 mypy shellcheck eslint)
   eddy_python_test(lint_new_${linter} SCRIPT linters_test.py ARGS ${CMAKE_BINARY_DIR} ${linter} TIMEOUT 1800)
   set_property(TEST lint_new_${linter} APPEND PROPERTY LABELS lint)
 endforeach()
-# It keeps every core busy, so it runs alone, before the other tests.
-set_tests_properties(lint_new_clang_tidy PROPERTIES COST 1000 RUN_SERIAL TRUE)
+# It starts first and has the lowest priority, so it uses the CPU time that the other tests leave while they wait for timers.
+set_tests_properties(lint_new_clang_tidy PROPERTIES COST 1000 TIMEOUT 3600)
 eddy_python_test(lint_linters_fire SCRIPT linters_fire_test.py)
 set_property(TEST lint_linters_fire APPEND PROPERTY LABELS lint)
 eddy_python_test(lint_version SCRIPT version_test.py QUICK)

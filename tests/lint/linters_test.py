@@ -117,4 +117,6 @@ LINTERS = {linter.__name__: linter for linter in (clang_tidy, flake8, mypy, shel
 if __name__ == "__main__":
     if len(sys.argv) != 3 or sys.argv[2] not in LINTERS:
         sys.exit(f"{__doc__}LINTER is one of: {' '.join(LINTERS)}")
+    if sys.argv[2] == "clang_tidy":
+        os.nice(19)  # it would take every core from the tests that run at the same time
     tree.run(lambda root: LINTERS[sys.argv[2]](root, Path(sys.argv[1]).resolve()))
