@@ -1,6 +1,6 @@
-// The timers for `hexpired` events, which outlive their node. An expired field leaves no trace, so a
-// second node watches the same fields. It publishes the event unless the first one reports in time
-// that it has done so. Loop thread only.
+// The timers for `hexpired` events, which outlive their node. An expired field leaves no trace, so
+// a second node watches the same fields. It publishes the event unless the first one reports in
+// time that it has done so. Loop thread only.
 #pragma once
 
 #include <functional>
