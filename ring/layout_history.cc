@@ -63,6 +63,12 @@ uint64_t LayoutHistory::ReachedByAll(uint64_t LayoutProgress::* what) const {
   return std::max(reached, oldest().version());
 }
 
+uint64_t LayoutHistory::SyncedByAll() const {
+  const uint64_t least = ReachedByAll(&LayoutProgress::synced);
+  const auto is_further = [&](const auto& each) { return each.second.synced > least; };
+  return std::ranges::any_of(progress_, is_further) ? oldest().version() : least;
+}
+
 uint64_t LayoutHistory::ReadBySome() const {
   uint64_t read = oldest().version();
   for (const auto& [member, progress] : progress_) read = std::max(read, progress.reading);

@@ -74,7 +74,8 @@ class LayoutHistory {
   // What all members of the newest layout have reached. Never below the oldest live version, which
   // is live because all have reached it.
   uint64_t AckedByAll() const { return ReachedByAll(&LayoutProgress::acked); }
-  uint64_t SyncedByAll() const { return ReachedByAll(&LayoutProgress::synced); }
+  // A member copies only for the newest layout and may skip others, so all must name the same one.
+  uint64_t SyncedByAll() const;
   uint64_t ReadByAll() const { return ReachedByAll(&LayoutProgress::reading); }
   // The newest that some member of the newest layout reads by. All hold what it gives them and
   // write to it, so anybody may read by it: also who has just come and has not heard how far the

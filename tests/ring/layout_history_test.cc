@@ -53,6 +53,17 @@ void AdvanceAll(LayoutHistory* history, LayoutProgress progress) {
   }
 }
 
+TEST(LayoutHistory, ALayoutThatAMemberMayHaveSkippedIsNotSynced) {
+  LayoutHistory history(First(3));
+  ASSERT_TRUE(history.Add(After(history.newest(), Join(4))).has_value());
+  for (uint64_t k = 1; k <= 3; ++k) history.Advance(NodeId{1, k}, {.synced = 2});
+  ASSERT_TRUE(history.Add(After(history.newest(), Join(5))).has_value());
+  for (uint64_t k = 4; k <= 5; ++k) history.Advance(NodeId{1, k}, {.synced = 3});
+  EXPECT_EQ(history.SyncedByAll(), 1U);
+  AdvanceAll(&history, {.synced = 3});
+  EXPECT_EQ(history.SyncedByAll(), 3U);
+}
+
 TEST(LayoutHistory, ALayoutGoesOnlyWhenEverybodyReadsByALaterOne) {
   LayoutHistory history(First(3));
   ASSERT_TRUE(history.Add(After(history.newest(), Join(4))).has_value());
