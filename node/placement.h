@@ -19,6 +19,8 @@ namespace eddy::node {
 // Places of a placement, one bit each.
 using PlaceMask = uint64_t;
 
+inline PlaceMask PlaceBit(size_t place) { return PlaceMask{1} << place; }
+
 // std::popcount is a library call on plain x86-64, and a mask has few bits.
 inline int CountPlaces(PlaceMask places) {
   int count = 0;
@@ -107,6 +109,21 @@ struct Placement {
     };
     return std::ranges::all_of(write_sets, enough) && SpansMachines(places, &MachineQuorum::w);
   }
+  // Whether a write succeeds with these primary replicas, and fallback nodes in these places.
+  bool Suffices(PlaceMask owners, PlaceMask held, uint8_t pw) const {
+    return IsWriteQuorum(owners | held) &&
+           (pw == 0 || (Fewest(owners) >= pw && SpansMachines(owners, &MachineQuorum::pw)));
+  }
+  // The places that so many fallback nodes take, beside those that are taken already.
+  PlaceMask PlacesOfStandIns(PlaceMask taken, size_t count) const {
+    PlaceMask places = 0;
+    for (size_t place = 0; place < replicas.size() && count > 0; ++place) {
+      if ((taken & PlaceBit(place)) != 0) continue;
+      places |= PlaceBit(place);
+      --count;
+    }
+    return places;
+  }
   // How many there are where there are fewest, by what is needed there: what a client is told to
   // compare with w, or r, which are those of the readers' list.
   uint8_t Fewest(PlaceMask places, uint8_t WriteSet::* quorum = &WriteSet::w) const {
@@ -118,7 +135,5 @@ struct Placement {
     return static_cast<uint8_t>(std::max(fewest, 0));
   }
 };
-
-inline PlaceMask PlaceBit(size_t place) { return PlaceMask{1} << place; }
 
 }  // namespace eddy::node

@@ -10,22 +10,12 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
+#include "node/placement_builder.h"
 #include "ring/machine.h"
 
 namespace eddy::node {
 
 namespace {
-
-// No figure is more than there are machines, so that all owners together are always a quorum.
-Placement::MachineQuorum MachineQuorumOf(const Quorum& quorum, size_t machines) {
-  const auto capped = [&](uint8_t figure) {
-    return static_cast<uint8_t>(std::min<size_t>(figure, machines));
-  };
-  return {.w = capped(quorum.w),
-          .r = capped(quorum.r),
-          .pw = capped(quorum.pw),
-          .pr = capped(quorum.pr)};
-}
 
 // What decides a quorum, without the rest, which would take allocations to copy.
 BucketProperties QuorumPropertiesOf(const BucketProperties& bucket) {
@@ -132,32 +122,6 @@ void Topology::FindMachines() {
 bool Topology::IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const {
   return std::ranges::any_of(
       others, [&](PeerIndex other) { return machine_of_[other.value] == machine_of_[peer.value]; });
-}
-
-size_t Topology::NoteSharedMachines(PlaceMask list, Placement* placement) const {
-  const auto machine_at = [&](int place) {
-    return machine_of_[placement->replicas[static_cast<size_t>(place)].value];
-  };
-  size_t machines = 0;
-  for (PlaceMask left = list; left != 0; ++machines) {
-    const size_t machine = machine_at(std::countr_zero(left));
-    PlaceMask places = 0;
-    for (PlaceMask rest = left; rest != 0; rest &= rest - 1) {
-      const int place = std::countr_zero(rest);
-      if (machine_at(place) == machine) places |= PlaceBit(static_cast<size_t>(place));
-    }
-    left &= ~places;
-    if (std::has_single_bit(places)) continue;
-    std::vector<PlaceMask>& shared = placement->shared_machines;
-    const auto known = std::ranges::find(
-        shared, machine, [&](PlaceMask other) { return machine_at(std::countr_zero(other)); });
-    if (known == shared.end()) {
-      shared.push_back(places);
-    } else {
-      *known |= places;
-    }
-  }
-  return machines;
 }
 
 const Spread* Topology::SpreadOf(ReplicaCount n) const {
@@ -357,27 +321,15 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   // The first replica takes over while the log still makes that safe.
   placement.ignores_penalties = bucket.log && bucket.gives_up_log;
   if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);
+  PlacementBuilder builder(machine_of_, &placement);
   const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
                             uint8_t w, uint8_t r) {
     const size_t n = bucket.n_before && CountsBefore(live) ? *bucket.n_before : bucket.n;
     const auto owners = its_walk.first(std::min(n, its_walk.size()));
-    Placement::WriteSet set{.places = 0, .w = w, .r = r};
-    for (const ring::MemberIndex member : owners) {
-      const PeerIndex owner = live.peer_of[member.value];
-      const size_t place = &live == &read ? placement.replicas.size() : placement.PlaceOf(owner);
-      if (place == placement.replicas.size()) placement.replicas.push_back(owner);
-      set.places |= PlaceBit(place);
-    }
-    const size_t machines =
-        machine_of_.empty() ? owners.size() : NoteSharedMachines(set.places, &placement);
-    if (machines < owners.size()) {
-      // What the same request would need with one member on each of these machines.
-      set.machines = MachineQuorumOf(quorum_in(live, machines).value_or(*quorum), machines);
-    }
-    placement.write_sets.push_back(set);
+    builder.AddList(owners, live.peer_of, {.w = w, .r = r},
+                    [&](size_t machines) { return quorum_in(live, machines).value_or(*quorum); });
   };
   add_list(read, walk, quorum->w, quorum->r);
-  placement.readers = static_cast<uint8_t>(placement.replicas.size());
   for (const Live& live : live_) {
     if (&live == &read) continue;
     const std::span<const ring::MemberIndex> its_walk = walk_of(live);
@@ -391,13 +343,7 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
     add_list(live, its_walk, of_members(its_own ? its_own->w : quorum->w),
              of_members(its_own ? its_own->r : quorum->r));
   }
-  for (const ring::MemberIndex member : walk.subspan(placement.readers)) {
-    const PeerIndex peer = read.peer_of[member.value];
-    const bool taken = machine_of_.empty() ? placement.IsReplica(peer)
-                                           : IsOnMachineOf(peer, placement.replicas) ||
-                                                 IsOnMachineOf(peer, placement.stand_ins);
-    if (!taken) placement.stand_ins.push_back(peer);
-  }
+  builder.AddStandIns(walk, read.peer_of);
   return placed;
 }
 

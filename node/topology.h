@@ -128,9 +128,6 @@ class Topology {
   }
   void Add(const ring::Layout& layout, uint8_t role);
   void FindMachines();
-  // Of a cluster in which members share machines: notes the places of this list that do,
-  // and returns on how many machines the list is.
-  size_t NoteSharedMachines(PlaceMask list, Placement* placement) const;
   bool IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const;
   bool CountsBefore(const Live& live) const {
     return live.layout.version() >= replicas_from_ && live.layout.version() < replicas_since_;

@@ -97,10 +97,7 @@ void PutOp::Reopen(const Coordination& retry) {
 }
 
 bool PutOp::Suffices(PlaceMask owners, PlaceMask stand_ins) const {
-  const uint8_t pw = coordination_.quorum.pw;
-  return placement().IsWriteQuorum(owners | stand_ins) &&
-         (pw == 0 || (placement().Fewest(owners) >= pw &&
-                      placement().SpansMachines(owners, &Placement::MachineQuorum::pw)));
+  return placement().Suffices(owners, stand_ins, coordination_.quorum.pw);
 }
 
 PlaceMask PutOp::ReachableOwners(const OpContext& context) const {
@@ -116,14 +113,10 @@ bool PutOp::CanSuffice(const OpContext& context) const {
   PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
   const bool reaches_all = owners == PlaceBit(placement().replicas.size()) - 1;
   if (reaches_all || !coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
-  auto free = std::ranges::count_if(placement().stand_ins, [&](PeerIndex peer) {
+  const auto free = std::ranges::count_if(placement().stand_ins, [&](PeerIndex peer) {
     return peer != kSelf && context.peers.Reachable(peer);
   });
-  for (size_t place = 0; place < placement().replicas.size() && free > 0; ++place) {
-    if (((owners | stand_ins) & PlaceBit(place)) != 0) continue;
-    stand_ins |= PlaceBit(place);
-    --free;
-  }
+  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, static_cast<size_t>(free));
   return Suffices(owners, stand_ins);
 }
 
