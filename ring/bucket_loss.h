@@ -1,5 +1,5 @@
-// The data that buckets have lost because all its replicas were removed before they had handed it
-// over, or because its only replica was corrupt. Plain values.
+// The data that buckets have lost because all its replicas, or a write quorum of them, were removed
+// before they had handed it over, or because its only replica was corrupt. Plain values.
 #pragma once
 
 #include <algorithm>
@@ -26,8 +26,10 @@ struct BucketLoss {
 
   bool empty() const { return partitions.empty(); }
   bool is_whole() const {
-    return !is_corruption && partitions.size() == PartitionCount(partition_bits);
+    return !is_corruption && outdated.empty() &&
+           partitions.size() == PartitionCount(partition_bits);
   }
+  bool keeps_replicas() const { return !empty() && outdated == partitions; }
   bool Contains(Token token) const {
     return std::ranges::binary_search(partitions, PartitionOf(token, partition_bits).value);
   }
@@ -41,6 +43,8 @@ struct BucketLoss {
   bool refuses = false;
   std::string region = {};     // not empty: the bucket was stored only there
   bool is_corruption = false;  // only some records of the partitions are lost
+  // Those of `partitions` that still have a replica, which may lack acknowledged writes.
+  std::vector<uint32_t> outdated = {};
 };
 
 // The empty name stands for all unlisted buckets, and an empty loss is an exception from that.

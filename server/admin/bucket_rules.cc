@@ -90,6 +90,8 @@ insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
                       !rules.needs_vote && rules.loss.empty();
   for (const ring::Layout& layout : layouts) {
     rules.groups.push_back(GroupsOfBucket(layout, table, bucket));
+    const node::BucketProperties then = PropertiesIn(layout, table, bucket);
+    rules.is_standard &= then.n == bucket.n && then.regions.empty();
   }
   return rules;
 }

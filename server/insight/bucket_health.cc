@@ -1,13 +1,16 @@
 #include "server/insight/bucket_health.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "node/placement_builder.h"
 #include "ring/machine.h"
+#include "server/insight/liveness.h"
 #include "server/insight/regions.h"
 
 namespace eddy::insight {
@@ -46,81 +49,95 @@ std::set<Vantage> VantagesOf(const std::vector<NodeView>& views) {
   return vantages;
 }
 
-bool IsOnMachineAmong(const ring::Layout& layout, ring::MemberIndex member,
-                      std::span<const ring::MemberIndex> others) {
-  const std::string_view machine = ring::MachineOf(layout.member(member).name);
-  return std::ranges::any_of(others, [&](ring::MemberIndex other) {
-    return ring::MachineOf(layout.member(other).name) == machine;
-  });
-}
-
-size_t MachinesAmong(const ring::Layout& layout, std::span<const ring::MemberIndex> members) {
-  size_t machines = 0;
-  for (size_t i = 0; i < members.size(); ++i) {
-    if (!IsOnMachineAmong(layout, members[i], members.first(i))) ++machines;
-  }
-  return machines;
-}
-
-// The replicas of one partition in one group, chosen as by node::Topology.
-class ReplicaSet {
- public:
-  ReplicaSet(const ring::Layout& layout, const ReplicaGroup& group, bool sloppy,
-             ring::PartitionId partition)
-      : layout_(layout), of_members_(group.quorums.back()) {
-    for (const ReplicaGroup::Share& share : group.shares) {
-      const auto walk = layout.FindRegion(share.region)->Walk(partition);
-      for (const ring::MemberIndex member : walk.first(share.replicas))
-        primaries_.push_back(member);
-      if (!sloppy) continue;
-      for (const ring::MemberIndex member : walk.subspan(share.replicas)) {
-        if (IsOnMachineAmong(layout, member, primaries_) ||
-            IsOnMachineAmong(layout, member, fallbacks_)) {
-          continue;
-        }
-        fallbacks_.push_back(member);
+// The members of all live layouts, numbered as the peers of a node.
+struct NumberedPeers {
+  explicit NumberedPeers(const BucketRules& rules) {
+    std::map<NodeId, node::PeerIndex> peers;
+    std::map<std::string_view, size_t> machines;
+    for (const ring::Layout& layout : rules.layouts) {
+      peer_of.emplace_back();
+      for (const ring::Member& member : layout.members()) {
+        const auto [peer, is_new] =
+            peers.emplace(member.id, node::PeerIndex{static_cast<uint16_t>(ids.size())});
+        peer_of.back().push_back(peer->second);
+        if (!is_new) continue;
+        ids.push_back(member.id);
+        machine_of.push_back(
+            machines.emplace(ring::MachineOf(member.name), machines.size()).first->second);
       }
     }
-    machines_ = MachinesAmong(layout, primaries_);
-    of_machines_ = group.quorums[machines_ - 1];
+    const auto shares = [](const ring::Layout& each) {
+      return ring::ShareMachines(each.members());
+    };
+    if (std::ranges::none_of(rules.layouts, shares)) machine_of.clear();
+  }
+
+  std::vector<NodeId> ids;
+  std::vector<size_t> machine_of;
+  std::vector<std::vector<node::PeerIndex>> peer_of;  // by layout and member
+};
+
+// A group of one live layout.
+struct LiveGroup {
+  size_t layout = 0;
+  const ReplicaGroup* group = nullptr;
+};
+
+// The replicas of one partition as a coordinator places them. Reads use the first of the groups.
+class ReplicaSet {
+ public:
+  ReplicaSet(const BucketRules& rules, const NumberedPeers& peers, const BucketClass& buckets,
+             std::span<const LiveGroup> groups, ring::PartitionId partition)
+      : peers_(peers),
+        layout_(rules.layouts[groups.front().layout]),
+        group_(*groups.front().group),
+        primaries_(group_.ReplicasOf(layout_, partition)) {
+    node::PlacementBuilder builder(peers.machine_of, &placement_);
+    for (const LiveGroup& each : groups) {
+      const MemberList owners = each.group->ReplicasOf(rules.layouts[each.layout], partition);
+      size_t w = each.group->quorums.back().w;
+      if (&each != &groups.front()) w = std::min(w, owners.size());
+      builder.AddList(owners, peers.peer_of[each.layout], {.w = static_cast<uint8_t>(w)},
+                      [&](size_t machines) { return each.group->quorums[machines - 1]; });
+    }
+    if (buckets.sloppy && group_.shares.size() == 1) {
+      builder.AddStandIns(layout_.FindRegion(group_.shares.front().region)->Walk(partition),
+                          peers.peer_of[groups.front().layout]);
+    }
+    placement_.linearizable = buckets.linearizable;
+    machines_ = static_cast<size_t>(placement_.MachinesOf(readers()));
   }
 
   Service Reads(const std::set<NodeId>& up) const {
-    const MemberList primaries = Among(primaries_, up);
+    if (placement_.linearizable) {
+      return placement_.IsWriteQuorum(Owners(up)) ? Service::kServed : Service::kRefused;
+    }
+    const node::PlaceMask primaries = Owners(up) & readers();
     if (Reaches(primaries, &QuorumRule::r)) return Service::kServed;
     // Without any primary replica, a node does not claim that the key is absent.
-    const bool with_fallbacks = !primaries.empty() && Reaches(primaries, &QuorumRule::pr) &&
-                                Reaches(primaries, &QuorumRule::r, Among(fallbacks_, up).size());
+    const bool with_fallbacks = primaries != 0 && Reaches(primaries, &QuorumRule::pr) &&
+                                Reaches(primaries, &QuorumRule::r, Fallbacks(up));
     return with_fallbacks ? Service::kFallback : Service::kRefused;
   }
 
   Service Writes(const Vantage& vantage) const {
-    const std::set<NodeId>& up = vantage.writable;
-    MemberList places = Among(primaries_, up);
-    if (Reaches(places, &QuorumRule::w)) return Service::kServed;
-    if (!Reaches(places, &QuorumRule::pw)) return Service::kRefused;
+    const auto pw = static_cast<uint8_t>(group_.quorums.back().pw);
+    const node::PlaceMask owners = Owners(vantage.writable);
+    if (placement_.Suffices(owners, 0, pw)) return Service::kServed;
+    const size_t fallbacks = Fallbacks(vantage.writable);
     // A node with a full disk hands its clients' writes to a primary replica, but to no fallback.
-    const auto has_full_disk = [&](const MemberList& members) {
-      return Among(members, up).size() < Among(members, vantage.reached).size();
-    };
-    if (places.empty() && (has_full_disk(primaries_) || has_full_disk(fallbacks_))) {
+    if (owners == 0 && (Owners(vantage.reached) != 0 || fallbacks < Fallbacks(vantage.reached))) {
       return Service::kRefused;
     }
-    // A fallback node counts as the replica whose hint it holds.
-    size_t fallbacks = Among(fallbacks_, up).size();
-    for (const ring::MemberIndex member : primaries_) {
-      if (fallbacks == 0 || up.contains(layout_.member(member).id)) continue;
-      places.push_back(member);
-      --fallbacks;
-    }
-    return Reaches(places, &QuorumRule::w) ? Service::kFallback : Service::kRefused;
+    const node::PlaceMask held = placement_.PlacesOfStandIns(owners, fallbacks);
+    return placement_.Suffices(owners, held, pw) ? Service::kFallback : Service::kRefused;
   }
-
-  bool HasPrimaryAmong(const std::set<NodeId>& up) const { return !Among(primaries_, up).empty(); }
 
   Tolerance Serving(const std::set<NodeId>& up) const {
     MemberList writers = primaries_;
-    writers.insert(writers.end(), fallbacks_.begin(), fallbacks_.end());
+    for (const node::PeerIndex peer : placement_.stand_ins) {
+      writers.push_back(*layout_.IndexOf(peers_.ids[peer.value]));
+    }
     Tolerance tolerance = ToleranceOf(layout_, writers, up, NeededFor(&QuorumRule::w));
     tolerance.Lower(ToleranceOf(layout_, primaries_, up, NeededFor(&QuorumRule::r)));
     tolerance.Lower(ToleranceOf(layout_, primaries_, up, NeededFor(&QuorumRule::pw)));
@@ -138,26 +155,39 @@ class ReplicaSet {
  private:
   using Figure = size_t QuorumRule::*;
 
-  MemberList Among(MemberList members, const std::set<NodeId>& up) const {
-    std::erase_if(members,
-                  [&](ring::MemberIndex each) { return !up.contains(layout_.member(each).id); });
-    return members;
-  }
-  Needed NeededFor(Figure figure) const {
-    return {.members = of_members_.*figure, .machines = std::min(of_machines_.*figure, machines_)};
-  }
-  bool Reaches(const MemberList& members, Figure figure, size_t fallbacks = 0) const {
-    const Needed needed = NeededFor(figure);
-    return members.size() + fallbacks >= needed.members &&
-           MachinesAmong(layout_, members) + fallbacks >= needed.machines;
+  node::PlaceMask readers() const { return placement_.write_sets[0].places; }
+
+  node::PlaceMask Owners(const std::set<NodeId>& up) const {
+    node::PlaceMask places = 0;
+    for (size_t place = 0; place < placement_.replicas.size(); ++place) {
+      if (up.contains(peers_.ids[placement_.replicas[place].value]))
+        places |= node::PlaceBit(place);
+    }
+    return places;
   }
 
+  size_t Fallbacks(const std::set<NodeId>& up) const {
+    const auto is_up = [&](node::PeerIndex peer) { return up.contains(peers_.ids[peer.value]); };
+    return static_cast<size_t>(std::ranges::count_if(placement_.stand_ins, is_up));
+  }
+
+  Needed NeededFor(Figure figure) const {
+    return {.members = group_.quorums.back().*figure,
+            .machines = std::min(group_.quorums[machines_ - 1].*figure, machines_)};
+  }
+
+  bool Reaches(node::PlaceMask places, Figure figure, size_t fallbacks = 0) const {
+    const Needed needed = NeededFor(figure);
+    return static_cast<size_t>(node::CountPlaces(places)) + fallbacks >= needed.members &&
+           static_cast<size_t>(placement_.MachinesOf(places)) + fallbacks >= needed.machines;
+  }
+
+  const NumberedPeers& peers_;
   const ring::Layout& layout_;
-  MemberList primaries_;
-  MemberList fallbacks_;  // each on a machine of its own
-  size_t machines_ = 0;   // of the primaries
-  QuorumRule of_members_;
-  QuorumRule of_machines_;
+  const ReplicaGroup& group_;
+  const MemberList primaries_;
+  node::Placement placement_;
+  size_t machines_ = 0;  // of the primaries
 };
 
 const std::string& RegionOfGroup(const ReplicaGroup& group) { return group.shares.front().region; }
@@ -179,7 +209,7 @@ bool IsRegionAvailable(const ring::Layout& layout, const std::string& region,
 class BucketRoute {
  public:
   BucketRoute(const BucketRules& rules, const BucketClass& buckets, const Vantage& vantage)
-      : rules_(rules), buckets_(buckets), vantage_(vantage) {
+      : rules_(rules), peers_(rules), buckets_(buckets), vantage_(vantage) {
     const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
     for (const ReplicaGroup& group : groups) {
       if (IsRegionAvailable(rules.layouts[rules.reading], RegionOfGroup(group), vantage.reached)) {
@@ -198,24 +228,43 @@ class BucketRoute {
     PartitionService service{.reads = replicas.Reads(vantage_.reached),
                              .writes = replicas.Writes(vantage_)};
     if (!MeetsRegionQuorum(partition)) service.writes = Service::kRefused;
-    // While data moves, a write needs a quorum in every live layout.
-    for (size_t layout = 0; layout < rules_.layouts.size(); ++layout) {
-      if (layout == rules_.reading) continue;
-      for (const ReplicaGroup& group : buckets_.groups[layout]) {
-        if (!buckets_.linearizable && RegionOfGroup(group) != RegionOfGroup(*group_)) continue;
-        const ReplicaSet others = ReplicasOf(layout, group, partition);
-        service.writes = std::max(service.writes, others.Writes(vantage_));
-        if (!buckets_.linearizable) continue;
-        service.reads = std::max(service.reads, others.Reads(vantage_.reached));
-      }
-    }
+    if (!ReachesNextRegions(partition)) service.writes = Service::kRefused;
     return service;
   }
 
  private:
+  ring::RegionId RegionIdOf(size_t layout, const ReplicaGroup& group) const {
+    return rules_.layouts[layout].FindRegion(RegionOfGroup(group))->id();
+  }
+
+  // While data moves, a write needs a quorum in every live layout.
   ReplicaSet ReplicasOf(size_t layout, const ReplicaGroup& group,
                         ring::PartitionId partition) const {
-    return {rules_.layouts[layout], group, buckets_.sloppy, partition};
+    std::vector<LiveGroup> groups = {{layout, &group}};
+    for (size_t other = 0; other < rules_.layouts.size(); ++other) {
+      if (other == layout) continue;
+      const auto same = std::ranges::find_if(buckets_.groups[other], [&](const ReplicaGroup& each) {
+        return buckets_.linearizable || RegionIdOf(other, each) == RegionIdOf(layout, group);
+      });
+      if (same != buckets_.groups[other].end()) groups.push_back({other, &*same});
+    }
+    return {rules_, peers_, buckets_, groups, partition};
+  }
+
+  // A write also waits for the regions that will serve its client (node/regions/regions.h).
+  bool ReachesNextRegions(ring::PartitionId partition) const {
+    const size_t newest = rules_.layouts.size() - 1;
+    if (newest == rules_.reading || buckets_.linearizable || buckets_.w_regions > 1) return true;
+    const auto stores = [&](const ReplicaGroup& group) {
+      return ReplicasOf(newest, group, partition).Writes(vantage_) != Service::kRefused;
+    };
+    const std::vector<ReplicaGroup>& next = buckets_.groups[newest];
+    const auto own = std::ranges::find(next, vantage_.region, RegionOfGroup);
+    if (own != next.end()) return stores(*own);
+    const auto serves_now = [&](const ReplicaGroup& group) {
+      return RegionIdOf(newest, group) == RegionIdOf(rules_.reading, *group_);
+    };
+    return std::ranges::any_of(next, serves_now) || std::ranges::all_of(next, stores);
   }
 
   bool MeetsRegionQuorum(ring::PartitionId partition) const {
@@ -227,6 +276,7 @@ class BucketRoute {
   }
 
   const BucketRules& rules_;
+  const NumberedPeers peers_;
   const BucketClass& buckets_;
   const Vantage& vantage_;
   std::vector<const ReplicaGroup*> available_;
@@ -278,20 +328,25 @@ void JudgeTolerance(const BucketRules& rules, const std::vector<NodeView>& views
     regions.insert(view.member.region);
     if (!IsOutOfSpace(view)) writable.insert(view.member.id);
   }
-  const ring::Layout& layout = rules.layouts[rules.reading];
-  bool is_first = true;
-  for (const ReplicaGroup& group : verdict->buckets.groups[rules.reading]) {
-    // The clients of a region that is down use the other regions.
-    if (!verdict->buckets.linearizable && !regions.contains(RegionOfGroup(group))) continue;
-    for (const ring::PartitionId partition : PartitionsWithKeys(rules, verdict->buckets)) {
-      const ReplicaSet replicas(layout, group, verdict->buckets.sloppy, partition);
-      if (std::exchange(is_first, false)) {
-        verdict->serving = verdict->kept = {.nodes = UINT32_MAX, .zones = UINT32_MAX};
+  const BucketClass& buckets = verdict->buckets;
+  const NumberedPeers peers(rules);
+  Tolerance serving{.nodes = UINT32_MAX, .zones = UINT32_MAX};
+  Tolerance kept = serving;
+  for (size_t layout = 0; layout < rules.layouts.size(); ++layout) {
+    for (const ReplicaGroup& group : buckets.groups[layout]) {
+      // The clients of a region that is down use the other regions.
+      if (!buckets.linearizable && !regions.contains(RegionOfGroup(group))) continue;
+      const LiveGroup live{layout, &group};
+      for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
+        const ReplicaSet replicas(rules, peers, buckets, {&live, 1}, partition);
+        serving.Lower(replicas.Serving(writable));
+        if (layout == rules.reading) kept.Lower(replicas.Kept(ready));
       }
-      verdict->serving.Lower(replicas.Serving(writable));
-      verdict->kept.Lower(replicas.Kept(ready));
     }
   }
+  if (kept.nodes == UINT32_MAX) return;
+  verdict->serving = serving;
+  verdict->kept = kept;
 }
 
 void DescribePlacement(const BucketRules& rules, BucketVerdict* verdict) {
@@ -341,10 +396,7 @@ std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
 bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>& views) {
   std::set<NodeId> answering;
   for (const NodeView& view : views) {
-    // A node that has lost its disk answers at the member's address, with another id.
-    const bool is_member =
-        view.status && (view.status->node.IsNone() || view.status->node == view.member.id);
-    if (is_member) answering.insert(view.member.id);
+    if (IsUp(view, views)) answering.insert(view.member.id);
   }
   const ring::Layout& layout = rules.layouts[rules.reading];
   for (const BucketClass& buckets : rules.classes) {
@@ -352,7 +404,9 @@ bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>
     if (groups.empty()) continue;
     for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
       const auto has_replica = [&](const ReplicaGroup& group) {
-        return ReplicaSet(layout, group, false, partition).HasPrimaryAmong(answering);
+        return std::ranges::any_of(
+            group.ReplicasOf(layout, partition),
+            [&](ring::MemberIndex each) { return answering.contains(layout.member(each).id); });
       };
       if (std::ranges::none_of(groups, has_replica)) return true;
     }

@@ -31,6 +31,9 @@ struct PartitionService {
   bool is_impaired() const {
     return is_lost || reads != Service::kServed || writes == Service::kRefused;
   }
+  bool IsWorseThan(const PartitionService& other) const {
+    return reads > other.reads || (writes == Service::kRefused && other.writes != writes);
+  }
 };
 
 // For each partition that has keys of the buckets, ascending. `views` are the current members, and
@@ -64,7 +67,7 @@ struct BucketVerdict {
 std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
                                         const std::vector<NodeView>& views);
 
-// Whether all replicas of some keys are on members that do not answer.
+// Whether all replicas of some keys are on members that are down.
 bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>& views);
 
 }  // namespace eddy::insight

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/base64.h"
+#include "ring/layout_history.h"
 #include "server/insight/lost_buckets.h"
 
 namespace eddy::insight {
@@ -46,7 +47,8 @@ std::optional<ReplicaGroup> ReadReplicaGroup(const Json& json, const ring::Layou
                              .pr = quorum.at("pr").get<size_t>(),
                              .pw = quorum.at("pw").get<size_t>()});
   }
-  if (replicas == 0 || group.quorums.size() != replicas) return std::nullopt;
+  if (replicas == 0 || replicas > ring::kWalkMax || group.quorums.size() != replicas)
+    return std::nullopt;
   return group;
 }
 
@@ -90,6 +92,16 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
 }
 
 }  // namespace
+
+std::vector<ring::MemberIndex> ReplicaGroup::ReplicasOf(const ring::Layout& layout,
+                                                        ring::PartitionId partition) const {
+  std::vector<ring::MemberIndex> replicas;
+  for (const Share& share : shares) {
+    const auto list = layout.FindRegion(share.region)->PreferenceList(partition, share.replicas);
+    replicas.insert(replicas.end(), list.begin(), list.end());
+  }
+  return replicas;
+}
 
 const BucketClass* FindClass(const BucketRules& rules, const std::string& bucket) {
   for (const std::string& name : {bucket, std::string()}) {
@@ -159,7 +171,9 @@ std::optional<BucketRules> BucketRulesFromJson(const Json& json) {
         return std::nullopt;
       }
     }
-    if (rules.reading >= rules.layouts.size()) return std::nullopt;
+    if (rules.reading >= rules.layouts.size() ||
+        rules.layouts.size() > ring::LayoutHistory::kLiveMax)
+      return std::nullopt;
     for (const Json& each : json.at("buckets")) {
       auto buckets = ReadBucketClass(each, rules.layouts);
       if (!buckets) return std::nullopt;

@@ -30,6 +30,10 @@ struct ReplicaGroup {
     size_t replicas = 0;
   };
 
+  // The primary replicas in the layout that the group belongs to.
+  std::vector<ring::MemberIndex> ReplicasOf(const ring::Layout& layout,
+                                            ring::PartitionId partition) const;
+
   std::vector<Share> shares = {};
   // For 1, 2, ... up to all replicas, because a quorum also counts machines, which may be fewer.
   std::vector<QuorumRule> quorums = {};

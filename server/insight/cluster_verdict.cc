@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
+#include "server/insight/liveness.h"
 #include "server/insight/lost_buckets.h"
 #include "server/insight/regions.h"
 
@@ -33,6 +34,18 @@ std::string SayLoss(const ring::BucketLoss& loss, const BucketNames& buckets) {
   const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
   if (loss.is_corruption) {
     return buckets.Say() + " may have lost records to corruption of their only replica";
+  }
+  if (loss.keeps_replicas()) {
+    return fmt::format(
+        "{} may have lost acknowledged writes with the removed nodes{}", buckets.Say(),
+        loss.refuses ? fmt::format(", and {} requests for the affected keys", refuse) : "");
+  }
+  if (!loss.outdated.empty()) {
+    return fmt::format(
+        "{} lost all replicas of {} of {} partitions, and may have lost writes in {} more{}",
+        buckets.Say(), loss.partitions.size() - loss.outdated.size(),
+        ring::PartitionCount(loss.partition_bits), loss.outdated.size(),
+        loss.refuses ? "; requests for their keys are refused" : "");
   }
   if (loss.is_whole()) {
     const std::string cause =
@@ -104,7 +117,7 @@ std::string SayLessTolerant(const std::vector<BucketVerdict>& verdicts,
   return less.Say();
 }
 
-void RefineSafety(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
+void RefineSafety(const std::vector<NodeView>& views, bool is_changing, ClusterVerdict* verdict) {
   Safety& safety = verdict->safety;
   if (!HasStandardBuckets(verdict->buckets)) {
     const auto best = [&](Tolerance BucketVerdict::* figure) {
@@ -124,6 +137,13 @@ void RefineSafety(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
     safety.kept = safety.kept_proven = best(&BucketVerdict::kept);
     verdict->health.failures_tolerated = safety.serving.nodes;
   }
+  // The layouts of a change need their quorums too.
+  for (const BucketVerdict& each : verdict->buckets) {
+    if (!is_changing || !each.buckets.is_standard) continue;
+    safety.serving.Lower(each.serving);
+    verdict->health.failures_tolerated =
+        std::min(verdict->health.failures_tolerated, each.serving.nodes);
+  }
   const auto claimed = [&](Tolerance tolerance) {
     return safety.zones > 1 ? tolerance : Tolerance{.nodes = tolerance.nodes};
   };
@@ -141,7 +161,8 @@ std::string SayMargin(uint32_t failures, bool has_regions, const std::string& ex
 }
 
 // Judge assumes that all buckets are standard ones. This corrects it where they are not.
-void RefineHealth(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
+void RefineHealth(const std::vector<NodeView>& views, bool has_new_margin,
+                  ClusterVerdict* verdict) {
   Health& health = verdict->health;
   const std::vector<BucketVerdict>& buckets = verdict->buckets;
   const bool has_standard = HasStandardBuckets(buckets);
@@ -159,12 +180,15 @@ void RefineHealth(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
   for (const BucketTrouble& trouble : TroublesOf(buckets, true)) {
     sentences.push_back(AsSentence(trouble.text));
   }
-  if (has_standard && sentences.empty() && except.empty()) return;
+  if (has_standard && sentences.empty() && except.empty() && !has_new_margin) return;
+  const bool has_no_spare =
+      health.verdict == Verdict::kSafe && BucketsWithoutSpare(buckets).count > 0;
 
   const auto is_impaired = [](const BucketVerdict& each) { return each.worst.is_impaired(); };
   if (was_impaired || std::ranges::any_of(buckets, is_impaired)) {
     health.verdict = Verdict::kImpaired;
-  } else if (health.verdict == Verdict::kImpaired || health.failures_tolerated == 0) {
+  } else if (health.verdict == Verdict::kImpaired || health.failures_tolerated == 0 ||
+             has_no_spare) {
     health.verdict = Verdict::kDegraded;
   }
   const auto serves = [](const BucketVerdict& each) {
@@ -178,7 +202,8 @@ void RefineHealth(const std::vector<NodeView>& views, ClusterVerdict* verdict) {
     sentences.push_back(SayMargin(health.failures_tolerated, has_regions, except));
   }
   std::string_view word = health.verdict == Verdict::kSafe ? "SAFE" : "DEGRADED";
-  if (health.headline.starts_with("WORKING")) word = "WORKING, with nothing to spare";
+  if (has_no_spare || health.headline.starts_with("WORKING"))
+    word = "WORKING, with nothing to spare";
   if (health.verdict == Verdict::kImpaired) word = "NOT SAFE";
   health.headline = fmt::format("{}: {}. {}", word, health.state, fmt::join(sentences, " "));
 }
@@ -269,15 +294,31 @@ std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts
   return troubles;
 }
 
-ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeView>& views,
+BucketNames BucketsWithoutSpare(const std::vector<BucketVerdict>& verdicts) {
+  BucketNames names;
+  for (const BucketVerdict& each : verdicts) {
+    if (each.serving.nodes == 0 && !each.worst.is_impaired()) names.Add(each.buckets);
+  }
+  return names;
+}
+
+ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeView>& answers,
                             const std::optional<BucketRules>& rules) {
+  const std::vector<NodeView> views = AsMembersSeeThem(answers);
   ClusterVerdict verdict{
       .health = Judge(layout, views), .safety = JudgeSafety(layout, views), .buckets = {}};
+  for (const NodeView& view : answers) {
+    if (HasAnswered(view) || !IsUp(view, answers)) continue;
+    verdict.health.advice.push_back(fmt::format(
+        "{} did not answer this request, but the cluster reaches it, so it counts as ready.",
+        view.member.name));
+  }
   if (SpansRegions(views)) verdict.lag = SayLags(DescribeRegions(views));
   if (!rules || rules->classes.empty() || IsLoneAndNotReady(views)) return verdict;
   verdict.buckets = JudgeBuckets(*rules, views);
-  RefineSafety(views, &verdict);
-  RefineHealth(views, &verdict);
+  const uint32_t margin = verdict.health.failures_tolerated;
+  RefineSafety(views, rules->layouts.size() > 1, &verdict);
+  RefineHealth(views, verdict.health.failures_tolerated != margin, &verdict);
   AdviseOnBuckets(&verdict);
   AdviseOnRegions(*rules, views, &verdict);
   return verdict;

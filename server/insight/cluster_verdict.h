@@ -27,8 +27,12 @@ struct ClusterVerdict {
 };
 
 // Without `rules`, which older nodes do not report, all buckets count as standard ones.
-ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeView>& views,
+// A member without an answer is down only if no other member reaches it.
+ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeView>& answers,
                             const std::optional<BucketRules>& rules);
+
+// Those that serve all requests now, and would not after one more failure.
+BucketNames BucketsWithoutSpare(const std::vector<BucketVerdict>& verdicts);
 
 // One cause that keeps buckets from serving requests.
 struct BucketTrouble {

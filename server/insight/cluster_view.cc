@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/insight/leaders.h"
+#include "server/insight/liveness.h"
 #include "server/insight/regions.h"
 
 namespace eddy::insight {
@@ -129,7 +130,10 @@ std::string StateOf(const NodeView& view) {
 Json ToJson(const ClusterView& view, const ClusterVerdict& verdict) {
   const Health& health = verdict.health;
   Json nodes = Json::array();
-  for (const NodeView& member : view.members) nodes.push_back(NodeObject(member));
+  for (const NodeView& member : view.members) {
+    nodes.push_back(NodeObject(member));
+    if (!member.status) nodes.back()["up"] = IsUp(member, view.members);
+  }
   return {{"cluster", view.first.cluster},
           {"verdict", VerdictName(health.verdict)},
           {"headline", health.headline},

@@ -240,7 +240,7 @@ std::set<std::set<NodeId>> WritableWithinReach(const std::vector<NodeView>& view
 std::vector<NodeView> SeenBy(const wire::NodeStatus& status, const ring::Layout& layout) {
   std::vector<NodeView> views;
   for (const wire::MemberStatus& member : status.members) {
-    if (layout.Find(member.id) == nullptr) continue;
+    if (layout.Find(member.id) == nullptr && member.standing != wire::Standing::kJoining) continue;
     NodeView view{.member = member, .status = status};
     if (!member.reachable) {
       view.status = Fail(Code::kUnavailable, fmt::format("{} does not reach it", status.name));

@@ -13,6 +13,7 @@ nlohmann::ordered_json LostPartitionsJson(const ring::BucketLoss& loss) {
                               {"lost", loss.partitions},
                               {"refuses", loss.refuses}};
   if (loss.is_corruption) json["corruption"] = true;
+  if (!loss.outdated.empty()) json["outdated"] = loss.outdated;
   return json;
 }
 
@@ -23,10 +24,15 @@ std::optional<ring::BucketLoss> ReadLostPartitions(const nlohmann::ordered_json&
     ring::BucketLoss loss{.partition_bits = static_cast<unsigned>(std::countr_zero(count)),
                           .partitions = value.at("lost").get<std::vector<uint32_t>>(),
                           .refuses = value.at("refuses").get<bool>(),
-                          .is_corruption = value.value("corruption", false)};
+                          .is_corruption = value.value("corruption", false),
+                          .outdated = value.value("outdated", std::vector<uint32_t>())};
     const bool ascends =
         std::ranges::adjacent_find(loss.partitions, std::greater_equal()) == loss.partitions.end();
     if (loss.empty() || !ascends || loss.partitions.back() >= count) return std::nullopt;
+    if (!std::ranges::is_sorted(loss.outdated) ||
+        !std::ranges::includes(loss.partitions, loss.outdated)) {
+      return std::nullopt;
+    }
     return loss;
   } catch (const nlohmann::ordered_json::exception&) {
     return std::nullopt;

@@ -1,11 +1,12 @@
 // The cluster-wide setting that lists the buckets that have lost data: with their only region,
-// with all replicas of some partitions, or to corruption. A bucket stays listed until a restore or
-// the operator reopens it. A plain value.
+// with all or most replicas of some partitions, or to corruption. A bucket stays listed until a
+// restore or the operator reopens it. A plain value.
 //
 //   lost_buckets   {"layout":7,"buckets":{"":"eu","carts":"","locks":"","patients":"eu"},
 //                   "partitions":{"locks":{"of":256,"lost":[3,17],"refuses":true}}}
 //
-// Version 0.3 reads only "buckets", which has the region of each.
+// Version 0.3 reads only "buckets", which has the region of each. Version 0.4 ignores "outdated",
+// which lists those of the lost partitions that still have a replica.
 #pragma once
 
 #include <cstdint>

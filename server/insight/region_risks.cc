@@ -211,9 +211,10 @@ std::vector<std::string> WarnOfRegionLoss(const BucketRules& rules, const std::s
                                   "restore a backup or run 'eddyctl region accept-loss'"));
   }
   if (found.majority_there.count > 0) {
-    warnings.push_back(AsSentence(
-        fmt::format("{} may lose acknowledged writes, because most replicas are in region {}",
-                    found.majority_there.Say(), ring::ShownRegionName(region))));
+    warnings.push_back(AsSentence(fmt::format(
+        "{} may lose acknowledged writes, because most replicas are in region {}. Requests will be "
+        "refused until you restore a backup or run 'eddyctl region accept-loss'",
+        found.majority_there.Say(), ring::ShownRegionName(region))));
   }
   if (found.below_w_regions.count > 0) {
     warnings.push_back(

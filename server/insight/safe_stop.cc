@@ -1,10 +1,13 @@
 #include "server/insight/safe_stop.h"
 
+#include <utility>
+
 #include <fmt/core.h>
 
 #include "base/text.h"
 #include "ring/machine.h"
 #include "server/insight/cluster_verdict.h"
+#include "server/insight/liveness.h"
 
 namespace eddy::insight {
 
@@ -73,14 +76,18 @@ Status CheckSafeToStop(const ring::Layout& layout, std::vector<NodeView> views,
 
 std::vector<std::string> WarnOfStop(const BucketRules& rules, std::vector<NodeView> views,
                                     std::string_view machine) {
+  const std::vector<BucketVerdict> before = JudgeBuckets(rules, AsMembersSeeThem(views));
   for (NodeView& view : views) {
     if (ring::MachineOf(view.member.name) == machine)
       view.status = Fail(Code::kUnavailable, "stopped");
   }
+  std::vector<BucketVerdict> worse;
+  for (auto was = before.begin(); BucketVerdict & verdict : JudgeBuckets(rules, views)) {
+    if (verdict.worst.IsWorseThan((was++)->worst)) worse.push_back(std::move(verdict));
+  }
   std::vector<std::string> warnings;
-  for (const BucketTrouble& trouble : TroublesOf(JudgeBuckets(rules, views), false)) {
-    if (!trouble.is_closed)
-      warnings.push_back(fmt::format("while {} is down, {}", machine, trouble.text));
+  for (const BucketTrouble& trouble : TroublesOf(worse, true)) {
+    warnings.push_back(fmt::format("while {} is down, {}", machine, trouble.text));
   }
   return warnings;
 }

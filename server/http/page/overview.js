@@ -2,10 +2,10 @@
 
 const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, recovery: null, silentSince: 0};
 
-const stateOf = (node) => (node.error ? 'gone' : node.ready && !damageOf(node) ? 'well' : 'half');
+const stateOf = (node) => (node.error && !node.up ? 'gone' : node.ready && !damageOf(node) ? 'well' : 'half');
 const damageOf = (node) => node.counters?.now_damaged_partitions ?? 0;
 function sayState(node) {
-  if (node.error) return 'down';
+  if (node.error) return node.up ? 'up, but did not answer' : 'down';
   const more = node.standing ? `, ${node.standing}` : '';
   if (!node.ready) return `not ready${more}`;
   return damageOf(node) ? `ready, repairing ${plural(damageOf(node), 'partition')}` : `ready${more}`;

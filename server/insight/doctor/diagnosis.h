@@ -12,6 +12,7 @@
 
 #include "base/figures.h"
 #include "server/insight/doctor/doctor.h"
+#include "server/insight/liveness.h"
 
 namespace eddy::insight {
 
@@ -24,9 +25,11 @@ inline std::optional<uint64_t> ReportedFigure(const std::optional<nlohmann::orde
   return found->get<uint64_t>();
 }
 
-// Whether the node that answers at the member's address is not that member.
-inline bool IsOtherNode(const NodeView& view) {
-  return view.status && !view.status->node.IsNone() && view.status->node != view.member.id;
+inline std::vector<NodeView> ViewsOf(const std::vector<NodeFacts>& nodes) {
+  std::vector<NodeView> views;
+  views.reserve(nodes.size());
+  for (const NodeFacts& node : nodes) views.push_back(node.view);
+  return views;
 }
 
 // A shell command that a finding proposes. Each argument becomes one shell-quoted word.

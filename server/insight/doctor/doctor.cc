@@ -91,7 +91,7 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
                               const std::optional<BucketRules>& rules) {
   Diagnosis diagnosis(nodes);
   diagnosis.Subject("nodes", "", [&](std::string& good) {
-    ExamineNodes(&diagnosis, good);
+    ExamineNodes(&diagnosis, rules, good);
     ExamineCopiedDirectories(&diagnosis);
   });
   // Before a node has bootstrapped or joined a cluster, there is none to examine.

@@ -89,13 +89,14 @@ void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
   }
   constexpr std::string_view kMeant =
       "; or, on a trusted network, set insecure = true in [listeners]";
+  const Command create("eddyctl user set admin on allkeys allchannels allcommands --new-password");
+  const Command close("eddyctl user set default off");
   if (!to_clients.empty()) {
     diagnosis->Warning(
         fmt::format("anyone who can reach {} can read and change everything without a login",
                     fmt::join(to_clients, ", ")),
-        {"create an administrator with '{}', then log in as admin and run '{}'{}",
-         Command("eddyctl user set admin on allkeys allchannels allcommands --new-password"),
-         Command("eddyctl user set default off"), kMeant});
+        {"create an administrator with '{}', then log in as admin and run '{}'{}", create, close,
+         kMeant});
   }
   if (!to_peers.empty()) {
     diagnosis->Warning(fmt::format("anyone who can reach the peer port of {} can act as a node",
@@ -105,8 +106,11 @@ void ExamineAccess(Diagnosis* diagnosis, std::string& good) {
                         Command("eddyctl cert ca"), Command("eddyctl cert node NAME"), kMeant});
   }
   if (meant > 0) {
-    good = fmt::format("{} node{} unauthenticated connections, as configured (insecure = true)",
-                       meant, meant == 1 ? " accepts" : "s accept");
+    good = fmt::format(
+        "{} node{} unauthenticated connections, as configured (insecure = true). To require a "
+        "login, create an administrator with '{}', then log in as admin and run '{}'. "
+        "docs/operate/security.md also covers the peer port",
+        meant, meant == 1 ? " accepts" : "s accept", create.text(), close.text());
   }
 }
 

@@ -77,12 +77,25 @@ void ExamineQueues(Diagnosis* diagnosis) {
   }
 }
 
+// Failures, changes and too small a cluster have their own findings.
+void ExamineSpare(Diagnosis* diagnosis, const BucketRules& rules,
+                  const std::vector<NodeView>& views, const std::vector<BucketVerdict>& verdicts) {
+  const BucketNames buckets = BucketsWithoutSpare(verdicts);
+  if (buckets.count == 0 || rules.layouts.size() > 1) return;
+  const ring::Layout& layout = rules.layouts.front();
+  if (Judge(layout.has_regions() ? layout.Only(layout.first_region().id()) : layout, views)
+          .verdict != Verdict::kSafe)
+    return;
+  diagnosis->Warning(fmt::format("one node's failure makes keys of {} unavailable", buckets.Say()),
+                     {"unless that is intended, use at least three replicas, and quorums below "
+                      "their number; '{}' shows both",
+                      Command("eddyctl bucket list")});
+}
+
 }  // namespace
 
-// Standard buckets fail only together with nodes, which have their own findings.
 void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string& good) {
-  std::vector<NodeView> views;
-  for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
+  const std::vector<NodeView> views = AsMembersSeeThem(ViewsOf(diagnosis->nodes()));
   ExamineQueues(diagnosis);
   ExamineTombstoneTables(diagnosis);
   ExamineStreams(diagnosis);
@@ -90,9 +103,8 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
   const auto answers = [](const NodeView& view) { return static_cast<bool>(view.status); };
   const bool lacks_only_space =
       std::ranges::all_of(views, answers) && std::ranges::any_of(views, IsOutOfSpace);
-  good = lacks_only_space ? "not checked further until the nodes have disk space"
-                          : "not checked further until the nodes are back";
-  if (TroublesOf(verdicts, true).empty()) good = "all are readable and writable";
+  good = "all are readable and writable";
+  ExamineSpare(diagnosis, rules, views, verdicts);
   std::vector<BucketVerdict> without_space;
   std::vector<BucketVerdict> others;
   for (const BucketVerdict& verdict : verdicts) {
@@ -101,10 +113,10 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
                              verdict.worst.reads == Service::kServed;
     (needs_space ? without_space : others).push_back(verdict);
   }
-  for (const BucketTrouble& trouble : TroublesOf(without_space, false)) {
+  for (const BucketTrouble& trouble : TroublesOf(without_space, true)) {
     diagnosis->Problem(trouble.text, "free disk space on the full nodes, or enlarge their disks");
   }
-  for (const BucketTrouble& trouble : TroublesOf(others, false)) {
+  for (const BucketTrouble& trouble : TroublesOf(others, true)) {
     if (trouble.is_closed) {
       good = trouble.text;
     } else {

@@ -14,8 +14,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
-#include "ring/machine.h"
 #include "ring/partition.h"
+#include "server/insight/doctor/doctor_outages.h"
 #include "server/insight/doctor/doctor_regions.h"
 #include "server/insight/upgrade.h"
 #include "wire/hello.h"
@@ -31,51 +31,35 @@ using Json = nlohmann::ordered_json;
 constexpr uint64_t kPartitionsPerMemberMin = 4;
 constexpr uint64_t kPartitionsPerMemberAdvised = 32;
 
-// What to do about nodes that do not answer. Who takes a lost one's place is voted on, so without a
-// majority the lost ones must be given up first.
-Advice AdviseSilent(const std::string& name, const std::vector<NodeFacts>& nodes) {
-  std::vector<ring::Member> members;
-  std::set<NodeId> answering;
-  std::set<std::string_view> machines_answering;
+// The texts that any member lists in this field of cluster.show.
+std::set<std::string> ListedByMembers(const std::vector<NodeFacts>& nodes, const char* field) {
+  std::set<std::string> texts;
   for (const NodeFacts& node : nodes) {
-    members.push_back({.id = node.view.member.id, .name = node.view.member.name});
-    if (!node.view.status) continue;
-    answering.insert(node.view.member.id);
-    machines_answering.insert(ring::MachineOf(node.view.member.name));
+    if (node.cluster) texts.merge(node.cluster->value(field, std::set<std::string>()));
   }
-  std::set<std::string> silent;
-  for (const ring::Member& member : members) {
-    if (answering.contains(member.id)) continue;
-    const std::string machine(ring::MachineOf(member.name));
-    const std::string core = member.name == machine ? machine + ".core1" : member.name;
-    silent.insert(machines_answering.contains(machine) ? core : machine);
-  }
-  if (HasRegions(nodes) || ring::IsMajorityOfMachines(members, answering)) {
-    return {
-        "restart the node and it catches up by itself; if its disk is lost, start a replacement "
-        "with an empty data directory and --replace {}",
-        ShellQuoted(ring::MachineOf(name))};
-  }
-  return {
-      "restart the node and it catches up by itself; if a majority of the nodes is permanently "
-      "lost, remove them: {}; then start their replacements with empty data directories and "
-      "without --replace",
-      Command("eddyctl cluster force-layout --lost {} --yes", fmt::join(silent, ","))};
-}
-
-Advice AdviseTakeOver(const std::string& name) {
-  return {
-      "if the data directory of {} still exists, restart the node with it; only if it is "
-      "permanently lost, let the new node take over: {}",
-      name, Command("eddyctl cluster replace {0} {0} --force --yes", name)};
+  return texts;
 }
 
 void ExaminePendingChanges(Diagnosis* diagnosis) {
   const std::vector<NodeFacts>& nodes = diagnosis->nodes();
+  for (const std::string& change : ListedByMembers(nodes, "staged")) {
+    diagnosis->Warning("a change is staged, and the next commit applies it: " + change,
+                       {"review it with '{}', or discard it with '{}'",
+                        Command("eddyctl cluster plan"), Command("eddyctl cluster clear")});
+  }
+  const std::set<std::string> waiting = ListedByMembers(nodes, "waiting");
+  for (const std::string& change : waiting) {
+    diagnosis->Warning(change, {"it continues by itself; to withdraw it, run: {}",
+                                Command("eddyctl cluster cancel")});
+  }
   std::set<std::string> askers;
   for (const NodeFacts& node : nodes) {
     if (!node.cluster) continue;
     for (const Json& order : node.cluster->value("orders", Json::array())) {
+      const auto explains = [&](const std::string& text) {
+        return text.starts_with(order.get<std::string>());
+      };
+      if (std::ranges::any_of(waiting, explains)) continue;
       diagnosis->Warning(fmt::format("{} has a pending membership change: {}",
                                      node.view.member.name, order.get<std::string>()),
                          "a majority of the members must be up to commit it");
@@ -91,11 +75,10 @@ void ExaminePendingChanges(Diagnosis* diagnosis) {
     if (member == nodes.end()) {
       diagnosis->Warning(fmt::format("{} asks to join", name),
                          {"to admit it, run: {}", Command("eddyctl cluster join {}", name)});
-    } else if (!IsOtherNode(member->view)) {  // which ExamineNodes reports
+    } else if (IsUp(member->view, ViewsOf(nodes))) {  // otherwise ExamineNodes reports it
       diagnosis->Warning(
           fmt::format("a new node asks to join as {}, which is the name of a member", name),
-          member->view.status ? Advice("give the new node a name of its own")
-                              : AdviseTakeOver(name));
+          "give the new node a name of its own");
     }
   }
 }
@@ -118,23 +101,33 @@ std::string ZoneToPropose(std::map<std::string, uint64_t> weight_of_zone) {
 
 }  // namespace
 
-void ExamineNodes(Diagnosis* diagnosis, std::string& good) {
+void ExamineNodes(Diagnosis* diagnosis, const std::optional<BucketRules>& rules,
+                  std::string& good) {
   good = fmt::format("all {} nodes are up and ready", diagnosis->nodes().size());
+  const std::vector<NodeView> views = ViewsOf(diagnosis->nodes());
+  const std::set<std::string> askers = ListedByMembers(diagnosis->nodes(), "askers");
   for (const NodeFacts& node : diagnosis->nodes()) {
     const wire::MemberStatus& member = node.view.member;
     // ExamineRegions has one finding for all nodes of such a region.
     if (IsRegionSilent(diagnosis->nodes(), member.region)) {
       good = "all nodes are up and ready, except in the regions below";
-    } else if (!node.view.status) {
-      diagnosis->Problem(fmt::format("{}: {}", member.name, node.view.status.error().text),
-                         AdviseSilent(member.name, diagnosis->nodes()));
-    } else if (IsOtherNode(node.view)) {
-      diagnosis->Problem(
-          fmt::format(
-              "the node at the address of {} does not have that member's data, and is not a member",
-              member.name),
-          node.view.status->name == member.name ? AdviseTakeOver(member.name)
-                                                : AdviseSilent(member.name, diagnosis->nodes()));
+    } else if (!HasAnswered(node.view)) {
+      const auto& status = node.view.status;
+      const std::string cause =
+          status ? "the node at its address does not have that member's data, and is not a member"
+                 : status.error().text;
+      if (IsUp(node.view, views)) {
+        diagnosis->Warning(fmt::format("the cluster reaches {}, but it did not answer this "
+                                       "request, so most checks leave it out: {}",
+                                       member.name, cause),
+                           "try again; if this lasts, check the node's load, and the way from here "
+                           "to the address that it announces");
+        continue;
+      }
+      const bool has_namesake =
+          askers.contains(member.name) || (status && status->name == member.name);
+      diagnosis->Problem(fmt::format("{}: {}", member.name, cause),
+                         AdviseOnOutage(node.view, has_namesake, diagnosis->nodes(), rules));
     } else if (!node.view.status->ready) {
       diagnosis->Problem(fmt::format("{} is not ready: {}", member.name, node.view.status->reason),
                          "check the node's log for the cause");
@@ -222,10 +215,7 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
   for (const NodeFacts& node : diagnosis->nodes()) {
     if (node.view.status) nodes[ReleaseOf(node.view)].push_back(node.view.member.name);
   }
-  std::vector<NodeView> views;
-  views.reserve(diagnosis->nodes().size());
-  for (const NodeFacts& node : diagnosis->nodes()) views.push_back(node.view);
-  const Upgrade upgrade = UpgradeOf(views);
+  const Upgrade upgrade = UpgradeOf(ViewsOf(diagnosis->nodes()));
   size_t newest = 0;
   for (const auto& [software, names] : nodes)
     newest = std::max(newest, wire::ReleaseIndexOf(software));
@@ -289,8 +279,10 @@ void ExamineLayout(Diagnosis* diagnosis, std::string& good) {
         fmt::format(
             "rebalancing is in progress: data is streaming to layout {}, and reads use layout {}",
             *newest.rbegin(), fmt::join(reading, " and ")),
-        {"'{}' shows which nodes are not done yet; '{}' waits until all are",
-         Command("eddyctl members"), Command("eddyctl cluster wait")});
+        {"'{}' shows which nodes are not done yet; '{}' waits until all are; '{}' takes the change "
+         "back",
+         Command("eddyctl members"), Command("eddyctl cluster wait"),
+         Command("eddyctl cluster cancel")});
   }
   if (partitions > 0 && partitions < kPartitionsPerMemberMin * members) {
     diagnosis->Warning(

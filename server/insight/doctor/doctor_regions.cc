@@ -5,18 +5,12 @@
 #include <set>
 #include <utility>
 
+#include "server/insight/doctor/doctor_outages.h"
 #include "server/insight/regions.h"
 
 namespace eddy::insight {
 
 namespace {
-
-std::vector<NodeView> ViewsOfFacts(const std::vector<NodeFacts>& nodes) {
-  std::vector<NodeView> views;
-  views.reserve(nodes.size());
-  for (const NodeFacts& node : nodes) views.push_back(node.view);
-  return views;
-}
 
 // By the name of each node that has asked this member, the region that it would add.
 std::map<std::string, std::string> NewRegionsAskedOf(const std::vector<NodeFacts>& nodes,
@@ -78,19 +72,23 @@ void ExamineRegionLink(Diagnosis* diagnosis, const RegionView& region,
       {"if the lag does not shrink, check the link's bandwidth, and the disks in {}", to});
 }
 
-Advice AdviceForSilentRegion(const std::vector<RegionView>& regions, const std::string& name) {
+Advice AdviceForSilentRegion(const std::vector<RegionView>& regions, const std::string& name,
+                             bool is_lasting) {
   const Command remove("eddyctl region remove {} --lost", name);
   const char* const catches_up =
       "if the region or the link comes back, it catches up by itself, however long that takes";
   const auto heir = std::ranges::find_if(
       regions, [](const RegionView& region) { return region.can_vote && !region.is_arbiter; });
   if (CanDecide(regions) || heir == regions.end() || heir->is_promoted) {
+    if (!is_lasting) return {"{}", catches_up};
     return {"{}; only if it is permanently lost, give it up: {}", catches_up, remove};
   }
-  return {
-      "{}; if it is down or has no clients, let the buckets with failover=vote serve meanwhile: "
-      "{}; only if it is permanently lost, give it up: {}",
-      catches_up, Command("eddyctl region promote {}", ring::ShownRegionName(heir->name)), remove};
+  const char* const meanwhile =
+      "if it is down or has no clients, let the buckets with failover=vote serve meanwhile";
+  const Command promote("eddyctl region promote {}", ring::ShownRegionName(heir->name));
+  if (!is_lasting) return {"{}; {}: {}", catches_up, meanwhile, promote};
+  return {"{}; {}: {}; only if it is permanently lost, give it up: {}", catches_up, meanwhile,
+          promote, remove};
 }
 
 }  // namespace
@@ -108,14 +106,19 @@ bool ConcernsRegions(const std::vector<NodeFacts>& nodes) {
 }
 
 bool IsRegionSilent(const std::vector<NodeFacts>& nodes, const std::string& region) {
-  return HasRegions(nodes) && std::ranges::none_of(nodes, [&](const NodeFacts& node) {
-           return node.view.member.region == region && node.view.status;
-         });
+  const auto answers = [&](const NodeFacts& node) {
+    return node.view.member.region == region && node.view.status;
+  };
+  if (!HasRegions(nodes) || std::ranges::any_of(nodes, answers)) return false;
+  const std::vector<NodeView> views = ViewsOf(nodes);
+  return std::ranges::none_of(views, [&](const NodeView& view) {
+    return view.member.region == region && IsUp(view, views);
+  });
 }
 
 bool IsLinkCut(const std::vector<NodeFacts>& nodes, const std::string& from,
                const std::string& to) {
-  return IsCut(ViewsOfFacts(nodes), from, to);
+  return IsCut(ViewsOf(nodes), from, to);
 }
 
 bool AsksForNewRegion(const std::vector<NodeFacts>& nodes, const NodeFacts& member,
@@ -124,14 +127,15 @@ bool AsksForNewRegion(const std::vector<NodeFacts>& nodes, const NodeFacts& memb
 }
 
 void ExamineRegions(Diagnosis* diagnosis, std::string& good) {
-  const std::vector<RegionView> regions = DescribeRegions(ViewsOfFacts(diagnosis->nodes()));
+  const std::vector<RegionView> regions =
+      DescribeRegions(AsMembersSeeThem(ViewsOf(diagnosis->nodes())));
   good = fmt::format("{} regions; lag: {}", regions.size(), SayLags(regions));
   ExamineWaitingRegions(diagnosis);
   for (const RegionView& region : regions) {
     const std::string name = ring::ShownRegionName(region.name);
     if (IsRegionSilent(diagnosis->nodes(), region.name)) {
       diagnosis->Problem(fmt::format("no node of region {} answers", name),
-                         AdviceForSilentRegion(regions, name));
+                         AdviceForSilentRegion(regions, name, IsOutageLasting(diagnosis->nodes())));
       continue;
     }
     for (const RegionView::Link& link : region.links) {

@@ -87,14 +87,11 @@ class LostNodesTest(unittest.TestCase):
         n1 = cluster.nodes[0]
         self.lose(cluster.nodes[1:])
         advice = n1.ctl("doctor").stdout.decode()
-        self.assertNotIn("--replace n", advice)
+        self.assertNotRegex(advice, "--replace n|--yes")
         # Whoever has tried that nevertheless is not stuck.
         cluster.nodes[1].start("--replace", "n2")
         harness.wait_until(lambda: b", which is lost" in n1.ctl("members").stdout, "n2 to ask")
         self.lose(cluster.nodes[1:2])
-        (proposed,) = set(re.findall(r"eddyctl [^;\n]*force-layout[^;\n]*", advice))
-        self.assertIn("--lost n2,n3", proposed)
-        self.assertIn("--node %s" % n1.address, proposed)
         self.do(cluster, "Recover from the loss of a majority")
         self.expect_all(cluster)
 

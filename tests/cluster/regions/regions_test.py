@@ -423,7 +423,7 @@ class ChangesTest(RegionsCase):
                    "the node to be missed")
         self.assert_refused(self.eu, "only while all members are up", "region", "rename", "us", "ohio", "--yes")
         self.cluster.nodes[1].restart()
-        self.wait_for_verdict(self.eu, "SAFE")
+        self.wait_for_verdict(self.eu, "WORKING")  # redis:1 needs both of its replicas in eu
 
         # As if the command had been interrupted after its first step.
         self.eu.admin("settings.change", changes=[{"name": "renamed_region", "value": {"from": "us", "to": "typo"}}], wait=True)
@@ -436,7 +436,7 @@ class ChangesTest(RegionsCase):
         self.assertNotIn("renamed_region", values)
         self.assertEqual((eu.ask("INCR", "id"), eu.ask("EDDY.GET", "patients", "confidential-name")[1]), (3, [b"value"]))
         self.assertEqual([node.name for node in self.cluster.nodes_in("eu") if stores(node, b"confidential")], [])
-        self.wait_for_verdict(self.eu, "SAFE")
+        self.wait_for_verdict(self.eu, "WORKING")
 
     def test_the_first_of_two_regions_is_lost(self):
         self.start()

@@ -170,7 +170,7 @@ class AccessTest(unittest.TestCase):
         self.assertIn("eddyctl user set", re.sub(r" --node \S+", "", self.ctl("doctor").stdout))
         self.start(EDDY_DOORS_INSECURE="true")
         self.assertIn("may read and change everything", self.ctl("status").stdout, "also where it is meant so")
-        self.assertNotIn("eddyctl user set", re.sub(r" --node \S+", "", self.ctl("doctor").stdout))
+        self.assertRegex(" ".join(self.ctl("doctor").stdout.split()), "good access .* To require a login")
 
     def test_compose_makes_the_first_user_that_it_is_given(self):
         with open(os.path.join(os.environ["EDDY_ROOT"], "docker", "compose.yml"), encoding="utf-8") as file:

@@ -55,6 +55,17 @@ std::vector<NodeFacts> GoodNodes() {
   return nodes;
 }
 
+// The member does not answer, and the others have missed it for so long.
+void TakeDown(size_t index, std::vector<NodeFacts>* nodes, unsigned down_ms = 0) {
+  const wire::MemberStatus down = (*nodes)[index].view.member;
+  (*nodes)[index] = {.view = {down, Fail(Code::kUnavailable, "refused")}};
+  for (NodeFacts& node : *nodes) {
+    if (!node.view.status) continue;
+    for (auto& member : node.view.status->members) member.reachable &= member.id != down.id;
+    (*node.cluster)["members"].push_back({{"name", down.name}, {"down_ms", down_ms}});
+  }
+}
+
 // Those of the subject that are not good, as one text; each says what to do.
 std::string Complaints(const std::vector<NodeFacts>& nodes, std::string_view subject,
                        Weight* worst = nullptr) {
@@ -160,6 +171,7 @@ TEST(Doctor, NamesDoorsThatAskNobodyWhoHeIsUnlessTheyAreMeantTo) {
   for (NodeFacts& node : nodes) {
     (*node.config)["settings"].push_back(Setting("doors", "insecure", true));
   }
+  EXPECT_THAT(Diagnose(nodes, "1.2").back().text, HasSubstr("To require a login"));
   EXPECT_THAT(Complaints(nodes, "access"), IsEmpty());
 }
 
@@ -192,11 +204,12 @@ TEST(Doctor, NamesAKeyThatTakesALargePartOfABusyCluster) {
 
 TEST(Doctor, CountsSilentMachinesAndNotTheirCores) {
   std::vector<NodeFacts> nodes = GoodNodes();
-  nodes[2].view.status = Fail(Code::kUnavailable, "connection refused");
+  TakeDown(2, &nodes, 60'000);
   for (uint64_t core = 2; core <= 4; ++core) {
     nodes.push_back(nodes[2]);
     nodes.back().view.member.id.high = core;
     nodes.back().view.member.name = fmt::format("n3.core{}", core);
+    TakeDown(nodes.size() - 1, &nodes, 60'000);
   }
   const auto advice = [&] {
     std::string all;
@@ -205,8 +218,19 @@ TEST(Doctor, CountsSilentMachinesAndNotTheirCores) {
   };
   EXPECT_THAT(advice(), HasSubstr("--replace n3\n"));
   EXPECT_FALSE(advice().contains("force-layout") || advice().contains("--replace n3.core"));
-  nodes[1].view.status = nodes[2].view.status;
-  EXPECT_THAT(advice(), HasSubstr("force-layout --lost n2,n3 --yes"));
+  TakeDown(1, &nodes, 29'000);
+  EXPECT_FALSE(advice().contains("force-layout") || advice().contains("--replace"));
+  (*nodes[0].cluster)["members"].back()["down_ms"] = 30'000U;
+  EXPECT_THAT(advice(), HasSubstr("force-layout --lost n2,n3;"));
+}
+
+TEST(Doctor, DoesNotTakeItsOwnReachForTheClustersHealth) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  for (const size_t i : {1U, 2U})
+    nodes[i] = {.view = {nodes[i].view.member, Fail(Code::kUnavailable, "no route")}};
+  Weight worst = Weight::kGood;
+  EXPECT_THAT(Complaints(nodes, "nodes", &worst), HasSubstr("the cluster reaches n2"));
+  EXPECT_EQ(worst, Weight::kWarning);
 }
 
 TEST(Doctor, SeesACertificateThatRunsOut) {
@@ -267,7 +291,7 @@ TEST(Doctor, FindsNothingWhereAllIsGoodAndSaysWhatItLookedAt) {
 
 TEST(Doctor, SeesANodeThatIsNotThere) {
   auto nodes = GoodNodes();
-  nodes[1] = {.view = {nodes[1].view.member, Fail(Code::kUnavailable, "refused")}};
+  TakeDown(1, &nodes);
   Weight worst = Weight::kGood;
   EXPECT_THAT(Complaints(nodes, "nodes", &worst), HasSubstr("n2: refused"));
   EXPECT_EQ(worst, Weight::kProblem);

@@ -269,7 +269,8 @@ TEST_F(BucketVerdictTest, NamesTheBucketsThatTolerateFewerFailures) {
   ASSERT_TRUE(table_.Set("audit", {.w = 3}) && table_.Set("thumbs", {.n = 1}));
   const insight::ClusterVerdict verdict = Judge(0);
   EXPECT_EQ(verdict.health.headline,
-            "SAFE: all 3 nodes are ready. All keys are readable and writable. They stay available "
+            "WORKING, with nothing to spare: all 3 nodes are ready. "
+            "All keys are readable and writable. They stay available "
             "if any 1 node fails, except in buckets 'audit' and 'thumbs'.");
   EXPECT_THAT(SayKept(verdict.safety), testing::EndsWith("; fewer for bucket 'thumbs'"));
   EXPECT_EQ(Judge(1).health.headline,
