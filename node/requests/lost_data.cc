@@ -31,12 +31,14 @@ Status CheckNotLost(const ring::BucketLoss& loss, const wire::ClientRequest& req
   if (const auto table = OrderedBucket::Parse(name)) {
     name = table->parent.empty() ? "of this table" : table->parent;
   }
+  const std::string replicas =
+      loss.keeps_replicas() ? "a majority of its replicas" : "all its replicas";
   return Fail(
       Code::kInvalidArgument,
       fmt::format("nothing done: {}bucket {} was lost with {}, and refuses requests until "
                   "it is restored or an operator accepts the loss: 'eddyctl doctor' says how",
                   loss.is_whole() ? "" : "a part of the ", name,
-                  loss.region.empty() ? "all its replicas" : "region " + loss.region));
+                  loss.region.empty() ? replicas : "region " + loss.region));
 }
 
 void KeepPassingLoss(const BucketTable& buckets, wire::ClientRequest* read) {

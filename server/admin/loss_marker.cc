@@ -33,7 +33,9 @@ bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& 
     Propose(now, config, *missing_, cluster, random);
     return false;
   }
-  if (records->buckets().empty() || (!has_new_settings && now.monotonic < order_at_)) return true;
+  if (records == nullptr || records->buckets().empty() ||
+      (!has_new_settings && now.monotonic < order_at_))
+    return true;
   if (const auto lost = WithCorruption(records->buckets(), table, LostBucketsOf(settings))) {
     Propose(now, config, *lost, cluster, random);
   } else {
@@ -51,7 +53,7 @@ void LossMarker::Propose(Now now, const Config& config, const insight::LostBucke
   order_ = fmt::format("{:016x}{:016x}", random->Next(), random->Next());
   cluster::SettingsOrder order{
       .id = order_,
-      .by = fmt::format("{}, after data was lost with all its replicas", config.name),
+      .by = fmt::format("{}, after data was lost with its replicas", config.name),
       .at = now.wall,
       .changes = {ChangeOfLostBuckets(settings, lost)}};
   if (settings.version() == 0) {

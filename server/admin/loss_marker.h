@@ -1,8 +1,8 @@
-// Marks the buckets whose data has lost all its replicas (server/insight/lost_buckets.h).
+// Marks the buckets whose data was lost with its replicas (server/insight/lost_buckets.h).
 //
 // Members can be removed without a vote, so the mark cannot precede their removal. Instead, each
 // node stops reporting progress until the mark is decided. That keeps the old layout live, in which
-// the data has no reachable replica, so there is no moment at which it is empty and open.
+// the data has no reachable quorum, so there is no moment at which it is empty and open.
 // A loss to corruption holds nothing up, and waits in LostRecords until its mark is decided.
 // Loop thread only.
 #pragma once
@@ -24,6 +24,7 @@ namespace eddy::server {
 class LossMarker {
  public:
   // Orders the mark if one is missing. False: the node must not report progress yet.
+  // `records` is null for a node without files.
   [[nodiscard]] bool Record(Now now, const Config& config, const node::BucketTable& table,
                             LostRecords* records, cluster::Cluster* cluster, Random* random);
 

@@ -5,10 +5,13 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/figures.h"
+#include "ring/machine.h"
+#include "server/admin/bucket_rules.h"
 #include "server/admin/replica_moves.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/bucket_rules.h"
@@ -48,6 +51,64 @@ std::string RegionsLostSince(uint64_t recorded, std::span<const ring::Layout> li
   return {};
 }
 
+// Of a member of the layout `since`; 0 if it still is one.
+uint64_t RemovedIn(const ring::LayoutHistory& layouts, NodeId id, uint64_t since) {
+  for (const ring::Layout& layout : layouts.live()) {
+    if (layout.version() > since && layout.Find(id) == nullptr) return layout.version();
+  }
+  return 0;
+}
+
+// The version since which the removed members can have been a write quorum of the partition by
+// themselves; 0 if they cannot. Every acknowledged write has a quorum in `layout`.
+uint64_t QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
+                      const insight::ReplicaGroup& group, bool sloppy,
+                      ring::PartitionId partition) {
+  std::vector<ring::MemberIndex> writers = group.ReplicasOf(layout, partition);
+  const size_t primaries = writers.size();
+  if (sloppy) {
+    const auto walk = layout.FindRegion(group.shares.front().region)->Walk(partition);
+    writers.assign(walk.begin(), walk.end());
+  }
+  std::set<std::string_view> machines;  // of the primary replicas
+  std::set<std::string_view> removed_machines;
+  size_t removed = 0;
+  size_t removed_primaries = 0;
+  uint64_t lost_in = 0;
+  for (size_t i = 0; i < writers.size(); ++i) {
+    const ring::Member& member = layout.member(writers[i]);
+    if (i < primaries) machines.insert(ring::MachineOf(member.name));
+    const uint64_t removed_in = RemovedIn(layouts, member.id, layout.version());
+    if (removed_in == 0) continue;
+    ++removed;
+    if (i < primaries) ++removed_primaries;
+    removed_machines.insert(ring::MachineOf(member.name));
+    lost_in = std::max(lost_in, removed_in);
+  }
+  const insight::QuorumRule& quorum = group.quorums.back();
+  const size_t machines_needed = std::min(group.quorums[machines.size() - 1].w, machines.size());
+  const bool is_quorum = removed >= quorum.w && removed_primaries >= quorum.pw &&
+                         removed_machines.size() >= machines_needed;
+  return is_quorum ? lost_in : 0;
+}
+
+// The groups whose write quorums the bucket's acknowledged writes depend on. An eventual bucket
+// gives up its last writes with a whole region by design, and the removal reports their age.
+std::vector<insight::ReplicaGroup> GroupsAtStake(const insight::BucketRules& rules,
+                                                 const insight::BucketClass& buckets) {
+  std::vector<insight::ReplicaGroup> groups = buckets.groups[rules.reading];
+  if (groups.size() == 1) return groups;
+  std::erase_if(groups, [&](const insight::ReplicaGroup& group) {
+    const auto survives = [&](const ring::Member& member) {
+      return member.region == group.shares.front().region &&
+             rules.layouts.back().Find(member.id) != nullptr;
+    };
+    return buckets.w_regions > 1 ||
+           std::ranges::none_of(rules.layouts[rules.reading].members(), survives);
+  });
+  return groups;
+}
+
 // Where one bucket is stored in each live layout.
 class ReplicaHistory {
  public:
@@ -71,7 +132,7 @@ class ReplicaHistory {
       for (const ring::MemberIndex index :
            share.region->PreferenceList(partition, share.replicas)) {
         const NodeId id = share.layout->member(index).id;
-        const uint64_t removed_in = RemovedIn(id, version);
+        const uint64_t removed_in = RemovedIn(layouts_, id, version);
         // A member copies only for the newest layout, so it may have skipped those in between.
         const bool has_copy = version == layouts_.oldest().version() || version == filled_ ||
                               version == layouts_.ProgressOf(id).synced;
@@ -89,14 +150,6 @@ class ReplicaHistory {
     size_t replicas;
   };
 
-  // Of a member of the layout `since`; 0 if it still is one.
-  uint64_t RemovedIn(NodeId id, uint64_t since) const {
-    for (const ring::Layout& layout : layouts_.live()) {
-      if (layout.version() > since && layout.Find(id) == nullptr) return layout.version();
-    }
-    return 0;
-  }
-
   const ring::LayoutHistory& layouts_;
   const uint64_t filled_;  // all replicas of this layout have their data
   std::vector<Share> shares_;
@@ -104,7 +157,9 @@ class ReplicaHistory {
 
 // The recorded loss of the bucket plus the new one; nullopt if there is no new one.
 std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
-                                            const node::BucketTable& table, const std::string& name,
+                                            const node::BucketTable& table,
+                                            const insight::BucketRules& rules,
+                                            const std::string& name,
                                             const insight::LostBuckets& recorded) {
   const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
   if (std::ranges::any_of(layouts.live(), spans_regions)) {
@@ -117,25 +172,35 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   if (before.is_whole()) return std::nullopt;
   const ReplicaHistory replicas(layouts, table, name);
   const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
-  if (const auto only = insight::OnlyPartitionOf(newest, name)) {
-    const bool is_lost = replicas.LostIn(*only) > recorded.layout;
-    return is_lost ? std::optional(ring::BucketLoss::Whole(refuses)) : std::nullopt;
-  }
-  ring::BucketLoss loss{.partition_bits = newest.partition_bits(), .refuses = refuses};
+  const insight::BucketClass& buckets = *insight::FindClass(rules, name);
+  const std::vector<insight::ReplicaGroup> groups = GroupsAtStake(rules, buckets);
+  // The mark of a colocated database has one partition, which stands for all its keys.
+  const auto only = insight::OnlyPartitionOf(newest, name);
+  ring::BucketLoss loss{.partition_bits = only ? 0 : newest.partition_bits(), .refuses = refuses};
   bool has_news = false;
-  for (uint32_t partition = 0; partition < newest.partition_count(); ++partition) {
-    const bool is_new = replicas.LostIn({partition}) > recorded.layout;
+  for (uint32_t i = 0; i < ring::PartitionCount(loss.partition_bits); ++i) {
+    const ring::PartitionId partition = only.value_or(ring::PartitionId{i});
+    const bool is_gone = replicas.LostIn(partition) > recorded.layout;
+    const bool is_new = is_gone || std::ranges::any_of(groups, [&](const auto& group) {
+                          return QuorumLostIn(layouts, rules.layouts[rules.reading], group,
+                                              buckets.sloppy, partition) > recorded.layout;
+                        });
+    const bool was_marked = std::ranges::binary_search(before.partitions, i);
+    if (!is_new && !was_marked) continue;
     has_news |= is_new;
-    if (is_new || std::ranges::binary_search(before.partitions, partition)) {
-      loss.partitions.push_back(partition);
-    }
+    loss.partitions.push_back(i);
+    if (!is_gone && (!was_marked || std::ranges::binary_search(before.outdated, i)))
+      loss.outdated.push_back(i);
   }
   return has_news ? std::optional(std::move(loss)) : std::nullopt;
 }
 
 bool RemovesMembers(const ring::LayoutHistory& layouts) {
-  return std::ranges::any_of(layouts.oldest().members(), [&](const ring::Member& member) {
+  const auto is_removed = [&](const ring::Member& member) {
     return layouts.newest().Find(member.id) == nullptr;
+  };
+  return std::ranges::any_of(layouts.live(), [&](const ring::Layout& layout) {
+    return std::ranges::any_of(layout.members(), is_removed);
   });
 }
 
@@ -145,6 +210,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded) {
   if (!RemovesMembers(layouts)) return std::nullopt;
+  const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
   insight::LostBuckets lost{.layout = layouts.newest().version()};
   bool has_news = false;
   std::set<std::string> names = DistinctBuckets(table);
@@ -153,7 +219,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   }
   // The empty name comes first, so an intact bucket is listed only as an exception from that.
   for (const std::string& name : names) {
-    const auto grown = WithNewLoss(layouts, table, name, recorded);
+    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded);
     has_news |= grown.has_value();
     ring::BucketLoss loss = grown.value_or(recorded.Of(name));
     if (!loss.empty() || lost.Contains(name)) lost.losses[name] = std::move(loss);

@@ -1,4 +1,4 @@
-// Derives which data has lost all its replicas. Pure.
+// Derives which data may have been lost with its replicas. Pure.
 #pragma once
 
 #include <optional>
@@ -13,7 +13,8 @@ namespace eddy::server {
 
 // `recorded` plus what the live layouts have lost since; nullopt if that is nothing. A partition is
 // lost when all members that held it, in all regions, are removed or replaced before another member
-// has copied it. A region is lost when that happens to all its members with data.
+// has copied it. A region is lost when that happens to all its members with data. A partition
+// is outdated when it happens to enough members to have acknowledged a write by themselves.
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded);

@@ -415,6 +415,7 @@ class BackfillTest(TableCase):
             third.kill()
             wait_until(lambda: self.run_ctl("members", "--json", **there).stdout.count(b'"reachable":true') == 1, "n1 to miss the others")
             self.fails(("cluster", "force-layout", "--lost", "n2,n3", "--yes", "--wait"), OK, "the nodes rebuild them", **there)
+            self.ctl("cluster", "accept-loss", "--all", "--yes", **there)
             self.ctl("tasks", "wait", "backfill", **there)
             self.assertEqual(sorted(self.numbers(table, "--index", "by-state", **there)), list(range(10)))
 

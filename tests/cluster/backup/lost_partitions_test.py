@@ -34,7 +34,7 @@ class LostPartitionsTest(unittest.TestCase):
             "GlobalSecondaryIndexes": [{"IndexName": "owners", "KeySchema": key_schema("owner"), "Projection": {"ProjectionType": "ALL"}}]})
         # The hash tag puts these keys into the partition of the database.
         self.lost_key = "{redis:%d}" % LOGGED
-        self.intact_key = next(key for key in KEYS if self.replicas_of(VOTED, key) != self.doomed)
+        self.intact_key = next(key for key in KEYS if self.keeps_majority(VOTED, key))
         self.ask("SET", "invoice", 100)
         self.ask("RPUSH", "ledger", *range(3000))
         for key in (self.lost_key, self.intact_key):
@@ -56,6 +56,9 @@ class LostPartitionsTest(unittest.TestCase):
         names = [line.split()[1] for line in self.ctl("ring", key, "--bucket", bucket).splitlines() if line.startswith("replica")]
         return [node for node in self.cluster.nodes if node.name in names]
 
+    def keeps_majority(self, bucket, key="k"):
+        return sum(node in self.doomed for node in self.replicas_of(bucket, key)) < 2
+
     def ask(self, *command, database=LOGGED):
         with self.node.resp() as redis:
             redis.ask("SELECT", database)
@@ -76,7 +79,6 @@ class LostPartitionsTest(unittest.TestCase):
 
     def lose_disks(self):
         """Returns a copy of one of them."""
-        # A replica that lagged behind would lose writes to the other partitions too.
         self.ctl("repair", "--all", "--wait")
         for node in self.doomed:
             node.kill()
@@ -108,7 +110,7 @@ class LostPartitionsTest(unittest.TestCase):
         self.assertEqual(self.ask("EDDY.GET", VOTED, self.intact_key)[1], [b"newer"])
         self.assertEqual(self.ask("EDDY.GET", "carts", self.lost_key)[1], [])
         self.ask("EDDY.PUT", "carts", self.lost_key + "new", "written meanwhile")
-        intact = next(number for number in range(2, 16) if self.replicas_of(f"redis:{number}") != self.doomed)
+        intact = next(number for number in range(2, 16) if self.keeps_majority(f"redis:{number}"))
         self.assertEqual(self.ask("INCR", "invoice", database=intact), 1)
 
         verdicts = json.loads(self.ctl("status", "--json", code=UNHEALTHY))["buckets"]

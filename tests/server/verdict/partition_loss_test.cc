@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <set>
 #include <string>
 #include <vector>
@@ -104,6 +105,29 @@ class HeldPartitions {
   insight::LostBuckets recorded_;
 };
 
+std::vector<uint32_t> WithoutReplica(const ring::BucketLoss& loss) {
+  std::vector<uint32_t> partitions;
+  std::ranges::set_difference(loss.partitions, loss.outdated, std::back_inserter(partitions));
+  return partitions;
+}
+
+TEST(PartitionLoss, MarksThePartitionsThatHaveLostAWriteQuorum) {
+  HeldPartitions cluster(5, 3);
+  const ring::Layout layout = cluster.history().newest();
+  cluster.Change({0}, 0);
+  EXPECT_TRUE(cluster.recorded().losses.empty());
+  cluster.Change({0}, 0);
+  std::vector<uint32_t> expected;
+  for (uint32_t i = 0; i < layout.partition_count(); ++i) {
+    const auto is_removed = [](ring::MemberIndex member) { return member.value < 2; };
+    if (std::ranges::count_if(layout.PreferenceList({i}, 3), is_removed) == 2)
+      expected.push_back(i);
+  }
+  EXPECT_EQ(cluster.recorded().Of("locks").outdated, expected);
+  EXPECT_EQ(cluster.recorded().Of("carts").outdated.size(), layout.partition_count())
+      << "the two may have been fallback nodes";
+}
+
 TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
   int seeds_with_loss = 0;
   constexpr int kSeeds = 1000;
@@ -121,7 +145,7 @@ TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
       std::set<size_t> removed;
       for (uint64_t i = random.Between(0, 2); i > 0; --i) removed.insert(pick());
       cluster.Change(removed, random.Between(removed.size() / 2, 2));
-      const std::vector<uint32_t> marked = cluster.recorded().Of("locks").partitions;
+      const std::vector<uint32_t> marked = WithoutReplica(cluster.recorded().Of("locks"));
       ASSERT_TRUE(std::ranges::includes(marked, cluster.WithoutHolder())) << seed;
       ASSERT_TRUE(marked == cluster.WithoutHolder() || has_unreported_copy) << seed;
       for (uint64_t i = random.Between(0, 3); i > 0; --i) {
@@ -133,7 +157,7 @@ TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
         cluster.Fill(member);
       }
     }
-    if (cluster.recorded().Contains("locks")) ++seeds_with_loss;
+    if (!WithoutReplica(cluster.recorded().Of("locks")).empty()) ++seeds_with_loss;
   }
   EXPECT_THAT(seeds_with_loss, testing::AllOf(testing::Gt(100), testing::Lt(kSeeds - 100)));
 }
@@ -153,11 +177,11 @@ TEST(PartitionLoss, ADatabaseIsLostWholeOrNotAtAllAndOnlyLinearizableDataRefuses
   for (uint32_t database = 1; database <= node::BucketTable::kStandaloneDatabase; ++database) {
     const std::string name = node::BucketTable::RedisBucket(database);
     const bool is_lost = std::ranges::count(cluster.WithoutHolder(), partition_of(name).value) > 0;
-    EXPECT_EQ(lost.Of(name), is_lost ? ring::BucketLoss::Whole(false) : ring::BucketLoss()) << name;
+    EXPECT_EQ(lost.Of(name) == ring::BucketLoss::Whole(false), is_lost) << name;
   }
   EXPECT_TRUE(lost.Of("locks").refuses);
   EXPECT_FALSE(lost.Of("carts").refuses);
-  EXPECT_EQ(lost.Of("carts").partitions, cluster.WithoutHolder());
+  EXPECT_EQ(WithoutReplica(lost.Of("carts")), cluster.WithoutHolder());
   EXPECT_FALSE(lost.Contains(kBuiltInParent));
 }
 

@@ -48,6 +48,14 @@ TEST_F(RegionLossTest, MarksTheBucketsThatOnlyTheRemovedRegionStored) {
   EXPECT_EQ(Lost().Of("locks").region, "eu");
 }
 
+TEST_F(RegionLossTest, MarksALogThatHadItsMajorityInTheRemovedRegion) {
+  ASSERT_TRUE(table_.Set("redis:0", {.consistency = node::Consistency::kLinearizable,
+                                     .log = true,
+                                     .regions = {{"eu", 2}, {"us", 1}}}));
+  ChangeTo({MemberIn("us", 3)});
+  EXPECT_TRUE(Lost().Of("redis:0").refuses && Lost().Of("redis:0").keeps_replicas());
+}
+
 TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
   ChangeTo({MemberIn("eu", 2), MemberIn("us", 3), MemberIn("eu", 4)});
   EXPECT_THAT(Lost().Names(), ElementsAre("patients"));  // it has one replica
