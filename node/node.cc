@@ -120,6 +120,11 @@ bool Node::OthersHaveRoom() const {
   });
 }
 
+bool Node::IsFull(NodeId member) const {
+  const auto peer = core_->peers.Find(member);
+  return peer && core_->router.leadership().FitnessOf(*peer) == wire::Fitness::kFull;
+}
+
 bool Node::has_evictions() const { return core_->background.caches().evictor().has_evictions(); }
 
 std::vector<Eviction> Node::TakeEvictions() {

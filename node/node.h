@@ -238,6 +238,8 @@ class Node {
   void NoRoom(bool refused, bool caches_too = false);
   // False if there is no other member, or one of them has said that its disk is full.
   bool OthersHaveRoom() const;
+  // Whether that member, which may be this node, has said that its disk is full.
+  bool IsFull(NodeId member) const;
   // Replaces the expired values that this node holds by tombstones now, so that their disk space
   // can be freed (Reaper::ReleaseExpired); and whether that is still going on.
   void ReleaseExpired();

@@ -215,6 +215,7 @@ Result<Layout> ReversalOf(const Layout& before, const Layout& changed) {
   }
   LayoutParts parts = changed.parts();
   ++parts.version;
+  parts.origin = changed.origin();
   for (Member& member : parts.members) {
     const Member* const was = before.Find(member.id);
     member.weight = was == nullptr ? 0 : was->weight;
@@ -233,6 +234,21 @@ Result<Layout> ReversalOf(const Layout& before, const Layout& changed) {
     region.owners = renumbered(before.has_regions() ? was->owners : before.parts().owners);
   }
   return Layout::Make(std::move(parts));
+}
+
+bool HaveSameReplicas(const Layout& a, const Layout& b) {
+  const auto is_same = [&](MemberIndex x, MemberIndex y) {
+    return a.member(x).id == b.member(y).id;
+  };
+  for (const Layout::Region& region : a.regions()) {
+    const Layout::Region* const other = b.FindRegion(region.id());
+    if (other == nullptr || other->name() != region.name()) return false;
+    for (uint32_t i = 0; i < a.partition_count(); ++i) {
+      if (!std::ranges::equal(region.Walk({i}), other->Walk({i}), is_same)) return false;
+    }
+  }
+  return std::ranges::count_if(a.regions(), &Layout::Region::holds_data) ==
+         std::ranges::count_if(b.regions(), &Layout::Region::holds_data);
 }
 
 std::string EncodeChanges(std::span<const LayoutChange> changes) {

@@ -33,6 +33,9 @@ struct LayoutChange {
   NodeId id;
   Member member;  // its other fields mean nothing
 
+  // Whether the member `id` goes without handing over its data.
+  bool is_forced() const { return kind == Kind::kRemove || kind == Kind::kReplace; }
+
   friend bool operator==(const LayoutChange&, const LayoutChange&) = default;
 };
 
@@ -60,6 +63,9 @@ std::vector<Succession> SuccessionsOf(std::span<const LayoutChange> changes);
 // The layout after `changed` that gives every partition the owners that it had in `before`. Members
 // that have joined since are leaving in it. kConflict: a member was removed or a region renamed.
 Result<Layout> ReversalOf(const Layout& before, const Layout& changed);
+
+// Whether both have the same regions with data, and the same walk for every partition.
+bool HaveSameReplicas(const Layout& a, const Layout& b);
 
 // The canonical encoding.
 std::string EncodeChanges(std::span<const LayoutChange> changes);

@@ -79,6 +79,7 @@ eddy_library(eddy_server
           store/cache_limits.cc store/data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
           net/busy_beacon.cc
           admin/bucket_rules.cc admin/loss_marker.cc admin/new_losses.cc admin/region_rename.cc
+          admin/admin_cancel.cc admin/bucket_moves.cc admin/change_gate.cc admin/change_judge.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc
           quorum_view.cc
           monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc

@@ -29,6 +29,7 @@
 #include "base/random.h"
 #include "node/cluster/cluster.h"
 #include "server/admin/admin_router.h"
+#include "server/admin/change_gate.h"
 #include "server/admin/loss_marker.h"
 #include "server/auth/authority.h"
 #include "server/auth/first_user.h"
@@ -174,6 +175,7 @@ class Process final : private EventLoop::Handler, private PeerHandler, private S
   std::optional<AdminRouter> admin_;
   std::unique_ptr<ProcessTables> tables_;
   LossMarker loss_marker_;
+  ChangeGate change_gate_;
 
   uint64_t settings_version_ = 0;  // that the shard and the listeners use
   uint64_t view_ = 0;              // which of cluster_->views() the shard uses

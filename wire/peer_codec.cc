@@ -309,10 +309,11 @@ Offset<flat::LayoutNews> ToBody(FlatBufferBuilder* builder, const LayoutNews& ne
   const auto stage = ToBytes(builder, news.stage);
   const auto settings = ToBytes(builder, news.settings);
   const auto log = ToBytes(builder, news.log);
+  const auto waiting = ToBytes(builder, news.waiting);
   return flat::CreateLayoutNews(*builder, history, stage, news.settings_next, settings, log,
                                 news.settings_format, /*reads_outcomes=*/true,
                                 /*counts_machines=*/true, news.disk_format, news.settings_stored,
-                                news.common_format, news.holds_upgrade);
+                                news.common_format, news.holds_upgrade, waiting);
 }
 Offset<flat::GossipPacket> ToBody(FlatBufferBuilder* builder, const GossipPacket& packet) {
   const auto bytes = ToBytesAlways(builder, packet.bytes);
@@ -718,7 +719,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LayoutNews& flat) {
                     .disk_format = flat.disk_format(),
                     .settings_stored = flat.settings_stored(),
                     .common_format = flat.common_format(),
-                    .holds_upgrade = flat.holds_upgrade()};
+                    .holds_upgrade = flat.holds_upgrade(),
+                    .waiting = std::string(FromBytes(flat.waiting()))};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::GossipPacket& flat) {
   const std::string_view packet = FromBytes(flat.packet());

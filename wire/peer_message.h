@@ -306,6 +306,7 @@ struct LayoutNews {
   // As in node/cluster/common_format.h. Version 0.4 sends neither.
   uint32_t common_format = 0;
   bool holds_upgrade = false;
+  std::string waiting = {};  // as in node/cluster/waiting_changes.h
 
   friend bool operator==(const LayoutNews&, const LayoutNews&) = default;
 };

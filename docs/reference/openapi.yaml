@@ -266,6 +266,9 @@ components:
         bytes_per_second: {type: integer, format: int64}
         databases: {type: array, items: {type: object}}
         lacks_majority: {type: boolean}
+        verdict: {type: string}
+        headline: {type: string}
+        waiting: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}
         digest: {type: string}
         members:
@@ -312,6 +315,7 @@ components:
       type: object
       properties:
         cleared: {type: integer, format: int64}
+        waiting: {type: array, items: {type: string}}
     ClusterDoctorResponse:
       type: object
       properties:
@@ -348,6 +352,7 @@ components:
       type: object
       properties:
         ordered: {type: integer, format: int64}
+        waiting: {type: array, items: {type: string}}
     ClusterPlanResponse: {$ref: "#/components/schemas/Plan"}
     ClusterRepairResponse:
       type: object
@@ -391,6 +396,7 @@ components:
         reading: {type: integer, format: int64}
         orders: {type: array, items: {}}
         staged: {type: array, items: {type: string}}
+        waiting: {type: array, items: {type: string}}
         askers: {type: array, items: {}}
         handed_over: {type: boolean}
         members:
@@ -406,6 +412,7 @@ components:
               replicas: {type: integer, format: int64}
               reachable: {type: boolean}
               gossip: {type: string}
+              down_ms: {type: integer, format: int64}
               slow: {type: boolean}
     ClusterStageResponse: {$ref: "#/components/schemas/Plan"}
     ClusterStatusResponse:
@@ -430,6 +437,7 @@ components:
               zone: {type: string}
               weight: {type: integer, format: int64}
               state: {type: string}
+              up: {type: boolean}
               ready: {type: boolean}
               software: {type: string}
               uptime_seconds: {type: integer, format: int64}
@@ -613,6 +621,7 @@ components:
       properties:
         order: {type: string}
         version: {type: integer, format: int64}
+        waits_for: {type: string}
         replicas: {type: array, items: {type: object}}
     SettingsShowResponse:
       type: object

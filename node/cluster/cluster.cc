@@ -174,6 +174,29 @@ Status Cluster::Force(Now now, std::span<const ring::LayoutChange> changes,
   return forced;
 }
 
+void Cluster::EndCancelledChange(Now now) {
+  Context context = ContextAt(now);
+  membership_.EndCancelledChange(context);
+  WriteRows();
+  Publish();
+}
+
+void Cluster::Permit(Now now, const Permission& permission) {
+  Context context = ContextAt(now);
+  membership_.Permit(context, permission);
+}
+
+void Cluster::WithdrawAll(Now now, const Orderer& orderer) {
+  Context context = ContextAt(now);
+  membership_.WithdrawAll(context, orderer);
+  WriteRows();
+}
+
+void Cluster::Announce(Now now, const Orderer& orderer, std::string text) {
+  Context context = ContextAt(now);
+  membership_.Announce(context, orderer, std::move(text));
+}
+
 Status Cluster::Stage(Now now, std::span<const ring::LayoutChange> changes) {
   Context context = ContextAt(now);
   return membership_.Stage(context, changes);

@@ -85,6 +85,23 @@ class Cluster {
   Result<ring::Layout> PlanCancel() const { return membership_.PlanCancel(); }
   Status Cancel(const Orderer& orderer = {}) { return membership_.Cancel(orderer); }
   bool IsCancelling() const { return membership_.IsCancelling(); }
+  Membership::Ending CancelledChangeEnding() const { return membership_.CancelledChangeEnding(); }
+  void EndCancelledChange(Now now);
+  // Changes that wait (node/cluster/waiting_changes.h). All of these require a member.
+  const WaitingChanges& waiting() const { return membership_.waiting(); }
+  void Permit(Now now, const Permission& permission);
+  Status Defer(SettingsOrder order) { return membership_.waiting().Defer(std::move(order)); }
+  void DropDeferred(const std::string& order) { membership_.waiting().DropDeferred(order); }
+  void WithdrawAll(Now now, const Orderer& orderer);
+  // Adds a note to the log.
+  void Announce(Now now, const Orderer& orderer, std::string text);
+  // Whether a vote has gone too far to be withdrawn, and is not decided yet.
+  bool IsUndecided() const { return membership_.IsUndecided(); }
+  // This node has handed over all its data, and has ordered its own removal.
+  bool has_asked_to_go() const { return has_asked_to_go_; }
+  Result<ring::Plan> PlanOnly(std::span<const ring::LayoutChange> changes) const {
+    return membership_.PlanOnly(changes);
+  }
   // Without a vote; see Membership::Force for what that may break.
   Status Force(Now now, std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
   // What would come of these changes, with those that wait already; nothing is ordered.
@@ -127,6 +144,9 @@ class Cluster {
 
   // Null: this process takes no part in gossip, since it has no peer door, or has just been made.
   const gossip::Swim* swim() const { return gossiper_.swim(); }
+  std::optional<Duration> GoneFor(MonotonicTime now, NodeId peer) const {
+    return gossiper_.GoneFor(now, peer);
+  }
   std::chrono::milliseconds ClockAhead(NodeId peer) const { return gossiper_.ClockAhead(peer); }
   // Receive, ReceivePacket, PeerUp, Tick and BeginStop take the time of this process's own clocks,
   // and compare it with the others'. All else in the process goes by this clock.

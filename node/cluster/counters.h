@@ -22,12 +22,13 @@ enum class Count : uint8_t {
   kRefusedMalformed,
   kRefusedStranger,
   kStoreErrors,
+  kLayoutsAbandoned,
 };
 
-inline constexpr std::array<std::string_view, 11> kCountNames = {
+inline constexpr std::array<std::string_view, 12> kCountNames = {
     "clusters_founded",  "layout_ballots",    "layouts_chosen", "layouts_forced",
     "layouts_refused",   "settings_chosen",   "clocks_far_off", "refused_busy",
-    "refused_malformed", "refused_strangers", "store_errors",
+    "refused_malformed", "refused_strangers", "store_errors",   "layouts_abandoned",
 };
 
 using Counters = CounterArray<Count, kCountNames.size()>;

@@ -22,6 +22,7 @@ bool Gossiper::Begin(Now now) {
       .id = id_,
       .incarnation = {static_cast<uint64_t>(std::max<int64_t>(started, 1))},
       .address = address_};
+  began_at_ = now.monotonic;
   swim_.emplace(options_, cluster_, self, random_.Fork(), now.monotonic);
   return true;
 }
@@ -127,6 +128,14 @@ void Gossiper::SayGoodbye(Context& context) {
   Perform(context);
 }
 
+std::optional<Duration> Gossiper::GoneFor(MonotonicTime now, NodeId peer) const {
+  if (!swim_ || peer == id_) return std::nullopt;
+  const gossip::MemberState* const known = swim_->Find(peer);
+  if (known != nullptr && known->IsHere()) return std::nullopt;
+  const auto gone = gone_at_.find(peer);
+  return now - (gone == gone_at_.end() ? began_at_ : gone->second);
+}
+
 void Gossiper::Perform(Context& context) {
   swim_->TakeEffects(&found_);
   for (gossip::SendPacket& packet : found_.packets) {
@@ -144,7 +153,14 @@ void Gossiper::Perform(Context& context) {
     }
   }
   changes_ += found_.events.size();
-  for (gossip::Event& event : found_.events) context.effects.sightings.push_back(std::move(event));
+  for (gossip::Event& event : found_.events) {
+    if (event.member.IsHere()) {
+      gone_at_.erase(event.member.id);
+    } else if (gone_at_.size() < options_.members_max) {
+      gone_at_.try_emplace(event.member.id, context.now.monotonic);
+    }
+    context.effects.sightings.push_back(std::move(event));
+  }
 }
 
 }  // namespace eddy::cluster

@@ -63,6 +63,10 @@ class Gossiper {
     return off == clocks_off_.end() ? std::chrono::milliseconds() : off->second;
   }
 
+  // For how long gossip has had the peer as dead or stopped, or has not heard of it since this
+  // process started. nullopt: it is alive or only suspect.
+  std::optional<Duration> GoneFor(MonotonicTime now, NodeId peer) const;
+
  private:
   // Of those that are connected and not known to be well, one is told all, so often: what
   // introduced them to each other may have been lost.
@@ -85,6 +89,8 @@ class Gossiper {
   const NodeId id_;
   Random random_;
 
+  MonotonicTime began_at_;
+  std::map<NodeId, MonotonicTime> gone_at_;
   std::optional<gossip::Swim> swim_;
   MonotonicTime introduce_at_;
   NodeId introduced_;  // the last one

@@ -61,6 +61,10 @@ Result<std::vector<LayoutChange>> Membership::With(std::span<const LayoutChange>
     if (change.kind == Kind::kRemove) {
       std::erase_if(orders, [&](const LayoutChange& order) { return order.id == change.id; });
     }
+    // A new weight keeps a member, also before it has begun to leave.
+    if (change.kind == Kind::kWeight) {
+      std::erase(orders, LayoutChange{.kind = Kind::kLeave, .id = change.id, .member = {}});
+    }
     if (std::ranges::find(orders, change) == orders.end()) orders.push_back(change);
   }
   if (orders.size() > kOrdersMax) {
@@ -102,6 +106,7 @@ Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& o
     if (orderer.by.empty() || !is_new || order_notes_.size() >= kOrdersMax) continue;
     order_notes_.push_back({change, Describe(history_->newest(), change), orderer});
   }
+  if (orders_ != *orders) waiting_.Revoke();
   orders_ = *std::move(orders);
   return {};
 }
@@ -135,6 +140,7 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   }
   // What waited is ordered again by whoever still wants it.
   orders_.clear();
+  waiting_.Revoke();
   const auto plan = PlanOf(changes);
   if (!plan) return std::unexpected(plan.error());
   LayoutNote note{.version = plan->layout.version(), .at = orderer.at, .by = orderer.by};
@@ -154,15 +160,19 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
 Result<ring::Plan> Membership::PlanOf(std::span<const LayoutChange> changes) const {
   const auto orders = With(changes);
   if (!orders) return std::unexpected(orders.error());
+  return PlanOnly(*orders);
+}
+
+Result<ring::Plan> Membership::PlanOnly(std::span<const LayoutChange> changes) const {
   const ring::Layout& newest = history_->newest();
-  auto members = MembersAfter(newest, *orders);
+  auto members = MembersAfter(newest, changes);
   if (!members) return std::unexpected(members.error());
   if (Status ok = CheckNewRegions(*members); !ok) return std::unexpected(ok.error());
   return ring::PlanLayout({.members = *std::move(members),
                            .partition_bits = newest.partition_bits(),
                            .n = options_.replicas,
                            .previous = &newest,
-                           .successions = ring::SuccessionsOf(*orders)});
+                           .successions = ring::SuccessionsOf(changes)});
 }
 
 LayoutStage Membership::StageWith(std::span<const LayoutChange> changes) const {
@@ -478,7 +488,8 @@ wire::LayoutNews Membership::News(const Context& context, Detail detail) const {
           .disk_format = options_.newest_format,
           .settings_stored = SettingsStoredBy(self_.id),
           .common_format = context.common_format,
-          .holds_upgrade = context.holds_upgrade};
+          .holds_upgrade = context.holds_upgrade,
+          .waiting = waiting_.text()};
 }
 
 uint64_t Membership::SettingsStoredBy(NodeId member) const {
@@ -512,6 +523,7 @@ void Membership::ApplyProgressNotes() {
 }
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
+  waiting_.Hear(from, news.waiting);
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
@@ -603,7 +615,7 @@ void Membership::Tick(Context& context) {
   ReviewStage(context);
   settings_.Review(now);
   const bool wants = settings_.has_orders() || IsCancelling() ||
-                     ((!orders_.empty() || OwesLayout()) && MayPropose());
+                     ((!Permitted().empty() || OwesLayout()) && MayPropose());
   voting_.Tick(context, decided(), wants, &random_);
 }
 

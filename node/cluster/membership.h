@@ -32,6 +32,7 @@
 #include "node/cluster/options.h"
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
+#include "node/cluster/waiting_changes.h"
 #include "ring/layout_change.h"
 #include "ring/layout_history.h"
 #include "ring/member.h"
@@ -86,8 +87,31 @@ class Membership {
   bool IsCancelling() const {
     return reversal_ && reversal_->version() > history_->newest().version();
   }
+  // Whether the live layouts are those of a cancelled change that can end without the other
+  // members (docs/internals/decisions/membership.md#cancelling-a-change).
+  enum class Ending : uint8_t {
+    kImpossible,
+    kUnconfirmed,  // a member that is cut off may have begun to read by the cancelled layout
+    kSafe,
+  };
+  Ending CancelledChangeEnding() const;
+  // Keeps only the newest layout. Requires that this is not kImpossible.
+  void EndCancelledChange(Context& context);
   // Forgets an order that waits.
-  void Withdraw(const ring::LayoutChange& order) { std::erase(orders_, order); }
+  void Withdraw(const ring::LayoutChange& order) {
+    std::erase(orders_, order);
+    waiting_.Revoke();
+  }
+  // Withdraws the changes that wait at any member, also at one that is cut off now.
+  void WithdrawAll(Context& context, const Orderer& orderer);
+  bool IsUndecided() const { return voting_.IsUndecided(decided()); }
+  void Permit(Context& context, const Permission& permission) {
+    if (waiting_.Permit(context.now.wall, permission)) TellAll(context, Detail::kProgress);
+  }
+  const WaitingChanges& waiting() const { return waiting_; }
+  WaitingChanges& waiting() { return waiting_; }
+  // The layout that only these would make.
+  Result<ring::Plan> PlanOnly(std::span<const ring::LayoutChange> changes) const;
   // The layout that these, and those that wait already, would make.
   Result<ring::Plan> PlanOf(std::span<const ring::LayoutChange> changes) const;
   // What is staged: see node/cluster/layout_stage.h. Staged changes are ordered by Commit, at the
@@ -161,6 +185,12 @@ class Membership {
   void Remember(MonotonicTime now, const wire::JoinRequest& request);
   void Refuse(Context& context, NodeId to, uint64_t op, Error error);
   void ReviewOrders();
+  std::span<const ring::LayoutChange> Permitted() const {
+    return waiting_.Permitted(orders_, history_->newest().version());
+  }
+  void WithdrawUntil(WallTime until);
+  // Obeys the withdrawals in a peer's log that this node's log lacks.
+  void FollowWithdrawals(const LayoutLog& theirs);
   // Notes who has ordered what the newest layout has, and forgets what is not to be any more.
   void ReviewNotes();
   void AddNote(LayoutNote note);
@@ -234,6 +264,7 @@ class Membership {
     Orderer orderer;
   };
   std::vector<OrderNote> order_notes_;
+  WaitingChanges waiting_;
   std::optional<ring::Layout> reversal_;  // of the last Cancel
   Orderer canceller_;
   LayoutLog log_;

@@ -29,9 +29,10 @@ void Membership::Announce(Context& context, const Orderer& orderer, std::string 
 }
 
 void Membership::JoinLog(Context& context, const std::string& encoded) {
-  if (const auto log = LayoutLog::Decode(encoded); !log) {
-    context.counters.Add(Count::kRefusedMalformed);
-  } else if (log_.Join(*log)) {
+  const auto log = LayoutLog::Decode(encoded);
+  if (!log) return context.counters.Add(Count::kRefusedMalformed);
+  FollowWithdrawals(*log);
+  if (log_.Join(*log)) {
     log_told_ = log_.Encode();
     log_due_ = true;
   }
@@ -39,17 +40,25 @@ void Membership::JoinLog(Context& context, const std::string& encoded) {
 
 void Membership::ReviewNotes() {
   const ring::Layout& newest = history_->newest();
-  while (!order_notes_.empty()) {
+  for (size_t next = 0; next < order_notes_.size();) {
     // What one order has brought about is one note.
-    const Orderer orderer = order_notes_.front().orderer;
-    LayoutNote note{.version = newest.version(), .at = orderer.at, .by = orderer.by};
+    const Orderer orderer = order_notes_[next].orderer;
+    LayoutNote note{.version = newest.version(),
+                    .at = std::max(orderer.at, waiting_.permitted_at()),
+                    .by = orderer.by};
     bool waits = false;
     for (const OrderNote& each : order_notes_) {
       if (each.orderer != orderer) continue;
-      if (IsDone(newest, each.change)) note.changes.push_back(each.text);
+      // A member that answers is replaced in two layouts, of which the first one counts.
+      const bool has_successor =
+          each.change.kind == Kind::kReplace && newest.Find(each.change.member.id) != nullptr;
+      if (has_successor || IsDone(newest, each.change)) note.changes.push_back(each.text);
       waits |= std::ranges::find(orders_, each.change) != orders_.end();
     }
-    if (waits) return;
+    if (waits) {
+      ++next;
+      continue;
+    }
     std::erase_if(order_notes_, [&](const OrderNote& each) { return each.orderer == orderer; });
     if (!note.changes.empty()) AddNote(std::move(note));
   }
@@ -69,36 +78,6 @@ void Membership::ReviewOrders() {
   ReviewNotes();
 }
 
-Result<ring::Layout> Membership::PlanCancel() const {
-  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
-  if (!DataMoves()) {
-    return Fail(
-        Code::kConflict,
-        "nothing was changed: no change is in progress; 'eddyctl cluster clear' discards staged "
-        "changes, and 'eddyctl cluster set-weight' keeps a node that is about to leave");
-  }
-  // The last place among the live layouts is kept for the loss of a member.
-  if (history_->live().size() > 2) {
-    return Fail(Code::kConflict,
-                "nothing was changed: the change is cancelled already, or a member was removed "
-                "during it; 'eddyctl cluster wait' waits for its end");
-  }
-  if (settings_.now().replicas_since() > history_->oldest().version()) {
-    return Fail(Code::kConflict,
-                "nothing was changed: the n or the regions of buckets are changing; to cancel "
-                "that, set the former values again, which 'eddyctl settings history' shows");
-  }
-  return ring::ReversalOf(history_->oldest(), history_->newest());
-}
-
-Status Membership::Cancel(const Orderer& orderer) {
-  auto reversal = PlanCancel();
-  if (!reversal) return std::unexpected(reversal.error());
-  reversal_ = *std::move(reversal);
-  canceller_ = orderer;
-  return {};
-}
-
 bool Membership::OwesLayout() const {
   return history_ && settings_.now().replicas_since() > history_->newest().version();
 }
@@ -111,9 +90,9 @@ bool Membership::LeavesLostCore() const {
   const ring::Layout& newest = history_->newest();
   std::set<NodeId> going;
   std::set<std::string_view> machines;
-  for (const LayoutChange& order : orders_) {
+  for (const LayoutChange& order : Permitted()) {
     const ring::Member* const lost = newest.Find(order.id);
-    if (lost == nullptr || (order.kind != Kind::kRemove && order.kind != Kind::kReplace)) continue;
+    if (lost == nullptr || !order.is_forced()) continue;
     going.insert(lost->id);
     machines.insert(ring::MachineOf(lost->name));
   }
@@ -134,7 +113,7 @@ bool Membership::MayPropose() const {
   if (history_->live().size() + 1 == LayoutHistory::kLiveMax && LeavesLostCore()) return false;
   // The places on top of a change are for what was lost for ever, without which nothing can end:
   // whoever goes by its own will can wait.
-  return std::ranges::any_of(orders_, [this](const LayoutChange& order) {
+  return std::ranges::any_of(Permitted(), [this](const LayoutChange& order) {
     return (order.kind == Kind::kRemove && order.id != self_.id) || order.kind == Kind::kReplace;
   });
 }
@@ -194,8 +173,15 @@ std::string Membership::NextDecision() const {
     return settings;
   }
   if (IsCancelling()) return reversal_->Encode();
-  if ((orders_.empty() && !OwesLayout()) || !MayPropose()) return {};
-  auto plan = PlanOf({});
+  if ((Permitted().empty() && !OwesLayout()) || !MayPropose()) return {};
+  // The planner may have moved replicas for the change of n that is now cancelled.
+  if (Permitted().empty() && settings_.now().replicas_from() != 0 &&
+      history_->oldest().members() == history_->newest().members()) {
+    if (const auto reversal = ring::ReversalOf(history_->oldest(), history_->newest())) {
+      return reversal->Encode();
+    }
+  }
+  auto plan = PlanOnly(Permitted());
   return plan ? plan->layout.Encode() : std::string();
 }
 

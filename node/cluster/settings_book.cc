@@ -40,6 +40,12 @@ void SettingsBook::Review(MonotonicTime now) {
   });
 }
 
+void SettingsBook::WithdrawMoves(WallTime until) {
+  std::erase_if(orders_, [&](const Waiting& each) {
+    return each.order.at <= until && each.order.moves_data() && !each.order.cancels_move();
+  });
+}
+
 bool SettingsBook::Waits(std::string_view id) const {
   return std::ranges::any_of(orders_, [&](const Waiting& each) { return each.order.id == id; });
 }

@@ -36,6 +36,8 @@ class SettingsBook {
   Status Order(MonotonicTime now, SettingsOrder order);
   // Drops what is done, what others have overtaken, and what has waited for too long.
   void Review(MonotonicTime now);
+  // Drops the orders until then that would begin to move data.
+  void WithdrawMoves(WallTime until);
   bool has_orders() const { return !orders_.empty(); }
   size_t orders() const { return orders_.size(); }
   bool Waits(std::string_view id) const;

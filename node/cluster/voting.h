@@ -40,6 +40,8 @@ class Voting {
   // Gives up its round: what it was about is decided.
   void Stop() { proposer_.Stop(); }
 
+  // Whether it has accepted a value that a majority may still choose.
+  bool IsUndecided(const Decided& decided) const { return acceptor_.HasAccepted(decided.next()); }
   // A ballot for the decision after `decided`.
   void Answer(Context& context, NodeId from, const wire::LayoutBallot& ballot,
               const Decided& decided);

@@ -15,6 +15,7 @@
 #include "ring/layout.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_table.h"
+#include "server/insight/health.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -31,6 +32,12 @@ wire::AdminReply RunAdminCall(const wire::AdminRequest& request,
 inline constexpr size_t kShownReplicas = 3;
 // How many replicas each member holds, of that many of each partition.
 std::map<NodeId, uint64_t> ReplicasByMember(const ring::Layout& layout);
+
+Status CheckIsMember(const cluster::Cluster& cluster);
+// Requires a member. The port has put the authenticated user into `by` (server/auth/door_access.h).
+cluster::Orderer OrdererOf(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
+// Adds the `verdict` and the `headline` that a plan would cause.
+void AddVerdict(const std::optional<insight::Health>& health, nlohmann::ordered_json* plan);
 
 // Refuses an argument that is not among these, by name.
 Status CheckAdminNames(const nlohmann::ordered_json& arguments,
@@ -79,12 +86,12 @@ AdminAnswer StageCluster(const AdminSubject& subject, const nlohmann::ordered_js
 // Orders all that is staged, if its plan is still the one of the argument `digest`; or drops it.
 AdminAnswer CommitCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 AdminAnswer ClearCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
-// Takes back the change of members that is in progress; with `plan`, only says what that does.
+// Takes back the change in progress and all that wait; with `plan`, only says what that does.
 AdminAnswer CancelClusterChange(const AdminSubject& subject,
                                 const nlohmann::ordered_json& arguments);
 // The order to make `changes` now, whatever is staged.
 AdminAnswer OrderCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
-// Removals alone, without a vote.
+// Removals alone, without a vote if there is no majority, or with `insist`.
 AdminAnswer ForceCluster(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 // Who has ordered the layouts, when and from where: `made`, oldest first.
 AdminAnswer ShowLayoutLog(const AdminSubject& subject, const nlohmann::ordered_json& arguments);

@@ -14,8 +14,10 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
+#include "base/figures.h"
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/change_judge.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/replica_moves.h"
 #include "server/config/cluster_buckets.h"
@@ -190,12 +192,6 @@ Result<std::vector<LayoutChange>> ReadRegionChange(const cluster::Cluster& clust
   return DeparturesOfRegion(newest, region, kind == "leave" ? Kind::kLeave : Kind::kRemove);
 }
 
-Status CheckIsMember(const cluster::Cluster& cluster) {
-  if (cluster.layouts() != nullptr && cluster.layouts()->newest().Find(cluster.id()) != nullptr)
-    return {};
-  return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
-}
-
 // Those of the argument `changes`.
 Result<std::vector<LayoutChange>> ReadChanges(const cluster::Cluster& cluster,
                                               const Json& arguments) {
@@ -242,11 +238,15 @@ std::optional<Digest> ReadDigest(std::string_view hex) {
 // What an order breaks or waits for that no plan shows.
 void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
                    std::vector<std::string>* warnings) {
-  const bool at_once = change.kind == Kind::kRemove || change.kind == Kind::kReplace;
   const bool in_order = change.kind == Kind::kLeave || change.kind == Kind::kTakeOver;
   const ring::Member* goes = subject.cluster.layouts()->newest().Find(change.id);
   if (goes == nullptr) return;
-  if (at_once) {
+  if (change.is_forced() && subject.node.Reachable(goes->id)) {
+    warnings->push_back(fmt::format(
+        "{} still answers, so check the name. It first hands over the data that only it "
+        "holds, and is removed without that only if it stops.",
+        goes->name));
+  } else if (change.is_forced()) {
     warnings->push_back(
         fmt::format("{} hands nothing over: data that only it holds is lost. A node that may come "
                     "back should {} without --force.",
@@ -257,15 +257,6 @@ void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
                     "data: start it again, or pass --force if it is permanently lost.",
                     goes->name));
   }
-}
-
-bool ReachesMajority(const AdminSubject& subject) {
-  const ring::Layout& newest = subject.cluster.layouts()->newest();
-  std::set<NodeId> reached = {subject.cluster.id()};
-  for (const ring::Member& member : newest.members()) {
-    if (subject.node.Reachable(member.id)) reached.insert(member.id);
-  }
-  return newest.IsMajority(reached);
 }
 
 // Each of them lies in one partition, so the average size of a partition says nothing about it.
@@ -285,6 +276,32 @@ Json MovesOfDatabases(const ring::Layout& before, const ring::Layout& after,
                          {"moves", MovesOf(before, bucket, after, bucket, only)}});
   }
   return databases;
+}
+
+// The node's own orders and these, as they would be judged together.
+std::vector<LayoutChange> WithOrders(const cluster::Cluster& cluster,
+                                     const std::vector<LayoutChange>& changes) {
+  std::vector<LayoutChange> all = cluster.orders();
+  std::erase_if(all, [&](const LayoutChange& order) {
+    return std::ranges::count(changes, order.id, &LayoutChange::id) > 0;
+  });
+  all.insert(all.end(), changes.begin(), changes.end());
+  return all;
+}
+
+// Adds what the changes would do with the members that are up now.
+void AddJudgement(const AdminSubject& subject, const std::vector<LayoutChange>& changes,
+                  Json* plan) {
+  const ring::Layout& newest = subject.cluster.layouts()->newest();
+  const std::vector<LayoutChange> all = WithOrders(subject.cluster, changes);
+  const ChangeJudge judge(subject.cluster, subject.node, all);
+  if (!judge.HasMajority()) (*plan)["lacks_majority"] = true;
+  AddVerdict(judge.VerdictOf(all), plan);
+  (*plan)["waiting"] = judge.Judge(all).waiting;
+  for (const std::string& earlier : subject.cluster.waiting().Describe(newest)) {
+    (*plan)["warnings"].push_back(
+        fmt::format("An earlier change will be made too, unless you cancel it ({}).", earlier));
+  }
 }
 
 AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>& changes) {
@@ -351,7 +368,7 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
       {"warnings", warnings},
       {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
   answer["databases"] = MovesOfDatabases(before, after, subject.node.buckets());
-  if (!ReachesMajority(subject)) answer["lacks_majority"] = true;
+  AddJudgement(subject, changes, &answer);
   if (const auto names = BucketsToRename(before, after, subject.node.buckets()); !names.empty()) {
     answer["buckets_to_rename"] = names.size();
   }
@@ -372,7 +389,52 @@ Status CheckRegionsAfter(const AdminSubject& subject, const std::vector<LayoutCh
   return CheckRegionsOfLayout(before, plan->layout, subject.node.buckets());
 }
 
-// The port has put the authenticated user into `by` (server/auth/door_access.h).
+Json AnswerToOrder(const AdminSubject& subject, size_t count) {
+  const std::vector<LayoutChange>& orders = subject.cluster.orders();
+  const auto waiting = ChangeJudge(subject.cluster, subject.node, orders).Judge(orders).waiting;
+  Json answer = {{"ordered", count}};
+  if (!waiting.empty()) answer["waiting"] = waiting;
+  return answer;
+}
+
+// A removal without a vote takes effect at once, so it cannot wait for anything.
+Status CheckForcedLayout(const AdminSubject& subject, const ChangeJudge& judge,
+                         const std::vector<LayoutChange>& changes) {
+  const ring::LayoutHistory& layouts = *subject.cluster.layouts();
+  std::vector<std::string> answering;
+  std::vector<std::string> left_down;
+  for (const ring::Member& member : layouts.newest().members()) {
+    const bool goes = std::ranges::count(changes, member.id, &LayoutChange::id) > 0;
+    if (goes == judge.Answers(member.id)) (goes ? answering : left_down).push_back(member.name);
+  }
+  if (!answering.empty() && (!judge.HasMajority() || judge.LosesData(changes))) {
+    return Fail(
+        Code::kConflict,
+        fmt::format("nothing was changed: this node still reaches {}, so this could lose data and "
+                    "split the "
+                    "cluster. Check the names with 'eddyctl members'; --insist removes them anyway",
+                    Listed(answering)));
+  }
+  if (!judge.HasMajority() && !left_down.empty() &&
+      layouts.live().size() + 1 == ring::LayoutHistory::kLiveMax) {
+    return Fail(
+        Code::kConflict,
+        fmt::format(
+            "nothing was changed: no further removal could follow this one without {}. Name "
+            "all lost nodes, or pass --insist if the others will return",
+            Listed(left_down)));
+  }
+  return {};
+}
+
+}  // namespace
+
+Status CheckIsMember(const cluster::Cluster& cluster) {
+  if (cluster.layouts() != nullptr && cluster.layouts()->newest().Find(cluster.id()) != nullptr)
+    return {};
+  return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
+}
+
 cluster::Orderer OrdererOf(const AdminSubject& subject, const Json& arguments) {
   const auto by = arguments.find("by");
   const bool is_said = by != arguments.end() && by->is_string() && !by->get<std::string>().empty();
@@ -382,7 +444,11 @@ cluster::Orderer OrdererOf(const AdminSubject& subject, const Json& arguments) {
           .at = subject.now.wall};
 }
 
-}  // namespace
+void AddVerdict(const std::optional<insight::Health>& health, Json* plan) {
+  if (!health) return;
+  (*plan)["verdict"] = insight::VerdictName(health->verdict);
+  (*plan)["headline"] = health->headline;
+}
 
 std::map<NodeId, uint64_t> ReplicasByMember(const ring::Layout& layout) {
   std::map<NodeId, uint64_t> replicas;
@@ -404,7 +470,20 @@ AdminAnswer PlanCluster(const AdminSubject& subject, const Json& arguments) {
   }
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
-  return PlanOf(subject, is_staged ? subject.cluster.StagedWith(*changes) : *changes);
+  const std::vector<LayoutChange> staged = subject.cluster.StagedWith(*changes);
+  AdminAnswer plan = PlanOf(subject, is_staged ? staged : *changes);
+  for (const LayoutChange& other : staged) {
+    if (!plan || std::ranges::count(*changes, other) > 0) continue;
+    const std::string text = Describe(subject.cluster.layouts()->newest(), other);
+    (*plan)["warnings"].push_back(
+        is_staged
+            ? fmt::format("This plan includes the staged change '{}', which --yes would leave out.",
+                          text)
+            : fmt::format(
+                  "The change '{}' is not part of this one, and stays staged for the next commit.",
+                  text));
+  }
+  return plan;
 }
 
 AdminAnswer StageCluster(const AdminSubject& subject, const Json& arguments) {
@@ -429,49 +508,37 @@ AdminAnswer CommitCluster(const AdminSubject& subject, const Json& arguments) {
     return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Commit(subject.now, *plan, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
-  return Json{{"ordered", staged}};
-}
-
-AdminAnswer CancelClusterChange(const AdminSubject& subject, const Json& arguments) {
-  const auto reversal = subject.cluster.PlanCancel();
-  if (!reversal) return std::unexpected(reversal.error());
-  const ring::Layout& newest = subject.cluster.layouts()->newest();
-  if (Status ok = CheckRegionsOfLayout(newest, *reversal, subject.node.buckets()); !ok) {
-    return std::unexpected(ok.error());
-  }
-  if (!ReachesMajority(subject)) {
-    return Fail(Code::kUnavailable,
-                "nothing was changed: this node reaches no majority of the members; start those "
-                "that are down");
-  }
-  Json effects = Json::array();
-  for (const ring::Member& member : reversal->members()) {
-    const ring::Member& now = *newest.Find(member.id);
-    if (member.leaving != now.leaving) {
-      effects.push_back(member.name + (member.leaving ? " leaves" : " stays"));
-    } else if (member != now) {
-      effects.push_back(
-          fmt::format("{} gets weight {} and zone '{}'", member.name, member.weight, member.zone));
-    }
-  }
-  if (arguments.value("plan", Json()) != true) {
-    const Status cancelled = subject.cluster.Cancel(OrdererOf(subject, arguments));
-    if (!cancelled) return std::unexpected(cancelled.error());
-  }
-  return Json{{"version", reversal->version()}, {"changes", effects}};
+  return AnswerToOrder(subject, staged);
 }
 
 AdminAnswer ClearCluster(const AdminSubject& subject, const Json& /*none*/) {
   if (Status ok = CheckIsMember(subject.cluster); !ok) return std::unexpected(ok.error());
   const size_t staged = subject.cluster.StagedWith({}).size();
   if (Status ok = subject.cluster.ClearStage(subject.now); !ok) return std::unexpected(ok.error());
-  return Json{{"cleared", staged}};
+  Json answer = {{"cleared", staged}};
+  const auto waiting = subject.cluster.waiting().Describe(subject.cluster.layouts()->newest());
+  if (!waiting.empty()) answer["waiting"] = waiting;
+  return answer;
 }
 
 AdminAnswer ForceCluster(const AdminSubject& subject, const Json& arguments) {
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
   if (Status ok = CheckRegionsAfter(subject, *changes); !ok) return std::unexpected(ok.error());
+  const auto removes_other = [&](const LayoutChange& change) {
+    return change.kind == Kind::kRemove && change.id != subject.cluster.id();
+  };
+  if (arguments.value("insist", Json()) != true && std::ranges::all_of(*changes, removes_other)) {
+    const ChangeJudge judge(subject.cluster, subject.node);
+    if (Status ok = CheckForcedLayout(subject, judge, *changes); !ok)
+      return std::unexpected(ok.error());
+    // A vote has the same result, and cannot split the cluster.
+    if (judge.HasMajority()) {
+      AdminAnswer ordered = OrderCluster(subject, arguments);
+      if (ordered) (*ordered)["layout"] = subject.cluster.layouts()->newest().version() + 1;
+      return ordered;
+    }
+  }
   if (Status ok = subject.cluster.Force(subject.now, *changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
   return Json{{"layout", subject.cluster.layouts()->newest().version()}};
@@ -521,7 +588,7 @@ AdminAnswer OrderCluster(const AdminSubject& subject, const Json& arguments) {
   if (Status ok = CheckRegionsAfter(subject, *changes); !ok) return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Order(*changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
-  return Json{{"ordered", changes->size()}};
+  return AnswerToOrder(subject, changes->size());
 }
 
 }  // namespace eddy::server

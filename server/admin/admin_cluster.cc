@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/admin/admin_calls.h"
+#include "server/admin/bucket_moves.h"
 
 namespace eddy::server {
 
@@ -63,29 +64,36 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
     const ring::LayoutProgress progress = layouts->ProgressOf(member.id);
     const auto held = replicas.find(member.id);
     const node::AnswerTimes times = node.AnswerTimesOf(subject.now, member.id);
-    answer["members"].push_back({{"name", member.name},
-                                 {"id", member.id.ToHex()},
-                                 {"zone", member.zone},
-                                 {"region", ring::ShownRegionName(member.region)},
-                                 {"weight", member.weight},
-                                 {"leaving", member.leaving},
-                                 {"replicas", held == replicas.end() ? 0 : held->second},
-                                 {"reachable", member.id == node.id() || node.Reachable(member.id)},
-                                 {"gossip", GossipName(cluster, member.id)},
-                                 {"clock_ahead_ms", cluster.ClockAhead(member.id).count()},
-                                 {"read_us", Microseconds(times.read)},
-                                 {"write_us", Microseconds(times.write)},
-                                 {"slow", times.slow},
-                                 {"acked", progress.acked},
-                                 {"synced", progress.synced},
-                                 {"reading", progress.reading}});
+    const auto gone_for = cluster.GoneFor(subject.now.monotonic, member.id).value_or(Duration());
+    answer["members"].push_back(
+        {{"name", member.name},
+         {"id", member.id.ToHex()},
+         {"zone", member.zone},
+         {"region", ring::ShownRegionName(member.region)},
+         {"weight", member.weight},
+         {"leaving", member.leaving},
+         {"replicas", held == replicas.end() ? 0 : held->second},
+         {"reachable", member.id == node.id() || node.Reachable(member.id)},
+         {"gossip", GossipName(cluster, member.id)},
+         {"down_ms", static_cast<uint64_t>(gone_for / std::chrono::milliseconds(1))},
+         {"clock_ahead_ms", cluster.ClockAhead(member.id).count()},
+         {"read_us", Microseconds(times.read)},
+         {"write_us", Microseconds(times.write)},
+         {"slow", times.slow},
+         {"acked", progress.acked},
+         {"synced", progress.synced},
+         {"reading", progress.reading}});
   }
   for (const LayoutChange& order : cluster.orders()) {
     answer["orders"].push_back(Describe(newest, order));
   }
   if (cluster.IsCancelling()) answer["orders"].push_back("the last change is cancelled");
   if (cluster.OwesLayout()) answer["orders"].push_back("the replication factor of buckets changes");
+  for (const cluster::SettingsOrder& order : cluster.waiting().deferred()) {
+    answer["orders"].push_back(DescribeMove(order));
+  }
   if (answer["member"] == false) return answer;
+  answer["waiting"] = cluster.waiting().Describe(newest);
   for (const LayoutChange& change : cluster.StagedWith({})) {
     answer["staged"].push_back(Describe(newest, change));
   }

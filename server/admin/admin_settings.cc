@@ -10,7 +10,10 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "server/admin/admin_calls.h"
 #include "server/admin/admin_undo.h"
+#include "server/admin/bucket_moves.h"
+#include "server/admin/change_judge.h"
 #include "server/admin/leader_checks.h"
 #include "server/admin/region_checks.h"
 #include "server/admin/region_rename.h"
@@ -314,6 +317,12 @@ Status ReviewLostBuckets(const Settings& settings, SettingsOrder* order) {
       for (const auto& [bucket, loss] : recorded.losses) {
         if (loss.region.empty()) wanted->losses[bucket] = loss;
       }
+    }
+    // That of version 0.4 leaves out which partitions still have a replica.
+    if (wanted) {
+      for (auto& [bucket, loss] : wanted->losses) {
+        if (!loss.empty()) loss.outdated = recorded.Of(bucket).outdated;
+      }
       own->value = ChangeOfLostBuckets(settings, *wanted).value;
     }
     if (wanted && wanted->OnlyReopens(recorded)) return {};
@@ -369,13 +378,6 @@ Result<Json> ReviewDatabases(const ProcessSubject& process, const DatabaseFacts&
   return answer;
 }
 
-SettingsChange NoteReplicasBefore(const Settings& settings, std::string value) {
-  const Settings::Value* const now = settings.Find(Settings::kReplicasBeforeName);
-  return {.name = std::string(Settings::kReplicasBeforeName),
-          .value = std::move(value),
-          .seen = now == nullptr ? 0 : now->version};
-}
-
 // For each of DistinctBuckets, the regions that begin (true) or cease (false) to store it.
 Json PlanRegions(const ring::Layout& layout, const node::BucketTable& before,
                  const node::BucketTable& after) {
@@ -397,7 +399,7 @@ Json PlanRegions(const ring::Layout& layout, const node::BucketTable& before,
 Result<Json> PlanReplicas(const ProcessSubject& process,
                           const std::map<std::string, uint8_t>& changed,
                           const node::BucketTable& after) {
-  const auto plan = process.cluster.PlanOf({});
+  const auto plan = process.cluster.PlanOnly({});
   if (!plan) return std::unexpected(plan.error());
   const ring::Layout& newest = process.cluster.layouts()->newest();
   Json buckets = Json::array();
@@ -424,6 +426,30 @@ Result<Json> PlanReplicas(const ProcessSubject& process,
   return buckets;
 }
 
+// Completes an order that moves data, unless it has to wait, which `answer` then says.
+Status ReviewMove(const ProcessSubject& process, const std::set<std::string>& unused, bool is_plan,
+                  SettingsOrder* order, Json* answer) {
+  if (Status ok = CheckIsMember(process.cluster); !ok) return ok;
+  auto move = PrepareMove(process.cluster, process.buckets, *order, unused);
+  if (!move) return std::unexpected(move.error());
+  if (!move->order.cancels_move()) {
+    if (Status ok = process.cluster.MayMoveData(); !ok) return ok;
+    const ChangeJudge judge(process.cluster, process.node);
+    if (is_plan) AddVerdict(judge.VerdictOfMove(move->buckets), answer);
+    if (const std::string obstacle = judge.ObstacleToMove(move->buckets); !obstacle.empty()) {
+      (*answer)["waits_for"] = obstacle;
+      if (MayWait(*order, process.buckets, move->buckets)) return {};
+      return Fail(
+          Code::kUnavailable,
+          fmt::format(
+              "nothing was changed: moving the data has to wait for {}. Run the command again then",
+              obstacle));
+    }
+  }
+  *order = std::move(move->order);
+  return {};
+}
+
 }  // namespace
 
 AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& arguments) {
@@ -444,7 +470,11 @@ AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& argum
   }
   answer["made"] = std::move(made);
   if (awaited.empty()) answer["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
-  if (!awaited.empty()) answer["waits"] = process.cluster.Waits(awaited);
+  if (!awaited.empty()) {
+    answer["waits"] =
+        process.cluster.Waits(awaited) ||
+        std::ranges::count(process.cluster.waiting().deferred(), awaited, &SettingsOrder::id) > 0;
+  }
   return answer;
 }
 
@@ -534,29 +564,27 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   }
   Json answer = {{"order", order.id}, {"version", next->version()}, {"replicas", Json::array()}};
   answer.update(*amendments);
+  const bool is_plan = arguments.value("plan", Json()) == true;
   const auto changed = ReplicasChanged(process.buckets, *buckets, unused);
   if (!changed.empty() && !renames) {
-    if (process.cluster.MayCancelMove() && RestoresReplicas(process.buckets, *buckets, unused)) {
-      order.changes.push_back(settings.CancelOfMove());
-    } else if (Status ok = process.cluster.MayMoveData(); !ok) {
+    if (Status ok = ReviewMove(process, unused, is_plan, &order, &answer); !ok) {
       return std::unexpected(ok.error());
     }
     auto plan = PlanReplicas(process, changed, *buckets);
     if (!plan) return std::unexpected(plan.error());
     answer["replicas"] = *std::move(plan);
     answer["bytes_per_second"] = process.node.background_bytes_per_second();
-    order.changes.push_back(
-        NoteReplicasBefore(settings, ReplicasBeforeSetting(changed, process.buckets, *buckets)));
   }
-  if (arguments.value("plan", Json()) == true) {
+  if (is_plan) {
     if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {
       answer["regions"] = PlanRegions(layouts->newest(), process.buckets, *buckets);
     }
     return answer;
   }
-  if (Status ordered = process.cluster.Order(process.now, std::move(order)); !ordered) {
-    return std::unexpected(ordered.error());
-  }
+  const Status ordered = answer.contains("waits_for")
+                             ? process.cluster.Defer(std::move(order))
+                             : process.cluster.Order(process.now, std::move(order));
+  if (!ordered) return std::unexpected(ordered.error());
   return answer;
 }
 

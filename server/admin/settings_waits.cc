@@ -16,7 +16,14 @@ using Json = nlohmann::ordered_json;
 }  // namespace
 
 void SettingsWaits::Add(wire::AdminReply reply, Front::Answered answered) {
-  std::string order = Json::parse(reply.result).at("order").get<std::string>();
+  const Json result = Json::parse(reply.result);
+  if (result.contains("waits_for")) {
+    reply.result.clear();
+    reply.error = Error{Code::kUnknownOutcome,
+                        "the change is accepted, but waits for " + result.value("waits_for", "")};
+    return answered(std::move(reply));
+  }
+  std::string order = result.at("order").get<std::string>();
   waiting_.push_back({std::move(order), std::move(reply), std::move(answered)});
 }
 

@@ -131,6 +131,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"layout_ballots",
      "Paxos ballots that this node sent to change the layout or the cluster settings."},
     {"layouts_chosen", "New layouts decided in a Paxos round that this node led."},
+    {"layouts_abandoned",
+     "Cancelled changes that this node ended without waiting for other members."},
     {"layouts_forced", "Layouts that an operator forced on this node without a majority."},
     {"layouts_refused",
      "Layouts from other nodes rejected because they contradict this node's layouts."},

@@ -81,6 +81,16 @@ TEST_F(MemberTest, CancellingAJoinRestoresEveryOwnerAndLetsTheNewNodeLeave) {
   }
 }
 
+TEST_F(MemberTest, OnlySoManyChangesOfBucketsWait) {
+  const auto defer = [&](size_t bucket) {
+    return bench_.cluster().Defer({.changes = {{.name = "bucket/" + std::to_string(bucket)}}});
+  };
+  constexpr size_t kMax = cluster::WaitingChanges::kDeferredMax;
+  for (size_t bucket = 0; bucket < kMax; ++bucket) ASSERT_TRUE(defer(bucket));
+  EXPECT_EQ(defer(kMax).error().code, Code::kBusy);
+  EXPECT_TRUE(defer(0)) << "it takes the place of the earlier one";
+}
+
 TEST_F(MemberTest, ARemovalCannotBeCancelled) {
   HearOf({.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(3), .member = {}});
   const Status cancelled = bench_.cluster().Cancel();

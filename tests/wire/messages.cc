@@ -317,7 +317,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                         static_cast<uint32_t>(op % 20),
                         op % 7,
                         static_cast<uint32_t>(op % 21),
-                        op % 2 == 0};
+                        op % 2 == 0,
+                        std::string(op % 3, 'w')};
     case 15:
       return LayoutBallot{op, MakeNumber(random), MakeBallot(random), MakeBytes(random, 0, 3000)};
     case 16:

@@ -40,8 +40,10 @@ function showPlan(plan) {
   return h('div', {class: 'plan'},
     h('h3', {}, `Staged: layout ${plan.version}`),
     h('ul', {class: 'changes'}, plan.changes.map((text) => h('li', {}, sentence(text)))),
+    plan.headline && h('p', {}, `Verdict with this change: ${plan.headline}`),
+    plan.waiting.length > 0 && h('ul', {class: 'advice wrong'}, plan.waiting.map((text) => h('li', {}, sentence(text)))),
     plan.warnings.length > 0 && h('ul', {class: 'advice wrong'}, plan.warnings.map((text) => h('li', {}, text))),
-    h('p', {}, moved ? `${plural(moved, 'partition replica')} will move. All keys stay readable and writable during the transfer.` : 'No data will move.'),
+    h('p', {}, moved ? `${plural(moved, 'partition replica')} will move.` : 'No data will move.'),
     changed.length > 0 && h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Share now', 'Share after', ''].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, changed.map((member) => h('tr', {}, h('th', {scope: 'row'}, member.name), h('td', {}, share(member.replicas_before)),
         h('td', {}, share(member.replicas_after)), h('td', {}, member.change)))))),
@@ -79,11 +81,12 @@ function showLayout() {
   const reading = cluster.reading;
   const newest = cluster.versions.at(-1);
   say($('layout-now'), newest === undefined ? '' : newest > reading ? `moving data from version ${reading} to version ${newest}` : `version ${newest}`);
-  const of = [plan, cluster.versions, cluster.askers, cluster.orders, cluster.members.map((member) => member.name)];
+  const waiting = cluster.waiting?.length ? cluster.waiting : cluster.orders;
+  const of = [plan, cluster.versions, cluster.askers, waiting, cluster.members.map((member) => member.name)];
   render($('staging'), of, () => [
-    cluster.orders.length > 0 && h('p', {}, `Committed, waiting for a majority vote: ${cluster.orders.join('; ')}.`),
+    waiting.length > 0 && h('p', {}, `Committed, but not begun: ${waiting.join('; ')}.`),
     cluster.askers.length > 0 && h('p', {}, `Waiting to join: ${cluster.askers.join(', ')}.`),
-    cluster.versions.length === 2 && h('p', {}, 'To take back the change in progress: ', command('eddyctl cluster cancel')),
+    (cluster.versions.length === 2 || waiting.length > 0) && h('p', {}, 'To take the change back: ', command('eddyctl cluster cancel')),
     plan && showPlan(plan),
     ...(cluster.members.length === 0 ? [h('p', {}, 'This node has not joined a cluster yet.')] :
       [h('p', {class: 'quiet'}, 'A staged change has no effect until you commit it. Staged changes are visible on all nodes.'), stageForm(cluster)])]);

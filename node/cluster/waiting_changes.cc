@@ -1,0 +1,78 @@
+#include "node/cluster/waiting_changes.h"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+namespace eddy::cluster {
+
+bool WaitingChanges::Permit(WallTime now, const Permission& permission) {
+  if (permission_ == permission) return false;
+  if (!permission.changes.empty()) permitted_at_ = now;
+  permission_ = permission;
+  std::string text;
+  for (const std::string& line : permission.waiting) {
+    if (text.size() + line.size() < kTextBytesMax) text.append(line).push_back('\n');
+  }
+  return std::exchange(text_, text) != text;
+}
+
+void WaitingChanges::Revoke() {
+  if (permission_) permission_.emplace();
+}
+
+std::span<const ring::LayoutChange> WaitingChanges::Permitted(
+    std::span<const ring::LayoutChange> orders, uint64_t newest) const {
+  if (!permission_) return orders;
+  if (permission_->layout != newest) return {};
+  return permission_->changes;
+}
+
+Status WaitingChanges::Defer(SettingsOrder order) {
+  const auto is_changed_again = [&](const SettingsChange& change) {
+    return std::ranges::count(order.changes, change.name, &SettingsChange::name) > 0;
+  };
+  std::erase_if(deferred_, [&](const SettingsOrder& earlier) {
+    return std::ranges::any_of(earlier.changes, is_changed_again);
+  });
+  if (deferred_.size() == kDeferredMax) {
+    return Fail(Code::kBusy,
+                "nothing was changed: too many changes of buckets are waiting; 'eddyctl status' "
+                "says for what, and 'eddyctl cluster cancel' withdraws them");
+  }
+  deferred_.push_back(std::move(order));
+  return {};
+}
+
+void WaitingChanges::DropDeferred(const std::string& id) {
+  std::erase_if(deferred_, [&](const SettingsOrder& order) { return order.id == id; });
+}
+
+void WaitingChanges::Withdraw(WallTime until) {
+  std::erase_if(deferred_, [&](const SettingsOrder& order) { return order.at <= until; });
+  heard_.clear();
+  text_.clear();
+  Revoke();
+}
+
+void WaitingChanges::Hear(NodeId peer, std::string_view text) {
+  heard_.erase(peer);
+  if (!text.empty() && heard_.size() < ring::kMembersMax)
+    heard_[peer] = text.substr(0, kTextBytesMax);
+}
+
+std::set<std::string> WaitingChanges::Describe(const ring::Layout& newest) const {
+  std::set<std::string> lines;
+  const auto add = [&](std::string_view text) {
+    for (const auto line : std::views::split(text, '\n')) {
+      if (!line.empty()) lines.emplace(line.begin(), line.end());
+    }
+  };
+  add(text_);
+  for (const auto& [peer, text] : heard_) {
+    if (newest.Find(peer) != nullptr) add(text);
+  }
+  return lines;
+}
+
+}  // namespace eddy::cluster
