@@ -69,8 +69,9 @@ class DiskFullTest(unittest.TestCase):
             self.assertIn("refuses writes other than deletes", small.log())
             shown = cluster.nodes[1].ctl("status")
             self.assertRegex(shown.stdout, rb"n1 has [0-4] % of its disk free")
-            refused = cluster.nodes[1].ctl("cluster", "leave", "n4", "--yes")
-            self.assertIn(b"there is no room for the data on n1", refused.stderr)
+            ordered = cluster.nodes[1].ctl("cluster", "leave", "n4", "--yes")
+            self.assertIn(b"n4 leaves: waits for disk space on n1", ordered.stderr)
+            self.assertEqual(cluster.nodes[1].ctl("cluster", "cancel", "--yes").returncode, harness.OK)
             # Clients notice nothing, through whichever node, though two of three must be durable.
             for k, node in enumerate(cluster.nodes):
                 self.assertEqual(node.put("during%d" % k, "w"), harness.OK)

@@ -43,8 +43,11 @@ class StatusTest(unittest.TestCase):
         with harness.Cluster(3) as cluster:
             n1, _, n3 = cluster.nodes
             self.assertEqual(n1.ctl("bucket", "create", "audit", "w=3").returncode, OK)
-            wait_until(lambda: "if any 1 node fails, except in bucket 'audit'" in said(n1, "status"), "the exception")
-            self.assertIn("while n3 is down, bucket 'audit' refuses writes", said(n1, "wait", "--safe-to-stop", "n3"))
+            wait_until(lambda: "WORKING, with nothing to spare" in said(n1, "status"), "the verdict")
+            self.assertIn("if any 1 node fails, except in bucket 'audit'", said(n1, "status"))
+            self.assertIn("one node's failure makes keys of bucket 'audit' unavailable", said(n1, "doctor"))
+            self.assertIn("not safe to stop: while n3 is down, bucket 'audit' refuses writes", said(n1, "wait", "--safe-to-stop", "n3"))
+            self.assertEqual(n1.ctl("wait", "--safe-to-stop", "n3", "--allow-outage").returncode, OK)
             n3.kill()
             self.assertIn("NOT SAFE: n3 is down. Bucket 'audit' refuses writes. All other buckets are", said(n1, "status"))
             self.assertIn("bucket 'audit' refuses writes", [each["text"] for each in complaints(n1)])
@@ -65,8 +68,9 @@ class StatusTest(unittest.TestCase):
             n3.start()
             wait_until(lambda: "asks to join" in said(n1, "members"), "n3 to ask")
             (finding,) = [each for each in complaints(n1) if each["subject"] in ("nodes", "layout", "configuration")]
-            (command,) = finding["commands"]
-            self.assertEqual(subprocess.run((harness.EDDYCTL, *command.split()[1:]), capture_output=True, timeout=60).returncode, OK)
+            stage, commit = finding["commands"]
+            for command in (stage, commit + " --yes"):
+                self.assertEqual(subprocess.run((harness.EDDYCTL, *command.split()[1:]), capture_output=True, timeout=60).returncode, OK)
             n3.wait_ready()
 
     @unittest.skipUnless(shutil.which("cc"), "needs a C compiler")

@@ -91,7 +91,7 @@ ExitCode AcceptLoss(const GlobalOptions& global, const LossOptions& options) {
 
 void AddAcceptLoss(const Verb& parent) {
   const Verb accept =
-      parent.Add("accept-loss", "Continue without the data that was lost with all its replicas");
+      parent.Add("accept-loss", "Continue without the data that was lost with its replicas");
   const auto accepting = std::make_shared<LossOptions>();
   accept.Take("BUCKET", &accepting->buckets, "The lost buckets to reopen");
   accept.Flag("--all", &accepting->all, "Reopen all lost buckets");

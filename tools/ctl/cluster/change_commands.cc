@@ -13,7 +13,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/figures.h"
 #include "ring/member.h"
+#include "server/insight/liveness.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/accept_loss.h"
 #include "tools/ctl/cluster/layout_plan.h"
@@ -21,6 +23,7 @@
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
 
@@ -38,6 +41,7 @@ struct ChangeOptions {
   uint32_t weight = 100;
   std::string zone;
   bool force = false;
+  bool insist = false;
   bool plan = false;
   bool yes = false;
   bool wait = false;
@@ -66,10 +70,16 @@ Json ChangesOf(const ChangeOptions& options) {
 
 ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, const Json& answer,
                  bool wait) {
+  const auto waiting = answer.value("waiting", std::vector<std::string>());
+  if (!waiting.empty()) {
+    global.output.Aside(fmt::format(
+        "Accepted, but not begun: {}. It begins by itself; 'eddyctl cluster cancel' withdraws it.",
+        fmt::join(waiting, "; ")));
+  }
   if (wait) return WaitUntilSettled(global, AddressesOfMembers(status));
   if (global.output.json()) {
     global.output.Json(answer);
-  } else {
+  } else if (waiting.empty()) {
     global.output.Advice(
         "Submitted: 'eddyctl transfers' shows the progress, and 'eddyctl cluster wait' waits until "
         "it is done.");
@@ -109,6 +119,7 @@ Result<Json> OrderAt(const GlobalOptions& global, const client::Address& node,
 ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
   ImmediateChange change{.changes = ChangesOf(options),
                          .without_vote = !options.lost.empty(),
+                         .insist = options.insist,
                          .loses_writes = !options.lost.empty(),
                          .plan = options.plan,
                          .yes = options.yes,
@@ -119,7 +130,7 @@ ExitCode ChangeNow(const GlobalOptions& global, const ChangeOptions& options) {
 }
 
 ExitCode Change(const GlobalOptions& global, const ChangeOptions& options) {
-  if (options.yes && !options.plan) return ChangeNow(global, options);
+  if (options.yes) return ChangeNow(global, options);
   if (options.wait && !options.plan) {
     return global.output.Fail(
         ExitCode::kUsage, "invalid_argument",
@@ -139,6 +150,7 @@ ExitCode Plan(const GlobalOptions& global) {
   if (!plan) return output.Fail(plan.error());
   if (!output.json() && plan->at("changes").empty()) {
     output.Line("Nothing is staged.");
+    for (const Json& warning : plan->at("warnings")) output.Note(warning.get<std::string>());
     return ExitCode::kOk;
   }
   ShowPlan(output, *plan, true);
@@ -168,16 +180,30 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
   return Ordered(global, *status, *ordered, options.wait);
 }
 
+void PrintCancellation(const Output& output, const Json& plan) {
+  const auto listed = [&](const char* name) {
+    return plan.value(name, std::vector<std::string>());
+  };
+  for (const std::string& change : listed("withdrawn"))
+    output.Line("This withdraws a waiting change: " + change);
+  if (!listed("changes").empty() || listed("withdrawn").empty()) {
+    output.Line(fmt::format("Layout {} returns all data to its former replicas: {}",
+                            plan.value("version", uint64_t{0}),
+                            fmt::join(listed("changes"), ", ")));
+  }
+  for (const std::string& warning : listed("warnings")) output.Line("Warning: " + warning);
+}
+
 ExitCode CancelChange(const GlobalOptions& global, const ChangeOptions& options) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   const auto plan = AskJson(global, AddressOfSelf(*status), "cluster.cancel", {{"plan", true}});
-  if (!plan) return output.Fail(plan.error());
-  if (!output.json()) {
-    output.Line(fmt::format("Layout {} returns all data to its former replicas: {}",
-                            plan->value("version", uint64_t{0}),
-                            fmt::join(plan->value("changes", std::vector<std::string>()), ", ")));
+  // Even then the node withdraws what may wait at the members that it does not reach.
+  const bool knows_none = !plan && plan.error().code == Code::kConflict;
+  if (!plan && (!knows_none || !options.yes || options.plan)) return output.Fail(plan.error());
+  if (plan && !output.json()) {
+    PrintCancellation(output, *plan);
   } else if (options.plan) {
     output.Json(*plan);
   }
@@ -203,6 +229,10 @@ ExitCode Clear(const GlobalOptions& global) {
     output.Line(count == 0 ? std::string("Nothing was staged.")
                            : fmt::format("Dropped {} staged change{}; the cluster is unchanged.",
                                          count, count == 1 ? "" : "s"));
+    for (const std::string& change : cleared->value("waiting", std::vector<std::string>())) {
+      output.Advice(fmt::format(
+          "Committed already, so only 'eddyctl cluster cancel' withdraws it: {}.", change));
+    }
   }
   return ExitCode::kOk;
 }
@@ -235,6 +265,28 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
   return ExitCode::kOk;
 }
 
+// The node that is asked may be the one that is cut off, which it cannot know.
+Status CheckRemovedAreDown(const GlobalOptions& global, const wire::NodeStatus& status,
+                           const Json& plan) {
+  const std::vector<insight::NodeView> views = AskMemberViews(global, status);
+  std::vector<std::string> running;
+  for (const Json& member : plan.at("members")) {
+    const auto runs = [&](const insight::NodeView& view) {
+      return member.at("name") == view.member.name && view.member.id != status.node &&
+             insight::IsUp(view, views);
+    };
+    if (member.at("change") == "removed" && std::ranges::any_of(views, runs))
+      running.push_back(member.value("name", ""));
+  }
+  if (running.empty()) return {};
+  return Fail(
+      Code::kConflict,
+      fmt::format(
+          "nothing was changed: {} still run{}, so this could lose data and split the cluster. "
+          "Check the names and the network; --insist removes them anyway",
+          Listed(running), running.size() == 1 ? "s" : ""));
+}
+
 }  // namespace
 
 std::string WarnOfNoVote(std::string_view lost) {
@@ -249,14 +301,27 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
-  const Json arguments = {{"changes", change.changes}};
-  const auto plan = AskPlan(global, *status, "cluster.plan", arguments, change.yes && !change.plan);
+  Json arguments = {{"changes", change.changes}};
+  auto plan = AskPlan(global, *status, "cluster.plan", arguments, change.yes && !change.plan);
   if (!plan) return output.Fail(plan.error());
+  const bool node_judges = plan->contains("waiting");
+  const bool skips_vote =
+      change.without_vote && (change.insist || !node_judges || plan->contains("lacks_majority"));
+  if (skips_vote) plan->erase("waiting");
+  if (skips_vote && change.insist && node_judges) {
+    arguments["insist"] = true;
+    // The node has assumed that members that answer hand over their data.
+    for (const char* name : {"verdict", "headline"}) plan->erase(name);
+    (*plan)["warnings"].push_back("With --insist, no node hands over its data.");
+  }
   ShowPlan(output, *plan, change.plan);
   if (change.plan) return ExitCode::kOk;
   if (!change.without_vote) {
     if (Status ok = CheckCanFinish(*plan); !ok) return output.Fail(ok.error());
     WarnOfMissingMajority(output, *plan);
+  } else if (skips_vote && !change.insist) {
+    if (Status ok = CheckRemovedAreDown(global, *status, *plan); !ok)
+      return output.Fail(ok.error());
   }
   if (!change.note.empty()) output.Note(change.note);
   if (const auto ended =
@@ -293,12 +358,13 @@ void AddChangeCommands(Verb app) {
   add("join", "join", "Admit a node that asks to join (needed when auto_join is off)");
   const auto [leave, leaving] =
       add("leave", "leave", "Decommission a node: move its data to the others, then remove it");
-  leave.Flag("--force", &leaving->force, "The node is permanently lost: do not wait for its data");
+  leave.Flag("--force", &leaving->force,
+             "The node is permanently lost: do not wait for its data, unless it answers");
   const auto [replace, replacing] =
       add("replace", "replace", "Replace a node with a new one that takes over its data");
   replace.Take("NEW", &replacing->by, "The replacement, a node that asks to join").Required();
   replace.Flag("--force", &replacing->force,
-               "The node is permanently lost: do not wait for its data");
+               "The node is permanently lost: do not wait for its data, unless it answers");
   const auto [weight, weighing] = add("set-weight", "weight", "Change a node's share of the data");
   weight.Take("WEIGHT", &weighing->weight, "Weight relative to the other nodes (100 by default)")
       .Required()
@@ -314,6 +380,8 @@ void AddChangeCommands(Verb app) {
       .Required()
       .List()
       .Value("NODE,..");
+  force.Flag("--insist", &forcing->insist,
+             "Also if they still answer, which can lose data and split the cluster");
   force.Flag("--plan", &forcing->plan, "Show the effect without changing anything");
   force.Flag("--yes", &forcing->yes, "Do not ask for confirmation");
   force.Flag("--wait", &forcing->wait, "Wait until the data has moved");
@@ -338,7 +406,8 @@ void AddChangeCommands(Verb app) {
   const Verb clear = cluster.Add("clear", "Discard all staged changes");
   clear.Does([](const GlobalOptions& global) { return Clear(global); });
 
-  const Verb cancel = cluster.Add("cancel", "Take back the membership change that is in progress");
+  const Verb cancel = cluster.Add(
+      "cancel", "Take back the change of members, n or regions in progress, and all waiting ones");
   const auto cancelling = std::make_shared<ChangeOptions>();
   cancel.Flag("--plan", &cancelling->plan, "Show the effect without changing anything");
   cancel.Flag("--yes", &cancelling->yes, "Do not ask for confirmation");

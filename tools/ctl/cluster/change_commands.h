@@ -15,6 +15,7 @@ namespace eddy::tools {
 struct ImmediateChange {
   nlohmann::ordered_json changes;  // as the admin call cluster.order takes them
   bool without_vote = false;
+  bool insist = false;        // on that, although it may lose data or split the cluster
   bool loses_writes = false;  // that a majority had acknowledged
   bool plan = false;          // only show the effect
   bool yes = false;

@@ -13,10 +13,12 @@
 #include "server/insight/cluster_view.h"
 #include "server/insight/health.h"
 #include "server/insight/leaders.h"
+#include "server/insight/liveness.h"
 #include "server/insight/regions.h"
 #include "server/insight/safety.h"
 #include "server/insight/upgrade.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/data/recovery_calls.h"
@@ -77,7 +79,7 @@ Paint PaintOf(insight::Verdict verdict) {
 
 void ShowCluster(const Output& output, const ClusterView& view,
                  const insight::ClusterVerdict& verdict, size_t table_count,
-                 const std::string& recovery) {
+                 const std::string& recovery, const Json& changes) {
   const insight::Health& health = verdict.health;
   const insight::Safety& safety = verdict.safety;
   output.Paragraph(PaintOf(health.verdict), health.headline);
@@ -99,6 +101,10 @@ void ShowCluster(const Output& output, const ClusterView& view,
   }
   if (const insight::Upgrade upgrade = insight::UpgradeOf(view.members); upgrade.is_under_way()) {
     output.Paragraph("upgrade       " + insight::SayUpgrade(upgrade));
+  }
+  for (const auto& [kind, texts] : changes.items()) {
+    for (const Json& text : texts)
+      output.Paragraph(fmt::format("{:<14}{}", kind, text.get<std::string>()));
   }
   if (!recovery.empty()) output.Paragraph("recovery      " + recovery);
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
@@ -130,6 +136,7 @@ void ShowCluster(const Output& output, const ClusterView& view,
       row.push_back(FormatBytes(member.status->data_bytes));
       row.push_back(FormatSeconds(member.status->uptime_seconds));
     } else {
+      if (insight::IsUp(member, view.members)) row[1] = "up, no answer";
       row.insert(row.end(), 4, "-");
     }
     if (mixed) row.push_back(member.status ? insight::ReleaseOf(member) : "-");
@@ -156,6 +163,19 @@ Json RecoveryOf(const GlobalOptions& global, const ClusterView& view) {
   return AskRecovery(global, view.first).value_or(Json::object());
 }
 
+// The lists `staged` and `waiting`, unless they are empty or the user may not ask.
+Json UnfinishedChangesOf(const GlobalOptions& global, const ClusterView& view) {
+  Json changes = Json::object();
+  if (view.hints_refused) return changes;
+  const auto shown = AskJson(global, AddressOfSelf(view.first), "cluster.show", Json::object());
+  if (!shown) return changes;
+  const Json staged = shown->value("staged", Json::array());
+  const Json waiting = shown->value("waiting", shown->value("orders", Json::array()));
+  if (!staged.empty()) changes["staged"] = staged;
+  if (!waiting.empty()) changes["waiting"] = waiting;
+  return changes;
+}
+
 ExitCode ShowStatus(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto view = Look(global);
@@ -169,6 +189,7 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   const Json recovery = RecoveryOf(global, *view);
   if (output.json()) {
     Json shown = insight::ToJson(*view, verdict);
+    shown.update(UnfinishedChangesOf(global, *view));
     if (table_count > 0) shown["tables"] = table_count;
     if (!recovery.empty()) shown["recovery"] = recovery;
     if (const insight::Upgrade upgrade = insight::UpgradeOf(view->members);
@@ -179,7 +200,8 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   } else if (output.quiet()) {
     output.Line(health.headline);
   } else {
-    ShowCluster(output, *view, verdict, table_count, recovery.value("text", ""));
+    ShowCluster(output, *view, verdict, table_count, recovery.value("text", ""),
+                UnfinishedChangesOf(global, *view));
   }
   const bool healthy = std::ranges::all_of(view->members, &insight::NodeView::ready) &&
                        health.partitions_impaired == 0 && !HasCutLink(view->members);

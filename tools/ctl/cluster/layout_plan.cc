@@ -182,6 +182,7 @@ void PrintPlan(const Output& output, const Json& plan) {
     }
   }
   if (plan.contains("wan_bytes")) output.Line(SayWanTransfer(plan.at("wan_bytes").get<uint64_t>()));
+  PrintVerdict(output, plan);
   for (const Json& warning : plan.at("warnings")) {
     output.Line("Warning: " + warning.get<std::string>());
   }
@@ -234,9 +235,10 @@ void WarnOfLostKeys(const GlobalOptions& global, const wire::NodeStatus& status,
       return static_cast<uint64_t>(std::ceil(share * static_cast<double>(all)));
     };
     plan->at("warnings")
-        .push_back(fmt::format(
-            "Bucket {} loses about {}, because {:.0f}% of its partitions have no other replica.",
-            Quoted(bucket), SayKeys(part(usage.keys), part(usage.bytes)), 100 * share));
+        .push_back(fmt::format("Bucket {} loses about {} without a handover, because {:.0f}% of "
+                               "its partitions have no other replica.",
+                               Quoted(bucket), SayKeys(part(usage.keys), part(usage.bytes)),
+                               100 * share));
   }
 }
 
@@ -259,15 +261,24 @@ Result<Json> AskPlan(const GlobalOptions& global, const wire::NodeStatus& status
   }
 }
 
+void PrintVerdict(const Output& output, const Json& plan) {
+  if (plan.contains("headline"))
+    output.Line("Verdict with this change: " + plan.value("headline", ""));
+  if (plan.contains("waits_for"))
+    output.Line(fmt::format("The change waits for {}.", plan.value("waits_for", "")));
+  for (const std::string& change : plan.value("waiting", std::vector<std::string>()))
+    output.Line(change + ".");
+}
+
 void WarnOfMissingMajority(const Output& output, const Json& plan) {
   if (!plan.contains("lacks_majority")) return;
   output.Aside(
-      "Warning: nothing changes until a majority of the members can be reached. Start them, or, "
-      "if they are permanently lost, see 'eddyctl help cluster force-layout'.");
+      "Warning: nothing changes until a majority of the members can be reached. Start them; "
+      "'eddyctl doctor' says what to do if they are permanently lost.");
 }
 
 Status CheckCanFinish(const Json& plan) {
-  if (!plan.contains("full_nodes")) return {};
+  if (!plan.contains("full_nodes") || plan.contains("waiting")) return {};
   for (const Json& member : plan.at("members")) {
     // These are the ways out of trouble.
     if (member.at("change") == "joins" || member.at("change") == "removed") return {};

@@ -19,7 +19,10 @@ Result<nlohmann::ordered_json> AskPlan(const GlobalOptions& global, const wire::
                                        const nlohmann::ordered_json& arguments,
                                        bool confirmed = false);
 
-// Refuses a plan that would be stuck from the start.
+// The verdict that a change of members or replicas would cause, and what it would wait for.
+void PrintVerdict(const Output& output, const nlohmann::ordered_json& plan);
+
+// Refuses a plan that would be stuck from the start, if the node is too old to let it wait.
 Status CheckCanFinish(const nlohmann::ordered_json& plan);
 // Not a refusal, because the node keeps the order until the members are back.
 void WarnOfMissingMajority(const Output& output, const nlohmann::ordered_json& plan);

@@ -90,8 +90,8 @@ void NoteUnreachableMachines(const Output& output, const Moving& moving,
   for (const std::string& name : moving.unreachable) {
     if (++(*looks)[name] != kLooksMissed) continue;
     output.Note(
-        fmt::format("Waiting for {0}, which is unreachable. Start it, or if it is permanently "
-                    "lost: eddyctl cluster leave {0} --force --yes",
+        fmt::format("Waiting for {0}, which is unreachable. Start it; 'eddyctl doctor' says "
+                    "what to do if it is permanently lost.",
                     name));
   }
 }

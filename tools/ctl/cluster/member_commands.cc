@@ -90,7 +90,8 @@ ExitCode ShowMembers(const GlobalOptions& global) {
   for (const Json& change : shown->value("staged", Json::array())) {
     output.Advice("Staged, see 'eddyctl cluster plan': " + change.get<std::string>());
   }
-  for (const Json& order : shown->at("orders")) {
+  const Json waiting = shown->value("waiting", Json::array());
+  for (const Json& order : waiting.empty() ? shown->at("orders") : waiting) {
     output.Line("Pending: " + order.get<std::string>());
   }
   std::map<std::string, std::vector<std::string>> new_regions;

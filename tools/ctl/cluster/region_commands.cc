@@ -14,6 +14,7 @@
 #include "base/figures.h"
 #include "base/table.h"
 #include "server/insight/cluster_verdict.h"
+#include "server/insight/liveness.h"
 #include "server/insight/region_risks.h"
 #include "server/insight/regions.h"
 #include "tools/ctl/admin_json.h"
@@ -39,6 +40,7 @@ struct RegionOptions {
   std::string to;
   bool lost = false;
   bool without_vote = false;
+  bool insist = false;
   bool plan = false;
   bool yes = false;
   bool wait = false;
@@ -55,7 +57,7 @@ Result<RegionsSeen> AskRegions(const GlobalOptions& global) {
   if (!first) return std::unexpected(first.error());
   const std::vector<insight::NodeView> views = AskMemberViews(global, *first);
   return RegionsSeen{.first = *first,
-                     .regions = insight::DescribeRegions(views),
+                     .regions = insight::DescribeRegions(insight::AsMembersSeeThem(views)),
                      .rules = AskBucketRules(global, *first, views)};
 }
 
@@ -132,6 +134,7 @@ ImmediateChange RegionChange(const RegionOptions& options, std::string_view kind
   if (kind == "rename") change["to"] = options.to;
   return {.changes = Json::array({std::move(change)}),
           .without_vote = options.without_vote,
+          .insist = options.insist,
           .loses_writes = options.lost,
           .plan = options.plan,
           .yes = options.yes,
@@ -218,10 +221,11 @@ std::string SayMissingWrites(const RegionView& lost, std::string_view fate) {
 // Why the region cannot be given up like that; empty: it can.
 std::string WhyNotLost(const RegionsSeen& seen, const RegionView& lost,
                        const RegionOptions& options) {
-  if (lost.answering > 0) {
+  if (lost.answering > 0 && !(options.without_vote && options.insist)) {
     return fmt::format(
         "{0} of the {1} nodes of region {2} still answer. Stop them for good, or drain the region "
-        "without losing writes: 'eddyctl region remove {2}'",
+        "without losing writes: 'eddyctl region remove {2}'. --without-vote --insist removes it "
+        "anyway",
         lost.answering, lost.members, options.region);
   }
   if (insight::CanDecide(seen.regions) || options.without_vote || options.plan) return "";
@@ -372,6 +376,7 @@ void AddRegionCommands(Verb app) {
               "The region is permanently lost: give up the writes that have not left it");
   remove.Flag("--without-vote", &removing->without_vote,
               "With --lost, when the remaining regions are too few to vote");
+  remove.Flag("--insist", &removing->insist, "With --without-vote: also if its nodes still answer");
   remove.Does(
       [options = removing](const GlobalOptions& global) { return RemoveRegion(global, *options); });
   AddAcceptLoss(region);

@@ -109,6 +109,9 @@ Result<Json> PlanReplicaMoves(const GlobalOptions& global, const Json& settings,
   try {
     Json plan = {{"buckets", answer->at("replicas")}};
     if (plan.at("buckets").empty()) return plan;
+    for (const char* name : {"verdict", "headline", "waits_for"}) {
+      if (answer->contains(name)) plan[name] = answer->at(name);
+    }
     const uint64_t rate = answer->at("bytes_per_second").get<uint64_t>();
     plan["bytes_per_second"] = rate;
     plan["seconds_least"] = nullptr;
@@ -180,6 +183,7 @@ void PrintReplicaPlan(const Output& output, const Json& plan) {
   }
   if (empty_databases > 0)
     output.Line(fmt::format("Empty databases that change too: {}.", empty_databases));
+  PrintVerdict(output, plan);
   for (const Json& warning : plan.value("warnings", Json::array())) {
     output.Line("Warning: " + warning.get<std::string>());
   }

@@ -64,7 +64,8 @@ Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& n
 }
 
 Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
-                                const std::vector<std::string>& unused, const std::string& by) {
+                                const std::vector<std::string>& unused, const std::string& by,
+                                std::string* waits_for) {
   const auto status = AskStatus(global);
   if (!status) return std::unexpected(status.error());
   const client::Address node = AddressOfSelf(*status);
@@ -72,8 +73,20 @@ Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
                                {{"changes", std::move(changes)}, {"by", by}, {"unused", unused}});
   if (!ordered) return std::unexpected(ordered.error());
   const std::string order = ordered->value("order", "");
-  for (const auto end = Clock::now() + global.timeout; Clock::now() < end;
-       std::this_thread::sleep_for(kAskAgainEvery)) {
+  const std::string obstacle = ordered->value("waits_for", "");
+  const bool waits = !obstacle.empty();
+  if (waits) {
+    global.output.Aside(
+        fmt::format("Accepted, but the change waits for {}. It begins by itself, also after "
+                    "this command has ended; 'eddyctl cluster cancel' withdraws it.",
+                    obstacle));
+    if (waits_for != nullptr) {
+      *waits_for = obstacle;
+      return 0;
+    }
+  }
+  for (const auto end = Clock::now() + global.timeout; waits || Clock::now() < end;
+       std::this_thread::sleep_for(kAskAgainEvery * (waits ? 10 : 1))) {
     const auto now = AskJson(global, node, "settings.show", {{"order", order}});
     // Whoever takes his own rights away has seen it made.
     if (!now && now.error().code == Code::kDenied) return ordered->value("version", uint64_t{0});
@@ -82,6 +95,11 @@ Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
       if (made.value("order", "") == order) return made.value("version", uint64_t{0});
     }
     if (now->value("waits", true)) continue;
+    if (waits) {
+      return Fail(Code::kConflict,
+                  "nothing was changed: the waiting change was withdrawn or overtaken, or its node "
+                  "has restarted");
+    }
     return Fail(Code::kConflict,
                 "nothing was changed: someone else changed the settings at the same time; check "
                 "'eddyctl settings show' and try again");

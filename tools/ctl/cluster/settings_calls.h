@@ -36,9 +36,12 @@ bool AnyKeepsHistory(const nlohmann::ordered_json& settings);
 Result<uint64_t> ChangeSetting(const GlobalOptions& global, const std::string& name,
                                const SettingSeen& seen, nlohmann::ordered_json value,
                                const std::vector<std::string>& unused = {});
-// The same for several values at once. `changes`: as settings.change takes them.
+// The same for several values at once. `changes`: as settings.change takes them. A change that
+// has to wait for members is awaited without a time limit, unless `waits_for` is given, which then
+// gets the reason.
 Result<uint64_t> ChangeSettings(const GlobalOptions& global, nlohmann::ordered_json changes,
-                                const std::vector<std::string>& unused, const std::string& by);
+                                const std::vector<std::string>& unused, const std::string& by,
+                                std::string* waits_for = nullptr);
 
 // Waits until every member that answers goes by that version or a later one. `locks_out`: the
 // version may take this user's rights away, so a member that refuses to answer has it.

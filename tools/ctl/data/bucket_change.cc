@@ -249,17 +249,26 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   }
   const bool moves_keys = moves && (has_keys || !losses.empty());
   if (const auto ended = ConfirmBucketChange(output, options, moves_keys, losses)) return *ended;
+  const bool awaits_end = options.wait || changes("regions");
+  std::string waits_for;
   const auto version = AskUntilConvertible(global, settings, values, [&] {
-    return ChangeSettings(global, ListOfChanges(settings, values), unused, Somebody());
+    return ChangeSettings(global, ListOfChanges(settings, values), unused, Somebody(),
+                          awaits_end ? nullptr : &waits_for);
   });
   if (!version) return output.Fail(version.error());
   for (const std::string& note : notes) output.Aside(note);
   NoteLaterLosses(output, seen.value, properties);
+  if (!waits_for.empty()) {
+    if (output.json())
+      output.Json(
+          {{"bucket", options.bucket}, {"waits_for", waits_for}, {"properties", properties}});
+    return ExitCode::kOk;
+  }
   // Until all members use the new regions, a write could reach a disk in one of the old ones.
   if (changes("regions") && !moves) {
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
   }
-  if (moves && (options.wait || changes("regions"))) return FinishMove(global, regions_left);
+  if (moves && awaits_end) return FinishMove(global, regions_left);
   const std::string unnamed =
       options.all ? "all buckets, databases and tables" : "all other buckets";
   const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;

@@ -238,8 +238,9 @@ Result<bool> IsLayoutChanging(const GlobalOptions& global) {
 
 // Gives everything at least n replicas in one change, so that the data moves once. While it moves,
 // the former n cancels that, because the nodes accept only a cancellation of the whole change.
-ExitCode RaiseAllReplicas(const GlobalOptions& global, const BucketOptions& options,
-                          const Json& settings) {
+// If nothing has fewer, it lowers the default n, and everything that has the same number.
+ExitCode ChangeAllReplicas(const GlobalOptions& global, const BucketOptions& options,
+                           const Json& settings) {
   const Output& output = global.output;
   const Json n = WithProperties(Json::object(), options.properties)->value("n", Json());
   if (options.properties.size() != 1 || !n.is_number_unsigned()) {
@@ -266,9 +267,17 @@ ExitCode RaiseAllReplicas(const GlobalOptions& global, const BucketOptions& opti
   buckets.try_emplace("");
   buckets.try_emplace("redis");
   const BucketSettings before(buckets);
+  const auto wanted = n.get<uint64_t>();
+  const bool raises = std::ranges::any_of(
+      buckets, [&](const auto& each) { return before.NumberOf(each.first, "n") < wanted; });
   for (const auto& [bucket, own] : buckets) {
-    if (before.NumberOf(bucket, "n") >= n.get<uint64_t>()) continue;
+    const uint64_t has = before.NumberOf(bucket, "n");
+    if (has == wanted) continue;
     const std::string setting = bucket.empty() ? kBucketDefaults : SettingOf(bucket);
+    if (has > wanted && (raises || has != before.NumberOf("", "n"))) {
+      output.Aside(fmt::format("{} keeps n={}.", setting, has));
+      continue;
+    }
     const bool counts_by_region = own.contains("regions") && own.at("regions").contains(':');
     if (counts_by_region || own.contains("r") || own.contains("w")) {
       output.Aside(fmt::format("{} keeps its own {}: check that they suit n={}.", setting,
@@ -291,7 +300,7 @@ ExitCode SetDefaults(const GlobalOptions& global, const BucketOptions& options) 
   const SettingSeen seen = FindSetting(*settings, kBucketDefaults);
   const auto properties = WithProperties(seen.value, options.properties);
   if (!properties) return output.Fail(properties.error());
-  if (options.all) return RaiseAllReplicas(global, options, *settings);
+  if (options.all) return ChangeAllReplicas(global, options, *settings);
   return ChangeBuckets(global, options, *settings, kBucketDefaults, *properties);
 }
 
@@ -321,7 +330,8 @@ void AddBucketCommands(Verb app) {
     }
     if (name == "defaults") {
       verb.Flag("--all", &options->all,
-                "Raise n of every bucket, Redis database and table that has fewer replicas");
+                "Raise n of every bucket, Redis database and table that has fewer replicas; if "
+                "none has, lower all that have the default n");
     }
     verb.Does([options, run](const GlobalOptions& global) { return run(global, *options); });
   };

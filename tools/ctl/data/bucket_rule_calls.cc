@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "server/insight/liveness.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/session.h"
 
@@ -45,7 +46,7 @@ std::vector<insight::BucketVerdict> AskBucketVerdicts(const GlobalOptions& globa
   const std::vector<insight::NodeView> views = AskMemberViews(global, *first);
   const auto rules = AskBucketRules(global, *first, views);
   if (!rules) return {};
-  return insight::JudgeBuckets(*rules, views);
+  return insight::JudgeBuckets(*rules, insight::AsMembersSeeThem(views));
 }
 
 }  // namespace eddy::tools

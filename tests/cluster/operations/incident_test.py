@@ -1,0 +1,90 @@
+"""Admin commands that an operator gives, often by mistake, while members are down."""
+
+import json
+import unittest
+
+import harness
+from harness import OK, REFUSED, RespError, wait_until
+
+
+class IncidentTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(
+            harness.Cluster(3, environment={"EDDY_BOOTSTRAP_DATABASES": "linearizable", "EDDY_PARTITIONS": "16"}))
+        self.n1, self.n2, self.n3 = self.cluster.nodes
+
+    def ctl(self, line, node=None, code=OK):
+        ended = (node or self.n1).ctl(*line.split())
+        if code is not None:
+            self.assertEqual(ended.returncode, code, ended)
+        return " ".join((ended.stdout + ended.stderr).decode().split())
+
+    def shown(self, field, node=None):
+        return (node or self.n1).admin("cluster.show")[field]
+
+    def kill(self, *nodes):
+        for node in nodes:
+            node.kill()
+        wait_until(lambda: sum(not each["reachable"] for each in self.shown("members")) == len(nodes), "n1 to miss them")
+
+    def logged(self, *command):
+        """Returns an error as its text."""
+        with self.n1.resp() as redis:
+            redis.ask("SELECT", 1)
+            try:
+                return redis.ask(*command)
+            except RespError as error:
+                return str(error)
+
+    def await_service(self):
+        wait_until(lambda: isinstance(self.logged("INCR", "count"), int), "the database to take a write")
+
+    def replica_counts(self):
+        return {each["n"] for each in json.loads(self.n1.ctl("bucket", "list", "--json").stdout)["placement"]}
+
+    def test_harmful_changes_wait_until_they_are_harmless_or_cancelled(self):
+        self.kill(self.n3)
+        self.ctl("cluster set-weight n1 200")
+        for line in ("cluster leave n2 --yes", "cluster leave n2 --force --yes", "bucket set redis n=2 --yes"):
+            with self.subTest(line):
+                self.assertRegex(self.ctl(line), "Verdict with this change: NOT SAFE.* waits for n3 to come back")
+                wait_until(lambda: self.shown("waiting", self.n2), "n2 to hear of it")
+                for command in ("status", "doctor"):
+                    self.assertRegex(self.ctl(command, self.n2, None), "staged.* n1 gets weight 200.* waits for n3")
+                self.await_service()
+                self.assertIn("withdraws a waiting change", self.ctl("cluster cancel --yes", self.n2))
+                wait_until(lambda: not self.shown("orders"), "n1 to withdraw it")
+                self.assertEqual(self.shown("versions"), [1])
+        self.assertIn("stays staged", self.ctl("cluster leave n2 --yes --plan"))
+        self.ctl("bucket set redis n=2 --yes")
+        self.n3.restart()
+        self.ctl("cluster wait")
+        self.assertEqual(self.replica_counts(), {2, 3})
+        for n in (5, 3):
+            self.ctl(f"bucket defaults n={n} --all --yes --wait")
+            self.assertEqual(self.replica_counts(), {n})
+
+    def test_a_change_in_progress_is_cancelled_beside_a_dead_member(self):
+        self.kill(self.n3)
+        for line in ("cluster set-weight n2 300 --yes", "bucket set redis n=4 --yes"):
+            self.ctl(line)
+            wait_until(lambda: len(self.shown("versions")) == 2, "the change to begin")
+            self.ctl("cluster cancel --yes --wait")
+            self.await_service()
+        self.assertEqual((self.replica_counts(), {each["weight"] for each in self.shown("members")}), ({3}, {100}))
+
+    def test_a_lost_majority_is_given_up_only_on_purpose_and_is_marked(self):
+        self.await_service()
+        self.assertIn("--insist", self.ctl("cluster force-layout --lost n2,n3 --yes", code=REFUSED))
+        self.kill(self.n2, self.n3)
+        self.assertIn("waits for a majority", self.ctl("cluster leave n3 --force --yes"))
+        self.ctl("cluster cancel --yes")
+        self.assertEqual(self.shown("orders"), [])
+        self.assertIn("may have lost acknowledged writes", self.ctl("cluster force-layout --lost n2,n3 --yes --wait"))
+        self.assertIn("was lost with a majority of its replicas", self.logged("GET", "count"))
+        self.ctl("cluster accept-loss --all --yes")
+        self.await_service()
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
