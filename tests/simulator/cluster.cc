@@ -16,6 +16,7 @@
 #include "storage/key.h"
 #include "storage/transaction_buckets.h"
 #include "tests/simulator/cluster_world.h"
+#include "tests/simulator/operator/operator_world.h"
 #include "tests/simulator/region_world.h"
 #include "tests/simulator/replica_changes.h"
 
@@ -642,6 +643,7 @@ bool Cluster::Rot(NodeIndex node) {
 }
 
 Report RunWorld(const RunOptions& options) {
+  if (options.plan.has_operator) return RunOperatorWorld(options);
   return options.plan.regions ? RunRegionWorld(options) : Cluster(options).Run();
 }
 

@@ -56,6 +56,7 @@ struct Options {
   bool availability = false;
   bool regions = false;
   bool rewind = false;
+  bool has_operator = false;
   bool tables = false;
   bool streams = false;
   std::vector<std::string> scenarios;
@@ -108,6 +109,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.log = options.log || IsOfLogs(run.bug);
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
+  run.plan.has_operator = options.has_operator || IsOfOperators(run.bug);
   run.plan.rewind = options.rewind;
   run.listener = ListenerOf(options);
   return run;
@@ -189,6 +191,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.log) command += " --log";
   if (run.plan.admission) command += " --admission";
   if (run.plan.availability) command += " --availability";
+  if (run.plan.has_operator) command += " --operator";
   if (run.plan.rewind) command += " --rewind";
   if (run.plan.regions) command += " --regions";
   if (run.plan.restarts_behind_cut) command += " --restarts-behind-cut";
@@ -433,6 +436,10 @@ void AddFaultOptions(CLI::App* app, Options* options) {
       ->delimiter(',')
       ->excludes("--availability")
       ->check(CLI::IsMember(std::vector<std::string>(kFaultNames.begin(), kFaultNames.end())));
+  app->add_flag("--operator", options->has_operator,
+                "Give careless admin commands during faults, and follow doctor's advice")
+      ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
+                 "--linearizable", "--focus", "--rewind", "--only", "--without");
   app->add_flag("--restarts-behind-cut", options->restarts_behind_cut,
                 "Restart the node that a split leaves with one neighbour")
       ->needs("--regions");

@@ -85,6 +85,7 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.log = IsOfLogs(bug);
   options.plan.admission = IsOfAdmission(bug);
   options.plan.availability = IsOfAvailability(bug);
+  options.plan.has_operator = IsOfOperators(bug);
   options.plan.rewind = IsOfRewinds(bug);
   if (options.plan.rewind) options.length = kRewindLength;
   options.plan.streams = IsOfStreams(bug);

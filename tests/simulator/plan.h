@@ -281,8 +281,9 @@ struct Plan {
       false;  // are taken while transactions run (tests/simulator/checkers/backup_judge.h)
   bool transactions =
       false;  // and several of its keys at once (tests/simulator/checkers/transaction_judge.h)
-  bool rewinds = false;     // tests/simulator/rewind/rewind_judge.h
-  bool has_ledger = false;  // tests/simulator/rewind/ledger.h
+  bool rewinds = false;       // tests/simulator/rewind/rewind_judge.h
+  bool has_ledger = false;    // tests/simulator/rewind/ledger.h
+  bool has_operator = false;  // tests/simulator/operator/sim_admin.h
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
   std::optional<TablePlan> tables;
@@ -341,6 +342,7 @@ struct PlanOptions {
   bool availability = false;         // tests/simulator/availability_plan.h
   std::string schedule = {};         // with `regions`: tests/simulator/region_schedules.h
   bool rewind = false;               // tests/simulator/rewind/rewind_plan.h
+  bool has_operator = false;         // tests/simulator/operator/operator_world.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;
@@ -348,6 +350,8 @@ inline constexpr uint32_t kNodesMax = 50;
 inline constexpr uint64_t kPinnedSeedsMax = 1'600;
 // From here on, half of the runs with Redis clients have a cache too.
 inline constexpr uint64_t kFirstSeedWithCache = 2'201;
+// From here on, the nodes of every mode end a cancelled change at once, as eddyd does.
+inline constexpr uint64_t kFirstSeedWithQuickCancel = 900'000'000;
 
 Plan DrawPlan(const PlanOptions& options);
 

@@ -131,6 +131,14 @@ enum class PlantedBug : uint8_t {
   kReturnsAtOnce,         // a start into a running cluster brings no penalty
   kBeaconVouchesForDisk,  // a node that is blocked on its disk still says that it is only busy
   kLeaveAwaited,          // a blocked client moves or times out only when its leader confirms that
+  // Of admin commands (tests/simulator/operator/operator_world.h).
+  kOrderUnjudged,         // a change begins whichever members are down
+  kForceSkipsCopy,        // a member that answers is removed without a handover
+  kCancelKeepsOrders,     // a cancellation ignores the changes that wait
+  kCancelKeepsLayout,     // a cancelled layout needs its quorum until all members answer
+  kQuorumLossUnmarked,    // only the loss of all replicas is marked
+  kVerdictIgnoresChange,  // the verdict leaves out the other live layouts
+  kSilenceIsDeath,        // a member that does not answer the operator counts as lost
   // Of point-in-time recovery (tests/simulator/rewind/rewind_judge.h).
   kCutByOwnClock,         // messages carry no tick
   kTickFollowsClockBack,  // a tick falls to the clock's second
@@ -381,6 +389,13 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "returns-at-once",
                         "beacon-vouches-for-disk",
                         "leave-awaited",
+                        "order-unjudged",
+                        "force-skips-copy",
+                        "cancel-keeps-orders",
+                        "cancel-keeps-layout",
+                        "quorum-loss-unmarked",
+                        "verdict-ignores-change",
+                        "silence-is-death",
                         "cut-by-own-clock",
                         "tick-follows-clock-back",
                         "tick-not-stored",
@@ -513,6 +528,9 @@ constexpr bool IsOfTables(PlantedBug bug) {
 }
 constexpr bool IsOfStreams(PlantedBug bug) {
   return bug > PlantedBug::kDroppedRowsKept && !IsOfLogs(bug);
+}
+constexpr bool IsOfOperators(PlantedBug bug) {
+  return bug >= PlantedBug::kOrderUnjudged && bug <= PlantedBug::kSilenceIsDeath;
 }
 constexpr bool IsOfRewinds(PlantedBug bug) {
   return bug >= PlantedBug::kCutByOwnClock && bug <= PlantedBug::kTwoMembersMissing;

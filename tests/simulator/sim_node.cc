@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "storage/identity.h"
 #include "storage/trees/kept_trees.h"
+#include "tests/simulator/operator/sim_admin.h"
 #include "tests/simulator/replica_changes.h"
 #include "tests/simulator/rewind/sim_undo.h"
 #include "tests/simulator/sim_server.h"
@@ -164,6 +165,10 @@ bool SimNode::Start() {
     return seed % 4 == 1 && Hash64(key, seed) % 2 == 0 ? kValueBytesMax : 0;
   });
   MakeServer();
+  if (setting_.plan->has_operator) {
+    admin_ = std::make_unique<SimAdmin>(cluster_.get(), node_.get(), &engine_, setting_.bug,
+                                        random_.Fork());
+  }
   // The checkers must also hear of the layouts that it starts with.
   layout_changes_ = cluster_->layouts() != nullptr ? UINT64_MAX : 0;
   settings_learnt_ = 0;
@@ -248,7 +253,9 @@ void SimNode::CallTables(const std::function<void(SimTables*)>& call) {
 
 node::BucketTable SimNode::BucketsNow() const {
   node::BucketTable buckets =
-      BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
+      setting_.plan->has_operator
+          ? SimAdmin::BucketsOf(settings())
+          : BucketsOf(*setting_.buckets, settings(), setting_.bug == PlantedBug::kReplicasAtOnce);
   buckets.UseRegions(cluster_->has_regions());
   region_bugs_.PlantInBuckets(&buckets);
   SetTablesOf(settings(), setting_.bug, &buckets);
@@ -259,6 +266,7 @@ void SimNode::Stop() {
   if (tables_) tables_->AbandonCalls();
   tables_.reset();
   server_.reset();
+  admin_.reset();
   table_faults_.reset();
   node_.reset();
   cluster_.reset();
@@ -493,6 +501,7 @@ void SimNode::OnEvent(const Event& event) {
     case Event::Kind::kTick:
       // A sooner one took its place.
       if (world_->now < tick_at_) return;
+      TickAdmin();
       cluster_->Tick(MachineNow());
       node_->HoldParcels(disk_slow_);
       node_->NoteStore(
@@ -572,8 +581,23 @@ void SimNode::TakeReport() {
   cluster::Report report = reports_.front();
   reports_.pop_front();
   PlantInReport(&report);
-  cluster_->Follow(report);
+  if (!admin_) cluster_->Follow(report);
   Perform();
+}
+
+void SimNode::TickAdmin() {
+  if (admin_) {
+    if (views_.empty()) admin_->Tick(ProcessNow());
+  } else if (setting_.plan->seed >= kFirstSeedWithQuickCancel &&
+             cluster_->CancelledChangeEnding() == cluster::Membership::Ending::kSafe) {
+    cluster_->EndCancelledChange(ProcessNow());
+  }
+}
+
+wire::AdminReply SimNode::CallAdmin(const wire::AdminRequest& request) {
+  wire::AdminReply reply = admin_->Call(ProcessNow(), request);
+  Perform();
+  return reply;
 }
 
 void SimNode::SendAll(std::vector<wire::Send>* sends) {

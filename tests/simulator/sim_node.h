@@ -41,6 +41,7 @@
 
 namespace eddy::sim {
 
+class SimAdmin;
 class SimServer;
 class SimTables;
 class SimUndo;
@@ -197,6 +198,9 @@ class SimNode {
   // A Redis client has written to its socket, or has hung up.
   void NotifySockets();
   SimServer& server() { return *server_; }
+  // These require Plan::has_operator.
+  const SimAdmin& admin() const { return *admin_; }
+  wire::AdminReply CallAdmin(const wire::AdminRequest& request);
   // Requires a plan with tables.
   void CallTables(const std::function<void(SimTables*)>& call);
   const node::BucketTable& buckets() const { return buckets_; }
@@ -297,6 +301,7 @@ class SimNode {
   void ExchangeViews();
   void TakeView();
   void TakeReport();
+  void TickAdmin();
   void ArmTick();
   void CheckTables();
   // Why the store refuses what needs room; nullopt: there is some.
@@ -373,6 +378,7 @@ class SimNode {
   std::optional<TableFaults> table_faults_;
   std::optional<StreamBugs> stream_bugs_;
   std::unique_ptr<SimServer> server_;
+  std::unique_ptr<SimAdmin> admin_;    // null: the plan has no operator
   std::unique_ptr<SimTables> tables_;  // null: the plan has none
   // On their way, and what was sent last.
   struct News {

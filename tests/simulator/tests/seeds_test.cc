@@ -1,6 +1,8 @@
 // Every promise is kept in some hundred worlds. `./dev sim` runs thousands.
 
 #include <cstdlib>
+#include <map>
+#include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -34,8 +36,8 @@ std::vector<uint64_t> Sweep(uint64_t first, uint64_t last) {
 }
 
 TEST(TenSeeds, OfEachModeKeepEveryPromise) {
-  for (const std::string_view mode :
-       {"", "--linearizable", "--log", "--regions", "--tables", "--streams", "--admission"}) {
+  for (const std::string_view mode : {"", "--linearizable", "--log", "--regions", "--tables",
+                                      "--streams", "--admission", "--operator"}) {
     // The sweeps below do not repeat these.
     for (uint64_t seed = 401; seed <= 410; ++seed) {
       RunOptions options;
@@ -47,6 +49,7 @@ TEST(TenSeeds, OfEachModeKeepEveryPromise) {
       options.plan.tables = mode == "--tables" || options.plan.streams;
       if (options.plan.streams) options.length = kStreamsLength;
       options.plan.admission = mode == "--admission";
+      options.plan.has_operator = mode == "--operator";
       EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --seed " << seed << " " << mode;
     }
   }
@@ -82,6 +85,22 @@ TEST(ChosenSeeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
     if (plan.machine_of.empty() && !plan.claims) continue;
     if (!IsSwept(++worlds)) continue;
     ASSERT_EQ(RunSeed(seed).violation, "") << "eddy-sim --seed " << seed << " --trace";
+  }
+}
+
+TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
+  std::map<std::string, uint64_t> sum;
+  for (const uint64_t seed : Sweep(1, 300)) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.has_operator = true;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --operator --seed " << seed << " --trace";
+    for (const auto& [name, value] : report.counters) sum[name] += value;
+  }
+  for (const char* name : {"changes_that_waited", "cancellations", "verdicts_checked",
+                           "advice_followed", "writes_marked_lost"}) {
+    EXPECT_GT(sum[name], 0U) << name;
   }
 }
 

@@ -1,0 +1,231 @@
+#include "tests/simulator/operator/operator_checks.h"
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "server/config/cluster_buckets.h"
+#include "server/insight/cluster_verdict.h"
+#include "tests/simulator/operator/sim_admin.h"
+
+namespace eddy::sim {
+
+namespace {
+
+// As if the operator could not dial this member.
+void HideMember(size_t index, PlantedBug bug, std::vector<insight::NodeFacts>* facts) {
+  insight::NodeFacts& hidden = (*facts)[index];
+  hidden.view.status = Fail(Code::kUnavailable, "no route to host");
+  hidden.cluster.reset();
+  if (bug != PlantedBug::kSilenceIsDeath) return;
+  for (insight::NodeFacts& node : *facts) {
+    if (!node.view.status) continue;
+    for (wire::MemberStatus& member : node.view.status->members)
+      member.reachable &= member.id != hidden.view.member.id;
+  }
+}
+
+}  // namespace
+
+OperatorChecks::OperatorChecks(OperatedCluster* cluster) : cluster_(*cluster) {
+  cluster_.Observe({.layout = std::bind_front(&OperatorChecks::NoteLayout, this),
+                    .settings = std::bind_front(&OperatorChecks::NoteSettings, this)});
+}
+
+void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& after) {
+  for (const ring::Member& member : before.members()) {
+    if (after.Find(member.id) != nullptr) continue;
+    const SimNode& node = cluster_.NodeOf(member.id);
+    const bool answers =
+        node.running() && cluster_.isolated() != &node && cluster_.calm_for() >= kNoticeMax;
+    if (member.leaving && answers && !node.disk_full()) continue;
+    ++forced_removals_;
+    if (answers && !node.disk_full() && !node.waits()) {
+      cluster_.Wrong(
+          fmt::format("handover: {} answers, and was removed with its data", member.name));
+    }
+    if (after.FindRegion(member.region) != nullptr) continue;
+    // Eventual buckets are copied between regions in the background.
+    for (Written& write : written_)
+      write.is_excused |= write.bucket == "carts" || write.bucket == "strict";
+  }
+}
+
+void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
+  const insight::LostBuckets lost = server::LostBucketsOf(settings);
+  if (lost.layout == std::exchange(marked_layout_, lost.layout)) return;
+  if (forced_removals_ == 0)
+    cluster_.Wrong("marks: a loss is marked, although no member was given up");
+  for (Written& write : written_) {
+    if (write.is_excused || !lost.Of(write.bucket).Contains(ring::TokenOf(write.bucket, write.key)))
+      continue;
+    write.is_excused = true;
+    cluster_.Count("writes_marked_lost");
+  }
+}
+
+wire::ClientRequest OperatorChecks::NewWrite(const std::string& bucket,
+                                             std::optional<uint32_t> partition) {
+  for (;;) {
+    std::string key = fmt::format("k{}", ++keys_);
+    if (partition && cluster_.newest().PartitionOf(ring::TokenOf(bucket, key)).value != *partition)
+      continue;
+    return {.bucket = bucket, .key = std::move(key), .action = wire::PutAction{.value = "v"}};
+  }
+}
+
+std::vector<wire::ClientReply> OperatorChecks::Send(
+    const std::vector<OperatedCluster::Request>& requests) {
+  // Before they are sent, because a mark may come before the reply.
+  const size_t first = written_.size();
+  for (const auto& [node, request] : requests) written_.push_back({request.bucket, request.key});
+  std::vector<wire::ClientReply> replies = cluster_.Ask(requests);
+  for (size_t i = 0; i < replies.size(); ++i) {
+    written_[first + i].is_excused |= replies[i].error || !requests[i].second.IsWrite();
+  }
+  std::erase_if(written_, [](const Written& write) { return write.is_excused; });
+  return replies;
+}
+
+void OperatorChecks::Write() {
+  const std::vector<SimNode*> members = cluster_.Members();
+  if (members.empty()) return;
+  std::vector<OperatedCluster::Request> requests;
+  for (const char* bucket : kOperatedBuckets) {
+    SimNode* const node = members[cluster_.random().Below(members.size())];
+    requests.emplace_back(node, NewWrite(bucket));
+  }
+  Send(requests);
+}
+
+void OperatorChecks::ReadBack() {
+  // Hints and other regions may still have writes to deliver.
+  constexpr int kRoundsMax = 15;
+  std::string last;
+  for (int round = 0; round < kRoundsMax; ++round) {
+    std::erase_if(written_, [](const Written& write) { return write.is_excused; });
+    last.clear();
+    for (Written& write : written_) {
+      const wire::ClientRequest read{
+          .bucket = write.bucket, .key = write.key, .action = wire::GetAction{}};
+      const wire::ClientReply reply = cluster_.Ask({{cluster_.Members().front(), read}}).front();
+      write.is_excused = !reply.siblings.empty();
+      if (write.is_excused) continue;
+      last = fmt::format(
+          "marks: {}/{} was acknowledged and is not marked as lost, but reading it gives: {}",
+          write.bucket, write.key, reply.error ? reply.error->text : "no value");
+      const bool may_lag =
+          write.bucket == "carts" || (write.bucket == "strict" && cluster_.plan().regions);
+      if (!may_lag) return cluster_.Wrong(last);
+    }
+    if (last.empty()) return;
+    cluster_.Pass(std::chrono::seconds(2));
+  }
+  cluster_.Wrong(last);
+}
+
+std::optional<std::string> OperatorChecks::CommonState() const {
+  std::set<std::string> states;
+  for (const SimNode* node : cluster_.Members()) {
+    if (!node->ready()) return std::nullopt;
+    states.insert(OperatedCluster::StateOf(*node));
+  }
+  return states.size() == 1 ? std::optional(*states.begin()) : std::nullopt;
+}
+
+std::optional<OperatorChecks::Services> OperatorChecks::Predict() {
+  if (!CommonState() || cluster_.calm_for() < kNoticeMax) return std::nullopt;
+  SimNode* const asked = cluster_.Members().front();
+  const insight::BucketRules rules = asked->admin().Rules();
+  const std::vector<insight::NodeView> views = insight::ViewsOf(cluster_.Gather(asked));
+  Services services;
+  for (const char* bucket : kOperatedBuckets)
+    services[bucket] = ServiceOf(rules, *FindClass(rules, bucket), views);
+  return services;
+}
+
+void OperatorChecks::CheckServiceKept(const Services& before, uint64_t removals_before) {
+  const auto after = Predict();
+  if (!after || forced_removals_ != removals_before || cluster_.isolated() != nullptr) return;
+  for (const auto& [bucket, services] : *after) {
+    for (size_t i = 0; i < services.size(); ++i) {
+      if (!services[i].IsWorseThan(before.at(bucket)[i])) continue;
+      cluster_.Wrong(
+          fmt::format("service: a change has stopped requests to {} ({})", bucket, *CommonState()));
+    }
+  }
+}
+
+void OperatorChecks::CheckVerdict() {
+  using insight::Service;
+  const std::optional<std::string> state = CommonState();
+  // The leaders follow a new layout within this time.
+  cluster_.Pass(std::chrono::seconds(1));
+  const auto predicted = Predict();
+  if (!predicted) return;
+  for (const auto& [bucket, services] : *predicted) {
+    const auto partition = static_cast<uint32_t>(cluster_.random().Below(services.size()));
+    std::vector<OperatedCluster::Request> requests;
+    for (SimNode* node : cluster_.Members()) {
+      for (const bool reads : {false, true}) {
+        requests.emplace_back(
+            node, NewWrite(bucket, services.size() > 1 ? std::optional(partition) : std::nullopt));
+        if (reads) requests.back().second.action = wire::GetAction{};
+      }
+    }
+    const std::vector<wire::ClientReply> replies = Send(requests);
+    if (!state || state != CommonState()) return;
+    for (const bool reads : {false, true}) {
+      std::string error;
+      for (size_t i = reads ? 1 : 0; i < replies.size(); i += 2) {
+        if (replies[i].error) error = requests[i].first->name() + ": " + replies[i].error->text;
+      }
+      const Service service = reads ? services[partition].reads : services[partition].writes;
+      // A read that needs fallback nodes has no guarantee either way.
+      if ((reads && service == Service::kFallback) ||
+          (service == Service::kRefused) != error.empty())
+        continue;
+      cluster_.Wrong(fmt::format("verdict: it is wrong about {} of {} in partition {} ({}): {}",
+                                 reads ? "reads" : "writes", bucket, partition, *state,
+                                 error.empty() ? "all succeed" : error));
+    }
+  }
+  cluster_.Count("verdicts_checked");
+}
+
+std::vector<insight::Finding> OperatorChecks::CheckAdvice(SimNode* asked) {
+  std::vector<insight::NodeFacts> facts = cluster_.Gather(asked);
+  const bool may_hide = cluster_.isolated() == nullptr && cluster_.calm_for() >= kNoticeMax;
+  for (size_t i = 0; may_hide && i < facts.size(); ++i) {
+    if (facts[i].view.member.id != asked->id() && cluster_.random().Chance(1, 6))
+      HideMember(i, cluster_.bug(), &facts);
+  }
+  const insight::BucketRules rules = asked->admin().Rules();
+  std::vector<insight::Finding> findings = insight::Diagnose(facts, "", rules);
+  bool has_problem = false;
+  for (const insight::Finding& finding : findings) {
+    has_problem |= finding.weight == insight::Weight::kProblem;
+    if (finding.advice.contains("--yes"))
+      cluster_.Wrong("advice: it skips the question: " + finding.advice);
+    if (!finding.advice.contains("--lost") && !finding.advice.contains("--replace")) continue;
+    for (const SimNode* node : cluster_.Members()) {
+      if (finding.advice.contains(node->name())) {
+        cluster_.Wrong(
+            fmt::format("advice: it gives up {}, which runs: {}", node->name(), finding.advice));
+      }
+    }
+  }
+  const insight::Health health =
+      JudgeCluster(asked->admin().layout(), insight::ViewsOf(facts), rules).health;
+  if (health.verdict == (has_problem ? insight::Verdict::kSafe : insight::Verdict::kImpaired) &&
+      may_hide && Predict()) {
+    cluster_.Wrong(fmt::format("advice: doctor finds {} problem, and status says {}",
+                               has_problem ? "a" : "no", health.headline));
+  }
+  return findings;
+}
+
+}  // namespace eddy::sim

@@ -1,0 +1,63 @@
+// The clients and checkers of tests/simulator/operator/operator_world.h, which lists the rules.
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/insight/bucket_health.h"
+#include "tests/simulator/operator/operated_cluster.h"
+
+namespace eddy::sim {
+
+// With fallback nodes, without them, linearizable, and with a replicated log.
+inline constexpr std::array<const char*, 4> kOperatedBuckets = {"carts", "strict", "locks",
+                                                                "redis:1"};
+
+class OperatorChecks {
+ public:
+  // The nodes have noticed a fault by then, and have elected leaders.
+  static constexpr Duration kNoticeMax = std::chrono::seconds(6);
+
+  explicit OperatorChecks(OperatedCluster* cluster);
+
+  // One new key in each bucket.
+  void Write();
+  // Requires a healthy cluster.
+  void ReadBack();
+  void CheckVerdict();
+  // Returns doctor's findings.
+  std::vector<insight::Finding> CheckAdvice(SimNode* asked);
+
+  // By bucket and partition; nullopt while the members route differently.
+  using Services = std::map<std::string, std::vector<insight::PartitionService>>;
+  std::optional<Services> Predict();
+  // Unless a member was removed by force since `forced_removals()` had that value.
+  void CheckServiceKept(const Services& before, uint64_t removals_before);
+  uint64_t forced_removals() const { return forced_removals_; }
+
+ private:
+  struct Written {
+    std::string bucket;
+    std::string key;
+    bool is_excused = false;
+  };
+
+  wire::ClientRequest NewWrite(const std::string& bucket, std::optional<uint32_t> partition = {});
+  std::vector<wire::ClientReply> Send(const std::vector<OperatedCluster::Request>& requests);
+  std::optional<std::string> CommonState() const;
+  void NoteLayout(const ring::Layout& before, const ring::Layout& after);
+  void NoteSettings(const cluster::Settings& settings);
+
+  OperatedCluster& cluster_;
+  std::vector<Written> written_;
+  uint64_t keys_ = 0;
+  uint64_t forced_removals_ = 0;
+  uint64_t marked_layout_ = 0;
+};
+
+}  // namespace eddy::sim

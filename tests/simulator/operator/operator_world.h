@@ -1,0 +1,21 @@
+// `eddy-sim --operator`: a careless operator gives random commands, often with the wrong name,
+// while nodes are down, full, cut off or lost. The commands run eddyd's own admin calls. In the end
+// the operator repairs what can be repaired, and follows the advice of `doctor`. The rules:
+//
+//   marks     every acknowledged write is read in the end, unless it was marked as lost
+//   service   no change makes requests fail that succeeded before it
+//   handover  a member that answers is removed only after it has handed over its data
+//   cancel    a cancellation leaves no change waiting, and gives the former service back
+//   verdict   requests succeed and fail as the verdict says
+//   advice    doctor agrees with the verdict, gives up no running node, and leads to recovery
+//   split     no two layouts have the same version
+#pragma once
+
+#include "tests/simulator/cluster.h"
+
+namespace eddy::sim {
+
+// Only the seed, the bug and the listener of `options` count.
+Report RunOperatorWorld(const RunOptions& options);
+
+}  // namespace eddy::sim

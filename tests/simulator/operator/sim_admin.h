@@ -1,0 +1,47 @@
+// The parts of eddyd that take and judge an operator's commands, in a simulated process: the admin
+// calls, the gate for changes and the marker of losses. Most of the operator's injected bugs are here.
+#pragma once
+
+#include "base/random.h"
+#include "node/cluster/cluster.h"
+#include "node/node.h"
+#include "server/admin/change_gate.h"
+#include "server/admin/loss_marker.h"
+#include "server/config/config.h"
+#include "storage/engine.h"
+#include "tests/simulator/planted_bug.h"
+#include "wire/admin.h"
+
+namespace eddy::sim {
+
+class SimAdmin {
+ public:
+  // The parts outlive this object.
+  SimAdmin(cluster::Cluster* cluster, node::Node* node, storage::Engine* engine, PlantedBug bug,
+           Random random);
+
+  static node::BucketTable BucketsOf(const cluster::Settings& settings);
+
+  // Before the cluster's tick. It also hands the node's report to the cluster.
+  void Tick(Now now);
+  wire::AdminReply Call(Now now, const wire::AdminRequest& request);
+
+  // These require a member.
+  wire::NodeStatus Status() const;
+  insight::BucketRules Rules() const;
+  const ring::Layout& layout() const { return node_.layout(); }
+
+ private:
+  bool HidesLoss() const;
+
+  cluster::Cluster& cluster_;
+  node::Node& node_;
+  storage::Engine& engine_;
+  const PlantedBug bug_;
+  Random random_;
+  server::Config config_;
+  server::ChangeGate gate_;
+  server::LossMarker marker_;
+};
+
+}  // namespace eddy::sim
