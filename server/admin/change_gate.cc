@@ -92,11 +92,10 @@ void ChangeGate::JudgeMoves(Now now, const node::Node& node, cluster::Cluster* c
 }
 
 void ChangeGate::EndCancelledChange(Now now, const node::Node& node, cluster::Cluster* cluster) {
-  using Ending = cluster::Membership::Ending;
   if (now.monotonic < check_ending_at_) return;
-  const Ending ending = cluster->CancelledChangeEnding();
-  if (ending == Ending::kImpossible) return;
-  if (ending == Ending::kUnconfirmed) {
+  const auto ending = cluster->CancelledChangeEnding();
+  if (ending == cluster::Membership::Ending::kImpossible) return;
+  if (ending == cluster::Membership::Ending::kUnconfirmed) {
     check_ending_at_ = now.monotonic + std::chrono::milliseconds(500);
     // The members that answer must have said that they do not read by the cancelled layout.
     const ChangeJudge judge(*cluster, node);

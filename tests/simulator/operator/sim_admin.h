@@ -1,5 +1,5 @@
 // The parts of eddyd that take and judge an operator's commands, in a simulated process: the admin
-// calls, the gate for changes and the marker of losses. Most of the operator's injected bugs are here.
+// calls, the gate for changes and the marker of losses. Most of this mode's injected bugs are here.
 #pragma once
 
 #include "base/random.h"
