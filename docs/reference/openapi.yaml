@@ -1071,7 +1071,7 @@ paths:
     post:
       operationId: clusterCancel
       tags: [admin]
-      summary: "Cancels the membership change in progress."
+      summary: "Cancels the change in progress and all waiting ones."
       requestBody:
         required: true
         content:
@@ -1175,6 +1175,7 @@ paths:
               type: object
               properties:
                 "changes": {type: array, items: {$ref: "#/components/schemas/MembershipChange"}}
+                "insist": {}
                 "by": {type: string}
       responses:
         "200":
