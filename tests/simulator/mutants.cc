@@ -54,6 +54,9 @@ void NarrowHunt(PlantedBug bug, RunOptions* options) {
     options->plan.log = true;
   } else if (bug == PlantedBug::kNoteWithoutRecord) {
     options->plan.schedule = "dropped-hints";
+  } else if (bug == PlantedBug::kStrandedWriteCrosses) {
+    // Each further crash adds unknown outcomes, which excuse an increment that has counted twice.
+    options->length = std::chrono::seconds(2);
   }
 }
 
