@@ -13,6 +13,6 @@ sleep "$1"
 while eddyctl --quiet health; do
   left=$((deadline - $(date +%s)))
   [ "$left" -gt 0 ] || exit 1
-  eddyctl wait --safe-to-stop --allow-outage --max-wait "$((left < 60 ? left : 60))s" && exit 0
+  eddyctl wait --safe-to-stop --max-wait "$((left < 60 ? left : 60))s" && exit 0
   sleep 1
 done

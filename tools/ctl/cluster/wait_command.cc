@@ -8,7 +8,6 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "client/routing.h"
@@ -27,7 +26,6 @@ namespace {
 
 struct SafeStopOptions {
   bool safe_to_stop = false;
-  bool allow_outage = false;
   std::string node;
   std::optional<std::chrono::milliseconds> wait_max;
 };
@@ -121,22 +119,20 @@ ExitCode WaitUntilSafeToStop(const GlobalOptions& global, const SafeStopOptions&
                      : output.Fail(waited.error());
   }
   if (waited->interrupted) return ExitCode::kInterrupted;
-  if (!watch.warnings().empty() && !options.allow_outage) {
-    return output.Fail(
-        {Code::kConflict,
-         fmt::format("not safe to stop: {}. Give that data more replicas, or pass --allow-outage",
-                     fmt::join(watch.warnings(), "; "))},
-        ExitCode::kUnhealthy);
-  }
+  // No wait would avoid such an outage, so the exit code lets a rolling restart continue.
+  const std::vector<std::string>& outages = watch.warnings();
   if (output.json()) {
     nlohmann::ordered_json answer = {
-        {"node", watch.machine()}, {"safe_to_stop", true}, {"seconds", waited->seconds}};
-    if (!watch.warnings().empty()) answer["warnings"] = watch.warnings();
+        {"node", watch.machine()}, {"safe_to_stop", outages.empty()}, {"seconds", waited->seconds}};
+    if (!outages.empty()) answer["warnings"] = outages;
     output.Json(answer);
+  } else if (outages.empty()) {
+    output.Line(fmt::format("{} is safe to stop", watch.machine()));
   } else {
-    for (const std::string& warning : watch.warnings()) output.Aside("Warning: " + warning);
-    output.Line(watch.machine() + (watch.warnings().empty() ? " is safe to stop"
-                                                            : " may be stopped, with that outage"));
+    for (const std::string& outage : outages) output.Aside("Warning: " + outage);
+    output.Line(fmt::format(
+        "The other nodes are ready, but stopping {} causes an outage that waiting cannot avoid.",
+        watch.machine()));
   }
   return ExitCode::kOk;
 }
@@ -149,8 +145,6 @@ void AddWaitCommand(Verb app) {
   wait.Flag("--safe-to-stop", &options->safe_to_stop,
             "Until all other nodes are ready and have received the writes that they missed")
       .Required();
-  wait.Flag("--allow-outage", &options->allow_outage,
-            "Only warn of buckets that always need the node, such as one with n=1");
   wait.Take("NODE", &options->node, "The node to be stopped [the one that is asked]");
   AddDurationOption(wait, "--max-wait", "Give up after this long, with exit code 8 [never]",
                     [options](std::chrono::milliseconds most) { options->wait_max = most; });
