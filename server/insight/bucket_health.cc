@@ -259,11 +259,11 @@ class BucketRoute {
       return ReplicasOf(newest, group, partition).Writes(vantage_) != Service::kRefused;
     };
     const std::vector<ReplicaGroup>& next = buckets_.groups[newest];
-    const auto own = std::ranges::find(next, vantage_.region, RegionOfGroup);
-    if (own != next.end()) return stores(*own);
     const auto serves_now = [&](const ReplicaGroup& group) {
       return RegionIdOf(newest, group) == RegionIdOf(rules_.reading, *group_);
     };
+    const auto own = std::ranges::find(next, vantage_.region, RegionOfGroup);
+    if (own != next.end()) return serves_now(*own) || stores(*own);
     return std::ranges::any_of(next, serves_now) || std::ranges::all_of(next, stores);
   }
 
