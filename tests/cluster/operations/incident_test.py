@@ -2,6 +2,7 @@
 
 import json
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import harness
 from harness import OK, REFUSED, RespError, wait_until
@@ -63,6 +64,14 @@ class IncidentTest(unittest.TestCase):
         for n in (5, 3):
             self.ctl(f"bucket defaults n={n} --all --yes --wait")
             self.assertEqual(self.replica_counts(), {n})
+
+    def test_waiting_for_a_withdrawn_change_is_no_success(self):
+        self.kill(self.n3)
+        with ThreadPoolExecutor() as pool:
+            waited = pool.submit(self.ctl, "cluster leave n2 --yes --wait", code=REFUSED)
+            wait_until(lambda: self.shown("waiting"), "the change to wait")
+            self.ctl("cluster cancel --yes")
+            self.assertIn("it was withdrawn", waited.result())
 
     def test_a_change_in_progress_is_cancelled_beside_a_dead_member(self):
         self.kill(self.n3)

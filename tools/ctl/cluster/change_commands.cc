@@ -68,17 +68,39 @@ Json ChangesOf(const ChangeOptions& options) {
   return changes;
 }
 
+// A cluster also comes to rest when a waiting change disappears.
+Status CheckChangeHasBegun(const GlobalOptions& global, const wire::NodeStatus& before) {
+  const uint64_t former = std::max(before.layout_version, before.layout_newest);
+  uint64_t newest = 0;  // stays so if the change has replaced all those members
+  for (const auto& now : AskStatusOfAll(global, AddressesOfMembers(before))) {
+    if (now) newest = std::max(newest, now->layout_version);
+  }
+  if (newest != former) return {};
+  return Fail(Code::kConflict,
+              "the change has not begun: it was withdrawn, or the node that accepted it has "
+              "stopped. Check 'eddyctl status', and repeat the command if you still want it");
+}
+
 ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, const Json& answer,
-                 bool wait) {
+                 bool wait, const FinalStep& final_step = {}) {
   const auto waiting = answer.value("waiting", std::vector<std::string>());
   if (!waiting.empty()) {
     global.output.Aside(fmt::format(
         "Accepted, but not begun: {}. It begins by itself; 'eddyctl cluster cancel' withdraws it.",
         fmt::join(waiting, "; ")));
   }
-  if (wait) return WaitUntilSettled(global, AddressesOfMembers(status));
+  if (wait) {
+    return WaitUntilSettled(global, AddressesOfMembers(status), [&] {
+      const Status begun = waiting.empty() ? Status() : CheckChangeHasBegun(global, status);
+      if (!begun) return global.output.Fail(begun.error());
+      return final_step ? final_step() : ExitCode::kOk;
+    });
+  }
   if (global.output.json()) {
     global.output.Json(answer);
+  } else if (!answer.value("withdrawn", Json()).empty() &&
+             answer.value("changes", Json()).empty()) {
+    global.output.Line("Withdrawn.");
   } else if (waiting.empty()) {
     global.output.Advice(
         "Submitted: 'eddyctl transfers' shows the progress, and 'eddyctl cluster wait' waits until "
@@ -324,6 +346,8 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
       return output.Fail(ok.error());
   }
   if (!change.note.empty()) output.Note(change.note);
+  if (change.without_vote && !skips_vote)
+    output.Note("A majority of the members is up, so this removal is put to the vote after all.");
   if (const auto ended =
           AskToContinue(output, change.yes, "Make this change?", "--plan to preview"))
     return *ended;
@@ -332,7 +356,7 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                change.without_vote ? "cluster.force" : "cluster.order", arguments);
   if (!ordered) return output.Fail(ordered.error());
-  if (*final_step) return WaitUntilSettled(global, AddressesOfMembers(*status), *final_step);
+  if (*final_step) return Ordered(global, *status, *ordered, true, *final_step);
   const ExitCode code = Ordered(global, *status, *ordered, change.wait);
   if (change.loses_writes) RebuildIndexesAfterLoss(global, change.wait && code == ExitCode::kOk);
   return code;

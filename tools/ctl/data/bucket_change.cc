@@ -258,10 +258,16 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   if (!version) return output.Fail(version.error());
   for (const std::string& note : notes) output.Aside(note);
   NoteLaterLosses(output, seen.value, properties);
+  const std::string unnamed =
+      options.all ? "all buckets, databases and tables" : "all other buckets";
+  const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;
   if (!waits_for.empty()) {
-    if (output.json())
-      output.Json(
-          {{"bucket", options.bucket}, {"waits_for", waits_for}, {"properties", properties}});
+    if (output.json()) {
+      output.Json({{"bucket", bucket},
+                   {"version", settings.value("version", uint64_t{0})},
+                   {"properties", properties},
+                   {"waits_for", waits_for}});
+    }
     return ExitCode::kOk;
   }
   // Until all members use the new regions, a write could reach a disk in one of the old ones.
@@ -269,9 +275,6 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
   }
   if (moves && awaits_end) return FinishMove(global, regions_left);
-  const std::string unnamed =
-      options.all ? "all buckets, databases and tables" : "all other buckets";
-  const std::string bucket = options.bucket.empty() ? unnamed : options.bucket;
   const ExitCode shown = ShowChanged(output, bucket, *version, properties);
   if (moves) {
     output.Note(
