@@ -163,6 +163,12 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
   }
   ReviewOrders();
   Changed();
+  // Writes may already need a new member, which accepts the layout only with the settings.
+  for (const ring::Member& member : history_->newest().members()) {
+    const bool is_new = history_->ProgressOf(member.id).acked == 0;
+    if (is_new && settings_.now().version() > 0 && context.connected.contains(member.id))
+      Tell(context, member.id, Detail::kWhole);
+  }
   // At once, and also to whom it lets in or sends away; it is chosen, whatever becomes of us.
   TellAll(context);
 }
