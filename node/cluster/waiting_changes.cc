@@ -7,7 +7,8 @@
 namespace eddy::cluster {
 
 bool WaitingChanges::Permit(WallTime now, const Permission& permission) {
-  if (permission_ == permission) return false;
+  // Revoke empties the permission, but leaves the text.
+  if (permission_ == permission && permission.waiting.empty() == text_.empty()) return false;
   if (!permission.changes.empty()) permitted_at_ = now;
   permission_ = permission;
   std::string text;
