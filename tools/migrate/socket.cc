@@ -83,7 +83,8 @@ Status Socket::Flush(std::string_view bytes) {
       if (const Status ready = wait_(fd_.get(), POLLOUT, patience_); !ready)
         return Lost(ready.error().text);
     } else if (errno != EINTR) {
-      return Lost(std::strerror(errno));
+      const bool is_closed = errno == EPIPE || errno == ECONNRESET;
+      return Lost(is_closed ? "closed the connection" : std::strerror(errno));
     }
   }
   return {};
@@ -106,6 +107,7 @@ Result<bool> Socket::Fill() {
     const ssize_t count = recv(fd_.get(), read.data(), read.size(), 0);
     if (count == 0) return false;
     if (count < 0) {
+      if (errno == ECONNRESET) return false;
       if (errno != EAGAIN && errno != EINTR) return Lost(std::strerror(errno));
       if (const Status ready = wait_(fd_.get(), POLLIN, patience_); !ready)
         return Lost(ready.error().text);
