@@ -129,6 +129,7 @@ void Cluster::OnPhase() {
       world_.trace.Tell(world_.now, "faults stop");
       faults_->Heal();
       if (availability_) availability_->Heal();
+      for (const auto& node : nodes_) node->FailTableRequests(false);
       if (!plan_.converges_under_writes) StopClients();
       // The upgrade ends.
       if (plan_.MixesVersions() && nodes_[0]->running() && nodes_[0]->life() == 1) {
