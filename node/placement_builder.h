@@ -23,11 +23,14 @@ class PlacementBuilder {
   PlacementBuilder(std::span<const size_t> machine_of, Placement* placement)
       : machine_of_(machine_of), placement_(*placement) {}
 
+  // Every request runs these two, so they are inlined.
+  //
   // The first list must be the one that reads use. `peer_of` is by member index.
   // `quorum_of(machines)` returns the r, w, pr and pw for one member on each of so many machines.
   template <class QuorumOf>
-  void AddList(std::span<const ring::MemberIndex> owners, std::span<const PeerIndex> peer_of,
-               Placement::WriteSet set, const QuorumOf& quorum_of) {
+  [[gnu::always_inline]] void AddList(std::span<const ring::MemberIndex> owners,
+                                      std::span<const PeerIndex> peer_of, Placement::WriteSet set,
+                                      const QuorumOf& quorum_of) {
     const bool is_first = placement_.write_sets.empty();
     for (const ring::MemberIndex member : owners) {
       const PeerIndex owner = peer_of[member.value];
@@ -52,7 +55,8 @@ class PlacementBuilder {
   }
 
   // Call it after all lists, with the walk that begins with the first one.
-  void AddStandIns(std::span<const ring::MemberIndex> walk, std::span<const PeerIndex> peer_of) {
+  [[gnu::always_inline]] void AddStandIns(std::span<const ring::MemberIndex> walk,
+                                          std::span<const PeerIndex> peer_of) {
     for (const ring::MemberIndex member : walk.subspan(placement_.readers)) {
       const PeerIndex peer = peer_of[member.value];
       const bool taken = machine_of_.empty() ? placement_.IsReplica(peer)
@@ -70,7 +74,7 @@ class PlacementBuilder {
   }
 
   // Notes the places of this list that share a machine, and returns the number of its machines.
-  size_t NoteSharedMachines(PlaceMask list) {
+  [[gnu::noinline]] size_t NoteSharedMachines(PlaceMask list) {
     const auto machine_at = [&](int place) {
       return machine_of_[placement_.replicas[static_cast<size_t>(place)].value];
     };
