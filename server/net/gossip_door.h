@@ -41,7 +41,7 @@ class GossipDoor {
   using Receive = std::function<void(const gossip::Address& from, std::string_view bytes)>;
   using Clock = std::function<MonotonicTime()>;
 
-  // The port 0 opens no door. `faults` may be null. It and `resolver` outlive the door.
+  // With port 0 it does not listen. Borrows `resolver` and `faults`; the latter may be null.
   GossipDoor(uv_loop_t* loop, gossip::Address at, Receive receive, Clock clock, Resolver* resolver,
              FaultTable* faults = nullptr);
   ~GossipDoor();

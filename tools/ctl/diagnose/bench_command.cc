@@ -159,7 +159,7 @@ Result<std::vector<BenchCell>> Plan(BenchOptions* bench) {
   return cells;
 }
 
-// The targets of a door: as given, but RESP of an older node at the port that it announces.
+// The given addresses, except that a node before 0.5 serves RESP only at its announced Redis port.
 Result<std::vector<LoadTarget>> TargetsOf(const GlobalOptions& global, Door door) {
   const auto addresses = AddressesOf(global);
   if (!addresses) return std::unexpected(addresses.error());
