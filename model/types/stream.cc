@@ -212,8 +212,10 @@ std::optional<uint64_t> Stream::AddedBy(StreamId id) const {
   return added_ - size() + (id == first ? 1 : 0);
 }
 
-bool Stream::HasGapsFrom(StreamId id) const {
-  return size() > 0 && !deleted_max_.IsZero() && id <= deleted_max_;
+std::optional<uint64_t> Stream::PassedBy(const Group& group) const {
+  if (size() == 0) return added_;
+  if (!group.read || group.last < deleted_max_) return std::nullopt;
+  return std::max<uint64_t>(*group.read, added_ - std::min<uint64_t>(added_, size()));
 }
 
 // --- Changes

@@ -132,8 +132,9 @@ class Stream {
 
   // How many had been added when the one with this id was; nullopt: nobody knows any more.
   std::optional<uint64_t> AddedBy(StreamId id) const;
-  // Whether one was deleted from this id on.
-  bool HasGapsFrom(StreamId id) const;
+  // How many of the added entries the group has read, or has lost to trimming, by its own count.
+  // nullopt: it has no count, or an entry ahead of it was deleted.
+  std::optional<uint64_t> PassedBy(const Group& group) const;
 
  private:
   void Read(const Element* element);

@@ -83,14 +83,14 @@ end})
 return _G
 )";
 
-// Numbers as Redis turns them into text.
+// The shortest text that gives the same number, as from Redis 7.2 on.
 std::string NumberAt(lua_State* lua, int index) {
   const lua_Number number = lua_tonumber(lua, index);
   constexpr lua_Number kWholeMax = 1e17;
   if (std::abs(number) < kWholeMax && number == std::floor(number)) {
     return std::to_string(static_cast<int64_t>(number));
   }
-  return fmt::format("{:.17g}", number);
+  return fmt::format("{}", number);
 }
 
 LuaHost& HostOf(lua_State* lua) {

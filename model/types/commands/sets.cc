@@ -3,6 +3,7 @@
 #include <array>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "model/types/run.h"
 
@@ -57,7 +58,15 @@ void RunSMIsMember(const Call& call) {
 void RunSMembers(const Call& call) {
   if (!call.Is(Type::kSet)) return;
   call.reply.Set(call.key.size());
-  for (const Element* element : call.key.All()) call.reply.Bulk(element->name);
+  std::vector<const Element*> members = call.key.All();
+  // Programs rely on the order of Redis's encoding for small sets of integers.
+  constexpr size_t kSortedIntegersMax = 512;
+  const auto number = [](const Element* member) { return ParseInteger(member->name); };
+  if (members.size() <= kSortedIntegersMax &&
+      std::ranges::all_of(members, [&](const Element* each) { return number(each).has_value(); })) {
+    std::ranges::sort(members, {}, number);
+  }
+  for (const Element* member : members) call.reply.Bulk(member->name);
 }
 
 void RunSPop(const Call& call) {

@@ -249,8 +249,8 @@ bool Deliver(const Call& call, Stream* stream, Group* group, size_t most, bool a
     Redeliver(call, stream, entry, &group->pending[entry.id]);
   for (const Stream::Entry& entry : entries) {
     idle_min_ms ? ShowStreamEntry(call, entry, {0, 0}) : ShowStreamEntry(call, entry);
-    if (group->read && !stream->HasGapsFrom(entry.id)) {
-      ++*group->read;
+    if (const auto passed = stream->PassedBy(*group); passed && entry.id != stream->last()) {
+      group->read = *passed + 1;
     } else if (stream->added() > 0) {
       group->read = stream->AddedBy(entry.id);
     }

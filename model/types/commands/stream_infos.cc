@@ -53,8 +53,8 @@ void ShowProgress(const Call& call, const Stream& stream, const Stream::Group& g
     figure ? call.reply.Integer(static_cast<int64_t>(*figure)) : call.reply.Null();
   };
   show("entries-read", group.read);
-  std::optional<uint64_t> read = group.read;
-  if (!read || stream.HasGapsFrom(group.last)) read = stream.AddedBy(group.last);
+  std::optional<uint64_t> read = stream.PassedBy(group);
+  if (!read) read = stream.AddedBy(group.last);
   if (stream.added() == 0) read = 0;
   show("lag", read ? std::optional(stream.added() - *read) : std::nullopt);
 }

@@ -20,7 +20,8 @@ KEYS = ["s0", "s1"]
 GROUPS = ["g", "h"]
 CONSUMERS = ["ann", "bob"]
 # The shape of the tree that Redis keeps; and Redis 7.0 makes no consumer of who has claimed nothing, as 7.2 does.
-VARIES = re.compile(rb"((?:radix-tree-(?:keys|nodes)|consumers)\r\n):\d+")
+# Its counts for a group also stay wrong once unread entries have been removed.
+VARIES = re.compile(rb"((?:radix-tree-(?:keys|nodes)|consumers|entries-read|lag)\r\n)(?::-?\d+|\$-1|_)")
 
 
 def words_of(draw, next_id):

@@ -59,5 +59,24 @@ TEST_F(RespStreamsTest, EntriesAreDeliveredAndTheNextCallReportsTheFailure) {
   }
 }
 
+TEST_F(RespStreamsTest, TheLagCountsOnlyEntriesThatCanStillBeRead) {
+  FakeConnection connection(&front_, {.clients = &clients_});
+  const auto lag_after = [&](const std::string& command) {
+    connection.Receive(command + "\r\nXINFO GROUPS s\r\n");
+    for (connection.Turn(); front_.Step();) connection.Turn();
+    const std::string sent = connection.TakeSent();
+    return sent.substr(sent.rfind("lag\r\n") + 5);
+  };
+  const std::string read = "XREADGROUP GROUP g c COUNT 1 STREAMS s >";
+  EXPECT_EQ(lag_after("XGROUP CREATE s g 0 MKSTREAM"), ":0\r\n");
+  for (int id = 1; id <= 9; ++id) lag_after("XADD s " + std::to_string(id) + " f v");
+  EXPECT_EQ(lag_after(read), ":8\r\n");
+  EXPECT_EQ(lag_after("XTRIM s MAXLEN 4"), ":4\r\n");
+  EXPECT_EQ(lag_after(read), ":3\r\n");
+  EXPECT_EQ(lag_after("XDEL s 7"), "$-1\r\n");
+  lag_after(read);
+  EXPECT_EQ(lag_after(read), ":0\r\n");
+}
+
 }  // namespace
 }  // namespace eddy::server
