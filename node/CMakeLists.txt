@@ -25,6 +25,7 @@ eddy_library(eddy_node
           caches/caches.cc caches/evictor.cc caches/key_uses.cc caches/use_reports.cc caches/write_credit.cc requests/write_size.cc
           log/clearing_sweeps.cc log/listings.cc log/log_pages.cc log/page_reads.cc resend/confirmations.cc
           log/append_op.cc log/connection_order.cc log/hot_collections.cc log/database_log.cc log/database_logs.cc log/log_entry.cc log/log_writer.cc
+          commands/reply_gate.cc log/direct_messages.cc log/move_holds.cc
           log/log_expiry.cc log/log_messages.cc log/reply_records.cc log/vote_patches.cc
           log/replica_backlog.cc requests/shown_record.cc
           bucket_regions.cc regions/homes.cc regions/outbox.cc regions/parcel.cc regions/parcel_receiver.cc regions/parcel_sender.cc

@@ -214,6 +214,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       Awaited conversion{Awaited::Kind::kConversion, request.bucket};
       return parked_.Park(context, std::move(conversion), {origin, std::move(request), deadline});
     }
+    if (bucket.log && AwaitsMove(context, origin, &request, deadline)) return;
     if (bucket.log && origin.has_client() && !origin.forwarder()) {
       const bool is_resendable =
           request.IsWrite() && resender_.Covers(origin, request, bucket, placed->quorum);
@@ -273,6 +274,15 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
   if (known != nullptr && !handed_on && RecogniseRetry(context, &coordination, known)) return;
   if (handed_on) operations_.recent().Forget(coordination.origin.request);
   CoordinateWrite(context, bucket, std::move(coordination), std::move(request));
+}
+
+bool Node::Core::AwaitsMove(OpContext& context, const Origin& origin, wire::ClientRequest* request,
+                            MonotonicTime deadline) {
+  auto hold = origin.has_client() ? moves_.Admit(context.now.monotonic, *request) : std::nullopt;
+  if (!hold) return false;
+  parked_.Park(context, {Awaited::Kind::kMove, *std::move(hold)},
+               {origin, std::move(*request), deadline});
+  return true;
 }
 
 void Node::Core::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
@@ -373,6 +383,11 @@ void Node::Core::EndTurnOfRegions() {
 void Node::Core::EndTurnOfCaches() {
   OpContext context = Context(background.caches().last_event());
   background.caches().EndTurn(context);
+}
+
+void Node::Core::EndTurnOfMessages() {
+  OpContext context = Context(*direct_messages_.added_at());
+  direct_messages_.Send(context);
 }
 
 // --- Messages
@@ -711,7 +726,10 @@ void Node::Core::Tick(Now now) {
     router.Wake();
   }
   logs_.EndConversions(router.leadership());
+  direct_messages_.Tick(context, topology.others());
+  moves_.Tick(now.monotonic);
   parked_.Tick(context, this, [&](const Awaited& awaited) {
+    if (awaited.kind == Awaited::Kind::kMove) return moves_.Lasts(awaited.name);
     if (awaited.kind == Awaited::Kind::kConversion) return logs_.IsConverting(awaited.name);
     if (awaited.kind == Awaited::Kind::kHome)
       return IsChanging(regions_.HomeStateOf(context, awaited.name));

@@ -19,6 +19,8 @@
 #include "node/hint_book.h"
 #include "node/lease_keeper.h"
 #include "node/log/database_logs.h"
+#include "node/log/direct_messages.h"
+#include "node/log/move_holds.h"
 #include "node/node.h"
 #include "node/node_health.h"
 #include "node/operation.h"
@@ -137,7 +139,10 @@ class Node::Core final : public Router {
       EndTurnOfRegions();
     if (background.caches().is_busy()) [[unlikely]]
       EndTurnOfCaches();
+    if (direct_messages_.added_at()) [[unlikely]]
+      EndTurnOfMessages();
   }
+  DirectMessages& direct_messages() { return direct_messages_; }
   // True: the node is about to be removed, and has refused this new request of a client.
   bool RefusesWhileLeaving(Now now, const Origin& origin) {
     return closing_ && RefuseIfAboutToLeave(now, origin);
@@ -160,6 +165,10 @@ class Node::Core final : public Router {
   // Not inlined, because every turn would pay for its stack frame.
   [[gnu::noinline]] void EndTurnOfRegions();
   [[gnu::noinline]] void EndTurnOfCaches();
+  [[gnu::noinline]] void EndTurnOfMessages();
+  // True: it has taken the request, which waits for a MOVE of one of its keys.
+  [[gnu::noinline]] bool AwaitsMove(OpContext& context, const Origin& origin,
+                                    wire::ClientRequest* request, MonotonicTime deadline);
   [[gnu::noinline]] void BeginAdmittedWrites(Now now);
   void Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request);
   void Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
@@ -183,6 +192,8 @@ class Node::Core final : public Router {
     resender_.Receive(context, from, std::move(reply));
   }
   void Handle(OpContext& context, PeerIndex from, const wire::Publication& notice) {
+    if (notice.channel.empty() && notice.is_of_log())
+      return direct_messages_.Receive(context, from, notice);
     logs_.Receive(context, from, notice);
   }
   void Handle(OpContext& context, PeerIndex from, wire::Parcel parcel) {
@@ -270,6 +281,8 @@ class Node::Core final : public Router {
   cluster::View view_;
   Inbox inbox_;
   ParkedRequests parked_;
+  MoveHolds moves_;
+  DirectMessages direct_messages_{lease.lease().boot};
   Operations operations_;
   Fences fences_;
   const Services services_{*this, options_,    buckets, topology, view_,  no_room,

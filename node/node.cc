@@ -52,6 +52,14 @@ bool Node::HasWaited(uint64_t ticket) const {
   return client != clients.end() && client->second.has_waited;
 }
 
+void Node::Publish(Now now, const wire::Publication& message,
+                   const std::function<bool(NodeId)>& wants) {
+  OpContext context = core_->Context(now);
+  for (const PeerIndex peer : core_->topology.others()) {
+    if (wants(core_->peers.IdOf(peer))) core_->direct_messages().Add(context, peer, message);
+  }
+}
+
 void Node::BeginGroups(Now now) {
   OpContext context = core_->Context(now);
   core_->commands().executor().BeginGroups(context);
@@ -164,6 +172,10 @@ void Node::SetReplicaReader(ReplicaReader reader) { core_->logs().SetReader(std:
 
 void Node::SetSizeEstimator(SizeEstimator estimate) {
   core_->commands().executor().paced_reads().SetSizeEstimator(std::move(estimate));
+}
+
+void Node::SetReplyRoom(ReplyRoom has_room) {
+  core_->commands().executor().reply_gate().SetRoom(std::move(has_room));
 }
 
 void Node::Tick(Now now) { core_->Tick(now); }

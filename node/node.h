@@ -71,7 +71,8 @@ struct NodeOptions {
   size_t value_bytes_max = 16 * 1024 * 1024;
   types::ChunkLimits chunks;       // of collections
   uint32_t range_rows_max = 1024;  // that a replica lists of a table at once
-  // Of what running scripts write beyond the size of their keys (node/commands/growth_gate.h).
+  // Of what running scripts write beyond the size of their keys (node/commands/growth_gate.h),
+  // and as much again of their large replies (node/commands/reply_gate.h).
   size_t script_growth_bytes_max = size_t{4} << 20;
   // Of the records of all keys of one transaction or script, which are in memory together.
   size_t program_record_bytes_max = size_t{128} << 20;
@@ -198,6 +199,9 @@ class Node {
   void Unblock(Now now, uint64_t ticket);
   // Whether a leader has found nothing for it, so that it sees every write from now on.
   bool HasWaited(uint64_t ticket) const;
+  // Sends a message to the subscribers of the other members that `wants` accepts, without a log
+  // (node/log/direct_messages.h). Requires storage::kFormatOfOrderedMessages.
+  void Publish(Now now, const wire::Publication& message, const std::function<bool(NodeId)>& wants);
   // Programs wait for this call, so that those which arrive together share one batch
   // (node/commands/program_queues.h). While has_groups(), the caller is to submit the input that it
   // has at hand, and then to call this.
@@ -260,6 +264,8 @@ class Node {
   void SetReplicaReader(ReplicaReader reader);
   // Without one, a program reads all its keys at once, however large they are.
   void SetSizeEstimator(SizeEstimator estimate);
+  // Without one, only the replies that have not left the node delay the next large one.
+  void SetReplyRoom(ReplyRoom has_room);
   // New transactions and scripts wait so long; zero: they wait no longer.
   void PauseTransactions(Now now, Duration length);
   PauseState pause_state(Now now) const;

@@ -78,6 +78,8 @@ struct OpenedKey {
 struct EndedPart {
   uint64_t program = 0;  // 0: a client's, whom the reply names
   wire::ClientReply reply;
+  // Set: it is the reply to this read, and only has to leave after those of the runs before it.
+  std::optional<Origin> reader = {};
 };
 
 struct Inbox;

@@ -42,6 +42,9 @@ inline Error SlowScriptRanTooOften() {
 // Of a program that uses very many keys (node/commands/long_scripts.h).
 inline constexpr size_t kLongProgramKeysMax = 250'000;
 
+// A reply of this size may have to wait for memory (node/commands/reply_gate.h).
+inline constexpr size_t kLargeReplyBytes = size_t{512} << 10;
+
 struct ProgramInput {
   std::string_view program;
   types::Overlay* keys;
@@ -56,6 +59,8 @@ struct ProgramInput {
   std::function<bool(uint64_t id)> has_run = nullptr;
   // With a replicated log: Listings::ChangesOf.
   std::function<std::optional<KeyChanges>(uint64_t listing)> changes_of = nullptr;
+  // Whether clients are blocked on one of its declared keys.
+  std::function<bool(std::string_view key)> has_waiters = nullptr;
 };
 
 struct ProgramOutput {
@@ -91,5 +96,7 @@ using ReplicaReader =
     std::function<std::optional<std::string>(std::string_view key, storage::Tier tier)>;
 // About how large the record under an encoded key is here (storage::RecordSizes); 0 if it is small.
 using SizeEstimator = std::function<size_t(std::string_view key)>;
+// Whether a large reply can leave for this node without piling up; none: for a client of this one.
+using ReplyRoom = std::function<bool(NodeId forwarder)>;
 
 }  // namespace eddy::node

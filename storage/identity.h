@@ -107,6 +107,9 @@ inline constexpr uint32_t kFormatOfFinishedUpgrades = 19;
 inline constexpr uint32_t kFormatOfSubtrees = 19;
 // The row of a replicated log names pages (node/log/log_pages.h).
 inline constexpr uint32_t kFormatOfLogPages = 19;
+// Nodes number the messages outside logs, a log's row says whether its entries publish
+// invalidations (node/log/log_messages.h), and leaders hold keys for MOVE.
+inline constexpr uint32_t kFormatOfOrderedMessages = 19;
 // Replicas list a colocated database without its tombstones. If only some did, their lists would
 // differ, and each tombstone would be read by itself.
 inline constexpr uint32_t kFormatOfLiveListings = 19;

@@ -122,6 +122,9 @@ bool Caches::Admit(OpContext& context, const Origin& origin, wire::ClientRequest
             ValueBytesOf(*request) + PaddedBytesOf(*request);
   }
   if (bytes > 0 && RunsProgram(*request)) {
+    // Its further keys follow its name, its bytes and its first key. Each may become a record.
+    const auto words = UnpackWords(std::get<wire::EditAction>(request->action).words);
+    if (words && words->size() > 3) bytes += (words->size() - 3) * kRecordOverheadBytes;
     bytes =
         std::max(bytes, ScriptBytes(bucket.counted.value_or(storage::KeyTotals()), bucket.credit));
   }

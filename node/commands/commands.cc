@@ -77,6 +77,10 @@ void Commands::Begin(OpContext& context, Coordination&& coordination, wire::GetA
   if (words && words->front() == kAwaitApplyCommand) {
     return node_.logs.AnswerAfterApply(context, coordination, *words);
   }
+  if (words && words->front() == kTrackCommand) {
+    return node_.logs.Of(coordination.bucket)
+        .Track(context, {coordination.origin, {}, coordination.deadline});
+  }
   if (!action.words.empty() &&
       (!words || types::MannerOf(words->front()) != types::Manner::kLooks)) {
     return AnswerError(context, coordination.origin, CommandDoesNotOnlyRead(), 0, 0);
@@ -114,7 +118,9 @@ void Commands::TakeInbox(OpContext& context) {
       node_.logs.Take(context, result);
     }
     for (EndedPart& part : std::exchange(inbox.parts, {})) {
-      if (part.program == 0) {
+      if (part.reader) {
+        AnswerAndCount(context, *part.reader, std::move(part.reply));
+      } else if (part.program == 0) {
         blocking_.Take(context, std::move(part.reply));
       } else if (!node_.logs.Take(context, &part) && !transactions_.Take(context, &part)) {
         executor_.Take(context, std::move(part));

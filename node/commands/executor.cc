@@ -21,6 +21,12 @@ Error WaitedInLineTooLong() {
           "nothing done: earlier commands on its keys took until its deadline; try again"};
 }
 
+Error NoRoomForReply() {
+  return {Code::kBusy,
+          "nothing done: its large reply waited too long for memory; try again with less at once, "
+          "or raise memory_limit"};
+}
+
 // Of a read that has shared a run with writes. It has no outcome that could be unknown.
 Error ErrorOfRead(Error error) {
   if (error.code != Code::kUnknownOutcome) return error;
@@ -119,6 +125,7 @@ void Executor::BeginUngrouped(OpContext& context) {
       continue;
     }
     node_.operations.recent().Begin(request.id(), run->id(), {}, true);
+    std::string().swap(request.output.reply);
     run->requests.push_back(std::move(request));
     OpenKeys(context, runs_.Insert(*std::move(run)));
   }
@@ -344,6 +351,12 @@ void Executor::AddKeys(OpContext& context, Run& run,
 
 void Executor::Conclude(OpContext& context, Run& run) {
   if (run.is_group() && !run.commit().MayShareWrite(context, run)) return Ungroup(context, run);
+  if (!reply_gate_.Pass(context, run)) {
+    if (run.is_group()) return Ungroup(context, run);
+    reply_gate_.Hold(context, run);
+    program_queues_.Leave(run);
+    return Release(context, run, true);
+  }
   blocking_.PutToSleep(context, run);
   if (run.requests.empty()) {
     Release(context, run, true);
@@ -466,6 +479,7 @@ void Executor::End(OpContext& context, Run& run, const wire::ClientReply& writte
 
 void Executor::Erase(const Run& run) {
   if (run.kind == Run::Kind::kProgram) program_queues_.Leave(run);
+  reply_gate_.Ended(run.id());
   runs_.Erase(run.id());
 }
 
@@ -478,6 +492,11 @@ void Executor::Tick(OpContext& context) {
   for (const LongScripts::Paused& paused : long_scripts_.TakeDue(context.now.monotonic)) {
     Run& run = *runs_.Find(paused.run);
     paused.keys.empty() ? RunPrograms(context, run) : AddKeys(context, run, paused.keys);
+  }
+  for (const auto& [id, is_late] : reply_gate_.TakeDue(context)) {
+    Run& run = *runs_.Find(id);
+    run.MoveDeadline(context.now.monotonic + TimeLimit::Patience(node_.options.deadline_default));
+    is_late ? End(context, run, {.error = NoRoomForReply()}) : OpenKeys(context, run);
   }
   for (const uint64_t run : program_queues_.TakeLate(context)) {
     End(context, *runs_.Find(run), {.error = WaitedInLineTooLong()});

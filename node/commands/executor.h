@@ -35,6 +35,7 @@
 #include "node/commands/paced_reads.h"
 #include "node/commands/program_evaluator.h"
 #include "node/commands/program_queues.h"
+#include "node/commands/reply_gate.h"
 #include "node/commands/run.h"
 #include "node/commands/sliced_runs.h"
 #include "node/log/connection_order.h"
@@ -60,6 +61,7 @@ class Executor {
 
   ProgramEvaluator& programs() { return programs_; }
   PacedReads& paced_reads() { return paced_reads_; }
+  ReplyGate& reply_gate() { return reply_gate_; }
   KeyReader& reader() { return reader_; }
   ChunkReader& chunks() { return chunks_; }
   VotedChunks& voted() { return commits_.voted(); }
@@ -158,6 +160,7 @@ class Executor {
   KeyWriter writer_;
   ChunkReader chunks_;
   GrowthGate growth_{node_.options.script_growth_bytes_max};
+  ReplyGate reply_gate_{node_.options.script_growth_bytes_max};
   BlockingRuns blocking_;
   Commits commits_{node_, {queue_, order_, chunks_, writer_, growth_, room_, blocking_}};
   CollectionRuns collections_;

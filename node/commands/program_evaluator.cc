@@ -198,6 +198,11 @@ bool ProgramEvaluator::RunRequests(Run& run, types::Overlay* overlay, const Gues
     run.listings.push_back(listing);
     return node_.logs.Of(run.coordination().bucket).listings().ChangesOf(listing);
   };
+  const auto has_waiters = [&](std::string_view name) {
+    if (room_.empty()) return false;
+    const auto key = std::ranges::find(run.keys(), name, &Run::Key::client_key);
+    return key != run.keys().end() && room_.HasLine(key->key);
+  };
   bool is_slow = false;
   const auto may_continue = [&](Duration used) {
     // Running it again for each missing record would now cost more than waiting for the disk.
@@ -219,7 +224,8 @@ bool ProgramEvaluator::RunRequests(Run& run, types::Overlay* overlay, const Gues
                                .has_waited = waiter != nullptr && waiter->has_slept,
                                .may_continue = std::cref(may_continue),
                                .has_run = std::cref(has_run),
-                               .changes_of = std::cref(changes_of)});
+                               .changes_of = std::cref(changes_of),
+                               .has_waiters = std::cref(has_waiters)});
     // Such a reply cannot be recorded, so the program might run again behind later ones.
     if (request->output.reply.size() > storage::Outcomes::kCommandReplyBytesMax) {
       request->output.id = 0;

@@ -31,6 +31,8 @@ constexpr Duration kSweepWaitMax = std::chrono::milliseconds(50);
 constexpr Duration kRefusalLastsAfter = std::chrono::seconds(1);
 // A new round does not help against a promise from a clock that is far ahead.
 constexpr Duration kNewRoundPause = std::chrono::seconds(30);
+// Nodes with tracking clients ask for invalidations once a second.
+constexpr Duration kTrackedFor = std::chrono::seconds(30);
 // A vote gets one more default deadline for each so many records, or bytes.
 constexpr size_t kVotedRecordsPerDeadline = 1024;
 
@@ -174,7 +176,6 @@ void DatabaseLog::AddOutcome(const storage::LogOutcomes::Request& request, std::
 void DatabaseLog::AddMessages(std::vector<wire::Publication> published, WallTime now,
                               LogEntry* entry) {
   for (wire::Publication& message : published) {
-    entry->has_outcomes = true;
     entry->bytes += message.channel.size() + message.message.size();
     messages_.Add(std::move(message), entry->number, now);
   }
@@ -208,6 +209,7 @@ const std::string& DatabaseLog::Change(WallTime now, LogEntry& entry, std::strin
   // No replica may have `before` then, so the record is logged whole.
   if (!clearings_.empty() && clearings_.Stamp(key, &after)) before.clear();
   if (watched_) watched_->insert(key);
+  if (messages_.is_tracked()) entry.bytes += messages_.AddInvalidation(key, entry.number, now);
   if (!listings_.empty()) listings_.NoteChange(key, before, after, TimeAt(now));
   return entry.Add(std::move(key), std::move(before), std::move(after));
 }
@@ -226,6 +228,8 @@ void DatabaseLog::Clear(OpContext& context, LogEntry& entry, storage::Clearing c
                    .message = database_,
                    .sharded = true},
                   entry.number, context.now.wall);
+  } else if (messages_.is_tracked()) {
+    messages_.AddInvalidation(clearing.first, entry.number, context.now.wall);
   }
   clearings_.Add(std::move(clearing));
 }
@@ -275,9 +279,22 @@ void DatabaseLog::AwaitApply(OpContext& context, LogReply reply, ListingReply re
   result.may_lose_log = WritesThrough() && MayRead() && clearings_.empty();
   reply.reply.result = result.Encode();
   LogEntry& entry = MayRead() ? OpenEntry() : barriers_;
+  if (MayRead() && !messages_.is_tracked()) ReviewTracking(context.now, &entry);
   entry.awaits_apply = true;
   entry.replies.push_back(std::move(reply));
   if (state_ == State::kClosed) Elect(context);
+}
+
+void DatabaseLog::Track(OpContext& context, LogReply reply) {
+  tracked_until_ = context.now.monotonic + kTrackedFor;
+  AwaitApply(context, std::move(reply));
+}
+
+void DatabaseLog::ReviewTracking(Now now, LogEntry* entry) {
+  const bool is_wanted = now.monotonic < tracked_until_;
+  if (is_wanted == messages_.is_tracked()) return;
+  messages_.SetTracked(is_wanted, entry->number, now.wall);
+  entry->has_outcomes = true;
 }
 
 // --- Elections
@@ -366,6 +383,7 @@ Status DatabaseLog::Recover(OpContext& context, const PageReads& found) {
   }
   pages_.BeginTerm(row->pages);
   messages_.BeginTerm(*std::move(unconfirmed));
+  if (messages_.is_tracked()) tracked_until_ = context.now.monotonic + kTrackedFor;
   time_ = voted_time_ = row->time;
   auto cleared = storage::Clearings::Decode(row->clearings);
   if (!cleared) return std::unexpected(cleared.error());
@@ -502,6 +520,7 @@ LogEntry DatabaseLog::TakeNextEntry(OpContext& context) {
   if (!fits || AppliesAlone(decided_)) return {};
   LogEntry entry = std::move(open_.front());
   open_.pop_front();
+  if (messages_.is_tracked() && open_.empty()) ReviewTracking(context.now, &entry);
   if (updates_pages && pages_.Update(NextLockNumber(context), &entry)) {
     context.counters.Add(Count::kLogPagesWritten);
   }

@@ -128,6 +128,8 @@ class DatabaseLog {
   void AwaitApply(OpContext& context, LogReply reply, ListingReply result = {});
   // Likewise, but first it waits a moment for the sweep of a flush.
   void AwaitSweep(OpContext& context, LogReply reply);
+  // Like AwaitApply. For some time from the reply on, entries publish the keys that they change.
+  void Track(OpContext& context, LogReply reply);
   // Another node may lead the database now, so a vote has to precede the next read.
   void NeedConfirmation() { ++confirmations_needed_; }
   // A replica has promised a later round, and so stores nothing of this term. If that lasts
@@ -178,6 +180,8 @@ class DatabaseLog {
   Status ContinueElection(OpContext& context, const OpenedKey& opened);
   Status Recover(OpContext& context, const PageReads& found);
   void Open(OpContext& context);
+  // Begins or ends the invalidations with this entry, which has to be the newest.
+  void ReviewTracking(Now now, LogEntry* entry);
   LogEntry TakeNextEntry(OpContext& context);
   // Whether the entry is applied by a vote of its own, which leaves the row as it is. That costs a
   // sync, and saves every replica from writing the entry's values into a second row.
@@ -210,6 +214,7 @@ class DatabaseLog {
   LogEntry barriers_;  // replies of AwaitApply, until the log is open
   ReplyRecords reply_records_{node_, database_};
   LogMessages messages_{database_};
+  MonotonicTime tracked_until_ = MonotonicTime::min();
   WallTime time_;
   std::vector<LogReply> sweep_waits_;
 

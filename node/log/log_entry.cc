@@ -61,7 +61,14 @@ void LogEntry::Answer(OpContext& context, const AppendResult& result) {
     }
     waiting.reply.needed = result.needed;
     waiting.reply.answered = waiting.reply.primaries = result.answered;
-    AnswerAndCount(context, waiting.origin, std::move(waiting.reply));
+    // A run answers from the inbox, and a connection's reads have to be answered in the order in
+    // which they ran (server/resp/resp_order.h).
+    if (!context.inbox.parts.empty() && waiting.effect == LogReply::Effect::kNone &&
+        waiting.origin.has_client() && waiting.origin.position.lane != 0) {
+      context.inbox.parts.push_back({.reply = std::move(waiting.reply), .reader = waiting.origin});
+    } else {
+      AnswerAndCount(context, waiting.origin, std::move(waiting.reply));
+    }
   }
 }
 

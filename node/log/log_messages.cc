@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "storage/key.h"
 
 namespace eddy::node {
 
@@ -14,6 +15,8 @@ constexpr uint64_t kNumbersPerMillisecond = 1024;
 // is still published. If the leader dies first, the subscribers are disconnected.
 constexpr size_t kMessageBytesInRowMax = size_t{4} << 20;
 constexpr size_t kBytesAroundLogMessage = 11;
+// A member that has lost the last notice would otherwise find its gap only with the next message.
+constexpr Duration kRemindsMemberAfter = std::chrono::seconds(1);
 
 void AppendLogMessage(std::string* encoded, const wire::Publication& message) {
   AppendVarint(encoded, message.op);
@@ -31,8 +34,11 @@ Result<LogMessages::Decoded> LogMessages::Decode(std::string_view encoded) {
   decoded.last_number = reader.Varint();
   decoded.previous = reader.Varint();
   while (reader.ok() && !reader.AtEnd()) {
+    const uint64_t number = reader.Varint();
+    decoded.is_tracked = number == 0 && reader.AtEnd();
+    if (decoded.is_tracked) break;
     wire::Publication& message = decoded.messages.emplace_back();
-    message.op = reader.Varint();
+    message.op = number;
     message.sharded = reader.U8() != 0;
     message.channel = reader.Bytes();
     message.message = reader.Bytes();
@@ -44,6 +50,7 @@ Result<LogMessages::Decoded> LogMessages::Decode(std::string_view encoded) {
 void LogMessages::BeginTerm(Decoded found) {
   last_number_ = std::max(found.last_number, delivered_);
   dropped_ = found.previous;
+  is_tracked_ = found.is_tracked;
   undecided_.clear();
   published_.clear();
   published_bytes_ = 0;
@@ -61,6 +68,40 @@ void LogMessages::Add(wire::Publication message, uint64_t entry, WallTime now) {
   const auto milliseconds = static_cast<uint64_t>(now.time_since_epoch().count());
   message.op = last_number_ = std::max(last_number_ + 1, milliseconds * kNumbersPerMillisecond);
   Keep(std::move(message), entry);
+}
+
+void LogMessages::Post(OpContext& context, PeerIndex member, wire::Publication message) {
+  Add(std::move(message), 0, context.now.wall);
+  DecideFirst(context.now.monotonic);
+  if (published_bytes_ > kMessageBytesInRowMax) Advance(context, {&member, 1});
+}
+
+void LogMessages::SetTracked(bool is_tracked, uint64_t entry, WallTime now) {
+  is_tracked_ = is_tracked;
+  Add({.channel = std::string(kTrackingChannel), .message = database_, .sharded = true}, entry,
+      now);
+}
+
+size_t LogMessages::AddInvalidation(std::string_view key, uint64_t entry, WallTime now) {
+  const auto named = storage::DecodeKey(key);
+  if (!named) return 0;
+  std::string channel = std::string(kInvalidationPrefix) + database_;
+  // One command may change many chunks of a key.
+  if (!undecided_.empty() && undecided_.back().entry == entry) {
+    const wire::Publication& last = undecided_.back().message;
+    if (last.sharded && last.message == named->key && last.channel == channel) return 0;
+  }
+  Add({.channel = std::move(channel), .message = std::string(named->key), .sharded = true}, entry,
+      now);
+  return undecided_.back().bytes();
+}
+
+const LogMessages::Kept& LogMessages::DecideFirst(MonotonicTime now) {
+  Kept& kept = published_.emplace_back(std::move(undecided_.front()));
+  undecided_.pop_front();
+  kept.published_at = now;
+  published_bytes_ += kept.bytes();
+  return kept;
 }
 
 std::array<LogMessages::Messages, 2> LogMessages::MessagesOf(storage::EntryRange entries) const {
@@ -107,17 +148,15 @@ std::string LogMessages::Encode(storage::EntryRange entries) const {
   AppendVarint(&encoded, last_number_);
   AppendVarint(&encoded, previous);
   for (; next != held.end(); ++next) AppendLogMessage(&encoded, (*next)->message);
+  if (is_tracked_) AppendVarint(&encoded, 0);
   return encoded;
 }
 
 void LogMessages::Publish(OpContext& context, uint64_t last_entry,
                           std::span<const PeerIndex> members) {
   SkipTo(context, dropped_);
-  for (; !undecided_.empty() && undecided_.front().entry <= last_entry; undecided_.pop_front()) {
-    Kept& kept = published_.emplace_back(std::move(undecided_.front()));
-    kept.published_at = context.now.monotonic;
-    published_bytes_ += kept.bytes();
-    Deliver(context, kept.message);
+  while (!undecided_.empty() && undecided_.front().entry <= last_entry) {
+    Deliver(context, DecideFirst(context.now.monotonic).message);
     // Keeps each notice small, and frees the messages that it has carried.
     if (published_bytes_ > kMessageBytesInRowMax) Advance(context, members);
   }
@@ -129,7 +168,10 @@ void LogMessages::Advance(OpContext& context, std::span<const PeerIndex> members
   uint64_t confirmed = UINT64_MAX;
   for (const PeerIndex peer : members) {
     if (context.peers.Connected(peer)) SendUnsent(context, peer);
-    if (context.peers.Reachable(peer)) confirmed = std::min(confirmed, members_[peer].confirmed);
+    // Without a row, it costs no vote anything to keep messages for a member that is away.
+    if (context.peers.Reachable(peer) || database_.empty()) {
+      confirmed = std::min(confirmed, members_[peer].confirmed);
+    }
   }
   for (; !published_.empty(); published_.pop_front()) {
     const Kept& oldest = published_.front();
@@ -149,14 +191,18 @@ void LogMessages::SendUnsent(OpContext& context, PeerIndex peer) {
   }
   const auto number = [](const Kept& kept) { return kept.message.op; };
   auto unsent = std::ranges::upper_bound(published_, member.sent, {}, number);
-  if (unsent == published_.end() && member.sent >= dropped_) return;
+  const bool reminds = member.confirmed < member.sent &&
+                       context.now.monotonic >= member.sent_at + kRemindsMemberAfter;
+  if (unsent == published_.end() && member.sent >= dropped_ && !reminds) return;
+  member.sent_at = context.now.monotonic;
   const uint64_t previous = std::max(member.sent, dropped_);
   member.sent = published_.empty() ? dropped_ : number(published_.back());
   std::string encoded;
   AppendVarint(&encoded, member.sent);
   AppendVarint(&encoded, previous);
   for (; unsent != published_.end(); ++unsent) AppendLogMessage(&encoded, unsent->message);
-  context.Send(peer, wire::Publication{.channel = database_,
+  context.Send(peer, wire::Publication{.op = life_,
+                                       .channel = database_,
                                        .message = std::move(encoded),
                                        .kind = wire::Publication::Kind::kLogged});
 }
@@ -167,20 +213,29 @@ void LogMessages::Receive(OpContext& context, PeerIndex from, const wire::Public
     confirmed = std::max(confirmed, notice.op);
     return;
   }
+  if (auto confirmation = Take(context, notice)) context.Send(from, *std::move(confirmation));
+}
+
+std::optional<wire::Publication> LogMessages::Take(OpContext& context,
+                                                   const wire::Publication& notice) {
   auto decoded = Decode(notice.message);
-  if (!decoded) return context.counters.Add(Count::kRefusedMalformed);
+  if (!decoded) {
+    context.counters.Add(Count::kRefusedMalformed);
+    return std::nullopt;
+  }
   SkipTo(context, decoded->previous);
   for (wire::Publication& message : decoded->messages) Deliver(context, std::move(message));
-  context.Send(from, wire::Publication{.op = decoded->last_number,
-                                       .channel = database_,
-                                       .message = {},
-                                       .kind = wire::Publication::Kind::kLoggedAck});
+  return wire::Publication{.op = decoded->last_number,
+                           .channel = database_,
+                           .message = {},
+                           .kind = wire::Publication::Kind::kLoggedAck};
 }
 
 void LogMessages::SkipTo(OpContext& context, uint64_t number) {
   if (number <= delivered_) return;
   // A node that has just started has missed nothing that is older than its subscribers.
   const bool is_first = std::exchange(delivered_, number) == 0;
+  if (!is_first) context.counters.Add(Count::kMessageGaps);
   const auto now_ms = static_cast<uint64_t>(context.now.wall.time_since_epoch().count());
   const uint64_t age_ms = now_ms - std::min(now_ms, number / kNumbersPerMillisecond);
   context.effects.published.push_back({.op = is_first ? age_ms : 0,

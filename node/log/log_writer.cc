@@ -121,7 +121,7 @@ bool LogWriter::Record(OpContext& context, const EditQueue::Edit& edit, const Do
   // The next leader would run it again, after the commands behind it.
   const bool keeps_place =
       done.is_pipelined && done.reply.size() <= storage::Outcomes::kCommandReplyBytesMax;
-  if (!needs_sync && !keeps_place) return false;
+  if (!needs_sync && !keeps_place && !done.publishes) return false;
   entry->has_outcomes |= needs_sync;
   node_.logs.Of(edit.coordination.bucket).AddOutcome(*request, done.reply, context.now.wall, entry);
   return true;
@@ -331,7 +331,6 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   const bool has_changed = *record != opened->record;
   if (!has_changed) expiry_.AfterRead(context, log, *record);
   LogEntry& entry = log.OpenEntry();
-  const bool has_effect = AddEvents(context, edit, reply.result, &entry) || has_changed;
   if (has_changed) {
     if (edit.work == EditQueue::ChunkWork::kJoin && node_.MayClear(coordination) &&
         WasFlushedDuringRestore(opened->record, log.TimeAt(context.now.wall))) {
@@ -345,6 +344,8 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
     record = log.Change(context.now.wall, entry, opened->key, std::move(opened->record),
                         std::move(*record));
   }
+  // The events follow the invalidation of their key.
+  const bool has_effect = AddEvents(context, edit, reply.result, &entry) || has_changed;
   if (coordination.shows_context) {
     reply.result.clear();
     reply.context =
@@ -425,14 +426,16 @@ void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& wr
     expiry_.AfterRun(context, run, std::move(found), &entry);
   }
   // A push and a pop leave no change, and neither may run again.
-  const bool has_effect = AddMessages(context, run, &entry) || has_changed || run.outcome.grows;
-  bool is_recorded = false;
+  const bool has_effect = has_changed || run.outcome.grows;
+  const bool publishes = AddMessages(context, run, &entry);
+  bool is_recorded = publishes;
   for (const node::Run::Request& each : run.requests) {
     if (!each.reply || each.reply->error || run.stage != node::Run::Stage::kWriting) continue;
     const Coordination& asked = each.edit.coordination;
     is_recorded |= Record(context, each.edit,
                           {.reply = asked.shows_context ? std::string_view() : each.reply->result,
                            .has_effect = has_effect,
+                           .publishes = publishes,
                            .is_pipelined = asked.origin.position.lane != 0 || each.output.id != 0,
                            .is_program = is_program},
                           &entry);

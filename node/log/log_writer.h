@@ -47,6 +47,7 @@ class LogWriter {
   struct Done {
     std::string_view reply;
     bool has_effect = false;
+    bool publishes = false;     // it must not run again, but needs no sync
     bool is_pipelined = false;  // later commands of its connection may be under way
     bool is_program = false;
   };

@@ -20,6 +20,8 @@ Error WaitedTooLong(Awaited::Kind kind) {
       return {Code::kTimeout,
               "the deadline passed before a majority of the replicas agreed on the key's value; "
               "try again, or run 'eddyctl status'"};
+    case Awaited::Kind::kMove:
+      return {Code::kBusy, "nothing done: the key is moving to another database; try again"};
     case Awaited::Kind::kLock:
       break;
   }

@@ -26,6 +26,7 @@ struct Awaited {
     kConversion,  // of the database `name` to a replicated log (node/log/database_logs.h)
     kVote,        // a majority of the replicas agree on the value of the key `name`
     kLock,        // a transaction releases the key `name`
+    kMove,        // the hold `name` ends (node/log/move_holds.h)
   };
   Kind kind = Kind::kEndOfPause;
   std::string name = {};

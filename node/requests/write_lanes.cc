@@ -60,17 +60,6 @@ bool WriteLanes::IsBehindParked(const LanePosition& position) const {
          found->second.writes.begin()->first < position.serial;
 }
 
-void WriteLanes::NoteFailure(const LanePosition& position, MonotonicTime until) {
-  if (position.lane == 0 || IsBehindFailed(position)) return;
-  failures_[position.lane] = {position.serial, serial_, until};
-}
-
-bool WriteLanes::IsBehindFailed(const LanePosition& position) const {
-  const auto found = failures_.find(position.lane);
-  return found != failures_.end() && position.serial > found->second.serial &&
-         position.serial <= found->second.last_behind;
-}
-
 void WriteLanes::Wake() {
   for (auto& [lane, parked] : parked_) {
     parked.not_before = MonotonicTime::min();
@@ -80,8 +69,6 @@ void WriteLanes::Wake() {
 
 std::vector<ParkedWrite> WriteLanes::Tick(const OpContext& context) {
   const MonotonicTime now = context.now.monotonic;
-  std::erase_if(failures_,
-                [&](const auto& each) { return context.Extended(each.second.until) < now; });
   std::vector<ParkedWrite> expired;
   for (auto& [lane, parked] : parked_) {
     for (auto each = parked.writes.begin(); each != parked.writes.end();) {

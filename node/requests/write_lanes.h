@@ -65,11 +65,6 @@ class WriteLanes {
   // The parked writes of lanes that are empty and do not rest, each lane's in order.
   std::vector<ParkedWrite> TakeDue(MonotonicTime now);
 
-  // A write to a replicated log has failed, and its client may repeat it. The writes that are
-  // behind it by now must not overtake that. They have all ended at `until`.
-  void NoteFailure(const LanePosition& position, MonotonicTime until);
-  bool IsBehindFailed(const LanePosition& position) const;
-
   bool IsBehindParked(const LanePosition& position) const;
   size_t parked() const { return parked_count_; }
 
@@ -87,13 +82,6 @@ class WriteLanes {
     uint64_t last_effective = 0;  // of the lane, once that is empty
   };
 
-  struct Failure {
-    uint64_t serial = 0;
-    uint64_t last_behind = 0;
-    MonotonicTime until;
-  };
-
-  std::map<uint64_t, Failure> failures_;  // by lane
   // Those with writes in flight.
   FlatMap<uint64_t, Lane> lanes_;
   std::map<uint64_t, Parked> parked_;  // by lane

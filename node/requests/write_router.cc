@@ -15,9 +15,6 @@ namespace eddy::node {
 
 namespace {
 
-// After a failed write's deadline, those behind it may still be resent.
-constexpr Duration kFailureKeptFor = std::chrono::seconds(30);
-
 // Whether this node's store takes longer to begin a write than another replica takes to end it.
 bool OwnStoreIsSlow(OpContext& context, const Placement& placement) {
   Peers& peers = context.peers;
@@ -126,15 +123,8 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
     if (!to) return std::nullopt;
     if (target.logged && routing->round != 0) lanes_.Number(routing->round, &origin->position);
   } else {
-    if (target.logged && FollowsFailure(*origin)) {
-      GiveUpRouting(context, *origin, routing, LeaderIsChanging());
-      return std::nullopt;
-    }
     to = Choose(context, target, *request, needs_leader, routing);
     if (!to) {
-      if (target.logged && request->IsWrite()) {
-        lanes_.NoteFailure(origin->position, deadline + kFailureKeptFor);
-      }
       GiveUpRouting(context, *origin, routing, NoReplicaReachable());
       return std::nullopt;
     }
@@ -264,7 +254,6 @@ void WriteRouter::Park(OpContext& context, ParkedWrite&& write, Duration rest) {
     return lanes_.Park(std::move(write), context.now.monotonic + rest);
   }
   context.counters.Add(Count::kRefusedBusy);
-  NoteFailure(write);
   AnswerError(context, write.origin,
               {Code::kBusy, "nothing done: too many writes wait on this node; slow down"}, 0, 0);
 }
@@ -284,7 +273,6 @@ void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
   const Error& error = *reply.reply.error;
   if (routing.passed_over && !may_be_stopping &&
       (error.code == Code::kBusy || error.reason == Reason::kDiskFull)) {
-    if (error.code == Code::kBusy) NoteFailure(write);
     return Answer(context, write.origin, std::move(reply.reply));
   }
   // A vote that misses one command's deadline fails all commands that wait for it. Passing over the
@@ -349,20 +337,10 @@ bool WriteRouter::IsAbandoned(const Origin& forwarded) const {
   return reset != serials_at_reset_.end() && forwarded.position.serial < reset->second;
 }
 
-void WriteRouter::NoteFailure(const ParkedWrite& write) {
-  if (!write.routing.has_log || !write.request.IsWrite()) return;
-  lanes_.NoteFailure(write.origin.position, write.deadline + kFailureKeptFor);
-}
-
-// A resent command may have run already, and refusing it would lose its reply.
-bool WriteRouter::FollowsFailure(const Origin& origin) const {
-  return !origin.command.repeated && lanes_.IsBehindFailed(origin.position);
-}
-
 bool WriteRouter::WouldOvertake(const Origin& origin) const {
   if (origin.position.lane == 0) return false;
   const ToForwarder* const from = origin.forwarder();
-  if (from == nullptr) return lanes_.IsBehindParked(origin.position) || FollowsFailure(origin);
+  if (from == nullptr) return lanes_.IsBehindParked(origin.position);
   if (IsAbandoned(origin)) return true;
   const auto round = redirected_.find(from->peer);
   return round != redirected_.end() && origin.position.lane <= round->second;
@@ -376,12 +354,6 @@ void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply)
       (SendsBack(*reply.error) || Redirects(origin, reply)) && !IsAbandoned(origin)) {
     uint64_t& round = redirected_[from->peer];
     round = std::max(round, origin.position.lane);
-  }
-  if (reply.error && reply.error->code == Code::kUnavailable && SendsBack(*reply.error) &&
-      origin.command) {
-    if (const auto own = kept_.find(origin.position.serial); own != kept_.end()) {
-      lanes_.NoteFailure(origin.position, own->second.deadline + kFailureKeptFor);
-    }
   }
   if (!kept_.empty()) kept_.erase(origin.position.serial);
   if (origin.command && !origin.forwarder()) {
@@ -407,7 +379,6 @@ void WriteRouter::Reset(PeerIndex peer) {
 void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
   if (leadership_.Advance(context.now.monotonic, members, &context.effects.sends)) lanes_.Wake();
   for (ParkedWrite& write : lanes_.Tick(context)) {
-    NoteFailure(write);
     GiveUpRouting(context, write.origin, &write.routing, ParkedTooLong());
   }
 }
@@ -421,7 +392,6 @@ std::vector<ParkedWrite> WriteRouter::TakeDue(OpContext& context,
   std::vector<ParkedWrite> due;
   for (ParkedWrite& write : lanes_.TakeDue(now)) {
     if (write.overtaken || context.IsLate(write)) {
-      NoteFailure(write);
       GiveUpRouting(context, write.origin, &write.routing,
                     write.overtaken ? LeaderIsChanging() : ParkedTooLong());
       continue;

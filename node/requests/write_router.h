@@ -110,9 +110,6 @@ class WriteRouter {
   void Park(OpContext& context, ParkedWrite&& write, Duration rest);
   void Close(const wire::CommandId& command, size_t reply_bytes);
   bool IsAbandoned(const Origin& forwarded) const;
-  // Call it before a write that routing gives up is answered.
-  void NoteFailure(const ParkedWrite& write);
-  bool FollowsFailure(const Origin& origin) const;
 
   Leadership leadership_;
   WriteLanes lanes_;

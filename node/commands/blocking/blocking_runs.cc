@@ -1,12 +1,14 @@
 #include "node/commands/blocking/blocking_runs.h"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/words.h"
+#include "storage/lifetime.h"
 #include "storage/record_codec.h"
 
 namespace eddy::node {
@@ -58,8 +60,22 @@ void BlockingRuns::PutToSleep(OpContext& context, Run& run) {
                   .waiting = wire::Waiting::kBegun});
     node_.operations.recent().Forget(request.id());
     room_.Sleep(request.id(), room_.Find(request.id())->keys, output.rivals);
+    if (!output.rivals.empty()) WakeAtExpiry(context.now.monotonic, run, request);
     return true;
   });
+}
+
+// XREADGROUP fails when its stream expires, which changes no record.
+void BlockingRuns::WakeAtExpiry(MonotonicTime now, Run& run, const Run::Request& request) {
+  constexpr std::chrono::milliseconds kWaitMax = std::chrono::hours(24);
+  for (const std::string& name : request.keys) {
+    const Run::Key& key = run.KeyNamed(name);
+    if (key.opened.record.empty()) continue;
+    const WallTime until = storage::LifetimeOf(key.opened.record, /*is_chunk=*/false).visible_until;
+    if (until == storage::Lifetime::kNever || until <= run.time || !room_.HasLine(key.key))
+      continue;
+    room_.ChangeAt(key.key, now + std::min(until - run.time, kWaitMax));
+  }
 }
 
 void BlockingRuns::MarkDrained(Run& run) {

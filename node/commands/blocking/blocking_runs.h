@@ -25,6 +25,8 @@ class BlockingRuns {
   void NoteTaken(const Run& run);
 
  private:
+  void WakeAtExpiry(MonotonicTime now, Run& run, const Run::Request& request);
+
   const Services node_;
   WaitingRoom& room_;
 };

@@ -1,5 +1,6 @@
 #include "node/commands/blocking/waiting_room.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -93,8 +94,13 @@ void WaitingRoom::Leave(RequestId request, bool took) {
 void WaitingRoom::LeaveToTake(RequestId request, MonotonicTime until) {
   const Waiter* const waiter = Find(request);
   if (waiter == nullptr) return;
-  for (const std::string& key : waiter->keys) reserved_.try_emplace(key, until);
+  for (const std::string& key : waiter->keys) ChangeAt(key, until);
   Leave(request, true);
+}
+
+void WaitingRoom::ChangeAt(const std::string& key, MonotonicTime at) {
+  MonotonicTime& due = reserved_.try_emplace(key, at).first->second;
+  due = std::min(due, at);
 }
 
 void WaitingRoom::Tick(MonotonicTime now) {

@@ -61,6 +61,9 @@ class WaitingRoom {
   // Likewise, and somebody is about to change its keys for it. In case nobody does, the next in
   // line looks at the first Tick from `until` on.
   void LeaveToTake(RequestId request, MonotonicTime until);
+  // Counts the key as changed at the first Tick from `at` on. Requires HasLine.
+  void ChangeAt(const std::string& key, MonotonicTime at);
+  bool HasLine(const std::string& key) const { return lines_.contains(key); }
   void Tick(MonotonicTime now);
   // Its node is gone: whoever has come from there sleeps for nobody, and whoever looks is to leave.
   void LeaveFrom(PeerIndex node);
