@@ -72,6 +72,8 @@ class Front {
     bool is_certain = true;  // the quorum does not depend on members that are suspected
   };
   virtual Leaders LeadersOf(std::string_view /*bucket*/) { return {}; }
+  // Whether a majority has chosen this node to lead the logged database.
+  virtual bool Leads(std::string_view /*database*/) { return false; }
   // The setting that would move a logged database to its next replica. The error is a Redis reply.
   virtual Result<ring::LeaderSettings> PlanFailover(std::string_view /*database*/) {
     return Fail(Code::kUnsupported, "ERR this node cannot move leaders");

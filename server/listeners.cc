@@ -101,7 +101,7 @@ class Listeners::PortFront final : public Front {
     const bool sharded = publication.sharded && publication.channel != RespScripts::kLoadChannel;
     const uint16_t slot = sharded ? ring::SlotOf(publication.channel) : uint16_t{0};
     const ring::RegionMask later = listeners_.held_events_.Hold(now().monotonic, publication);
-    backend_.peers->Publish(layout(), std::move(publication), [&](NodeId peer) {
+    listeners_.SendToPeers(std::move(publication), [&](NodeId peer) {
       if (later != 0 && listeners_.IsInRegions(peer, later)) return false;
       return !sharded || interest.Wants(peer, slot, now().monotonic);
     });
@@ -144,6 +144,10 @@ class Listeners::PortFront final : public Front {
       std::rotate(leaders.members.begin(), elected, elected + 1);
     }
     return leaders;
+  }
+  bool Leads(std::string_view database) override {
+    const auto chosen = backend_.shard->node().LeadersOf(database);
+    return chosen && chosen->elected == backend_.shard->node().id();
   }
   Result<ring::LeaderSettings> PlanFailover(std::string_view database) override {
     const node::Node& node = backend_.shard->node();
@@ -193,8 +197,8 @@ Listeners::Listeners(const ProcessContext& context, Options options)
                                     .authority = options_.authority}),
       held_events_([this](std::string_view bucket) { return own_front_->CopiesOf(bucket); },
                    [this](wire::Publication event, ring::RegionMask to) {
-                     backend_.peers->Publish(own_front_->layout(), std::move(event),
-                                             [&](NodeId peer) { return IsInRegions(peer, to); });
+                     SendToPeers(std::move(event),
+                                 [&](NodeId peer) { return IsInRegions(peer, to); });
                    }),
       key_watch_(
           own_front_.get(), &resp_clients_.events(),
@@ -211,6 +215,9 @@ Listeners::Listeners(const ProcessContext& context, Options options)
   // A shorter script costs less to send each time than to look up.
   constexpr size_t kNamedScriptBytesMin = 1024;
   resp_clients_.named_script_bytes_min = kNamedScriptBytesMin;
+  // Only a request of its own is checked against that limit.
+  resp_clients_.batch_limits.part_bytes_max =
+      std::min<size_t>(resp_clients_.batch_limits.part_bytes_max, context.config.value_bytes_max);
   resp_clients_.sentinel().port = context.config.sentinel;
   resp_clients_.clients_max =
       std::min<size_t>(options_.clients_max, context.config.connections_max);
@@ -324,7 +331,8 @@ bool Listeners::IsMasterOf(std::string_view key) {
 
 bool Listeners::IsInRegions(NodeId peer, ring::RegionMask regions) const {
   const ring::Layout& layout = own_front_->layout();
-  return ring::HasRegion(regions, layout.RegionOf(*layout.Find(peer)).id());
+  const ring::Member* const member = layout.Find(peer);
+  return member != nullptr && ring::HasRegion(regions, layout.RegionOf(*member).id());
 }
 
 std::optional<QuorumView> Listeners::QuorumOf(std::string_view bucket, bool counts_suspects) const {
@@ -414,6 +422,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
   if (view.layouts) native_.SetCluster(view.layouts->origin());
+  resp_clients_.common_format = view.common_format;
 }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
@@ -437,6 +446,21 @@ void Listeners::Receive(NodeId from, const wire::Publication& publication) {
     return resp_clients_.sentinel().names.Receive(publication.message);
   }
   Deliver(publication);
+  NoteMessage(from, publication);
+}
+
+void Listeners::SendToPeers(wire::Publication publication,
+                            const std::function<bool(NodeId)>& wants) {
+  const bool is_for_subscribers =
+      publication.kind == wire::Publication::Kind::kMessage &&
+      !(publication.sharded && publication.channel == RespScripts::kLoadChannel);
+  if (!is_for_subscribers || view_.common_format < storage::kFormatOfOrderedMessages) {
+    return backend_.peers->Publish(own_front_->layout(), std::move(publication), wants);
+  }
+  backend_.shard->node().Publish(own_front_->now(), publication, wants);
+}
+
+void Listeners::NoteMessage(NodeId from, const wire::Publication& publication) {
   if (publication.sharded && publication.channel != RespScripts::kLoadChannel) {
     shard_interest().NoteMessage(from, publication.channel, context_.monotonic());
   }

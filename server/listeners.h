@@ -90,6 +90,8 @@ class Listeners {
   void Broadcast(wire::Publication publication);
   // From another node.
   void Receive(NodeId from, const wire::Publication& publication);
+  // That node has sent the message here, so it may have to learn that nobody needs it.
+  void NoteMessage(NodeId from, const wire::Publication& publication);
   ShardInterest& shard_interest() { return resp_clients_.channels().interest(); }
   SubscriberCounts& subscriber_counts() { return resp_clients_.channels().counts(); }
 
@@ -135,6 +137,7 @@ class Listeners {
   void SwitchPort(TcpConnection* connection, std::string_view preamble);
   std::unique_ptr<Session> MakeRedisSession(RespPort port, TcpConnection* connection);
   bool IsMasterOf(std::string_view key);
+  void SendToPeers(wire::Publication publication, const std::function<bool(NodeId)>& wants);
   bool IsInRegions(NodeId peer, ring::RegionMask regions) const;
   // nullopt: this node is not a member of a cluster, or lacks the vote that the bucket needs.
   std::optional<QuorumView> QuorumOf(std::string_view bucket, bool counts_suspects) const;

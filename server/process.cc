@@ -515,6 +515,12 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   const auto* const publication = std::get_if<wire::Publication>(&message);
   if (publication != nullptr && !publication->is_of_log()) {
     listeners_->Receive(from, *publication);
+  } else if (publication != nullptr && publication->channel.empty()) {
+    // Those of node/log/direct_messages.h.
+    const std::vector<wire::Publication>& published = shard_->node().effects().published;
+    size_t next = published.size();
+    shard_->Receive(from, std::move(message));
+    for (; next < published.size(); ++next) listeners_->NoteMessage(from, published[next]);
   } else if (cluster::IsOfCluster(message)) {
     cluster_->Receive(clock_.ReadOwn(), from, std::move(message));
     // At once: a command of the same turn would go by settings that the cluster has left behind.

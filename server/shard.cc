@@ -124,6 +124,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
       [this](std::string_view key, storage::Tier tier) { return store_.Peek(key, tier); });
   node_.SetReplicaReader(
       [this](std::string_view key, storage::Tier tier) { return store_.PeekExactly(key, tier); });
+  node_.SetReplyRoom([this](NodeId forwarder) { return HasRoomForReply(forwarder); });
   node_.SetSizeEstimator([this](std::string_view key) {
     return sizes_.empty() ? 0 : sizes_.BytesOf(storage::TokenOfKey(key));
   });

@@ -13,7 +13,7 @@ void CacheFeed::Tick(Now now) {
     if (tail.refused() || tail.lists()) return Leave();
     begun = begun && tail.begun();
     const auto page = tail.Next(now.monotonic);
-    if (!page) continue;
+    if (!page || tracking_.FollowsLog(database)) continue;
     for (const std::string& key : page->keys) tracking_.Changed(key, database);
   }
   if (begun) tracking_.Fed();

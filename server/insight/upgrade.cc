@@ -23,6 +23,7 @@ struct FormatFeature {
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {19, "CONFIG SET lua-time-limit"},
     {19, "cheap listings after a flush"},
+    {19, "ordered invalidations, resent messages outside replicated logs, and an isolated MOVE"},
     {19, "small votes in a replicated log while a member is slow or dead"},
     {19, "restarts without rebuilding the Merkle trees of colocated databases"},
 });

@@ -51,6 +51,10 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"log_votes", "Entries of replicated logs that this node proposed, empty ones included."},
     {"log_quorum_reads",
      "Keys that this node, as a log's leader, read from a quorum instead of its own memory."},
+    {"message_gaps",
+     "Times this node had missed messages, and closed its subscribers and tracking clients."},
+    {"large_replies_delayed",
+     "Scripts and transactions that had to run again when there was memory for their reply."},
     {"log_pages_written",
      "Times this node moved replies and messages that a slow node had not confirmed out of a log's "
      "row."},

@@ -40,6 +40,9 @@ class Outlet {
   virtual void Wake() = 0;
   // That were appended and have not left this process.
   virtual size_t unsent_bytes() const { return 0; }
+  // That have arrived, perhaps only in the kernel, and that the session has not taken. With TLS it
+  // is an upper bound. Not valid during Consume.
+  virtual size_t UnreadBytes() { return 0; }
   // The client has much to read: the session takes no more input. Consume is called again later.
   virtual bool behind() const { return false; }
   // Whether a request can start beside `running` reads; pass 0 for a write. If not, ask again after
@@ -76,6 +79,10 @@ class Session {
   // Whether it waits for something that may never come, and takes nothing until then. The end of
   // the connection ends it.
   virtual bool waits() const { return false; }
+  // Whether the requests that have arrived still run after the client has reset the connection.
+  virtual bool outlasts_client() const { return false; }
+  // The output that was appended is about to leave. Never called during Consume.
+  virtual void BeforeSend() {}
   // The client has caught up since Outlet::MayStart said no.
   virtual void Resume() {}
   // Nothing has come for a while, and nothing is awaited: memory kept for the next request can go.

@@ -365,7 +365,10 @@ void TcpConnection::AllocateInput(uv_buf_t* buffer) {
 void TcpConnection::OnRead(ssize_t size, char* buffer) {
   if (size == 0 || closed()) return;
   if (size == UV_EOF) return OnEnd();
-  if (size < 0) return CloseForError(static_cast<int>(size));
+  if (size < 0) {
+    input_ended_ |= was_reset_ || size == UV_ECONNRESET || size == UV_EPIPE;
+    return CloseForError(static_cast<int>(size));
+  }
   shared_->bytes_read += static_cast<uint64_t>(size);
   if (stage_ != Stage::kOpen) return;
   read_since_check_ = true;
@@ -389,8 +392,20 @@ void TcpConnection::OnRead(ssize_t size, char* buffer) {
 
 void TcpConnection::CloseForError(int error) {
   was_reset_ = error == UV_ECONNRESET || error == UV_EPIPE;
-  Close(was_reset_ ? "" : uv_strerror(error));
+  if (!was_reset_) return Close(uv_strerror(error));
+  if (stage_ != Stage::kOpen || !session_->outlasts_client()) return Close("");
+  SetReading();
+  Flush();
 }
+
+void TcpConnection::DropOutput() {
+  pieces_.clear();
+  pieces_bytes_ = shared_bytes_ = 0;
+  shared_->buffers.TakeBack(&out_);
+  Account();
+}
+
+size_t TcpConnection::UnreadBytes() { return input_.size() + KernelUnreadBytes(&socket_); }
 
 void TcpConnection::OnEnd() {
   input_ended_ = true;
@@ -528,12 +543,14 @@ void TcpConnection::QueueFlush() {
 
 void TcpConnection::Flush(ConnectionBatch* batch) {
   if (closed() || stage_ == Stage::kConnecting) return;
+  if (stage_ == Stage::kOpen) session_->BeforeSend();
   if (unsent_bytes() > shared_->limits.unsent_bytes_max) return Evict("does not read its replies");
   if (writing_) {
     EndMessage();
     return Account();
   }
   if (sealed()) SealOutput();
+  if (was_reset_) DropOutput();
   if (!pieces_.empty()) return WriteRest(0);
   if (out_.empty()) {
     shared_->buffers.TakeBack(&out_);
@@ -599,6 +616,7 @@ void TcpConnection::OnWritten(int status) {
 void TcpConnection::OnFlushed() {
   if (stage_ == Stage::kOpen) {
     if (input_ended_ && !backlog_ && !session_->awaiting()) return Close("");
+    if (was_reset_ && (session_->waits() || !session_->outlasts_client())) return Close("");
     // The session may have waited for room.
     if (!input_.empty() || deferred_) QueueWoken();
     return SetReading();

@@ -189,6 +189,7 @@ class TcpConnection final : public Outlet {
   void Evict(std::string_view reason) override;
   void Wake() override;
   bool crowded() const override { return shared_->crowded(); }
+  size_t UnreadBytes() override;
   bool behind() const override;
   bool MayStart(size_t running) override;
   void NoteReply(size_t bytes) override { window_.NoteReply(bytes); }
@@ -242,6 +243,7 @@ class TcpConnection final : public Outlet {
   void OnSealed(std::string_view bytes);
   void OnSaid(std::string_view bytes);
   void CloseForError(int error);
+  void DropOutput();
   void OnEnd();
   void SealOutput();
   // After input was used or kept.
@@ -292,9 +294,9 @@ class TcpConnection final : public Outlet {
   bool reading_ = false;
   bool stopped_ = false;  // StopConsuming
   bool input_ended_ = false;
-  bool was_reset_ = false;
-  bool backlog_ = false;   // input_ may hold whole requests
-  bool deferred_ = false;  // MayStart has said no because the client is behind
+  bool was_reset_ = false;  // if it is still open, its output is dropped
+  bool backlog_ = false;    // input_ may hold whole requests
+  bool deferred_ = false;   // MayStart has said no because the client is behind
   ReplyWindow window_;
 
   std::unique_ptr<Preamble> preamble_;  // until it has left or arrived

@@ -1,11 +1,16 @@
 #include "server/resp/resp_clients.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "node/log/log_messages.h"
+#include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_transaction.h"
 #include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_pipeline.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -19,6 +24,7 @@ void RespClients::Tick(Front* front) {
   const MonotonicTime now = front->now().monotonic;
   if (pause_.IsOver(now)) pause_.End(clients_);
   replica_waits_.Tick(front);
+  leader_watch_.Tick(front);
   sentinel_.Tick(front, clients_, &channels_);
   statistics_.Sample(now, commands_total_);
 }
@@ -31,17 +37,72 @@ void RespClients::Deliver(const wire::Publication& publication) {
   if (publication.sharded && publication.channel == wire::Publication::kFlushChannel) {
     return tracking().ForgetAll();
   }
+  if (publication.sharded && publication.channel.starts_with(node::kInvalidationPrefix)) {
+    const auto database = tracking_.LogNamed(
+        std::string_view(publication.channel).substr(node::kInvalidationPrefix.size()));
+    if (database) return tracking_.Changed(publication.message, database);
+  }
+  if (publication.sharded && publication.channel == node::kTrackingChannel) {
+    const auto database = tracking_.LogNamed(publication.message);
+    if (!database) return;
+    CloseIf([&](const RespClient& each) {
+      return (tracking_.DatabasesOf(each) >> *database & 1) != 0;
+    });
+    return tracking_.FollowLog(*database, false);
+  }
   // A client of an older node may have published it.
   if (RespChannels::IsReserved(publication.channel, publication.sharded)) return;
   channels_.Deliver(publication.channel, publication.message, publication.sharded);
 }
 
 void RespClients::CloseSubscribers(MonotonicTime connected_by) {
+  CloseIf([&](const RespClient& client) {
+    return client.connected_at <= connected_by &&
+           (IsSubscriber(client) || tracking_.DependsOnLog(client));
+  });
+}
+
+size_t RespClients::CloseIf(const std::function<bool(const RespClient&)>& is_chosen) {
+  const auto close = [](RespClient* client) {
+    if (client->pipeline->closed()) return;
+    RespGiveUpWait(client);
+    client->pipeline->Close();
+  };
+  size_t chosen = 0;
   for (const auto& [id, client] : clients_) {
-    if (client->connected_at <= connected_by && channels_.CountOf(client) > 0) {
-      client->pipeline->Close();
-    }
+    if (client->pipeline->closed() || !is_chosen(*client)) continue;
+    ++chosen;
+    close(client);
+    const RespTrackingMode* const mode = tracking_.ModeOf(*client);
+    const auto told = mode == nullptr ? clients_.end() : clients_.find(mode->redirect);
+    if (told != clients_.end()) close(told->second);
   }
+  return chosen;
+}
+
+bool RespClients::IsSubscriber(const RespClient& client) const {
+  constexpr size_t kSentinelChannelsMax = 64;
+  const size_t count = channels_.CountOf(&client);
+  if (count == 0 || client.port == RespPort::kSentinel) return false;
+  if (count > kSentinelChannelsMax) return true;
+  const auto names = channels_.Of(&client, RespChannels::Kind::kChannel);
+  return names.size() < count || !std::ranges::all_of(names, RespSentinel::IsEventChannel);
+}
+
+bool RespClients::HasCurrentLog(uint32_t database) const {
+  return logged_databases[database] && common_format >= storage::kFormatOfOrderedMessages;
+}
+
+const RespBatchLimits* RespClients::BatchingOfCache(uint32_t database) {
+  // A batch is one write, which has to fit into this node's credit (node/caches/write_credit.h).
+  constexpr uint64_t kBatchesInCache = 200;
+  RespBatchLimits& limits = cache_batch_limits_[database] = batch_limits;
+  limits.bytes_max =
+      std::min<uint64_t>(limits.bytes_max, size_limits_.Of(database).bytes / kBatchesInCache);
+  limits.is_cache = true;
+  limits.bytes_of_command = RespBatchLimits::kBytesOfKey / 2;
+  limits.takes_all_writes = events_.any();
+  return &limits;
 }
 
 std::string RespClientLine(const RespClient& client, const RespChannels& channels,

@@ -21,6 +21,7 @@
 #include "server/resp/programs/resp_libraries.h"
 #include "server/resp/programs/resp_scripts.h"
 #include "server/resp/programs/script_time_limit.h"
+#include "server/resp/pubsub/leader_watch.h"
 #include "server/resp/pubsub/resp_channels.h"
 #include "server/resp/pubsub/resp_events.h"
 #include "server/resp/pubsub/resp_monitors.h"
@@ -97,8 +98,12 @@ class RespClients {
   void Tick(Front* front);
   // What another node, or a script, has published.
   void Deliver(const wire::Publication& publication);
-  // A message of that time is lost. Only a closed connection tells a subscriber so.
+  // A message of that time is lost. Only a closed connection tells subscribers and tracking clients.
   void CloseSubscribers(MonotonicTime connected_by);
+  // Also closes the connections that get their invalidations. Returns how many were chosen.
+  size_t CloseIf(const std::function<bool(const RespClient&)>& is_chosen);
+  // Sentinel's channels do not count, because their messages come from this node.
+  bool IsSubscriber(const RespClient& client) const;
 
   // In the order in which they came.
   const std::map<uint64_t, RespClient*>& clients() const { return clients_; }
@@ -127,6 +132,7 @@ class RespClients {
   RespTimes& times() { return times_; }
   const RespTimes& times() const { return times_; }
   RespTracking& tracking() { return tracking_; }
+  LeaderWatch& leader_watch() { return leader_watch_; }
   // What is told of keys, as the members have decided.
   RespEvents& events() { return events_; }
 
@@ -139,10 +145,13 @@ class RespClients {
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
   RespBatchLimits batch_limits;
   CountingLimit counting_limit;
-  // Of a logged database; null if it takes no batches. Eviction has to see a request for each key.
-  const RespBatchLimits* BatchingOf(uint32_t database) const {
-    return size_limits_.Of(database).evicts() ? nullptr : &batch_limits;
+  // Of a logged database. They live as long as this object.
+  const RespBatchLimits* BatchingOf(uint32_t database) {
+    return size_limits_.Of(database).evicts() ? BatchingOfCache(database) : &batch_limits;
   }
+  uint32_t common_format = 0;  // of the cluster
+  // Whether the database has a log whose leader publishes invalidations, and holds keys for MOVE.
+  bool HasCurrentLog(uint32_t database) const;
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   // Scripts from this size on are sent to their key leader by name.
   size_t named_script_bytes_min = SIZE_MAX;
@@ -158,6 +167,8 @@ class RespClients {
   }
 
  private:
+  const RespBatchLimits* BatchingOfCache(uint32_t database);
+
   std::map<uint64_t, RespClient*> clients_;
   RespChannels channels_;
   RespScripts scripts_;
@@ -174,6 +185,8 @@ class RespClients {
   StreamFailures stream_failures_;
   RespTimes times_;
   RespTracking tracking_{&clients_, &channels_};
+  LeaderWatch leader_watch_{this};
+  std::map<uint32_t, RespBatchLimits> cache_batch_limits_;
   RespEvents events_;
   std::shared_ptr<RespProgramDoor> program_door_;
   uint64_t last_id_ = 0;

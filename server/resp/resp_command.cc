@@ -113,7 +113,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"PFDEBUG", kWhyNoSketch},
     {"PFSELFTEST", kWhyNoSketch},
     {"PSYNC", "Eddy cannot feed a Redis replica; copy the data with redis-cli --rdb"},
-    {"REPLICAOF", kWhyNoLayout},
     {"RESTORE-ASKING", "use RESTORE, because every node accepts every key"},
     {"SAVE",
      "writes are already on disk; for a copy, use eddyctl backup create or redis-cli --rdb"},
@@ -131,7 +130,6 @@ constexpr auto kAbsent = std::to_array<AbsentCommand>({
     {"SENTINEL|SET", kWhyNoSentinel},
     {"SENTINEL|SIMULATE-FAILURE", kWhyNoSentinel},
     {"SHUTDOWN", kWhyNoOperator},
-    {"SLAVEOF", kWhyNoLayout},
     {"SWAPDB", kWhyNoSwap},
 });
 static_assert(std::ranges::is_sorted(kAbsent, {}, &AbsentCommand::name));

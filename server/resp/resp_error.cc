@@ -62,6 +62,14 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
   return text;
 }
 
+bool RespIsTemporary(const Error& error) {
+  if (error.code == Code::kUnknownOutcome) return true;
+  if (error.reason == Reason::kDiskFull || error.reason == Reason::kOverLimit) return false;
+  return error.code == Code::kBusy || error.code == Code::kTimeout ||
+         error.code == Code::kUnavailable || error.code == Code::kIo ||
+         error.code == Code::kCorruption;
+}
+
 bool RespEndsStandaloneConnection(std::string_view reply) {
   constexpr std::string_view kDown = "-CLUSTERDOWN ";
   return reply.starts_with("-EDDYUNKNOWN ") ||

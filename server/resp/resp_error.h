@@ -24,6 +24,10 @@ inline constexpr std::string_view kRespOverLimit =
 // Requires reply.error. `starting`: the node that was asked is not ready yet.
 std::string RespErrorText(const wire::ClientReply& reply, bool starting);
 
+// Whether the same request may soon succeed, or may have succeeded. One Redis server has no such
+// errors, so the commands behind it must not run.
+bool RespIsTemporary(const Error& error);
+
 // Whether the standalone port closes the connection in place of this reply. Software that is
 // written for one Redis server knows neither error, but recovers from a lost connection.
 bool RespEndsStandaloneConnection(std::string_view reply);

@@ -11,7 +11,7 @@ namespace {
 // A name without a subcommand stands for all of its subcommands.
 constexpr std::string_view kOtherCommands =
     " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget "
-    "armset arnext arop arring arscan arseek arset client|capa client|import-source "
+    "armset arnext arop arring arscan arseek arset client|import-source "
     "cluster|migration cluster|slot-stats cluster|syncslots commandlog host: "
     "hotkeys increx post script|show sflush stralgo trimslots vadd vcard vdim vemb "
     "vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim xcfgset "

@@ -6,11 +6,13 @@
 
 #include <fmt/format.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "base/text.h"
 #include "model/types/reply.h"
+#include "node/requests/write_size.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_error.h"
 #include "server/resp/resp_reply.h"
@@ -71,10 +73,10 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
-  const size_t operations = operations_open_ + (queue_ == nullptr ? 0 : queue_->waiting());
-  return !ending_ && !closed_ && !is_alone_ && !(awaits_programs_ && has_programs()) &&
-         end_place_ - first_place_ < limits_.commands_max && operations < limits_.commands_max &&
-         held_bytes_ < limits_.held_bytes_max && !(Awaits() && outlet_->crowded());
+  return !ending_ && !closed_ && !is_alone_ && !(awaits_replies_ && Awaits()) &&
+         end_place_ - first_place_ < limits_.commands_max &&
+         operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
+         !(Awaits() && outlet_->crowded());
 }
 
 void RespPipeline::Rest() {
@@ -83,7 +85,7 @@ void RespPipeline::Rest() {
   std::vector<Operation>().swap(operations_);
   free_ = kNone;
   lanes_.reset();
-  queue_.reset();
+  if (!has_failed()) order_.reset();
 }
 
 // --- Commands
@@ -131,6 +133,7 @@ void RespPipeline::Fill(uint64_t number, const Write& write) {
   held_bytes_ += place.bytes.size();
   if (--place.open == 0) Complete(&place);
   if (Flush()) outlet_->Wake();
+  if (has_log()) SubmitReady();
 }
 
 RespPipeline::Finish RespPipeline::AnswerLater() {
@@ -141,6 +144,11 @@ RespPipeline::Finish RespPipeline::AnswerLater() {
 }
 
 void RespPipeline::RunAlone(Steps run) {
+  if (has_log()) {
+    is_alone_ = true;
+    alone_place_ = end_place_;
+    return RunInOrder({.steps = std::move(run)}, /*writes=*/true);
+  }
   Gather(std::move(run));
   EndGathering();
 }
@@ -191,23 +199,28 @@ bool RespPipeline::MayPush(size_t unread_bytes) {
   return !closed_;
 }
 
+uint64_t RespPipeline::PlacesBeforePush() {
+  if (!pushed_.empty()) return pushed_.rbegin()->first;
+  return streams() ? first_place_ + 1 : 0;
+}
+
 void RespPipeline::Push(const std::shared_ptr<SharedOutput>& message) {
-  if (streams()) return Push([&](RespWriter* writer) { writer->Raw(message->bytes); });
+  if (PlacesBeforePush() > 0) return Push([&](RespWriter* writer) { writer->Raw(message->bytes); });
   if (!MayPush(outlet_->unsent_bytes())) return;
   outlet_->AppendShared(message);
   outlet_->Wake();
 }
 
-void RespPipeline::Push(const Write& write) {
-  if (streams() && !closed_) return PushBehind(first_place_ + 1, write);
-  if (!MayPush(outlet_->unsent_bytes())) return;
-  RespWriter writer(outlet_->out(), version_);
-  write(&writer);
-  outlet_->Wake();
-}
+void RespPipeline::Push(const Write& write) { PushBehind(0, write); }
 
 void RespPipeline::PushBehind(uint64_t places, const Write& write) {
-  if (places <= first_place_ || closed_) return Push(write);
+  places = std::max(places, PlacesBeforePush());
+  if (places <= first_place_ || closed_) {
+    if (!MayPush(outlet_->unsent_bytes())) return;
+    RespWriter writer(outlet_->out(), version_);
+    write(&writer);
+    return outlet_->Wake();
+  }
   std::string& bytes = pushed_[places];
   if (!MayPush(bytes.size())) return;
   RespWriter writer(&bytes, version_);
@@ -237,21 +250,18 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
   held_bytes_ += bytes;
 
   const uint32_t part = place.operations++;
-  if (!has_log_ && (queue_ == nullptr || (queue_->idle() && !running_program_))) {
-    const Access access = AccessOf(request, false);
-    return BeginOperation(number, part, access, std::move(request));
-  }
-  // A batch returns only what a command on one key answers.
-  const bool may_batch = MayBatch(bytes) && place.open == 1 && command_->group != "eddy" &&
-                         (place.render == nullptr || command_->group == "string");
-  SendQueue().PushBack({.place = number,
-                        .part = part,
-                        .database = client_->database,
-                        .bytes = bytes,
-                        .writes = request.IsWrite(),
-                        .has_log = has_log_,
-                        .may_batch = may_batch,
-                        .request = std::move(request)});
+  if (!has_log()) return BeginOperation(number, part, std::move(request));
+  CHECK(part == 0);
+  // A lock needs a round of its own, and a cache has to see what a short command adds.
+  const bool may_batch = MayBatch(bytes) && command_->group != "eddy" &&
+                         !(batching_->is_cache && node::PaddedBytesOf(request) > bytes);
+  request.connection = client_->id;
+  order().Add({.place = number,
+               .bytes = bytes + batching_->bytes_of_command,
+               .writes = request.IsWrite(),
+               .may_batch = may_batch,
+               .request = std::move(request)},
+              client_->database, batching_);
 }
 
 RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather,
@@ -265,14 +275,10 @@ RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather,
     place.operations = static_cast<uint32_t>(parts.size());
     place.open += place.operations;
     place.results.resize(parts.size());
-    for (uint32_t part = place.operations; part-- > 0;) {
-      pipeline->SendQueue().PushFront({.place = number,
-                                       .part = part,
-                                       .writes = parts[part].IsWrite(),
-                                       .request = std::move(parts[part])});
+    for (uint32_t part = 0; part < parts.size(); ++part) {
+      pipeline->BeginOperation(number, part, std::move(parts[part]));
     }
     finish([](RespWriter* /*writer*/) {});
-    pipeline->SubmitReady();
   };
 }
 
@@ -292,6 +298,103 @@ void RespPipeline::AnswerAndClose(std::string bytes) {
 void RespPipeline::Close() {
   closed_ = true;
   outlet_->CloseAfterFlush();
+}
+
+void RespPipeline::Handle::NoteWrite(const wire::ClientReply& reply) const {
+  if (anchor_ != nullptr && *anchor_ != nullptr && !only_reads_) {
+    (*anchor_)->last_answered_ = reply.answered;
+  }
+}
+
+void RespPipeline::Handle::NoteFailure(std::string_view error) const {
+  if (anchor_ == nullptr || *anchor_ == nullptr) return;
+  RespOrder* const order = (*anchor_)->order_.get();
+  if (order != nullptr && order->steps_at()) order->Fail(*order->steps_at(), error);
+}
+
+// --- Commands for a replicated log
+
+RespOrder& RespPipeline::order() {
+  if (order_ == nullptr) order_ = std::make_unique<RespOrder>(static_cast<Host*>(this));
+  return *order_;
+}
+
+void RespPipeline::RunInOrder(RespOrderedProgram program, bool writes) {
+  const size_t bytes = program.part.size() + program.keys.size() * RespBatchLimits::kBytesOfKey;
+  Place& place = PushPlace();
+  place.open = 1;
+  place.held_bytes = 2 * bytes;  // its steps have a copy
+  held_bytes_ += place.held_bytes;
+  // Many of them would take the credit of one write (node/caches/write_credit.h).
+  const bool may_batch = !program.part.empty() && !(batching_->is_cache && program.may_grow);
+  order().Add({.place = end_place_ - 1,
+               .bytes = bytes,
+               .writes = writes,
+               .may_batch = may_batch,
+               .program = std::make_unique<RespOrderedProgram>(std::move(program))},
+              client_->database, batching_);
+}
+
+void RespPipeline::Refuse(std::string_view error) {
+  if (has_log()) order().Fail(end_place_, error);
+  RespWriter(&PushPlace().bytes, version_).Error(error);
+  Flush();
+}
+
+void RespPipeline::RefuseQueued(std::string_view why) {
+  if (order_ != nullptr && !order_->empty()) handle().NoteFailure(why);
+}
+
+bool RespPipeline::MaySend(size_t reads) {
+  return !closed_ && operations_open_ == 0 && reads < limits_.operations_max &&
+         outlet_->MayStart(reads);
+}
+
+void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
+  const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
+  front_->Submit(std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
+    RespPipeline* const pipeline = *anchor;
+    if (pipeline == nullptr || pipeline->closed_) return;
+    pipeline->order_->OnReply(place, std::move(reply));
+    pipeline->Continue();
+  });
+}
+
+uint64_t RespPipeline::NewBatchId() {
+  std::string name;
+  AppendBigEndian64(&name, client_->id);
+  AppendBigEndian64(&name, ++batches_sent_);
+  // The time tells it from those of an earlier process, which numbered its clients alike.
+  return Hash64(name, static_cast<uint64_t>(front_->now().wall.time_since_epoch().count())) | 1;
+}
+
+void RespPipeline::RunSteps(uint64_t place, RespOrderedProgram* program) {
+  const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
+  PlaceAt(place).since = front_->now().monotonic;  // waiting for others is not slow
+  program->steps([anchor = anchor_, place](const Write& write) {
+    RespPipeline* const pipeline = *anchor;
+    if (pipeline == nullptr) return;
+    pipeline->order_->EndSteps();
+    if (place == pipeline->alone_place_) pipeline->is_alone_ = false;
+    pipeline->Fill(place, write);
+  });
+}
+
+void RespPipeline::Settle(const RespOrder::Command& command, wire::ClientReply&& reply,
+                          bool is_part) {
+  Place& place = PlaceAt(command.place);
+  if (command.program != nullptr) {
+    if (command.place == alone_place_) is_alone_ = false;
+    place.held_bytes += reply.result.size();
+    held_bytes_ += reply.result.size();
+    place.bytes = std::exchange(reply.result, {});
+  } else if (is_part) {
+    // In a batch, GET and SET answer like any other command.
+    if (place.reply_of->group == "string") place.render = nullptr;
+  } else if (!command.writes) {
+    outlet_->NoteReply(BytesOf(reply));
+  }
+  TakeReply(command.place, 0, command.writes, std::move(reply));
 }
 
 // --- Operations
@@ -319,15 +422,12 @@ uint32_t RespPipeline::PopFirst(Queue* queue) {
   return std::exchange(queue->first, operations_[queue->first].next);
 }
 
-RespPipeline::Access RespPipeline::AccessOf(const wire::ClientRequest& request, bool has_log) {
+RespPipeline::Access RespPipeline::AccessOf(const wire::ClientRequest& request) {
   if (!request.IsWrite()) return Access::kRead;
-  // The leader of a log runs every write as an edit.
-  const bool is_edit = has_log || std::holds_alternative<wire::EditAction>(request.action);
-  return is_edit ? Access::kEdit : Access::kWrite;
+  return std::holds_alternative<wire::EditAction>(request.action) ? Access::kEdit : Access::kWrite;
 }
 
-void RespPipeline::BeginOperation(uint64_t place, uint32_t part, Access access,
-                                  wire::ClientRequest&& request) {
+void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request) {
   const uint32_t index = NewOperation();
   Operation& added = operations_[index];
   added.place = place;
@@ -335,16 +435,10 @@ void RespPipeline::BeginOperation(uint64_t place, uint32_t part, Access access,
   added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
   if (lanes_ != nullptr) __builtin_prefetch(&(*lanes_)[added.lane]);
   if (free_ != kNone) PrefetchObject(operations_[free_]);
-  added.access = access;
+  added.access = AccessOf(request);
   added.request = std::move(request);
   added.request.connection = client_ == nullptr ? 0 : client_->id;
   EnterLane(index);
-}
-
-bool RespPipeline::IsLaneOpen(std::string_view key, Access access) const {
-  if (operations_open_ == 0) return true;
-  const Lane& lane = (*lanes_)[Hash64(key) % kLanes];
-  return lane.waiting.first == kNone && MayEnter(lane, access);
 }
 
 bool RespPipeline::MayEnter(const Lane& lane, Access access) const {
@@ -379,7 +473,7 @@ bool RespPipeline::MaySubmit(uint32_t index) {
 
 void RespPipeline::SubmitReady() {
   while (!closed_ && ready_.first != kNone && MaySubmit(ready_.first)) Submit(PopFirst(&ready_));
-  if (queue_ != nullptr) SendQueued();
+  if (order_ != nullptr && !order_->empty() && order_->Advance() && Flush()) outlet_->Wake();
 }
 
 void RespPipeline::Start(uint32_t index) {
@@ -420,7 +514,9 @@ void RespPipeline::Continue() {
   if (open) outlet_->Wake();
 }
 
-void RespPipeline::TakeReply(Place* place, uint32_t part, bool writes, wire::ClientReply&& reply) {
+void RespPipeline::TakeReply(uint64_t number, uint32_t part, bool writes,
+                             wire::ClientReply&& reply) {
+  Place* const place = &PlaceAt(number);
   --place->open;
   if (writes) {
     place->answered = std::min(place->answered.value_or(UINT8_MAX), reply.answered);
@@ -433,6 +529,7 @@ void RespPipeline::TakeReply(Place* place, uint32_t part, bool writes, wire::Cli
   size_t bytes = 0;
   if (reply.error) {
     Fail(place, reply);
+    if (has_log() && RespIsTemporary(*reply.error)) order().Fail(number, place->error);
     if (place->streamed) types::ReplyWriter(&place->results[part]).Error(place->error);
   } else if (place->gather == RespGather::kValues && place->failed > 0 && !place->streamed) {
     // The reply is the error.
@@ -450,9 +547,7 @@ void RespPipeline::TakeReply(Place* place, uint32_t part, bool writes, wire::Cli
 void RespPipeline::End(uint32_t index, wire::ClientReply&& reply) {
   Operation& operation = operations_[index];
   const bool writes = operation.access != Access::kRead;
-  if (reply.error && writes && queue_ != nullptr)
-    queue_->NoteFailure(operation.place, *reply.error);
-  TakeReply(&PlaceAt(operation.place), operation.part, writes, std::move(reply));
+  TakeReply(operation.place, operation.part, writes, std::move(reply));
 
   const uint16_t lane = operation.lane;
   operation.next = std::exchange(free_, index);
@@ -480,7 +575,8 @@ void RespPipeline::TakeTime(const RespCommand& command, std::span<const std::str
   const bool is_open =
       end_place_ > std::max(places, first_place_) && PlaceAt(end_place_ - 1).open > 0;
   // As in Redis, the time for which a client chooses to wait does not count.
-  if (!is_open || (is_alone_ && WaitsOnPurpose(command, words))) {
+  const bool may_wait = is_alone_ || (command.flags & RespCommand::kBlocks) != 0;
+  if (!is_open || (may_wait && WaitsOnPurpose(command, words))) {
     const Duration took = front_->moment() - since;
     if (!times_->Count(command, took)) return;
     std::string sketch;
@@ -532,7 +628,12 @@ void RespPipeline::Render(Place* place) {
   if (place->streamed) return StreamValues(place);
   RespWriter writer(outlet_->out(), place->version);
   if (place->answered) last_answered_ = *place->answered;
-  if (place->tells_replicas) return writer.Integer(replicas_of_last_write());
+  if (place->tells_replicas) {
+    if (!has_failed() || !order_->Refuses(first_place_ - 1)) {
+      return writer.Integer(replicas_of_last_write());
+    }
+    return writer.Error(RespErrorText(order_->Refusal(), false));
+  }
   if (place->failed > 0) return RenderError(*place, &writer);
   if (place->render != nullptr) return place->render(place->reply, &writer);
   switch (place->gather) {
@@ -563,7 +664,9 @@ void RespPipeline::Review(Place* place, size_t start) {
   if (statistics_ != nullptr) {
     statistics_->CountReply(place->reply_of, std::string_view(out).substr(start));
   }
-  if (is_lost) place->closes = true;
+  // Nothing else tells a client without replies that its commands have stopped.
+  if (is_lost || (place->silent && has_failed() && order_->Refuses(first_place_)))
+    place->closes = true;
   if (is_lost || place->silent) out.resize(start);
 }
 

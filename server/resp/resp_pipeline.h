@@ -5,8 +5,8 @@
 //     a pipeline of SET, APPEND, GET finds its own writes. Reads of a key may be under way
 //     together, and so may plain writes, and edits: the node keeps their order
 //     (node/requests/write_lanes.h). One kind waits for the other in the lane of its key;
-//   - in a database with a replicated log, no command overtakes another one, whatever their keys
-//     (server/resp/resp_send_queue.h).
+//   - in a database with a replicated log, server/resp/resp_order.h sends the commands instead, and
+//     none overtakes another one, whatever their keys.
 // A command is one place in the reply order; it has one operation per key. Bounded by its limits.
 // Loop thread only.
 #pragma once
@@ -30,7 +30,7 @@
 #include "server/net/input_age.h"
 #include "server/net/session.h"
 #include "server/resp/resp_command.h"
-#include "server/resp/resp_send_queue.h"
+#include "server/resp/resp_order.h"
 #include "server/resp/resp_writer.h"
 #include "wire/client_message.h"
 
@@ -58,10 +58,10 @@ struct RespPipelineLimits {
   size_t held_bytes_max = 4 * kValueBytesMax;
 };
 
-class RespPipeline {
+class RespPipeline final : RespOrder::Host {
  public:
   RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimits& limits);
-  ~RespPipeline();
+  ~RespPipeline() override;
   RespPipeline(const RespPipeline&) = delete;
   RespPipeline& operator=(const RespPipeline&) = delete;
 
@@ -103,7 +103,7 @@ class RespPipeline {
     return batching_ != nullptr && bytes <= batching_->part_bytes_max;
   }
   // A program that later commands may follow before its reply. Requires MayBatch.
-  void RunInOrder(RespQueuedProgram program, bool writes);
+  void RunInOrder(RespOrderedProgram program, bool writes);
   // As RunAlone, but it does not begin before EndGathering: until then more commands may come, and
   // those that follow it directly may be answered with it.
   void Gather(Steps run);
@@ -113,10 +113,17 @@ class RespPipeline {
   // As RunAlone, but beside others of its kind: it touches keys of this hash slot alone.
   void RunInSlot(uint16_t slot, Steps run);
   bool has_slots() const { return !slots_.empty(); }
-  // Those of RunInSlot and RunInOrder. After AwaitPrograms there is no room until they have ended.
-  bool has_programs() const { return has_slots() || queued_programs_ > 0; }
-  void AwaitPrograms() { awaits_programs_ = true; }
-  // Outside of all places, at once. A client that does not take them is disconnected in the end.
+  // There is no room until all replies have left.
+  void AwaitReplies() { awaits_replies_ = true; }
+  RespOrder& order();
+  // Whether the commands that come now are behind a failure, and have to be refused.
+  bool has_failed() const { return order_ != nullptr && order_->has_failed(); }
+  // Answers the current command with a temporary error.
+  void Refuse(std::string_view error);
+  // Refuses the commands that wait behind a blocked one, if there are any.
+  void RefuseQueued(std::string_view why);
+  // Outside of all places, but behind earlier pushes. A client that does not take them is
+  // disconnected in the end.
   void Push(const Write& write);
   void Push(const std::shared_ptr<SharedOutput>& message);
   // The same, but not before the replies to what had come when there were so many places().
@@ -124,7 +131,8 @@ class RespPipeline {
   // A command of one operation. Where nothing renders the reply, it is what the key's command
   // answers.
   void Run(wire::ClientRequest&& request, RespRender render = nullptr);
-  // A command of many: Open, then Add so many times. `operations` is at least 1.
+  // A command of many: Open, then Add so many times. `operations` is at least 1, and with a
+  // replicated log at most 1.
   void Open(RespGather gather, size_t operations, RespRender render = nullptr);
   void Add(wire::ClientRequest&& request);
   // Steps that do the same for the next place, so that a long reply is sent as its values arrive.
@@ -137,16 +145,19 @@ class RespPipeline {
   // For steps, which send their requests themselves. It may outlive the pipeline.
   class Handle {
    public:
-    explicit Handle(std::shared_ptr<RespPipeline*> anchor) : anchor_(std::move(anchor)) {}
+    explicit Handle(std::shared_ptr<RespPipeline*> anchor, bool only_reads = false)
+        : anchor_(std::move(anchor)), only_reads_(only_reads) {}
+    // Does nothing for a read-only command, although its program is sent as a write.
     void NoteWrite(const wire::ClientReply& reply) const;
+    // The steps are about to end with this error, which is temporary (RespIsTemporary).
+    void NoteFailure(std::string_view error) const;
 
    private:
     std::shared_ptr<RespPipeline*> anchor_;
+    bool only_reads_;
   };
-  // That of a read-only command does nothing, although its program is sent as a write.
   Handle handle() const {
-    const bool reads = command_ != nullptr && (command_->flags & RespCommand::kReadOnly) != 0;
-    return Handle(reads ? nullptr : anchor_);
+    return Handle(anchor_, command_ != nullptr && (command_->flags & RespCommand::kReadOnly) != 0);
   }
   // The last reply (as RESP bytes): the connection closes behind it, and no more input is taken.
   void AnswerAndClose(std::string bytes);
@@ -162,16 +173,18 @@ class RespPipeline {
   // Likewise, for the replies.
   void TellReplies(RespStatistics* statistics) { statistics_ = statistics; }
   // The replies given between these two calls are those of `command`; null: of an unknown one.
-  // `has_log`: the client's database has a replicated log. `batching`: null if it takes no batches.
-  void BeginCommand(const RespCommand* command, bool has_log = false,
-                    const RespBatchLimits* batching = nullptr) {
+  // `batching`: null unless it is for a replicated log, which may change only while no reply is
+  // awaited. `has_successor`: more input has arrived behind it.
+  void BeginCommand(const RespCommand* command, const RespBatchLimits* batching,
+                    bool has_successor) {
     command_ = command;
-    has_log_ = has_log;
     batching_ = batching;
-    awaits_programs_ = false;
+    has_successor_ = has_successor;
+    awaits_replies_ = false;
   }
   void EndCommand();
-  bool has_log() const { return has_log_; }
+  bool has_log() const { return batching_ != nullptr; }
+  bool is_pipelined() const { return has_successor_ || Awaits(); }
   // Whether the replies of the commands that follow are dropped (CLIENT REPLY).
   bool silent() const { return silent_; }
   void set_silent(bool silent) { silent_ = silent; }
@@ -179,6 +192,7 @@ class RespPipeline {
   void CloseOnUnknownOutcome() { closes_on_unknown_ = true; }
 
   uint64_t places() const { return end_place_; }
+  bool HasAnswered(uint64_t places) const { return places <= first_place_; }
   // The command has come in this turn and was given to the pipeline, which had `places` before. It
   // takes until it has its reply.
   void TakeTime(const RespCommand& command, std::span<const std::string_view> words,
@@ -247,9 +261,8 @@ class RespPipeline {
   void Append(Queue* queue, uint32_t index);
   uint32_t PopFirst(Queue* queue);
 
-  static Access AccessOf(const wire::ClientRequest& request, bool has_log);
-  void BeginOperation(uint64_t place, uint32_t part, Access access, wire::ClientRequest&& request);
-  bool IsLaneOpen(std::string_view key, Access access) const;
+  static Access AccessOf(const wire::ClientRequest& request);
+  void BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request);
   bool MayEnter(const Lane& lane, Access access) const;
   void EnterLane(uint32_t index);
   void LeaveLane(uint16_t number);
@@ -258,7 +271,7 @@ class RespPipeline {
   void Submit(uint32_t index);
   void OnReply(uint32_t index, wire::ClientReply&& reply);
   void End(uint32_t index, wire::ClientReply&& reply);
-  void TakeReply(Place* place, uint32_t part, bool writes, wire::ClientReply&& reply);
+  void TakeReply(uint64_t number, uint32_t part, bool writes, wire::ClientReply&& reply);
   // Sends the replies and requests that have waited for a reply of the node.
   void Continue();
   void Fail(Place* place, const wire::ClientReply& reply);
@@ -276,15 +289,18 @@ class RespPipeline {
   void BeginAlone();
   // False if the connection is closed, or closes now because `unread_bytes` are too many.
   bool MayPush(size_t unread_bytes);
+  // How many places have to leave before the next push.
+  uint64_t PlacesBeforePush();
   // The reply of an open place has come.
   void Fill(uint64_t number, const Write& write);
 
-  RespSendQueue& SendQueue();
-  void SendQueued();
-  void RunQueuedProgram(RespSendQueue::Entry entry);
-  void SendBatch();
-  void OnBatchReply(uint64_t id, const wire::ClientReply& reply);
-  void AnswerQueued(const RespSendQueue::Entry& entry, wire::ClientReply&& reply);
+  // RespOrder::Host.
+  bool MaySend(size_t reads) override;
+  void Send(uint64_t place, wire::ClientRequest&& request) override;
+  uint64_t NewBatchId() override;
+  bool IsFirst(uint64_t place) const override { return place == first_place_; }
+  void RunSteps(uint64_t place, RespOrderedProgram* program) override;
+  void Settle(const RespOrder::Command& command, wire::ClientReply&& reply, bool is_part) override;
 
   Front* const front_;
   Outlet* const outlet_;
@@ -315,7 +331,7 @@ class RespPipeline {
   bool gathers_ = false;
   uint64_t alone_place_ = 0;
   std::vector<uint16_t> slots_;  // in which commands run
-  bool awaits_programs_ = false;
+  bool awaits_replies_ = false;
   size_t held_bytes_ = 0;
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 
@@ -327,11 +343,9 @@ class RespPipeline {
   Queue ready_;                   // have entered their lanes, and wait for MaySubmit
   std::unique_ptr<Lanes> lanes_;  // null until there is an operation
 
-  bool has_log_ = false;
   const RespBatchLimits* batching_ = nullptr;
-  std::unique_ptr<RespSendQueue> queue_;     // null until there is a command for a log
-  size_t queued_programs_ = 0;               // that have no reply yet
-  std::optional<uint64_t> running_program_;  // the place of the one that runs alone
+  bool has_successor_ = false;
+  std::unique_ptr<RespOrder> order_;  // null until there is a command for a log
   uint64_t batches_sent_ = 0;
 };
 

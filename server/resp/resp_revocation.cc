@@ -52,7 +52,10 @@ void ReviewConnection(Authority* authority, bool revoked, RespClients* clients,
     pipeline.AnswerAndClose({});
   }
   if (client->transaction != nullptr) client->transaction->rights_changed = true;
-  if (client->waits != nullptr) client->waits->CheckRights(authority);
+  if (client->waits == nullptr) return;
+  // They were checked when they arrived, which may be long ago.
+  pipeline.RefuseQueued("the access rules changed while it was blocked");
+  client->waits->CheckRights(authority);
 }
 
 }  // namespace

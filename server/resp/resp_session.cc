@@ -24,10 +24,7 @@ namespace {
 // Lines like these come before a body which an attacker may have filled with commands.
 bool IsHttp(std::string_view word) { return WordIs(word, "POST") || WordIs(word, "HOST:"); }
 
-bool IsScript(std::span<const std::string_view> words) {
-  const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
-  return command != nullptr && RespIsScript(*command);
-}
+bool IsScript(const RespCommand* command) { return command != nullptr && RespIsScript(*command); }
 
 // What a client sends to learn about the master and to hear of changes.
 bool IsForSentinel(const RespCommand& command) {
@@ -42,8 +39,8 @@ bool IsOnSentinelPort(const RespCommand& command) {
          command.name.starts_with("COMMAND");
 }
 
-// A command that concerns only its own connection does no harm when it is late, and the commands
-// after it may depend on it, as on SELECT.
+// A command that concerns only its own connection does no harm when it is late or follows a
+// failure, and the commands after it may depend on it, as on SELECT.
 bool MayRunLate(const RespCommand& command) {
   if ((command.flags & RespCommand::kDoor) != RespCommand::kDoor) return false;
   if ((command.flags & RespCommand::kAdmin) != 0) return IsForSentinel(command);
@@ -86,7 +83,7 @@ class RespSession final : public Session {
       }
     }
     size_t taken = 0;
-    is_held_ = false;
+    is_held_ = lacks_input_ = false;
     while (pipeline_.HasRoom()) {
       if (outlet_->out()->size() >= options_.output_bytes_max) {
         outlet_->Wake();
@@ -97,20 +94,33 @@ class RespSession final : public Session {
         End("ERR " + size.error().text);
         break;
       }
-      if (*size == 0) break;
-      is_held_ = clients_->pause().active() && IsHeld(parser_.arguments());
+      lacks_input_ = *size == 0;
+      if (lacks_input_) break;
+      if (pipeline_.has_failed() && pipeline_.order().IsStillArriving(parsed_bytes_ + *size)) {
+        pipeline_.AnswerAndClose({});
+        break;
+      }
+      const std::span<const std::string_view> words = parser_.arguments();
+      const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
+      is_held_ =
+          clients_->pause().active() && command != nullptr && clients_->pause().Holds(*command);
       if (is_held_) break;
-      if (pipeline_.has_programs() && !MayFollowPrograms(parser_.arguments())) {
-        pipeline_.AwaitPrograms();
+      const bool has_log = IsForLog(command);
+      if (pipeline_.Awaits() && !MayFollow(command, words, has_log)) {
+        pipeline_.AwaitReplies();
         break;
       }
       if (pipeline_.gathers() &&
-          !(pipeline_.GatheredIsLast() && !pipeline_.silent() && IsScript(parser_.arguments()))) {
+          !(pipeline_.GatheredIsLast() && !pipeline_.silent() && IsScript(command))) {
         pipeline_.EndGathering();
         continue;
       }
       taken += *size;
-      if (!parser_.arguments().empty()) Run(parser_.arguments());
+      parsed_bytes_ += *size;
+      if (words.empty()) continue;
+      pipeline_.BeginCommand(command, has_log ? clients_->BatchingOf(client_.database) : nullptr,
+                             taken < input.size());
+      Run(command, words);
     }
     if (pipeline_.gathers()) pipeline_.EndGathering();
     pipeline_.SubmitReady();
@@ -128,6 +138,16 @@ class RespSession final : public Session {
   }
   bool awaiting() const override { return (pipeline_.Awaits() || is_held_) && !waits(); }
   bool waits() const override { return client_.waits != nullptr || client_.waits_for_replicas; }
+  // The rest of an RDB file is of use to nobody.
+  bool outlasts_client() const override { return client_.on_resume == nullptr; }
+  void BeforeSend() override {
+    if (!pipeline_.has_failed() || pipeline_.Awaits() || pipeline_.closed()) return;
+    // Its commands have arrived behind the failure, even if its EXEC has not.
+    RespSpoil(&client_);
+    const size_t unread = outlet_->UnreadBytes();
+    pipeline_.order().NoteAnswered({.parsed = parsed_bytes_, .arrived = parsed_bytes_ + unread});
+    if (unread > 0 && lacks_input_ && unread == left_bytes_) pipeline_.AnswerAndClose({});
+  }
   void Resume() override {
     pipeline_.SubmitReady();
     if (client_.on_resume != nullptr) client_.on_resume();
@@ -138,29 +158,33 @@ class RespSession final : public Session {
   }
 
  private:
-  bool IsHeld(std::span<const std::string_view> words) const {
-    const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
-    return command != nullptr && clients_->pause().Holds(*command);
+  // EDDY.GET, EDDY.PUT and EDDY.DEL name a bucket of their own.
+  bool IsForLog(const RespCommand* command) const {
+    return clients_->logged_databases[client_.database] &&
+           !(command != nullptr && command->first_key == 2 && command->group == "eddy");
   }
 
-  // False for a command that this node would run at once, ahead of the programs under way.
-  bool MayFollowPrograms(std::span<const std::string_view> words) const {
-    if (pipeline_.has_slots()) return IsScript(words);
-    const RespCommand* const command = words.empty() ? nullptr : FindRespCommand(words);
-    if (command == nullptr || RespIsQueued(client_, *command)) return true;
-    if (command->name == "MULTI" || command->name == "EXEC" || command->name == "PING") return true;
-    const bool has_keys = command->first_key != 0 || command->keys_counted_at != 0;
-    return has_keys && command->group != "eddy" && command->group != "pubsub";
+  // Whether the command may be parsed before the earlier ones are answered.
+  bool MayFollow(const RespCommand* command, std::span<const std::string_view> words,
+                 bool has_log) {
+    if (has_log != pipeline_.has_log()) return false;
+    if (!has_log) return !pipeline_.has_slots() || IsScript(command);
+    return command == nullptr || pipeline_.order().MayFollow(*command) ||
+           RespIsQueued(client_, *command) ||
+           (command->name == "SELECT" && RespSelectsOwnDatabase(client_, words.back()));
   }
 
-  void Run(std::span<const std::string_view> words) {
+  // Empty: neither an earlier failure nor a stall of this node keeps a command from running.
+  std::string TemporaryRefusal() {
+    if (pipeline_.has_failed()) return RespErrorText(pipeline_.order().Refusal(), false);
+    const auto late = front_->RefuseIfLate();
+    return late ? RespErrorText({.error = late}, false) : std::string();
+  }
+
+  void Run(const RespCommand* command, std::span<const std::string_view> words) {
     client_.active_at = front_->now().monotonic;
     clients_->CountCommand();
-    const RespCommand* const command = FindRespCommand(words);
     pipeline_.set_silent(std::exchange(client_.skips_reply, false) || client_.replies_off);
-    const bool has_log = clients_->logged_databases.test(client_.database);
-    pipeline_.BeginCommand(command, has_log,
-                           has_log ? clients_->BatchingOf(client_.database) : nullptr);
     command == nullptr ? RunUnknown(words) : RunKnown(command, words);
     pipeline_.EndCommand();
   }
@@ -191,15 +215,18 @@ class RespSession final : public Session {
     }
     // A client that has not logged in is `default` as soon as that needs no password.
     if (client_.user.empty()) client_.user = options_.authority->UserOf({});
-    std::string denied = RespDenial(options_.authority, RespAskerOf(client_), *command, words);
-    if (denied.empty() && !MayRunLate(*command) && !RespIsQueued(client_, *command)) {
-      if (const auto late = front_->RefuseIfLate()) denied = RespErrorText({.error = late}, false);
-    }
-    if (!denied.empty()) {
+    const std::string denied =
+        RespDenial(options_.authority, RespAskerOf(client_), *command, words);
+    const bool runs_now =
+        denied.empty() && !MayRunLate(*command) && !RespIsQueued(client_, *command);
+    const std::string refusal = runs_now ? TemporaryRefusal() : std::string();
+    if (!denied.empty() || !refusal.empty()) {
       // As in Redis, a refused EXEC ends the transaction.
       if (command->name == "EXEC") client_.transaction.reset();
       reject();
-      return call.Error(denied);
+      if (refusal.empty()) return call.Error(denied);
+      if (command->name == "WATCH") RespNoteRefusedWatch(&client_);
+      return pipeline_.Refuse(refusal);
     }
     if (client_.port == RespPort::kStandalone && command->group == "cluster") {
       reject();
@@ -215,6 +242,7 @@ class RespSession final : public Session {
     }
     if (!HasMemoryFor(*command, words)) {
       RespDropQueued(&client_);
+      if (command->name == "WATCH") RespNoteRefusedWatch(&client_);
       state_share_.Set(StateBytes());
       return call.Error(
           "OOM the transactions and subscriptions of this node's clients have reached their "
@@ -287,7 +315,9 @@ class RespSession final : public Session {
   RespPipeline pipeline_;
   bool is_held_ = false;  // the next command, by CLIENT PAUSE
   MemoryShare state_share_;
-  size_t left_bytes_ = 0;  // of the input, by the last Consume
+  size_t left_bytes_ = 0;     // of the input, by the last Consume
+  bool lacks_input_ = false;  // they hold no whole command
+  uint64_t parsed_bytes_ = 0;
 };
 
 }  // namespace

@@ -170,6 +170,11 @@ void RespRunEcho(const RespCall& call) { call.pipeline.Answer().Bulk(call.argume
 
 void RespRunOk(const RespCall& call) { call.Ok(); }
 
+void RespRunReplicaOf(const RespCall& call) {
+  if (WordIs(call.arguments[1], "NO") && WordIs(call.arguments[2], "ONE")) return call.Ok();
+  call.Error("ERR a node cannot follow another server; to copy its keys, use eddyctl import");
+}
+
 void RespRunQuit(const RespCall& call) { call.pipeline.AnswerAndClose("+OK\r\n"); }
 
 void RespRunReset(const RespCall& call) {
@@ -197,7 +202,8 @@ void RespRunSelect(const RespCall& call) {
     return call.Error("ERR DB index is out of range");
   }
   call.client.database = RespDatabaseAt(call.client.port, *index);
-  call.Ok();
+  RespTracking& tracking = call.clients.tracking();
+  tracking.ModeOf(call.client) == nullptr ? call.Ok() : tracking.Select(call);
 }
 
 void RespRunHello(const RespCall& call) {
@@ -379,6 +385,8 @@ std::span<const RespCommand> RespConnectionCommands() {
        "Has no effect, because every node accepts every command."},
       {"CLIENT", -2, kNoFlags, kNoKeys, nullptr, "connection", "2.4.0",
        "Manages client connections."},
+      {"CLIENT|CAPA", -3, kDoor, kNoKeys, RespRunOk, "connection", "8.0.0",
+       "Has no effect, because no node redirects its clients."},
       {"CLIENT|GETNAME", 2, kDoor, kNoKeys, RespRunClientGetName, "connection", "2.6.9",
        "Returns the name of this connection."},
       {"CLIENT|ID", 2, kDoor, kNoKeys, RespRunClientId, "connection", "5.0.0",
@@ -415,10 +423,14 @@ std::span<const RespCommand> RespConnectionCommands() {
        "Has no effect, because every node accepts every command."},
       {"READWRITE", 1, kDoor | kFast, kNoKeys, RespRunOk, "cluster", "3.0.0",
        "Has no effect, because every node accepts every command."},
+      {"REPLICAOF", 3, kDoor | kAdmin, kNoKeys, RespRunReplicaOf, "server", "5.0.0",
+       "Accepts only NO ONE, because every node is a master."},
       {"RESET", 1, kDoor | kFast | kNoAuth, kNoKeys, RespRunReset, "connection", "6.2.0",
        "Resets this connection to its initial state."},
       {"SELECT", 2, kDoor | kFast, kNoKeys, RespRunSelect, "connection", "1.0.0",
        "Selects a database from 0 to 15."},
+      {"SLAVEOF", 3, kDoor | kAdmin, kNoKeys, RespRunReplicaOf, "server", "1.0.0",
+       "The older name of REPLICAOF."},
   });
   return kCommands;
 }

@@ -64,7 +64,7 @@ RespSteps PutAll(RespSteps::Way way, std::vector<wire::ClientRequest> puts) {
 void RunOnEach(const RespCall& call, RespGather gather, std::string_view name) {
   const auto keys = call.arguments.subspan(1);
   const std::string words = PackWords({&name, 1});
-  if (RespCanRunAtomically(call)) {
+  if (call.pipeline.has_log() && keys.size() > 1) {
     std::vector<wire::ClientRequest> parts;
     for (const std::string_view key : keys) parts.push_back(Command(call, key, words));
     return RespRunAtomically(call, call.pipeline.StepsOfParts(gather, std::move(parts)));
@@ -119,6 +119,9 @@ static void RespRunMSet(const RespCall& call) {
     puts.push_back(Put(call, pairs[at], pairs[at + 1]));
   if (RespCanRunAtomically(call)) {
     return RunAtomically(call, PutAll, std::move(puts));
+  }
+  if (call.pipeline.has_log() && puts.size() > 1) {
+    return call.pipeline.RunAlone(call.pipeline.StepsOfParts(RespGather::kAll, std::move(puts)));
   }
   // These overlap with the connection's other commands, which steps do not.
   call.pipeline.Open(RespGather::kAll, puts.size());

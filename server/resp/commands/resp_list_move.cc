@@ -97,7 +97,8 @@ RespSteps ClaimAndPush(RespSteps::Way way, ListEnd from, ListEnd to) {
     }
     co_return way.Finish([&](RespWriter* writer) { writer->Bulk(value); });
   }
-  way.Error("TRYAGAIN nothing done: other clients keep removing the element that is being moved");
+  way.TemporaryError(
+      "TRYAGAIN nothing done: other clients keep removing the element that is being moved");
 }
 
 std::optional<bool> IsLeftEnd(std::string_view word) {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/resp/resp_access.h"
+#include "server/resp/resp_error.h"
 
 namespace eddy::server {
 
@@ -24,12 +25,15 @@ void RespDecide(const RespCall& call, const std::vector<cluster::SettingsChange>
          {"seen", change.seen}});
   }
   call.pipeline.RunAlone([front = &call.front, text = arguments.dump(), done = std::move(done),
-                          is_so = std::move(is_so)](RespPipeline::Finish finish) {
-    front->Admin({.id = {}, .call = "settings.change", .arguments = text},
-                 [finish = std::move(finish), done, is_so](const wire::AdminReply& reply) mutable {
-                   if (!reply.error || (is_so && is_so())) return finish(done);
-                   finish([&](RespWriter* writer) { writer->Error("ERR " + reply.error->text); });
-                 });
+                          is_so = std::move(is_so),
+                          pipeline = call.pipeline.handle()](RespPipeline::Finish finish) {
+    front->Admin(
+        {.id = {}, .call = "settings.change", .arguments = text},
+        [finish = std::move(finish), done, is_so, pipeline](const wire::AdminReply& reply) mutable {
+          if (!reply.error || (is_so && is_so())) return finish(done);
+          if (RespIsTemporary(*reply.error)) pipeline.NoteFailure(reply.error->text);
+          finish([&](RespWriter* writer) { writer->Error("ERR " + reply.error->text); });
+        });
   });
 }
 

@@ -182,7 +182,7 @@ RespSteps BeginListing(Way way, std::function<void(Way, uint64_t)> then) {
     const uint64_t listing = node::ListingReply::Decode(replies[0].result).listing;
     if (listing != 0 || replies[0].result.empty()) co_return then(std::move(way), listing);
   }
-  way.Error(kRespListingFailed);
+  way.TemporaryError(kRespListingFailed);
 }
 
 // Nullopt: the listing has to begin again.
@@ -263,7 +263,7 @@ void WalkInSlices(Way way, const Wanted& wanted, RespKeysListed listed) {
 
 // With a replicated log, finds the keys that the database has at one moment.
 void ListAllKeys(Way way, const Wanted& wanted, const AnswerWalk& answer, int tries) {
-  if (tries == kRespListingTriesMax) return way.Error(kRespListingFailed);
+  if (tries == kRespListingTriesMax) return way.TemporaryError(kRespListingFailed);
   const auto correct = [=](Way listed, std::vector<std::string> keys, uint64_t listing) {
     if (listing == 0) return answer(&listed, {std::move(keys), std::nullopt});
     EndListing(std::move(listed), listing,

@@ -1,7 +1,6 @@
 #include "server/resp/programs/resp_atomic.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <string>
 #include <string_view>
@@ -35,14 +34,6 @@ bool CallSortsByPattern(const RespCall& call) {
   return call.command.name.starts_with("SORT") &&
          std::ranges::any_of(call.arguments.subspan(2),
                              [](std::string_view word) { return word.contains('*'); });
-}
-
-bool CallNeedsNoRoom(const RespCall& call) {
-  static constexpr auto kRemovals =
-      std::to_array<std::string_view>({"DEL", "LMPOP", "UNLINK", "XREADGROUP", "ZMPOP"});
-  return (call.command.flags & RespCommand::kReadOnly) != 0 ||
-         std::ranges::count(kRemovals, call.command.name) > 0 ||
-         (call.command.name == "SORT" && KeysOfCall(call).size() == 1);
 }
 
 bool CallIsForCache(const RespCall& call) {
@@ -85,11 +76,11 @@ void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
                    wire::ClientRequest request = RespRequestOf(program, keys);
                    if (keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
                    // It then takes no credit from the cache, and waits for no eviction.
-                   if (CallNeedsNoRoom(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
+                   if (RespNeedsNoRoom(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
                    // A single key is that of a SORT, whose patterns can name any number.
                    const size_t keys_max = keys.size() == 1 ? SIZE_MAX : keys.size();
                    return StepsOf(call, SendAsProgram, std::move(request), keys_max,
-                                  CallNeedsNoRoom(call), std::move(stepwise));
+                                  RespNeedsNoRoom(call), std::move(stepwise));
                  });
 }
 
@@ -97,12 +88,12 @@ void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
 
 bool RespCanRunAtomically(const RespCall& call) {
   if (call.client.is_forwarded || call.arguments.size() <= 2) return false;
-  if (!call.pipeline.has_log() && CallNeedsNoRoom(call)) return false;
+  if (!call.pipeline.has_log() && RespNeedsNoRoom(call)) return false;
   size_t bytes = 0;
   for (const std::string_view word : call.arguments) bytes += word.size();
   const std::vector<std::string> keys = KeysOfCall(call);
   if (keys.size() < 2 && !CallSortsByPattern(call)) return false;
-  if (call.pipeline.has_log() && (CallNeedsNoRoom(call) || !CallIsForCache(call))) {
+  if (call.pipeline.has_log() && (RespNeedsNoRoom(call) || !CallIsForCache(call))) {
     for (const std::string& key : keys) bytes += key.size();
     return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;
   }
@@ -112,8 +103,14 @@ bool RespCanRunAtomically(const RespCall& call) {
 }
 
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {
-  if (!RespCanRunAtomically(call)) return call.pipeline.RunAlone(std::move(stepwise));
-  RunAsProgram(call, std::move(stepwise));
+  if (RespCanRunAtomically(call)) return RunAsProgram(call, std::move(stepwise));
+  if (!call.pipeline.has_log() || !call.pipeline.is_pipelined()) {
+    return call.pipeline.RunAlone(std::move(stepwise));
+  }
+  RespRunInOrder(
+      call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}), KeysOfCall(call),
+      [&](const RespProgram&, const std::vector<std::string>&) { return std::move(stepwise); },
+      /*prefers_alone=*/true);
 }
 
 }  // namespace eddy::server

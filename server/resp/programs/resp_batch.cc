@@ -12,8 +12,12 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "model/types/command.h"
+#include "model/types/reply.h"
 #include "model/types/run.h"
+#include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_program.h"
+#include "server/resp/resp_access.h"
+#include "server/resp/resp_error.h"
 
 namespace eddy::server {
 
@@ -33,14 +37,37 @@ std::string CommandOfRequest(const wire::ClientRequest& request) {
   return PackWords(words);
 }
 
-// Nullopt: only its sender knows how to continue.
+bool BatchIsAsWatched(const RespProgram& batch, types::Overlay* keys) {
+  return std::ranges::all_of(batch.watched, [&](const RespWatched& watched) {
+    const auto agrees = [&](std::string_view command) {
+      return keys->Run(watched.key, PackWords({&command, 1})) == watched.state;
+    };
+    return agrees("EXISTS") || agrees("EDDY.REVISION");
+  });
+}
+
+// Whether a blocking command would overtake clients that are blocked on its keys.
+bool HasEarlierWaiters(const node::ProgramInput& input, const RespProgram& program) {
+  if (!input.has_waiters || program.commands.empty()) return false;
+  const auto words = *UnpackWords(program.commands.front());
+  return std::ranges::any_of(RespKeysOf(*FindRespCommand(words), words),
+                             [&](const RespKey& key) { return input.has_waiters(key.key); });
+}
+
+// Nullopt: only its sender knows how to continue. With `waits_as`, the batch stops before it.
 std::optional<node::ProgramOutput> RunBatchedProgram(const RespProgramHost& host,
                                                      const node::ProgramInput& input,
+                                                     const RespProgram& batch,
                                                      std::string_view packed) {
-  const auto program = RespProgram::Unpack(packed);
+  auto program = RespProgram::Unpack(packed);
   if (!program) return std::nullopt;
+  if (program->may_block && HasEarlierWaiters(input, *program)) {
+    return node::ProgramOutput{.reply = {}, .waits_as = ""};
+  }
+  program->may_grow = batch.may_grow;
   input.keys->set_seed(Hash64({}, input.keys->seed()));
   node::ProgramOutput output = RunRespCommands(host, input, *program);
+  if (program->may_block && RespIsNull(output.reply)) output.waits_as = "";
   const bool lacks_input = input.keys->taken_back() && output.reply.starts_with("-EDDY");
   if (lacks_input || RespSaysReplyIsTooLarge(output.reply)) return std::nullopt;
   return output;
@@ -48,17 +75,23 @@ std::optional<node::ProgramOutput> RunBatchedProgram(const RespProgramHost& host
 
 // Nullopt: it has to be sent by itself.
 std::optional<node::ProgramOutput> RunBatchPart(const RespProgramHost& host,
-                                                const node::ProgramInput& input, uint32_t database,
-                                                std::string_view packed) {
+                                                const node::ProgramInput& input,
+                                                const RespProgram& batch, std::string_view packed) {
   const auto part = UnpackWords(packed);
   if (!part) return std::nullopt;
-  if (part->size() == 1) return RunBatchedProgram(host, input, part->front());
+  if (part->size() == 1) return RunBatchedProgram(host, input, batch, part->front());
   const std::string_view key = part->front();
   const auto words = UnpackWords(part->back());
   if (!words || types::FindCommand(words->front()) == nullptr) return std::nullopt;
-  node::ProgramOutput output{.reply = input.keys->Run(key, part->back())};
+  node::ProgramOutput output;
+  if (!batch.may_grow && types::MannerOf(*words) == types::Manner::kGrows) {
+    types::ReplyWriter(&output.reply).Error(kRespOverLimit);
+    return output;
+  }
+  output.reply = input.keys->Run(key, part->back());
   if (const RespEvents& events = host.clients->events(); events.any()) {
-    output.published = events.Of(RespSteps::Way::Command(database, key, *words), output.reply);
+    output.published =
+        events.Of(RespSteps::Way::Command(batch.database, key, *words), output.reply);
   }
   return output;
 }
@@ -83,8 +116,7 @@ std::vector<std::string_view> RespRepliesInBatch(std::string_view reply) {
 
 node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::ProgramInput& input,
                                  const RespProgram& batch) {
-  // A database over its size limit accepts some commands and refuses others.
-  if (!batch.may_grow) return {.reply = std::string(kRespOneByOne)};
+  if (!BatchIsAsWatched(batch, input.keys)) return {.reply = std::string(kRespBatchAborted)};
   const bool has_several = batch.parts.size() > 1;
   node::ProgramInput of_part = input;
   of_part.may_wait = false;
@@ -100,7 +132,8 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
         output.reply.size() > host.clients->batch_limits.reply_bytes_max) {
       return output;
     }
-    auto result = RunBatchPart(host, of_part, batch.database, part);
+    auto result = RunBatchPart(host, of_part, batch, part);
+    if (result && result->waits_as) return output;
     // The keys cannot undo one part without those before it.
     if (!result ||
         (has_several && (input.keys->taken_back() || result->reply.size() > kValueBytesMax))) {

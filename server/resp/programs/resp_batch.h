@@ -1,6 +1,7 @@
 // A batch is one request to the leader of a replicated log that holds consecutive commands,
 // transactions and scripts of one connection. The leader runs them in order, and may stop between
-// two of them. It runs a batch that names a predecessor only if that has run to its end.
+// two of them. It runs a batch that names a predecessor only if that has run to its end, and one
+// with RespProgram::watched only if EDDY.REVISION or EXISTS of each key still gives that state.
 //
 //   part  = words(program) | words(key command)      in RespProgram::parts
 //   reply = "=" bytes*                               one reply for each part that has run
@@ -31,7 +32,16 @@ struct RespBatchLimits {
   size_t bytes_max = size_t{1} << 20;
   size_t reply_bytes_max = size_t{256} << 10;
   size_t in_flight_max = 4;  // batches of one connection
+
+  // For a database that evicts keys.
+  bool is_cache = false;
+  size_t bytes_of_command = 0;  // besides its key and its words
+  // Its leader publishes the keyspace events of batches only.
+  bool takes_all_writes = false;
 };
+
+// The whole reply of a batch whose watched keys have changed.
+inline constexpr std::string_view kRespBatchAborted = "*-1\r\n";
 
 // Its reply is RESP.
 std::string RespBatchPartOf(const RespProgram& program);

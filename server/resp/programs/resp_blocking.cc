@@ -157,17 +157,27 @@ std::string RespDenialOfWait(Authority* authority, const RespClient& client,
 
 void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Duration wait_max,
                  const StreamFollowUp& follow_up) {
-  call.pipeline.RunAlone([client = &call.client, front = &call.front, keys, wait_max, follow_up,
-                          authority = call.options.authority,
-                          program = RespProgramOf(call, {.commands = {PackWords(call.arguments)}})](
-                             RespPipeline::Finish finish) mutable {
+  RespPipeline::Steps wait = [client = &call.client, front = &call.front, keys, wait_max, follow_up,
+                              authority = call.options.authority,
+                              program =
+                                  RespProgramOf(call, {.commands = {PackWords(call.arguments)}})](
+                                 RespPipeline::Finish finish) mutable {
     // The rights may have changed while earlier commands of the pipeline ran.
     if (const std::string denied = RespDenialOfWait(authority, *client, program); !denied.empty()) {
       return finish([&](RespWriter* writer) { writer->Error(denied); });
     }
     std::make_shared<RespWait>(client, front, std::move(program), keys, wait_max, std::move(finish))
         ->Begin(follow_up);
-  });
+  };
+  // An invalidation follows the reads that were parsed before it, so they must not be blocked.
+  if (!call.pipeline.has_log() || !call.pipeline.is_pipelined() ||
+      call.clients.tracking().ModeOf(call.client) != nullptr) {
+    return call.pipeline.RunAlone(std::move(wait));
+  }
+  RespRunInOrder(
+      call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}, .may_block = true}), keys,
+      [&](const RespProgram&, const std::vector<std::string>&) { return std::move(wait); },
+      /*prefers_alone=*/true);
 }
 
 static void RespRunClientUnblock(const RespCall& call) {

@@ -28,6 +28,7 @@ constexpr size_t kListsMax = 8;
 
 // Among the commands, and none of them: an older node refuses them.
 constexpr std::string_view kPeekCommand = "EDDY.PEEK";
+constexpr std::string_view kMayBlockCommand = "EDDY.MAYBLOCK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
 constexpr std::string_view kListingCommand = "EDDY.LISTING";  // of the list before it
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
@@ -104,7 +105,7 @@ void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespPr
   if (!pattern) return way.Finish([&](RespWriter* writer) { writer->Raw(reply); });
   const auto outdated = std::ranges::find(program.listed, *pattern, &RespListed::pattern);
   const int tries = outdated == program.listed.end() ? 0 : outdated->tries;
-  if (tries == kRespListingTriesMax) return way.Error(kRespListingFailed);
+  if (tries == kRespListingTriesMax) return way.TemporaryError(kRespListingFailed);
   if (tries == 0 && program.listed.size() >= kListsMax) {
     return way.Error(fmt::format(
         "ERR nothing written: a transaction or script can list keys by {} patterns at most",
@@ -138,8 +139,10 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
     node::ProgramOutput output = RunRespProgram(
         host, {.program = packed, .keys = &nothing, .now = now.wall, .may_continue = may_continue});
     keys = nothing.lacking();
-    if (keys.empty() && host.clients->logged_databases.test(program.database) &&
-        RespPatternLackingIn(output.reply)) {
+    const bool needs_log = host.clients->logged_databases.test(program.database) &&
+                           (RespPatternLackingIn(output.reply) || !output.published.empty());
+    // Only a leader can hold a reply back until there is memory for it.
+    if (keys.empty() && (needs_log || output.reply.size() >= node::kLargeReplyBytes)) {
       keys.emplace_back(kRespAnyKey);
     }
     if (keys.empty()) {
@@ -203,6 +206,7 @@ std::string RespProgram::Pack() const {
     AppendBigEndian64(&ids, after);
     lists.push_back(PackWords(std::array<std::string_view, 2>{kOrderCommand, ids}));
   }
+  if (may_block) lists.push_back(PackWords(std::array{kMayBlockCommand}));
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
   words.insert(words.end(), commands.begin(), commands.end());
@@ -251,6 +255,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
       ByteReader ids((*command)[1]);
       program.id = ids.BigEndian64();
       program.after = ids.BigEndian64();
+      continue;
+    }
+    if (command && command->front() == kMayBlockCommand) {
+      program.may_block = true;
       continue;
     }
     if (command && command->size() == 1 && command->front() == kPeekCommand) {
@@ -349,16 +357,29 @@ void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::
 }
 
 void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::string> keys,
-                    const RespStepsOfProgram& alone) {
+                    const RespStepsOfProgram& alone, bool prefers_alone) {
   size_t bytes = keys.size() * RespBatchLimits::kBytesOfKey;
   for (const std::string& command : program.commands) bytes += command.size();
-  if (keys.empty() || !call.pipeline.MayBatch(bytes) || program.on_commit ||
-      !program.digested.keys.empty()) {
+  if (!call.pipeline.MayBatch(bytes) || program.on_commit || !program.digested.keys.empty()) {
     return call.pipeline.RunAlone(alone(std::move(program), std::move(keys)));
   }
-  RespQueuedProgram queued{.part = RespBatchPartOf(program), .keys = keys, .alone = nullptr};
-  queued.alone = alone(std::move(program), std::move(keys));
-  call.pipeline.RunInOrder(std::move(queued), (call.command.flags & RespCommand::kReadOnly) == 0);
+  // One without keys may need no leader.
+  RespOrderedProgram ordered{.steps = nullptr,
+                             .part = RespBatchPartOf(program),
+                             .keys = keys,
+                             .prefers_steps = prefers_alone || keys.empty(),
+                             .may_block = program.may_block,
+                             .may_grow = !RespNeedsNoRoom(call)};
+  ordered.steps = alone(std::move(program), std::move(keys));
+  call.pipeline.RunInOrder(std::move(ordered), (call.command.flags & RespCommand::kReadOnly) == 0);
+}
+
+bool RespNeedsNoRoom(const RespCall& call) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"DEL", "LMPOP", "PUBLISH", "SPUBLISH", "UNLINK", "XREADGROUP", "ZMPOP"});
+  return (call.command.flags & RespCommand::kReadOnly) != 0 ||
+         std::ranges::count(kNames, call.command.name) > 0 ||
+         (call.command.name == "SORT" && RespKeysOf(call.command, call.arguments).size() == 1);
 }
 
 bool RespRunOwnWrite(const RespCall& call) {

@@ -59,6 +59,7 @@ struct RespProgram {
   std::vector<RespListed> listed = {};
   RespDigested digested = {};
   bool peeks = false;                   // answers as it would, and changes nothing
+  bool may_block = false;               // its batch stops before it if it would have to wait
   bool may_grow = true;                 // false by node::kNoGrowthMark, which Pack omits
   bool has_steps = false;               // its sender, of format 15, goes key by key after kTooLarge
   std::vector<std::string> parts = {};  // of a batch, which has no commands (resp_batch.h)
@@ -134,8 +135,11 @@ void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::
 using RespStepsOfProgram =
     std::function<RespPipeline::Steps(RespProgram, std::vector<std::string>)>;
 // Runs it in a batch if it can, and otherwise by `alone`. Requires a program of RespProgramOf.
+// `prefers_alone`: a batch is worthwhile only with other commands.
 void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::string> keys,
-                    const RespStepsOfProgram& alone);
+                    const RespStepsOfProgram& alone, bool prefers_alone = false);
+// Whether the command only reads, removes or publishes.
+bool RespNeedsNoRoom(const RespCall& call);
 // The steps of RespRunProgram, for a program of RespProgramOf.
 RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram program,
                            std::vector<std::string> keys);

@@ -4,7 +4,7 @@
 //   database 0            a script stays in its hash slot: those of other slots run side by side
 //     if linearizable     a script may touch any key: one at a time
 //   colocated databases   all keys share a slot: scripts that have come together are one program
-//     with a log          they join the batches of server/resp/resp_send_queue.h, if there are any
+//     with a log          they join the batches of server/resp/resp_order.h
 #include <memory>
 #include <utility>
 
@@ -99,7 +99,7 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   // Libraries pass the empty key as a placeholder, which must not choose the hash slot. A script
   // that does use it gets it like any undeclared key.
   std::erase(keys, "");
-  if (call.pipeline.MayBatch(script.packed.size()) && !call.pipeline.gathers()) {
+  if (call.pipeline.has_log()) {
     return RespRunProgram(
         call, {.commands = {std::move(script.packed)}, .named = std::move(script.named)},
         std::move(keys));

@@ -83,7 +83,8 @@ bool RespSteps::Way::Failed(const std::vector<wire::ClientReply>& replies) {
 bool RespSteps::Way::Failed(const wire::ClientReply& reply) {
   if (reply.error) {
     const bool starting = reply.error->code == Code::kUnavailable && !front_->Status().ready;
-    Error(RespErrorText(reply, starting));
+    const std::string text = RespErrorText(reply, starting);
+    RespIsTemporary(*reply.error) ? TemporaryError(text) : Error(text);
     return true;
   }
   const auto value = types::ReplyReader(reply.result).Next();
@@ -95,7 +96,7 @@ bool RespSteps::Way::Failed(const wire::ClientReply& reply) {
 bool RespSteps::Way::FailedMidway(const std::vector<wire::ClientReply>& replies) {
   for (const wire::ClientReply& reply : replies) {
     if (!reply.error) continue;
-    Error(RespHalfDoneText(RespErrorText(reply, false)));
+    TemporaryError(RespHalfDoneText(RespErrorText(reply, false)));
     return true;
   }
   return Failed(replies);

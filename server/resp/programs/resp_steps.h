@@ -67,6 +67,11 @@ class RespSteps : public Detached {
     void Error(std::string_view text) {
       Finish([=](RespWriter* writer) { writer->Error(text); });
     }
+    // For an error after which the commands behind this one must not run (RespIsTemporary).
+    void TemporaryError(std::string_view text) {
+      pipeline_.NoteFailure(text);
+      Error(text);
+    }
     // What a command has answered, or why it has not.
     void Answer(const wire::ClientReply& reply);
     // Whether one of them failed, or is an error of its command: then that was the answer.

@@ -46,13 +46,8 @@ RespSteps Watch(RespSteps::Way way, std::shared_ptr<RespTransaction> transaction
   for (size_t i = 0; i < keys.size(); ++i) {
     transaction->watched.push_back({keys[i], states[i].result});
   }
+  --transaction->watches_missing;
   way.Ok();
-}
-
-bool SelectsOwnDatabase(const RespCall& call) {
-  const auto index = types::ParseInteger(call.arguments[1]);
-  return index && *index >= 0 && *index < node::BucketTable::kRedisDatabases &&
-         RespDatabaseAt(call.client.port, *index) == call.client.database;
 }
 
 // As RespProgram::on_commit. The transaction runs at its keys' leader, which lacks the connection.
@@ -115,7 +110,7 @@ bool RespQueue(const RespCall& call) {
   if (!RespIsForPrograms(call.command)) {
     return refuse(fmt::format("ERR {} is not allowed in a transaction", call.command.LowerName()));
   }
-  if (call.command.name == "SELECT" && !SelectsOwnDatabase(call)) {
+  if (call.command.name == "SELECT" && !RespSelectsOwnDatabase(call.client, call.arguments[1])) {
     return refuse("ERR a transaction stays in its database: SELECT before MULTI");
   }
   if (transaction.commands.size() >= kCommandsMax) {
@@ -139,6 +134,14 @@ bool RespQueue(const RespCall& call) {
 
 void RespSpoil(RespClient* client) {
   if (IsOpen(*client)) client->transaction->spoilt = true;
+}
+
+void RespNoteRefusedWatch(RespClient* client) { ++TransactionOf(client).watches_missing; }
+
+bool RespSelectsOwnDatabase(const RespClient& client, std::string_view index) {
+  const auto number = types::ParseInteger(index);
+  return number && *number >= 0 && *number < node::BucketTable::kRedisDatabases &&
+         RespDatabaseAt(client.port, *number) == client.database;
 }
 
 static void RespRunMulti(const RespCall& call) {
@@ -166,6 +169,8 @@ static void RespRunExec(const RespCall& call) {
   if (!transaction->watched_in.empty()) {
     return call.Error("EXECABORT a transaction stays in its database: SELECT before WATCH");
   }
+  // As if a key had changed, so that the client begins again.
+  if (transaction->watches_missing > 0) return call.pipeline.Answer().NoArray();
   // Their time is that of EXEC.
   for (const RespCommand* queued : transaction->sent_as) call.clients.times().Count(*queued, {});
   std::function<void()> on_commit = EffectOnConnection(call, *transaction);
@@ -186,6 +191,7 @@ static void RespRunWatch(const RespCall& call) {
   const auto keys = call.arguments.subspan(1);
   TransactionOf(&call.client).watched_in.insert(call.client.database);
   for (const std::string_view key : keys) call.client.transaction->watched_bytes += key.size();
+  ++call.client.transaction->watches_missing;
   RunSteps(call, Watch, call.client.transaction,
            std::vector<std::string>(keys.begin(), keys.end()));
 }

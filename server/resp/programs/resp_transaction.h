@@ -18,6 +18,7 @@ struct RespTransaction {
   bool rights_changed = false;              // since MULTI: EXEC checks the commands again
   std::vector<std::string> keys;
   std::vector<RespWatched> watched;
+  size_t watches_missing = 0;     // WATCH commands that have not read their keys
   std::set<uint32_t> watched_in;  // databases
   size_t bytes = 0;               // of commands and keys
   size_t watched_bytes = 0;
@@ -33,5 +34,9 @@ void RespDropQueued(RespClient* client);
 bool RespQueue(const RespCall& call);
 // A command was refused before that.
 void RespSpoil(RespClient* client);
+// Makes the next EXEC abort, because programs often do not read the reply of WATCH.
+void RespNoteRefusedWatch(RespClient* client);
+// `index`: the argument of SELECT.
+bool RespSelectsOwnDatabase(const RespClient& client, std::string_view index);
 
 }  // namespace eddy::server

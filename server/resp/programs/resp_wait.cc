@@ -183,6 +183,9 @@ void RespWait::End(const wire::ClientReply& reply) {
   if (!over && !is_apart_) client->pipeline->handle().NoteWrite(reply);
   const bool starting =
       reply.error && reply.error->code == Code::kUnavailable && !front_.Status().ready;
+  if (reply.error && RespIsTemporary(*reply.error)) {
+    client->pipeline->handle().NoteFailure(RespErrorText(reply, starting));
+  }
   finish_([&](RespWriter* writer) {
     if (reply.error && reply.error->reason == Reason::kCrossSlot) {
       return writer->Error(kRespCrossSlot);

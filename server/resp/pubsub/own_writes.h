@@ -50,6 +50,10 @@ class OwnWrites {
   void End(const Key& key, const Digests& digests, bool needs_history, MonotonicTime now);
   // The key has changed. False: the client has to be told now. Otherwise it may be told later.
   bool Hides(const Key& key);
+  bool IsOpen(const Key& key) const {
+    const auto entry = entries_.find(key);
+    return entry != entries_.end() && entry->second.writes_open > 0;
+  }
   void Expire(MonotonicTime now);
 
  private:

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/glob.h"
+#include "node/log/log_messages.h"
 #include "server/resp/resp_clients.h"
 #include "server/resp/resp_pipeline.h"
 #include "wire/peer_message.h"
@@ -150,7 +151,8 @@ int64_t RespChannels::RemoteReceivers(const RespClient& by, std::string_view cha
 bool RespChannels::IsReserved(std::string_view channel, bool sharded) {
   if (!sharded) return RespSentinel::IsEventChannel(channel);
   return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel ||
-         channel == SentinelNames::kChannel || channel == wire::Publication::kFlushChannel;
+         channel == SentinelNames::kChannel || channel == wire::Publication::kFlushChannel ||
+         channel == node::kTrackingChannel || channel.starts_with(node::kInvalidationPrefix);
 }
 
 std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {

@@ -1,5 +1,5 @@
-// Publish and subscribe. A message goes to the subscribers at all nodes that can be reached now;
-// who is away misses it, as in Redis.
+// Publish and subscribe. A message takes its place in the log of its client's database, or goes
+// straight to the other nodes (docs/internals/decisions/connection-order.md#messages).
 #include <algorithm>
 #include <array>
 #include <optional>
@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include "base/words.h"
+#include "server/resp/programs/resp_program.h"
 #include "server/resp/pubsub/resp_channels.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
@@ -110,10 +112,31 @@ void RespRunUnsubscribe(const RespCall& call) {
   }
 }
 
+// Whether a subscriber could tell if the message went past the log.
+bool PublishNeedsLog(const RespCall& call, bool sharded) {
+  if (!call.pipeline.has_log()) return false;
+  if (call.pipeline.Awaits()) return true;
+  const std::string bucket = node::BucketTable::RedisBucket(call.client.database);
+  RespChannels& channels = call.clients.channels();
+  const std::string_view channel = call.arguments[1];
+  const bool is_only_local =
+      channels.counts().connected_peers() + 1 >= call.front.layout().members().size() &&
+      channels.counts().CountRemote(channel, sharded) == 0;
+  if (is_only_local && (channels.Receivers(channel, sharded) == 0 || call.front.Leads(bucket))) {
+    return false;
+  }
+  // As in Redis Cluster, the other ports publish without a majority.
+  return call.client.port == RespPort::kStandalone || call.front.HasQuorum(bucket);
+}
+
 void RespRunPublish(const RespCall& call) {
   const bool sharded = call.command.name == "SPUBLISH";
   if (RespChannels::IsReserved(call.arguments[1], sharded)) {
     return call.Error(RespChannels::kReservedError);
+  }
+  if (PublishNeedsLog(call, sharded)) {
+    return RespRunProgram(call, {.commands = {PackWords(call.arguments)}},
+                          {std::string(kRespAnyKey)});
   }
   const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
   const std::string_view message = call.arguments[2];

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/words.h"
+#include "node/log/log_messages.h"
 #include "server/resp/commands/resp_settings.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/programs/resp_transaction.h"
@@ -52,10 +54,69 @@ void RespTracking::Begin(const RespCall& call, RespTrackingMode mode) {
   tracker.mode = std::move(mode);
   tracker.authority = call.options.authority;
   tracker.front = &call.front;
-  call.pipeline.RunAlone([this, &tracker](RespPipeline::Finish finish) {
+  Enter(call, [this](Tracker& entered, RespFinish finish) {
     if (fed_) return finish(RespWriteOk);
-    tracker.begun = [finish = std::move(finish)]() mutable { finish(RespWriteOk); };
+    entered.begun = [finish = std::move(finish)]() mutable { finish(RespWriteOk); };
   });
+}
+
+void RespTracking::Select(const RespCall& call) {
+  if ((DatabasesOf(call.client) >> call.client.database & 1) != 0) return call.Ok();
+  Enter(call, [](Tracker& /*entered*/, RespFinish finish) { finish(RespWriteOk); });
+}
+
+void RespTracking::Enter(const RespCall& call, Entered then) {
+  const uint32_t database = call.client.database;
+  auto enter = [this, database, id = call.client.id, then = std::move(then)](RespFinish finish,
+                                                                             bool is_heard) {
+    const auto tracker = trackers_.find(id);
+    if (tracker == trackers_.end()) return;
+    if (!is_heard) return clients_.at(id)->pipeline->Close();
+    tracker->second.databases |= 1U << database;
+    then(tracker->second, std::move(finish));
+  };
+  call.pipeline.RunAlone([this, database, enter = std::move(enter), front = &call.front,
+                          has_log = call.clients.HasCurrentLog(database)](RespFinish finish) {
+    if (!has_log || FollowsLog(database)) return enter(std::move(finish), true);
+    front->Submit(RequestForInvalidations(database),
+                  [this, database, enter,
+                   finish = std::move(finish)](const wire::ClientReply& reply) mutable {
+                    if (!reply.error) FollowLog(database, true);
+                    enter(std::move(finish), !reply.error);
+                  });
+  });
+}
+
+wire::ClientRequest RespTracking::RequestForInvalidations(uint32_t database) {
+  return {.bucket = node::BucketTable::RedisBucket(database),
+          .action = wire::GetAction{.words = PackWords({&node::kTrackCommand, 1})}};
+}
+
+void RespTracking::FollowLog(uint32_t database, bool follows) {
+  if (follows == FollowsLog(database)) return;
+  logs_ ^= 1U << database;
+  // A change that is still on its way from the former source is ignored.
+  for (const auto& [id, tracker] : trackers_) {
+    if (tracker.databases == 0 || tracker.begun) continue;
+    if ((tracker.databases >> database & 1) != 0 || broadcast_.contains(id)) Tell(id, std::nullopt);
+  }
+}
+
+std::optional<uint32_t> RespTracking::LogNamed(std::string_view bucket) const {
+  for (uint32_t database = 0; (logs_ >> database) != 0; ++database) {
+    if (FollowsLog(database) && node::BucketTable::RedisBucket(database) == bucket) return database;
+  }
+  return std::nullopt;
+}
+
+uint32_t RespTracking::DatabasesOf(const RespClient& client) const {
+  const auto found = trackers_.find(client.id);
+  return found == trackers_.end() ? 0 : found->second.databases;
+}
+
+bool RespTracking::DependsOnLog(const RespClient& client) const {
+  const uint32_t used = DatabasesOf(client);
+  return (used & logs_) != 0 || (used != 0 && logs_ != 0 && broadcast_.contains(client.id));
 }
 
 void RespTracking::End(const RespClient& client) {
@@ -85,12 +146,15 @@ void RespTracking::Note(const RespCall& call) {
   }
   if (transaction != nullptr && transaction->open) return;
   const std::vector<Touch> touched = std::exchange(tracker.touched, {});
-  // Ahead of the owners' word, so that a client reads its own writes.
+  // Ahead of the owners' word, so that a client reads its own writes. A log's invalidations
+  // precede its replies anyway.
+  const bool tells_early = !tracker.mode.no_loop && !FollowsLog(call.client.database);
   for (const Touch& touch : touched) {
-    if (touch.writes && !tracker.mode.no_loop && kept_.contains(touch.key)) Changed(touch.key);
+    if (touch.writes && tells_early && kept_.contains(touch.key)) Changed(touch.key);
   }
   for (const Touch& touch : touched) {
     if (!touch.reads || !MayKeep(tracker.mode, touch.key)) continue;
+    tracker.databases |= 1U << call.client.database;
     tracker.read_places = call.pipeline.places();
     Remember(call.client.id, call.client.database, touch.key);
   }
@@ -158,7 +222,7 @@ void RespTracking::ForgetAll() {
   kept_.clear();
   bytes_ = 0;
   for (const auto& [id, tracker] : trackers_) {
-    if (!tracker.begun) Tell(id, std::nullopt);
+    if (tracker.databases != 0 && !tracker.begun) Tell(id, std::nullopt);
   }
 }
 
@@ -173,15 +237,26 @@ void RespTracking::Changed(const std::string& key, std::optional<uint32_t> datab
     if (!visible || visible(key)) told.insert(id);
   }
   for (const uint64_t id : told) {
-    if (!database || !trackers_.contains(id) || !own_writes_.Hides({id, *database, key})) {
+    const auto tracker = trackers_.find(id);
+    if (tracker == trackers_.end()) continue;
+    if (!database || !Hides({id, *database, key})) {
       Tell(id, key);
-      continue;
+      // On another connection that may overtake a read, whose newer value the client then keeps.
+      if (tracker->second.mode.redirect == 0 ||
+          clients_.at(id)->pipeline->HasAnswered(tracker->second.read_places)) {
+        continue;
+      }
     }
     // It keeps the key, whose expiry may have changed.
     for (uint32_t each = 0; (read_in >> each) != 0; ++each) {
       if (((read_in >> each) & 1) != 0) Remember(id, each, key);
     }
   }
+}
+
+bool RespTracking::Hides(const OwnWrites::Key& key) {
+  // A log reports a write before its reply, so a later change is another client's.
+  return (!FollowsLog(key.database) || own_writes_.IsOpen(key)) && own_writes_.Hides(key);
 }
 
 void RespTracking::ReadDigest(const OwnWrites::Key& key,

@@ -1,8 +1,8 @@
 // Client-side caching (CLIENT TRACKING): which clients of this door may have kept which keys, and
 // telling them to forget. As in Redis a key goes by its name in all databases, and a client is told
 // once for each time that it has read. To tell too often costs a read, to tell too seldom leaves a
-// stale value: in every doubt it tells. What has changed it hears from
-// server/changes/cache_feed.h. Loop thread only.
+// stale value: in every doubt it tells. It hears of changes from the logs of the databases that its
+// clients use, and otherwise from server/changes/cache_feed.h. Loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -20,6 +20,7 @@
 #include "server/front.h"
 #include "server/resp/pubsub/own_writes.h"
 #include "server/resp/pubsub/resp_channels.h"
+#include "server/resp/resp_order.h"
 
 namespace eddy::server {
 
@@ -48,6 +49,8 @@ class RespTracking {
 
   // Answers the call once no change can escape.
   void Begin(const RespCall& call, RespTrackingMode mode);
+  // Likewise, for a tracking client that has selected a database.
+  void Select(const RespCall& call);
   void End(const RespClient& client);
   // Null: it does not track.
   RespTrackingMode* ModeOf(const RespClient& client);
@@ -57,7 +60,18 @@ class RespTracking {
 
   OwnWrites& own_writes() { return own_writes_; }
 
-  // `database`: where the change feed has reported it.
+  // After its reply, the database's log publishes the keys that change, for some time.
+  static wire::ClientRequest RequestForInvalidations(uint32_t database);
+  // Whether the database's changes come from its log, in place of the change feed.
+  void FollowLog(uint32_t database, bool follows);
+  bool FollowsLog(uint32_t database) const { return (logs_ >> database & 1) != 0; }
+  // The database with this bucket, if its log is followed.
+  std::optional<uint32_t> LogNamed(std::string_view bucket) const;
+  // A bit for each database that the client has used while it tracks.
+  uint32_t DatabasesOf(const RespClient& client) const;
+  bool DependsOnLog(const RespClient& client) const;
+
+  // `database`: where its log or the change feed has reported it.
   void Changed(const std::string& key, std::optional<uint32_t> database = {});
   // Tells every client to empty its cache.
   void ForgetAll();
@@ -83,6 +97,7 @@ class RespTracking {
     // Of its pipeline after its last read. That reply may show what has changed since, and would be
     // kept for ever if it came after the word of that.
     uint64_t read_places = 0;
+    uint32_t databases = 0;  // as in DatabasesOf; 0: it has not begun
     std::move_only_function<void()> begun = nullptr;
   };
   struct Kept {
@@ -91,6 +106,11 @@ class RespTracking {
     WallTime expires_at = WallTime::max();
   };
 
+  // Runs `then` in the call's place, once the changes of the client's database reach this node.
+  using Entered = std::function<void(Tracker& tracker, RespFinish finish)>;
+  void Enter(const RespCall& call, Entered then);
+  // Whether the client is not told of this change now, because it may be its own.
+  bool Hides(const OwnWrites::Key& key);
   void Remember(uint64_t id, uint32_t database, const std::string& key);
   void LookForExpiry(Front* front, uint32_t database, const std::string& key);
   void Expires(const std::string& key, WallTime at);
@@ -110,6 +130,7 @@ class RespTracking {
   OwnWrites own_writes_;
   size_t bytes_ = 0;
   bool fed_ = false;
+  uint32_t logs_ = 0;  // a bit for each database whose log is followed
 };
 
 }  // namespace eddy::server

@@ -34,6 +34,7 @@ class SubscriberCounts {
   void Change(SubscriptionKind kind, std::string_view name, int64_t by);
   // How many subscribers of connected nodes a message would reach.
   int64_t CountRemote(std::string_view channel, bool sharded) const;
+  size_t connected_peers() const { return remotes_.size(); }
 
   void PeerUp(NodeId peer, MonotonicTime now);
   void PeerDown(NodeId peer);
