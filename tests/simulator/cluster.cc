@@ -170,7 +170,7 @@ Report Cluster::Run() {
       report.counters[counter.name] += counter.value;
     }
     // Requests are still running, and must end before their clients do.
-    if (rewinds_ && node->running()) node->Kill();
+    if ((rewinds_ || plan_.connections) && node->running()) node->Kill();
   }
   return report;
 }

@@ -125,7 +125,8 @@ void Cluster::OnPhase() {
         return world_.Schedule(kWatchPeriod,
                                Event{.kind = Event::Kind::kPhase, .node = {}, .peer = {}});
       }
-      if (rewinds_) return EnterPhase(Phase::kOver, Duration{});
+      if (plan_.connections) redis_->Check();
+      if (rewinds_ || plan_.connections) return EnterPhase(Phase::kOver, Duration{});
       world_.trace.Tell(world_.now, "faults stop");
       faults_->Heal();
       if (availability_) availability_->Heal();

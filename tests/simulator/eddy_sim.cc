@@ -23,6 +23,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/connection_plan.h"
 #include "tests/simulator/minimize.h"
 #include "tests/simulator/mutants.h"
 #include "tests/simulator/region_schedules.h"
@@ -53,6 +54,7 @@ struct Options {
   bool linearizable = false;
   bool log = false;
   bool admission = false;
+  bool connections = false;
   bool availability = false;
   bool regions = false;
   bool rewind = false;
@@ -108,6 +110,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.tables = options.tables || options.streams || IsOfTables(run.bug);
   run.plan.log = options.log || IsOfLogs(run.bug);
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
+  run.plan.connections = options.connections;
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
   run.plan.has_operator = options.has_operator || IsOfOperators(run.bug);
   run.plan.rewind = options.rewind;
@@ -190,6 +193,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.linearizable) command += " --linearizable";
   if (run.plan.log) command += " --log";
   if (run.plan.admission) command += " --admission";
+  if (run.plan.connections) command += " --connections";
   if (run.plan.availability) command += " --availability";
   if (run.plan.has_operator) command += " --operator";
   if (run.plan.rewind) command += " --rewind";
@@ -429,6 +433,9 @@ void AddRedisOptions(CLI::App* app, Options* options) {
                 "Restore backups to random ticks, in runs of 5 seconds")
       ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
                  "--linearizable", "--focus");
+  app->add_flag("--connections", options->connections,
+                "Check pipelines, subscribers and client-side caches, in runs of 8 seconds")
+      ->excludes("--regions", "--tables", "--streams", "--admission", "--availability", "--rewind");
 }
 
 void AddFaultOptions(CLI::App* app, Options* options) {
@@ -521,6 +528,10 @@ int Main(int argc, char** argv) {
   options.rewind |= IsOfRewinds(PlantedOf(options));
   if (options.rewind && app.count("--seconds") == 0) {
     options.seconds = static_cast<uint64_t>(kRewindLength.count());
+  }
+  options.connections |= IsOfConnections(PlantedOf(options));
+  if (options.connections && app.count("--seconds") == 0) {
+    options.seconds = static_cast<uint64_t>(kConnectionsLength.count());
   }
   options.streams |= IsOfStreams(PlantedOf(options));
   if (options.streams && app.count("--seconds") == 0) {

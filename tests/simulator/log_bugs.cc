@@ -94,8 +94,6 @@ void PlantInLogMessage(PlantedBug bug, wire::PeerMessage* message) {
         key->bucket == node::BucketTable::RedisBucket(RedisPlan::kLinearizableDatabase)) {
       read->key = storage::EncodeKey({key->token, key->bucket, "absent"});
     }
-  } else if (auto* const forward = std::get_if<wire::ForwardRequest>(message)) {
-    if (bug == PlantedBug::kLogOrderLost) forward->round = 0;
   }
 }
 

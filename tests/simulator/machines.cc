@@ -12,6 +12,7 @@
 #include "storage/voted/voted.h"
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/checkers/session_judge.h"
+#include "tests/simulator/connection_plan.h"
 #include "tests/simulator/region_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 
@@ -59,6 +60,10 @@ node::BucketTable MakeBuckets(const Plan& plan) {
     CHECK(
         buckets.Set(node::BucketTable::RedisBucket(plan.redis->database),
                     {.consistency = node::Consistency::kLinearizable, .log = plan.redis->has_log}));
+  }
+  if (plan.connections) {
+    CHECK(buckets.Set(node::BucketTable::RedisBucket(kSecondLoggedDatabase),
+                      {.consistency = node::Consistency::kLinearizable, .log = true}));
   }
   if (plan.has_ledger) {
     CHECK(buckets.Set(node::BucketTable::RedisBucket(kLedgerDatabase),

@@ -9,6 +9,7 @@
 
 #include "model/types/number.h"
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/connection_plan.h"
 #include "tests/simulator/region_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/tables/table_plan.h"
@@ -87,6 +88,8 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.tables = IsOfTables(bug);
   options.plan.log = IsOfLogs(bug);
   options.plan.admission = IsOfAdmission(bug);
+  options.plan.connections = IsOfConnections(bug);
+  if (options.plan.connections) options.length = kConnectionsLength;
   options.plan.availability = IsOfAvailability(bug);
   options.plan.has_operator = IsOfOperators(bug);
   options.plan.rewind = IsOfRewinds(bug);

@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "tests/simulator/availability_plan.h"
 #include "tests/simulator/checkers/session_judge.h"
+#include "tests/simulator/connection_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/tables/table_plan.h"
 
@@ -386,6 +387,7 @@ std::string Plan::NameOf(uint32_t index) const {
 Plan DrawPlan(const PlanOptions& options) {
   if (options.rewind) return DrawRewindPlan(options);
   if (options.availability) return DrawAvailabilityPlan(options);
+  if (options.connections) return DrawConnectionPlan(options);
   if (options.admission) return DrawPlanWithAdmission(options);
   Random random(options.seed);
   Plan plan;

@@ -284,6 +284,7 @@ struct Plan {
   bool rewinds = false;       // tests/simulator/rewind/rewind_judge.h
   bool has_ledger = false;    // tests/simulator/rewind/ledger.h
   bool has_operator = false;  // tests/simulator/operator/sim_admin.h
+  bool connections = false;   // tests/simulator/connection_plan.h
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
   std::optional<TablePlan> tables;
@@ -297,11 +298,11 @@ struct Plan {
   // Whether processes are killed, one at a time, and nothing else goes wrong.
   bool OnlyKills() const { return focus == "kill"; }
   // Whether the first life of node 0 stands for the previous release.
-  bool MixesVersions() const { return OnlyKills() && seed % 4 == 0; }
+  bool MixesVersions() const { return OnlyKills() && seed % 4 == 0 && !connections; }
   // One judge has RedisPlan::kFlushedDatabase to itself.
   bool FlushesDatabase() const {
     return redis && redis->linearizable() && redis->has_log && !admission && !lasting &&
-           !MixesVersions() && seed % 3 != 0;
+           !connections && !MixesVersions() && seed % 3 != 0;
   }
   // Whether all running nodes see each other throughout.
   bool AllConnected() const {
@@ -339,6 +340,7 @@ struct PlanOptions {
   bool streams = false;              // requires `tables`
   bool restarts_behind_cut = false;  // as in RegionPlan
   bool admission = false;            // implies `log` and a focus
+  bool connections = false;          // tests/simulator/connection_plan.h
   bool availability = false;         // tests/simulator/availability_plan.h
   std::string schedule = {};         // with `regions`: tests/simulator/region_schedules.h
   bool rewind = false;               // tests/simulator/rewind/rewind_plan.h

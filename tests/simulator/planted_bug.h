@@ -250,7 +250,6 @@ enum class PlantedBug : uint8_t {
   kLogReadUnconfirmed,   // reads wait for no other replica
   kLogEntryUnrecovered,  // a new leader drops the entry that it finds
   kLogOutcomesLost,      // a new leader forgets which commands have taken effect
-  kLogOrderLost,         // a leader does not know which commands share a connection
   kLogScriptEarly,       // a script runs although the one before it has to be sent again
   kLogReadTorn,          // MGET reads its keys one by one
   kLogDroppedAtOnce,     // a database loses its log while replies still precede their records
@@ -264,9 +263,16 @@ enum class PlantedBug : uint8_t {
   kMessageBeforeDecision,   // a replica publishes an entry's messages when it votes
   kReadKeepsExpired,        // a read does not delete the expired key that it finds
   kPatchBaseLost,           // a crash keeps a stored patch, but not the row that it changes
+  // Of connections (tests/simulator/connection_plan.h).
+  kRefusalStopsNothing,  // the commands behind a temporary error run
+  kLateReadTrusted,      // the reply of a read counts although it has overtaken an earlier read
+  kFailedWatchIgnored,   // EXEC commits after a WATCH that has failed
+  kMoveUnconditional,    // MOVE copies and deletes, whatever happens in between
+  kMessageGapIgnored,    // subscribers stay connected after their node has missed messages
+  kInvalidationLate,     // invalidations take a slower path than messages
+  kLeaderUnwatched,      // subscribers stay connected to a node that is cut off
   // Of admission (tests/simulator/sim_admission.h).
-  kFollowerOvertakes,  // a request begins while an earlier one of its connection waits
-  kWaitsExpireLate,    // requests that have waited too long are refused only every five seconds
+  kWaitsExpireLate,  // requests that have waited too long are refused only every five seconds
   kCount
 };
 
@@ -501,7 +507,6 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "log-read-unconfirmed",
                         "log-entry-unrecovered",
                         "log-outcomes-lost",
-                        "log-order-lost",
                         "log-script-early",
                         "log-read-torn",
                         "log-dropped-at-once",
@@ -515,10 +520,19 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "message-before-decision",
                         "read-keeps-expired",
                         "patch-base-lost",
-                        "follower-overtakes",
+                        "refusal-stops-nothing",
+                        "late-read-trusted",
+                        "failed-watch-ignored",
+                        "move-unconditional",
+                        "message-gap-ignored",
+                        "invalidation-late",
+                        "leader-unwatched",
                         "waits-expire-late"};
 
-constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kFollowerOvertakes; }
+constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kWaitsExpireLate; }
+constexpr bool IsOfConnections(PlantedBug bug) {
+  return bug >= PlantedBug::kRefusalStopsNothing && bug <= PlantedBug::kLeaderUnwatched;
+}
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kCloseWithoutScan; }
 constexpr bool IsOfAvailability(PlantedBug bug) {
   return bug >= PlantedBug::kTunnelReportsClosed && bug < PlantedBug::kLogAppliedUndecided;

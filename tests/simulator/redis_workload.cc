@@ -10,6 +10,10 @@ namespace eddy::sim {
 
 RedisWorkload::RedisWorkload(Setting setting, Random random)
     : setting_(std::move(setting)), random_(random), clients_(setting_.world, setting_.nodes) {
+  if (plan().connections) {
+    judges_.push_back(MakeConnectionJudge(this));
+    return;
+  }
   if (plan().admission) {
     // These check order and refusals, and do not expect prompt replies.
     for (const auto make : {MakeSequenceJudge, MakePipelineJudge, MakeCounterJudge}) {
@@ -83,9 +87,13 @@ bool RedisWorkload::Finish() {
   if (!idle()) return false;
   if (!catch_up_by_) catch_up_by_ = now() + kCatchUpMax;
   if (now() < *catch_up_by_ && !std::ranges::all_of(judges_, &RedisJudge::CatchUp)) return false;
+  Check();
+  return true;
+}
+
+void RedisWorkload::Check() {
   for (const auto& judge : judges_) judge->Check();
   stage_ = Stage::kFinished;
-  return true;
 }
 
 void RedisWorkload::ReadBack(RedisCommand read, std::function<void(const RedisValue&)> then) {

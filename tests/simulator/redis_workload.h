@@ -36,6 +36,8 @@ class RedisWorkload final : RedisContext {
   bool idle() const { return clients_.idle(); }
   // Call repeatedly once the replicas are equal. True: all final checks have been made.
   bool Finish();
+  // In its place, for a run that ends with its faults.
+  void Check();
   void Send(const Probe& probe);
 
   // kRedisStep, kRedisReplied.

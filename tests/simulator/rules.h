@@ -27,11 +27,12 @@ enum class Rule : uint8_t {
   kExpiries,      // changing an expiry restores no value, and one wrong clock expires no key
   kTokens,        // fencing tokens increase
   kTimeLimits,    // no request waits or runs for longer than docs/reference/limits.md says
+  kMessages,      // a subscriber or tracking client gets everything in order, or is disconnected
 };
-inline constexpr size_t kRules = 18;
+inline constexpr size_t kRules = 19;
 inline constexpr std::array<std::string_view, kRules> kRuleNames = {
-    "elements",     "batches",  "moves",   "refusals", "order",     "overwrites",
-    "linearizable", "handover", "waiting", "feed",     "additions", "evictions",
-    "counts",       "chunks",   "once",    "expiries", "tokens",    "time-limits"};
+    "elements", "batches",  "moves",  "refusals",    "order",     "overwrites", "linearizable",
+    "handover", "waiting",  "feed",   "additions",   "evictions", "counts",     "chunks",
+    "once",     "expiries", "tokens", "time-limits", "messages"};
 
 }  // namespace eddy::sim

@@ -31,8 +31,7 @@ void SimAdmission::InventSize(const wire::ClientRequest& request) {
 }
 
 bool SimAdmission::KeepsOrder(const wire::ClientRequest& request) const {
-  return setting_.buckets->Find(request.bucket).log &&
-         setting_.bug != PlantedBug::kFollowerOvertakes;
+  return setting_.buckets->Find(request.bucket).log;
 }
 
 void SimAdmission::Submit(wire::ClientRequest&& request, server::Front::Done done) {

@@ -655,6 +655,7 @@ void SimNode::PerformEffects() {
   }
   for (const wire::Publication& published : effects_.published) {
     if (!published_early_.contains(published.op)) subscriber_.Hear(life_, published);
+    server_->Deliver(published);
   }
   for (node::ClientAnswer& answer : effects_.answers) {
     if (!PlantInAnswer(answer.ticket, &answer.reply)) continue;

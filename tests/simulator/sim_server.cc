@@ -7,11 +7,13 @@
 
 #include "base/check.h"
 #include "base/words.h"
+#include "node/log/log_messages.h"
 #include "server/evictions.h"
 #include "server/net/session.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_session.h"
 #include "storage/identity.h"
+#include "tests/simulator/redis_protocol.h"
 
 namespace eddy::sim {
 
@@ -28,6 +30,7 @@ class SimServer::Connection final : public server::Outlet {
   Connection(SimServer* server, SimSocket* socket) : server_(*server), socket_(socket) {
     server::RespOptions options;
     options.clients = &server->clients_;
+    if (socket->is_standalone) options.port = server::RespPort::kStandalone;
     session_ = server::MakeRespSession(server, this, std::move(options));
   }
   ~Connection() override {
@@ -43,13 +46,19 @@ class SimServer::Connection final : public server::Outlet {
   bool Serve() {
     if (socket_ == nullptr) return false;
     if (!closing_ && !server_.stopping_) {
+      if (server_.setting_.bug == PlantedBug::kFailedWatchIgnored &&
+          socket_->to_server.starts_with(EncodeRedisCommand({"MULTI"}))) {
+        socket_->to_server.insert(0, "CLIENT REPLY SKIP\r\nUNWATCH\r\n");
+      }
       socket_->to_server.erase(0, session_->Consume(socket_->to_server));
     }
+    if (!closing_) session_->BeforeSend();
     if (!output_.empty()) socket_->to_client(std::exchange(output_, {}), false);
     return !closing_;
   }
 
   std::string* out() override { return &output_; }
+  size_t UnreadBytes() override { return socket_->to_server.size(); }
   void CloseAfterFlush() override {
     closing_ = true;
     server_.Wake();
@@ -81,6 +90,17 @@ SimServer::SimServer(Setting setting, Random random)
     const node::BucketProperties& bucket = Buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) clients_.eventual_databases.insert(database);
     clients_.logged_databases[database] = bucket.keeps_log();
+  }
+  if (setting_.plan->redis && setting_.plan->redis->has_log)
+    clients_.size_limits().Follow(Buckets(), {}, {});
+  if (setting_.plan->connections) {
+    connection_faults_.emplace(
+        setting_.bug, random_.Fork(), [this](wire::ClientRequest request, Done done) {
+          node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
+        });
+    clients_.common_format = storage::kFormatVersion;
+    // Its clients track only keys of logs, which need no change feed.
+    clients_.tracking().Fed();
   }
   if (!setting_.plan->admission) return;
   admission_ =
@@ -124,6 +144,12 @@ void SimServer::Tick() {
     node_.Submit(now(), NewTicket([](wire::ClientReply&&) {}), std::move(request));
   }
   if (admission_) admission_->Tick();
+  if (connection_faults_) {
+    connection_faults_->Tick();
+    for (const auto& late : std::exchange(late_invalidations_, {})) clients_.Deliver(late);
+    if (setting_.bug != PlantedBug::kLeaderUnwatched && !stopping_)
+      clients_.leader_watch().Tick(this);
+  }
   table_bugs_.Tick();
   while (auto due = setting_.table_faults->TakeDue(now().monotonic)) {
     node_.Submit(now(), NewTicket(std::move(due->second)), std::move(due->first));
@@ -167,6 +193,7 @@ void SimServer::Submit(wire::ClientRequest&& request, Done done) {
   };
   if (!setting_.stream_bugs->PlantInRequest(&request, &done, submit)) return;
   if (setting_.table_faults->Delays(now().monotonic, &request, &done)) return;
+  if (connection_faults_) return connection_faults_->Take(std::move(request), std::move(done));
   if (admission_) {
     called_node_ = true;
     return admission_->Submit(std::move(request), std::move(done));
@@ -191,6 +218,25 @@ void SimServer::Answer(uint64_t ticket, wire::ClientReply reply) {
   auto asked = tickets_.extract(ticket);
   CHECK(!asked.empty());
   asked.mapped()(std::move(reply));
+}
+
+void SimServer::Publish(wire::Publication publication) {
+  if (!setting_.plan->connections) return;
+  called_node_ = true;
+  node_.Publish(now(), publication, [](NodeId) { return true; });
+}
+
+void SimServer::Deliver(const wire::Publication& published) {
+  if (published.kind == wire::Publication::Kind::kMissed) {
+    if (setting_.bug == PlantedBug::kMessageGapIgnored) return;
+    clients_.CloseSubscribers(now().monotonic -
+                              std::chrono::milliseconds(static_cast<int64_t>(published.op)));
+  } else if (setting_.bug == PlantedBug::kInvalidationLate &&
+             published.channel.starts_with(node::kInvalidationPrefix)) {
+    late_invalidations_.push_back(published);
+  } else {
+    clients_.Deliver(published);
+  }
 }
 
 wire::NodeStatus SimServer::Status() {
@@ -239,6 +285,12 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
     auto words = *UnpackWords(edit->words);
     if (words.front() == "ZADD") words.insert(words.begin() + 1, "NX");
     edit->words = PackWords(words);
+  }
+  if (setting_.bug == PlantedBug::kMoveUnconditional && edit != nullptr &&
+      request->key.starts_with("moved") && FirstWord(edit->words) == node::kProgramCommand) {
+    auto step = *server::RespProgram::Unpack(UnpackWords(edit->words)->at(1));
+    step.watched.clear();
+    *request = server::RespRequestOf(step, {request->key});
   }
   if (setting_.bug == PlantedBug::kLogReadTorn && edit != nullptr &&
       edit->words.contains(PackWords(std::vector<std::string_view>{"MGET", "left"}))) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,7 @@
 #include "server/front.h"
 #include "server/resp/resp_clients.h"
 #include "storage/change_log.h"
+#include "tests/simulator/connection_faults.h"
 #include "tests/simulator/network.h"
 #include "tests/simulator/planted_bug.h"
 #include "tests/simulator/sim_admission.h"
@@ -65,17 +67,18 @@ class SimServer final : public server::Front, server::ChangeHost {
   static bool IsMine(uint64_t ticket) { return ticket >= kTickets && ticket < 2 * kTickets; }
   void Answer(uint64_t ticket, wire::ClientReply reply);
   void Receive(NodeId from, AdminMessage message);
+  void Deliver(const wire::Publication& published);
   node::ProgramOutput RunProgram(const node::ProgramInput& input);
   server::ChangeHub& change_hub() { return change_hub_; }
   TableBugs& table_bugs() { return table_bugs_; }
 
-  // server::Front. No simulated client uses the keys of one node, admin calls or channels.
+  // server::Front. No simulated client uses the keys of one node, or admin calls.
   void Submit(wire::ClientRequest&& request, Done done) override;
   uint64_t Block(wire::ClientRequest request, Duration wait_max, Done done) override;
   void Unblock(uint64_t ticket) override;
   void ListKeys(wire::KeyListRequest, Listed listed) override { listed({}); }
   void Admin(wire::AdminRequest, Answered answered) override { answered({}); }
-  void Publish(wire::Publication) override {}
+  void Publish(wire::Publication publication) override;
   wire::NodeStatus Status() override;
   std::string Metrics() override { return {}; }
   const ring::Layout& layout() override { return node_.layout(); }
@@ -115,6 +118,8 @@ class SimServer final : public server::Front, server::ChangeHost {
   bool stopping_ = false;
   bool gone_ = false;
 
+  std::optional<ConnectionFaults> connection_faults_;  // with Plan::connections
+  std::vector<wire::Publication> late_invalidations_;  // by PlantedBug::kInvalidationLate
   TableBugs table_bugs_;
   std::vector<std::pair<wire::ClientRequest, Done>> held_back_;  // by PlantedBug::kWriteBehind
   std::map<std::string, wire::ClientRequest> first_puts_;        // for PlantedBug::kEvictedReturns

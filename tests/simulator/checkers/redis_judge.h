@@ -80,6 +80,8 @@ std::unique_ptr<RedisJudge> MakeSequenceJudge(RedisContext* context);
 std::unique_ptr<RedisJudge> MakeEntryJudge(RedisContext* context);
 // Requires Plan::FlushesDatabase.
 std::unique_ptr<RedisJudge> MakeDatabaseJudge(RedisContext* context);
+// Requires Plan::connections.
+std::unique_ptr<RedisJudge> MakeConnectionJudge(RedisContext* context);
 // Requires a run without faults.
 std::unique_ptr<RedisJudge> MakeQueueJudge(RedisContext* context);
 

@@ -1,7 +1,5 @@
 #include "tests/simulator/checkers/sequence_history.h"
 
-#include <optional>
-
 #include <fmt/core.h>
 
 namespace eddy::sim {
@@ -10,16 +8,13 @@ std::string SequenceHistory::Command::Text() const {
   return fmt::format("{} {} = {}", name, key, count);
 }
 
-void SequenceHistory::Add(const std::vector<Command>& pipeline, bool lost_leader) {
-  std::optional<size_t> last_write;
-  std::optional<size_t> last_read;
+void SequenceHistory::Add(const std::vector<Command>& pipeline) {
+  const size_t first = commands_.size();
   for (const Command& command : pipeline) {
     const size_t done = commands_.size();
     commands_.push_back({command.Text()});
     places_[command.key][{command.count, command.reads()}].push_back(done);
-    if (last_write) Order(*last_write, done);
-    if (last_read && (command.reads() || !lost_leader)) Order(*last_read, done);
-    (command.reads() ? last_read : last_write) = done;
+    if (done > first) Order(done - 1, done);
   }
 }
 

@@ -22,8 +22,7 @@ class SequenceHistory {
     std::string Text() const;
   };
 
-  // `lost_leader`: its reads may have run again, and so after its later writes.
-  void Add(const std::vector<Command>& pipeline, bool lost_leader);
+  void Add(const std::vector<Command>& pipeline);
   // Empty, or names the first command that is in a cycle or behind one. Call it once, at the end.
   std::string Check();
 

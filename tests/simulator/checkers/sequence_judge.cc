@@ -37,9 +37,9 @@ class SequenceJudge final : public RedisJudge {
         SendAsScripts(commands);
         continue;
       }
-      context_.Ask(commands,
-                   [this, commands, sent_at = context_.now()](
-                       const RedisClients::Replies& replies) { Note(sent_at, commands, replies); });
+      context_.Ask(commands, [this, commands](const RedisClients::Replies& replies) {
+        Note(commands, replies);
+      });
     }
   }
 
@@ -80,16 +80,14 @@ class SequenceJudge final : public RedisJudge {
       scripts.back().insert(scripts.back().end(), command.begin(), command.end());
       scripts.push_back({"EVALSHA", std::string(40, '0'), "0"});
     }
-    context_.Ask(scripts,
-                 [this, commands, sent_at = context_.now()](const RedisClients::Replies& all) {
-                   RedisClients::Replies replies;
-                   for (size_t i = 0; i < all.size(); i += 2) replies.push_back(all[i]);
-                   Note(sent_at, commands, replies);
-                 });
+    context_.Ask(scripts, [this, commands](const RedisClients::Replies& all) {
+      RedisClients::Replies replies;
+      for (size_t i = 0; i < all.size(); i += 2) replies.push_back(all[i]);
+      Note(commands, replies);
+    });
   }
 
-  void Note(VirtualTime sent_at, const std::vector<RedisCommand>& commands,
-            const RedisClients::Replies& replies) {
+  void Note(const std::vector<RedisCommand>& commands, const RedisClients::Replies& replies) {
     std::vector<SequenceHistory::Command> done;
     for (size_t i = 1; i < commands.size(); ++i) {
       if (!replies[i].done()) continue;
@@ -98,34 +96,13 @@ class SequenceJudge final : public RedisJudge {
         context_.Violated(Rule::kOrder, done.back().Text() + " overtook the SADD before it");
       }
     }
-    history_.Add(done, MayHaveLostLeaderSince(sent_at));
-  }
-
-  bool MayHaveLostLeaderSince(VirtualTime sent_at) {
-    const Plan& plan = context_.plan();
-    // A node that loses its link to the leader resends commands even without an election.
-    if (!plan.AllConnected()) return true;
-    std::vector<uint64_t> elections;
-    for (NodeIndex index; index.value < plan.nodes; ++index.value) {
-      const SimNode& member = context_.node(index);
-      elections.push_back(member.life());
-      for (const wire::Counter& counter : member.Counters()) {
-        if (counter.name == "log_elections") elections.push_back(counter.value);
-      }
-    }
-    if (elections != elections_) {
-      elections_ = std::move(elections);
-      elections_end_by_ = context_.now() + plan.node.deadline_default;
-    }
-    return sent_at <= elections_end_by_;
+    history_.Add(done);
   }
 
   RedisContext& context_;
   Random& random_;
   uint64_t marks_ = 0;
   SequenceHistory history_;
-  std::vector<uint64_t> elections_;  // each node's life, and the elections that it has begun in it
-  VirtualTime elections_end_by_;
 };
 
 }  // namespace

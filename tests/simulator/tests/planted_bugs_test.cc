@@ -37,14 +37,14 @@ TEST_P(PlantedBugs, AreFound) {
          "tests/simulator/catching_seeds.txt";
   const RunOptions without_bug = OptionsOfHunt(GetParam(), mutant.seeds);
   // Many bugs are found by the same few seeds.
-  static std::set<
-      std::tuple<uint64_t, bool, bool, bool, bool, bool, bool, bool, bool, std::string, uint32_t>>
+  static std::set<std::tuple<uint64_t, bool, bool, bool, bool, bool, bool, bool, bool, bool,
+                             std::string, uint32_t>>
       checked;
   const auto& plan = without_bug.plan;
   if (checked
           .emplace(plan.seed, plan.regions, plan.tables, plan.streams, plan.log, plan.admission,
-                   plan.availability, plan.rewind, plan.has_operator, plan.focus + plan.schedule,
-                   plan.nodes.value_or(0))
+                   plan.connections, plan.availability, plan.rewind, plan.has_operator,
+                   plan.focus + plan.schedule, plan.nodes.value_or(0))
           .second) {
     EXPECT_EQ(RunWorld(without_bug).violation, "") << "seed " << mutant.seeds << " fails anyway";
   }
@@ -68,17 +68,6 @@ TEST(PlantedBugs, TheHandoverRuleFindsTwoLeadersAfterARestart) {
     found = RunWorld(options).violation.starts_with("handover: ");
   }
   EXPECT_TRUE(found);
-}
-
-TEST(PlantedBugs, MostSeedsWithAdmissionFindAFollowerThatOvertakes) {
-  RunOptions options;
-  options.plan.admission = true;
-  options.bug = PlantedBug::kFollowerOvertakes;
-  int found = 0;
-  for (options.plan.seed = 1; options.plan.seed <= 10; ++options.plan.seed) {
-    if (RunWorld(options).violation.starts_with("order: ")) ++found;
-  }
-  EXPECT_GT(found, 5);
 }
 
 void ExpectScheduleFinds(const std::string& schedule, PlantedBug bug, std::string_view rule) {

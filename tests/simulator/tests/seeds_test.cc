@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/simulator/cluster.h"
+#include "tests/simulator/connection_plan.h"
 #include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {
@@ -54,6 +55,23 @@ TEST(TenSeeds, OfEachModeKeepEveryPromise) {
     }
   }
 }
+
+void ExpectConnectionsInOrder(uint64_t first_seed, uint64_t last_seed) {
+  RunOptions options;
+  options.plan.connections = true;
+  options.length = kConnectionsLength;
+  std::map<std::string, uint64_t> counters;
+  for (options.plan.seed = first_seed; options.plan.seed <= last_seed; ++options.plan.seed) {
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --connections --seed " << options.plan.seed;
+    for (const auto& [name, value] : report.counters) counters[name] += value;
+  }
+  EXPECT_GT(counters["redis_refused"], 0U);
+  EXPECT_GT(counters["redis_done"], counters["redis_refused"]);
+}
+
+TEST(TenSeeds, KeepConnectionsInOrder) { ExpectConnectionsInOrder(1, 10); }
+TEST(LogSeeds, KeepConnectionsInOrder) { ExpectConnectionsInOrder(11, 300); }
 
 TEST(Seeds, KeepEveryPromise) {
   Report sum;

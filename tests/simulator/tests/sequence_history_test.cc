@@ -1,4 +1,4 @@
-// Which replies to pipelines have an order, with and without a change of leader.
+// Which replies to pipelines have an order.
 #include "tests/simulator/checkers/sequence_history.h"
 
 #include <gtest/gtest.h>
@@ -8,23 +8,21 @@ namespace {
 
 TEST(SequenceHistory, AcceptsInterleavedPipelines) {
   SequenceHistory history;
-  history.Add({{"GET", "a", 0}, {"INCR", "b", 1}, {"GET", "a", 1}}, /*lost_leader=*/false);
-  history.Add({{"INCR", "a", 1}, {"INCR", "b", 2}}, /*lost_leader=*/false);
+  history.Add({{"GET", "a", 0}, {"INCR", "b", 1}, {"GET", "a", 1}});
+  history.Add({{"INCR", "a", 1}, {"INCR", "b", 2}});
   EXPECT_EQ(history.Check(), "");
 }
 
-TEST(SequenceHistory, AReadFollowsALaterWriteOnlyAfterTheLeaderWasLost) {
-  for (const bool lost_leader : {false, true}) {
-    SequenceHistory history;
-    history.Add({{"GET", "a", 1}, {"INCR", "b", 1}}, lost_leader);
-    history.Add({{"INCR", "b", 2}, {"INCR", "a", 1}}, /*lost_leader=*/false);
-    EXPECT_EQ(history.Check().empty(), lost_leader);
-  }
+TEST(SequenceHistory, AReadCannotFollowALaterWrite) {
+  SequenceHistory history;
+  history.Add({{"GET", "a", 1}, {"INCR", "b", 1}});
+  history.Add({{"INCR", "b", 2}, {"INCR", "a", 1}});
+  EXPECT_NE(history.Check(), "");
 }
 
-TEST(SequenceHistory, WritesKeepTheirOrderEvenAfterTheLeaderWasLost) {
+TEST(SequenceHistory, WritesKeepTheirOrder) {
   SequenceHistory history;
-  history.Add({{"INCR", "a", 2}, {"INCR", "a", 1}}, /*lost_leader=*/true);
+  history.Add({{"INCR", "a", 2}, {"INCR", "a", 1}});
   EXPECT_EQ(history.Check(), "no order of all pipelines explains INCR a = 2");
 }
 
