@@ -589,6 +589,21 @@ TEST_F(CompleteEntryTest, TheNextTermRepeatsALongReplyAndPublishesTheMessage) {
   EXPECT_EQ(bench_.published(), std::vector<std::string>{"done"});
 }
 
+TEST_F(CompleteEntryTest, AMessageByItselfIsDecidedWithoutASync) {
+  bench_.node().SetProgramRunner([](const ProgramInput&) {
+    return ProgramOutput{.reply = "1",
+                         .published = {wire::Publication{.channel = "jobs", .message = "done"}}};
+  });
+  Increment();
+  SettleFor(4, std::chrono::milliseconds(100));
+  wire::ForwardRequest forward{.op = 1, .request = RequestOf({kProgramCommand, "program", "n"})};
+  forward.command.id = {7, 1};
+  bench_.Receive(Bench::Peer(2), std::move(forward));
+  AnswerReads();
+  EXPECT_EQ(AnswerVote().durability, static_cast<uint8_t>(storage::Durability::kOs));
+  EXPECT_EQ(bench_.published(), std::vector<std::string>{"done"});
+}
+
 TEST_F(CompleteEntryTest, ARestoredRecordLosesTheGenerationThatWouldOutliveAFlush) {
   wire::ClientRequest restore = IncrementRequest();
   restore.action = wire::RestoreAction{.record = StringOfGeneration(uint64_t{1} << 62)};
@@ -874,17 +889,6 @@ TEST(Listings, TooManyChangesEndAnOldListingAndLeaveARecentOneExact) {
   }
   EXPECT_FALSE(listings.ChangesOf(1).has_value());
   EXPECT_EQ(listings.ChangesOf(2).value_or(KeyChanges()).keys.size(), 3000U);
-}
-
-TEST(LaneOfLog, AFailedWriteStopsThoseBehindItButNotItsRetry) {
-  WriteLanes lanes;
-  std::vector<LanePosition> writes(3);
-  for (LanePosition& each : writes) lanes.Number(1, &each);
-  lanes.NoteFailure(writes[1], MonotonicTime::max());
-  lanes.Number(1, &writes[1]);
-  EXPECT_FALSE(lanes.IsBehindFailed(writes[0]));
-  EXPECT_FALSE(lanes.IsBehindFailed(writes[1]));
-  EXPECT_TRUE(lanes.IsBehindFailed(writes[2]));
 }
 
 TEST(LogOfDatabases, APropertyOfAnotherKindOfBucketTakesTheDefaultAway) {

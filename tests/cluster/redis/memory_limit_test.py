@@ -58,6 +58,12 @@ class MemoryLimitTest(unittest.TestCase):
                 client.ask("HSET", "hash", *pair)
                 self.assert_all_read(nodes, ("HRANDFIELD", "hash", -2000, "WITHVALUES"), lambda reply: reply == pair * 2000, 48, port)
 
+    def test_many_scripts_have_large_replies(self):
+        script = "return string.rep(string.rep('x', 10000), 1000)"
+        with self.nodes(1, BOOTSTRAP) as nodes:
+            for port, keys in (harness.STANDALONE, (1, "key")), (harness.RESP, (0,)):
+                self.assert_all_read(nodes, ("EVAL", script, *keys), lambda reply: len(reply) == 10_000_000, port=port)
+
     def test_many_clients_read_large_siblings_through_replicas_and_through_another_node(self):
         with self.nodes(4) as nodes, nodes[0].resp() as client:
             for _ in range(2):

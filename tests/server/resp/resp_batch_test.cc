@@ -1,4 +1,5 @@
 // Pipelines in a database with a replicated log, from the connection's side.
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -118,11 +119,12 @@ TEST_F(RespBatchTest, CommandsTransactionsAndScriptsShareOneRequestAndKeepTheirR
   EXPECT_EQ(front_.requests().size(), 1U);
 }
 
-TEST_F(RespBatchTest, PlainCommandsFormABatchOnlyIfTheyEditAKeyTwice) {
-  Exchange("SET a 1\r\nGET b\r\nINCR c\r\n");
-  EXPECT_EQ(front_.requests().size(), 3U);
-  EXPECT_EQ(Exchange("LPUSH l x\r\nLPUSH l y\r\nLLEN l\r\n"), ":1\r\n:2\r\n:2\r\n");
-  EXPECT_EQ(front_.requests().size(), 4U);
+TEST_F(RespBatchTest, PlainCommandsFormABatchUnlessTheyAreAloneOrOnlyRead) {
+  EXPECT_EQ(Exchange("SET a 1\r\nGET b\r\nINCR c\r\n"), "+OK\r\n$-1\r\n:1\r\n");
+  EXPECT_EQ(ProgramIn(0).parts.size(), 3U);
+  Exchange("SET a 1\r\n");
+  Exchange("GET a\r\nGET b\r\n");
+  EXPECT_EQ(std::ranges::count_if(front_.requests(), node::RunsProgram), 1);
 }
 
 TEST_F(RespBatchTest, TheRestOfAStoppedBatchStaysAheadOfItsSuccessor) {
@@ -138,8 +140,10 @@ TEST_F(RespBatchTest, TheRestOfAStoppedBatchStaysAheadOfItsSuccessor) {
 TEST_F(RespBatchTest, NothingRunsBehindAWriteThatItsClientIsToRetry) {
   SendScripts(2);
   Send("INCR b\r\n");
-  const std::string refusal = Answer(0, {.error = Error{Code::kBusy, "nothing done"}});
-  EXPECT_EQ(refusal, "-TRYAGAIN nothing done\r\n");
+  EXPECT_EQ(Answer(0, {.error = Error{Code::kBusy, "full"}}), "-TRYAGAIN full\r\n");
+  const std::string refusal =
+      "-TRYAGAIN nothing done, because an earlier command of the pipeline failed with: TRYAGAIN "
+      "full\r\n";
   EXPECT_EQ(Answer(1, kRespTooEarly), refusal + refusal);
   EXPECT_EQ(front_.held.size(), 2U);
 }

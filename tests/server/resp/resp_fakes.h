@@ -121,6 +121,7 @@ class FakeConnection final : public Outlet {
   std::string* out() override { return &out_; }
   void CloseAfterFlush() override { closed_ = true; }
   void Wake() override { woken_ = true; }
+  size_t UnreadBytes() override { return input_.size() + bytes_in_kernel; }
   bool crowded() const override { return memory_is_short; }
   void Hold(size_t bytes) override { held = bytes; }
 
@@ -131,6 +132,7 @@ class FakeConnection final : public Outlet {
   // One turn of the loop: consumes if the session asked for it, and sends what came of it.
   void TurnOnce() {
     if (std::exchange(woken_, false) && !closed_) input_.erase(0, session_->Consume(input_));
+    if (!closed_ && session_ != nullptr) session_->BeforeSend();
     sent_ += std::exchange(out_, {});
   }
   // Turns until the session asks for no more.
@@ -148,6 +150,7 @@ class FakeConnection final : public Outlet {
   bool closed() const { return closed_; }
   void Rest() { session_->Rest(); }
 
+  size_t bytes_in_kernel = 0;
   bool memory_is_short = false;
   size_t held = 0;  // as the session says
 
