@@ -98,7 +98,7 @@ class RespClients {
   void Tick(Front* front);
   // What another node, or a script, has published.
   void Deliver(const wire::Publication& publication);
-  // A message of that time is lost. Only a closed connection tells subscribers and tracking clients.
+  // A message of that time is lost. Only closing tells subscribers and tracking clients.
   void CloseSubscribers(MonotonicTime connected_by);
   // Also closes the connections that get their invalidations. Returns how many were chosen.
   size_t CloseIf(const std::function<bool(const RespClient&)>& is_chosen);

@@ -83,7 +83,7 @@ class MovedKey {
     front_->Submit(
         std::move(batch), [front = front_, request = std::move(request),
                            resolve = future.Callback()](wire::ClientReply&& reply) mutable {
-          // Beyond the limits of a transaction, and in a closed bucket, it goes without its condition.
+          // Beyond the limits of a transaction, and in a closed bucket, it has no condition.
           const bool needs_request = reply.error ? reply.error->code == Code::kTooLarge ||
                                                        reply.error->code == Code::kInvalidArgument
                                                  : reply.result.starts_with('-');

@@ -144,8 +144,9 @@ TEST_F(RespBatchTest, NothingRunsBehindAWriteThatItsClientIsToRetry) {
   const std::string refusal =
       "-TRYAGAIN nothing done, because an earlier command of the pipeline failed with: TRYAGAIN "
       "full\r\n";
-  EXPECT_EQ(Answer(1, kRespTooEarly), refusal + refusal);
-  EXPECT_EQ(front_.held.size(), 2U);
+  EXPECT_EQ(Answer(1, kRespTooEarly), "");
+  EXPECT_EQ(Answer(2, kRespTooEarly), refusal + refusal);
+  EXPECT_EQ(front_.held.size(), 3U);
 }
 
 TEST_F(RespBatchTest, ACommandThatIsTooLargeRunsKeyByKeyAheadOfLaterOnes) {

@@ -170,7 +170,8 @@ class ConnectionJudge final : public RedisJudge {
       for (int clients = 0; clients < 2; ++clients) {
         context_.Ask({{"MOVE", key, std::to_string(kSecondLoggedDatabase)}},
                      [this, key](const Replies& moved) {
-                       if ((moves_[key] += moved[0].value.number()) <= 1) return;
+                       moves_[key] += moved[0].value.number();
+                       if (moves_[key] <= 1) return;
                        context_.Violated(Rule::kMoves, "two clients have moved " + key);
                      });
       }
