@@ -20,8 +20,10 @@ KEYS = ["s0", "s1"]
 GROUPS = ["g", "h"]
 CONSUMERS = ["ann", "bob"]
 # The shape of the tree that Redis keeps; and Redis 7.0 makes no consumer of who has claimed nothing, as 7.2 does.
-# Its counts for a group also stay wrong once unread entries have been removed.
-VARIES = re.compile(rb"((?:radix-tree-(?:keys|nodes)|consumers|entries-read|lag)\r\n)(?::-?\d+|\$-1|_)")
+VARIES = re.compile(rb"((?:radix-tree-(?:keys|nodes)|consumers)\r\n):\d+")
+# In Redis 7.0, a group's counts stay wrong once one of these words has removed or skipped unread entries.
+SPOIL_COUNTS = {"XDEL", "MAXLEN", "MINID", "XSETID", "ENTRIESREAD", "LASTID"}
+COUNTS = re.compile(rb"((?:entries-read|lag)\r\n)(?::-?\d+|\$-1|_)")
 
 
 def words_of(draw, next_id):
@@ -96,6 +98,13 @@ class StreamsTest(unittest.TestCase):
 
     @needs_redis_7_0
     def test_answers_as_redis_does(self):
+        self.compare_with_redis(COMMANDS, compares_counts=False)
+
+    @needs_redis_7_0
+    def test_counts_a_groups_progress_as_redis_does(self):
+        self.compare_with_redis(COMMANDS // 4, compares_counts=True)
+
+    def compare_with_redis(self, commands, compares_counts):
         seed = int(os.environ.get("EDDY_SEED", "1"))
         draw = random.Random(seed)
         with RedisServer() as theirs:
@@ -104,15 +113,19 @@ class StreamsTest(unittest.TestCase):
                 self.addCleanup(connection.close)
                 reply(connection, ("SELECT", "2"))
             asked = []
-            for number in range(COMMANDS):
-                if number == COMMANDS // 2:
+            for number in range(commands):
+                if number == commands // 2:
                     for connection in (theirs, *ours):
                         reply(connection, ("HELLO", "3"))
                 words = words_of(draw, number % 500 + 1)
                 if number % 500 == 0:
                     words = ["DEL", *KEYS]
+                if compares_counts and SPOIL_COUNTS & set(words):
+                    words = ["XINFO", "GROUPS", draw.choice(KEYS)]
                 asked.append(words)
                 wanted, found = reply(theirs, words), reply(draw.choice(ours), words)
+                if not compares_counts:
+                    wanted, found = COUNTS.sub(rb"\1", wanted), COUNTS.sub(rb"\1", found)
                 # Of several mistakes Redis's versions name different ones.
                 if wanted != found and not (wanted.startswith(b"-") and found.startswith(b"-")):
                     before = [each for each in asked if set(each) & set(words) & set(KEYS)][-14:]
