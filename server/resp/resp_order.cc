@@ -23,6 +23,15 @@ bool FailsEveryPart(const Error& error, size_t parts) {
   return RespIsTemporary(error) && (!may_be_of_part || parts == 1);
 }
 
+// Libraries assume that these succeed, and would send later commands to the wrong database, for
+// example. So they run even behind a failure.
+bool SetsUpConnection(const RespCommand& command) {
+  static constexpr auto kNames =
+      std::to_array<std::string_view>({"AUTH", "HELLO", "RESET", "SELECT", "UNWATCH"});
+  return std::ranges::count(kNames, command.name) > 0 || command.name.starts_with("CLIENT|") ||
+         command.name.ends_with("SUBSCRIBE");
+}
+
 }  // namespace
 
 bool RespOrder::MayFollow(const RespCommand& command) const {
@@ -248,6 +257,13 @@ wire::ClientReply RespOrder::Refusal() const {
   return {.error = Error{Code::kBusy,
                          "nothing done, because an earlier command of the pipeline failed with: " +
                              failure_->error}};
+}
+
+std::string RespOrder::ErrorInPlaceOf(const RespCommand& command, std::string_view reply) const {
+  if (reply.starts_with('-') || (SetsUpConnection(command) && reply != "+QUEUED\r\n")) return {};
+  // "Nothing done" would promise that the writes behind it have not run.
+  if (failure_->error.starts_with("EDDYUNKNOWN ")) return failure_->error;
+  return RespErrorText(Refusal(), false);
 }
 
 void RespOrder::NoteAnswered(const Input& input) {

@@ -95,6 +95,9 @@ class RespOrder {
   bool Refuses(uint64_t place) const { return failure_ && place > failure_->place; }
   // Requires a failure.
   wire::ClientReply Refusal() const;
+  // The error in place of a reply that the client's node has given by itself, such as PONG or
+  // QUEUED. Empty: the reply stands. Requires that its place is refused.
+  std::string ErrorInPlaceOf(const RespCommand& command, std::string_view reply) const;
 
   // In bytes since the connection began.
   struct Input {

@@ -110,15 +110,17 @@ RespPipeline::Place& RespPipeline::PushPlace() {
 }
 
 RespWriter RespPipeline::Answer() {
-  if (first_place_ != end_place_ || closed_ || silent_) {
-    return RespWriter(&PushPlace().bytes, version_);
+  if (first_place_ != end_place_ || closed_ || silent_ || has_failed()) {
+    Place& place = PushPlace();
+    place.is_local = true;
+    return RespWriter(&place.bytes, version_);
   }
   answered_from_ = outlet_->out()->size();
   return RespWriter(outlet_->out(), version_);
 }
 
 void RespPipeline::EndCommand() {
-  if (silent_) Flush();
+  if (silent_ || has_failed()) Flush();
   const auto start = std::exchange(answered_from_, std::nullopt);
   if (!start || statistics_ == nullptr || closed_ || *start >= outlet_->out()->size()) return;
   statistics_->CountReply(command_, std::string_view(*outlet_->out()).substr(*start));
@@ -283,7 +285,8 @@ RespPipeline::Steps RespPipeline::StepsOfParts(RespGather gather,
 }
 
 void RespPipeline::AnswerReplicas() {
-  PushPlace().tells_replicas = true;
+  Place& place = PushPlace();
+  place.tells_replicas = place.is_local = true;
   Flush();
 }
 
@@ -628,12 +631,12 @@ void RespPipeline::Render(Place* place) {
   if (place->streamed) return StreamValues(place);
   RespWriter writer(outlet_->out(), place->version);
   if (place->answered) last_answered_ = *place->answered;
-  if (place->tells_replicas) {
-    if (!has_failed() || !order_->Refuses(first_place_ - 1)) {
-      return writer.Integer(replicas_of_last_write());
-    }
-    return writer.Error(RespErrorText(order_->Refusal(), false));
+  if (place->is_local && place->reply_of != nullptr && has_failed() &&
+      order_->Refuses(first_place_ - 1)) {
+    const std::string error = order_->ErrorInPlaceOf(*place->reply_of, place->bytes);
+    if (!error.empty()) return writer.Error(error);
   }
+  if (place->tells_replicas) return writer.Integer(replicas_of_last_write());
   if (place->failed > 0) return RenderError(*place, &writer);
   if (place->render != nullptr) return place->render(place->reply, &writer);
   switch (place->gather) {

@@ -206,6 +206,7 @@ class RespPipeline final : RespOrder::Host {
     RespGather gather = RespGather::kOne;
     RespVersion version = RespVersion::k2;
     bool tells_replicas = false;
+    bool is_local = false;  // answered when it was parsed, without a request
     bool closes = false;
     bool silent = false;
     uint32_t operations = 0;

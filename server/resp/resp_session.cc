@@ -142,11 +142,12 @@ class RespSession final : public Session {
   bool outlasts_client() const override { return client_.on_resume == nullptr; }
   void BeforeSend() override {
     if (!pipeline_.has_failed() || pipeline_.Awaits() || pipeline_.closed()) return;
-    // Its commands have arrived behind the failure, even if its EXEC has not.
-    RespSpoil(&client_);
     const size_t unread = outlet_->UnreadBytes();
     pipeline_.order().NoteAnswered({.parsed = parsed_bytes_, .arrived = parsed_bytes_ + unread});
-    if (unread > 0 && lacks_input_ && unread == left_bytes_) pipeline_.AnswerAndClose({});
+    // The input ends inside a command, or inside a transaction whose MULTI has got an error.
+    const bool lacks_exec = client_.transaction != nullptr && client_.transaction->open;
+    const bool is_arriving = unread == 0 ? lacks_exec : lacks_input_ && unread == left_bytes_;
+    if (is_arriving) pipeline_.AnswerAndClose({});
   }
   void Resume() override {
     pipeline_.SubmitReady();

@@ -315,7 +315,7 @@ RespSteps Flush(Way way, std::vector<FlushedDatabase> databases) {
   for (FlushedDatabase& each : databases) {
     const uint32_t database = each.number;
     if (each.program) {
-      if (way.front().HasStalledSince(begun_at)) co_return way.Error(kFlushStalled);
+      if (way.front().HasStalledSince(begun_at)) co_return way.TemporaryError(kFlushStalled);
       auto replies = co_await way.Ask(*std::move(each.program));
       if (!NeedsFlushKeyByKey(replies[0])) {
         if (replies[0].error && (has_deleted ? way.FailedMidway(replies) : way.Failed(replies))) {
@@ -340,7 +340,7 @@ RespSteps Flush(Way way, std::vector<FlushedDatabase> databases) {
       if (has_deleted ? way.FailedMidway(pages) : way.Failed(pages)) co_return;
       walk.Take(std::move(pages));
       for (std::vector<KeyWalk::Found> found = walk.TakeFound(); !found.empty();) {
-        if (way.front().HasStalledSince(begun_at)) co_return way.Error(kFlushStalled);
+        if (way.front().HasStalledSince(begun_at)) co_return way.TemporaryError(kFlushStalled);
         std::vector<wire::ClientRequest> deletes;
         for (; !found.empty() && deletes.size() < KeyWalk::kReadsMax; found.pop_back()) {
           deletes.push_back(Way::Command(database, found.back().key.key, {"DEL"}));

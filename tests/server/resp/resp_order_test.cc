@@ -71,8 +71,9 @@ class RespOrderTest : public testing::Test {
 TEST_F(RespOrderTest, NoKindOfCommandRunsBehindAnyThatIsRefused) {
   for (const char* first : {"LRANGE a 0 9", "SET a 1", "MGET a b", "WATCH a", "KEYS *", "MOVE a 1",
                             "PUBLISH a b", "BLPOP a 0"}) {
-    for (const char* second : {"SET b 1", "GET b", "PUBLISH b c", "FLUSHDB", "EVAL return 0",
-                               "BLPOP b 0", "WAIT 1 0", "EDDY.PUT default b 1"}) {
+    for (const char* second :
+         {"SET b 1", "GET b", "PUBLISH b c", "FLUSHDB", "EVAL return 0", "BLPOP b 0", "WAIT 1 0",
+          "EDDY.PUT default b 1", "PING", "TIME", "COMMAND COUNT"}) {
       SCOPED_TRACE(std::string(first) + ", " + second);
       front_.AnswerNext(Timeout());
       EXPECT_EQ(Send(std::string(first) + "\r\nGET c\r\n" + second + "\r\n"),
@@ -91,10 +92,15 @@ TEST_F(RespOrderTest, SelectWaitsAndStillRunsBehindAFailure) {
   EXPECT_EQ(front_.requests().at(1).bucket, "redis:1");
 }
 
-TEST_F(RespOrderTest, ATransactionThatBeganBehindAFailureAborts) {
+TEST_F(RespOrderTest, ATransactionBehindAFailureGetsErrorsAndClosesIfItLacksItsEnd) {
   front_.AnswerNext(Timeout());
-  EXPECT_EQ(Send("GET a\r\nMULTI\r\nDEL a\r\n"), timeout_ + "+OK\r\n+QUEUED\r\n");
-  EXPECT_THAT(Send("EXEC\r\n"), testing::StartsWith("-EXECABORT"));
+  EXPECT_EQ(Send("GET a\r\nMULTI\r\nINCR a\r\nEXEC\r\n"),
+            timeout_ + refusal_ + refusal_ + refusal_);
+  EXPECT_EQ(Send("INCR a\r\n"), ":1\r\n");
+
+  front_.AnswerNext(Timeout());
+  EXPECT_EQ(Send("GET a\r\nMULTI\r\nDEL a\r\n"), timeout_ + refusal_ + refusal_);
+  EXPECT_TRUE(connection_.closed());
 }
 
 TEST_F(RespOrderTest, AFullDiskAndAScriptsOwnErrorStopNothing) {
