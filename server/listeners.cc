@@ -414,6 +414,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
         backend_.shard->buckets().Find(node::BucketTable::RedisBucket(database));
     if (!bucket.one_order()) resp_clients_.eventual_databases.insert(database);
     resp_clients_.logged_databases[database] = bucket.keeps_log();
+    resp_clients_.closed_databases[database] = bucket.closed;
     resp_clients_.unsynced_databases[database] =
         bucket.durability.value_or(context_.config.durability) != storage::Durability::kSync;
   }

@@ -143,6 +143,8 @@ class RespClients {
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> logged_databases;
   // Those whose replicas acknowledge a write before they have synced it.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
+  // Those that accept only reads and deletes. Their logs take no messages either.
+  std::bitset<node::BucketTable::kStandaloneDatabase + 1> closed_databases;
   RespBatchLimits batch_limits;
   CountingLimit counting_limit;
   // Of a logged database. They live as long as this object.

@@ -139,10 +139,12 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
     node::ProgramOutput output = RunRespProgram(
         host, {.program = packed, .keys = &nothing, .now = now.wall, .may_continue = may_continue});
     keys = nothing.lacking();
-    const bool needs_log = host.clients->logged_databases.test(program.database) &&
-                           (RespPatternLackingIn(output.reply) || !output.published.empty());
+    const bool has_log = host.clients->logged_databases.test(program.database);
     // Only a leader can hold a reply back until there is memory for it.
-    if (keys.empty() && (needs_log || output.reply.size() >= node::kLargeReplyBytes)) {
+    const bool prefers_leader =
+        !host.clients->closed_databases.test(program.database) &&
+        ((has_log && !output.published.empty()) || output.reply.size() >= node::kLargeReplyBytes);
+    if (keys.empty() && (prefers_leader || (has_log && RespPatternLackingIn(output.reply)))) {
       keys.emplace_back(kRespAnyKey);
     }
     if (keys.empty()) {

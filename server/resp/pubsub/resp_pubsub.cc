@@ -114,7 +114,7 @@ void RespRunUnsubscribe(const RespCall& call) {
 
 // Whether a subscriber could tell if the message went past the log.
 bool PublishNeedsLog(const RespCall& call, bool sharded) {
-  if (!call.pipeline.has_log()) return false;
+  if (!call.pipeline.has_log() || call.clients.closed_databases[call.client.database]) return false;
   if (call.pipeline.Awaits()) return true;
   const std::string bucket = node::BucketTable::RedisBucket(call.client.database);
   RespChannels& channels = call.clients.channels();
@@ -143,7 +143,8 @@ void RespRunPublish(const RespCall& call) {
   const int64_t remote =
       call.clients.channels().RemoteReceivers(call.client, call.arguments[1], sharded);
   // A subscriber of one Redis server finds what the publisher has written before.
-  if (call.client.port == RespPort::kStandalone && call.pipeline.Awaits()) {
+  const bool keeps_order = call.client.port == RespPort::kStandalone || call.pipeline.has_log();
+  if (keeps_order && call.pipeline.Awaits()) {
     return call.pipeline.RunAlone([remote, front = &call.front, channels = &call.clients.channels(),
                                    publication = wire::Publication{.channel = channel,
                                                                    .message = std::string(message),

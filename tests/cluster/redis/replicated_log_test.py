@@ -327,6 +327,7 @@ class RefusedWritesTest(unittest.TestCase):
         wait_until(lambda: not succeeds(lambda: client.set("c", 3)), "writes to be refused")
         self.assertRaisesRegex(redis.ResponseError, error, client.set, "c", 3)
         self.assertEqual([client.mget("b", "absent"), client.exists("a", "b"), client.delete("a", "b")], [["2", None], 2, 2])
+        self.assertEqual(client.pipeline(False).delete("b").publish("news", "still sent").execute(), [0, 0])
 
     def test_a_closed_database_reads_and_deletes_several_keys(self):
         self.set_properties("closed=true")
