@@ -39,6 +39,8 @@ struct RespOrderedProgram {
   bool prefers_steps = false;  // to a batch that holds nothing else
   bool may_block = false;
   bool may_grow = true;
+  // Called unless the steps run. It may change the reply, which is empty after an error.
+  std::move_only_function<void(std::string* reply)> on_reply = nullptr;
 };
 
 class RespOrder {

@@ -388,6 +388,7 @@ void RespPipeline::Settle(const RespOrder::Command& command, wire::ClientReply&&
   Place& place = PlaceAt(command.place);
   if (command.program != nullptr) {
     if (command.place == alone_place_) is_alone_ = false;
+    if (command.program->on_reply) command.program->on_reply(&reply.result);
     place.held_bytes += reply.result.size();
     held_bytes_ += reply.result.size();
     place.bytes = std::exchange(reply.result, {});

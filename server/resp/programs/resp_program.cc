@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
+#include <string>
 #include <utility>
 
 #include <fmt/format.h>
@@ -70,6 +72,12 @@ RespDigested DigestedFor(const RespCall& call, const RespProgram& program,
           .needs_history = derives && mode->keys == RespTrackingMode::Keys::kBroadcast};
 }
 
+void BeginOwnWrites(const RespProgramHost& host, const RespProgram& program) {
+  for (const std::string& key : program.digested.keys) {
+    host.clients->tracking().own_writes().Begin({program.digested.client, program.database, key});
+  }
+}
+
 // Removes the digests from the reply.
 void EndOwnWrites(const RespProgramHost& host, const RespProgram& program, std::string* reply) {
   std::string packed;
@@ -90,6 +98,32 @@ void EndOwnWrites(const RespProgramHost& host, const RespProgram& program, std::
         program.digested.needs_history, host.front->now().monotonic);
   }
 }
+
+// The own writes of a program that may join a batch. They also end if it never does.
+class BatchedOwnWrites {
+ public:
+  BatchedOwnWrites(const RespCall& call, const RespProgram& program)
+      : host_{&call.front, &call.clients, call.options.authority} {
+    program_.database = program.database;
+    program_.digested = program.digested;
+    BeginOwnWrites(host_, program_);
+  }
+  ~BatchedOwnWrites() {
+    std::string none;
+    End(&none);
+  }
+  BatchedOwnWrites(const BatchedOwnWrites&) = delete;
+  BatchedOwnWrites& operator=(const BatchedOwnWrites&) = delete;
+
+  void End(std::string* reply) {
+    if (!std::exchange(has_ended_, true)) EndOwnWrites(host_, program_, reply);
+  }
+
+ private:
+  const RespProgramHost host_;
+  RespProgram program_;  // without its commands
+  bool has_ended_ = false;
+};
 
 // Answers with what the program has answered, unless that lacks a script or a list of keys.
 void FinishProgram(RespSteps::Way way, const RespProgramHost& host, const RespProgram& program,
@@ -158,9 +192,7 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
       co_return;
     }
   }
-  for (const std::string& key : program.digested.keys) {
-    host.clients->tracking().own_writes().Begin({program.digested.client, program.database, key});
-  }
+  BeginOwnWrites(host, program);
   // Whether they must lie together the node knows.
   auto replies = co_await way.Ask(RespRequestOf(program, keys));
   if (!program.digested.keys.empty()) EndOwnWrites(host, program, &replies[0].result);
@@ -362,7 +394,9 @@ void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::
                     const RespStepsOfProgram& alone, bool prefers_alone) {
   size_t bytes = keys.size() * RespBatchLimits::kBytesOfKey;
   for (const std::string& command : program.commands) bytes += command.size();
-  if (!call.pipeline.MayBatch(bytes) || program.on_commit || !program.digested.keys.empty()) {
+  const bool has_digests = !program.digested.keys.empty();
+  if (!call.pipeline.MayBatch(bytes) || program.on_commit ||
+      (has_digests && !call.pipeline.is_pipelined())) {
     return call.pipeline.RunAlone(alone(std::move(program), std::move(keys)));
   }
   // One without keys may need no leader.
@@ -372,6 +406,10 @@ void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::
                              .prefers_steps = prefers_alone || keys.empty(),
                              .may_block = program.may_block,
                              .may_grow = !RespNeedsNoRoom(call)};
+  if (has_digests) {
+    ordered.on_reply = [writes = std::make_unique<BatchedOwnWrites>(call, program)](
+                           std::string* reply) { writes->End(reply); };
+  }
   ordered.steps = alone(std::move(program), std::move(keys));
   call.pipeline.RunInOrder(std::move(ordered), (call.command.flags & RespCommand::kReadOnly) == 0);
 }

@@ -12,6 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "node/log/log_messages.h"
+#include "node/requests/write_size.h"
 #include "server/resp/programs/resp_program.h"
 #include "storage/identity.h"
 #include "tests/server/resp/resp_fakes.h"
@@ -212,6 +213,13 @@ TEST_F(RespOrderTest, EveryPairOfCommandsTakesAtMostTwiceTheRequestsOfItsTransac
       ASSERT_TRUE(front_.blocked().empty()) << command.name;
     }
   }
+}
+
+TEST_F(RespOrderTest, TheWritesOfAClientWithNoLoopShareABatch) {
+  front_.AnswerNext({});
+  ASSERT_EQ(Send("CLIENT TRACKING ON NOLOOP\r\n"), "+OK\r\n");
+  EXPECT_EQ(Send("INCR a\r\nINCR b\r\nINCR a\r\n"), ":1\r\n:1\r\n:2\r\n");
+  EXPECT_EQ(std::ranges::count_if(front_.requests(), node::RunsProgram), 1);
 }
 
 TEST_F(RespOrderTest, ACacheTakesBatchesThatFitItsCredit) {
