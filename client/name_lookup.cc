@@ -20,15 +20,20 @@ NameLookup::~NameLookup() {
 std::shared_ptr<const NameLookup> NameLookup::Start(const Address& address,
                                                     std::optional<Dialer> last_good) {
   auto lookup = std::make_shared<NameLookup>(std::move(last_good));
-  // A process that is out of descriptors or threads has to wait for the answer.
+  // A process that is out of descriptors or threads waits only if it has no address at all.
+  const auto finish_here = [&] {
+    if (!lookup->last_good_) return lookup->Run(address);
+    lookup->promise_.set_value(*lookup->last_good_);
+    ::eventfd_write(lookup->fd_, 1);
+  };
   if (lookup->fd_ < 0) {
-    lookup->Run(address);
+    finish_here();
     return lookup;
   }
   try {
     std::thread(&NameLookup::Run, lookup, address).detach();
   } catch (const std::system_error&) {
-    lookup->Run(address);
+    finish_here();
   }
   return lookup;
 }

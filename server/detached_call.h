@@ -3,7 +3,9 @@
 // loop nor a stop. The call must therefore own everything that it uses. Any thread.
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <cstdint>
 #include <future>
 #include <memory>
 #include <system_error>
@@ -13,7 +15,14 @@
 
 namespace eddy::server {
 
-// Dropping the future does not wait. If no thread can be started, the call runs at once.
+// Of the whole process, like the limit that causes them.
+inline std::atomic<uint64_t>& FailedThreadStarts() {
+  static std::atomic<uint64_t> count = 0;
+  return count;
+}
+
+// Dropping the future does not wait. If no thread can be started, the call does not run, and the
+// future is not valid.
 template <class Call>
 std::future<std::invoke_result_t<Call>> CallDetached(Call call) {
   const auto task =
@@ -22,7 +31,8 @@ std::future<std::invoke_result_t<Call>> CallDetached(Call call) {
   try {
     std::thread([task] { (*task)(); }).detach();
   } catch (const std::system_error&) {
-    (*task)();
+    ++FailedThreadStarts();
+    return {};
   }
   return result;
 }

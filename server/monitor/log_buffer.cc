@@ -26,18 +26,21 @@ void WriteLogLine(int fd, const std::string& line) {
 }
 
 void LogBuffer::Add(std::string line) {
-  {
-    const std::scoped_lock lock(mutex_);
-    if (bytes_ >= bytes_max_) {
-      ++gap_;
-      ++dropped_;
-      return;
-    }
+  const std::scoped_lock lock(mutex_);
+  if (bytes_ >= bytes_max_) {
+    ++gap_;
+    ++dropped_;
+  } else {
     CloseGap();
     Queue(std::move(line));
-    if (std::exchange(draining_, true)) return;
   }
-  CallDetached([self = shared_from_this()] { self->Drain(); });
+  StartDraining();
+}
+
+// Without a thread, the lines wait for the next attempt.
+void LogBuffer::StartDraining() {
+  if (draining_ || lines_.empty()) return;
+  draining_ = CallDetached([self = shared_from_this()] { self->Drain(); }).valid();
 }
 
 void LogBuffer::Queue(std::string line) {
@@ -66,6 +69,7 @@ void LogBuffer::Drain() {
 
 void LogBuffer::Flush(Duration wait_max) {
   std::unique_lock lock(mutex_);
+  StartDraining();
   drained_.wait_for(lock, wait_max, [this] { return !draining_; });
 }
 

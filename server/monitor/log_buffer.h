@@ -35,7 +35,8 @@ class LogBuffer : public std::enable_shared_from_this<LogBuffer> {
 
  private:
   void Drain();
-  // Both require the lock.
+  // These require the lock.
+  void StartDraining();
   void Queue(std::string line);
   void CloseGap();
 

@@ -1,11 +1,14 @@
 #include "server/net/resolver.h"
 
+#include <pthread.h>
+
 #include <atomic>
 #include <memory>
 #include <thread>
 
 #include <gtest/gtest.h>
 
+#include "server/detached_call.h"
 #include "server/net/socket_address.h"
 
 namespace eddy::server {
@@ -51,6 +54,24 @@ class ResolverTest : public testing::Test {
     return Resolver::Addresses{AddressOfHost(number, 0)};
   }};
 };
+
+TEST_F(ResolverTest, PutsALookupOffWhileNoThreadCanStart) {
+  pthread_attr_t usual;
+  pthread_attr_t too_large;
+  ASSERT_EQ(pthread_getattr_default_np(&usual), 0);
+  pthread_attr_init(&too_large);
+  pthread_attr_setstacksize(&too_large, size_t{1} << 60U);
+  ASSERT_EQ(pthread_setattr_default_np(&too_large), 0);
+  Answer(1);
+  const uint64_t before = FailedThreadStarts();
+  EXPECT_FALSE(Finds(1));
+  EXPECT_FALSE(Finds(1));
+  EXPECT_EQ(FailedThreadStarts(), before + 2);
+  pthread_setattr_default_np(&usual);
+  pthread_attr_destroy(&usual);
+  pthread_attr_destroy(&too_large);
+  while (!Finds(1)) ASSERT_TRUE(InTime());
+}
 
 TEST_F(ResolverTest, KeepsTheLastGoodAddressUntilItFindsAnother) {
   EXPECT_TRUE(Find()->empty());
