@@ -18,7 +18,7 @@ eddy_library(eddy_node
           commands/transactions/key_trial.cc commands/chunks/voted_chunks.cc
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc upkeep/tree_comparison.cc
           requests/key_count.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc
-          core_health.cc leader_choice.cc node_health.cc
+          core_health.cc leader_choice.cc link_monitor.cc node_health.cc stall_window.cc
           leadership.cc requests/overwrite.cc requests/write_lanes.cc requests/write_notes.cc requests/write_router.cc
           core_failures.cc hang_detector.cc resend/batch_journal.cc resend/crash_recovery.cc resend/outcome_op.cc resend/receipts.cc
           resend/command_ids.cc resend/resender.cc resend/rollback_op.cc

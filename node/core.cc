@@ -360,8 +360,14 @@ void Node::Core::BeginAdmittedWrites(Now now) {
 }
 
 void Node::Core::Resume(OpContext& context) {
-  if (background.caches().has_admitted()) [[unlikely]]
-    BeginAdmittedWrites(context.now);
+  if (background.caches().has_admitted() || inbox_.HasResends() || commands_.HasWork(context) ||
+      router.has_work() || regions_.active()) {
+    ResumeWork(context);
+  }
+}
+
+void Node::Core::ResumeWork(OpContext& context) {
+  if (background.caches().has_admitted()) BeginAdmittedWrites(context.now);
   if (inbox_.HasResends()) resender_.TakeInbox(context);
   commands_.Advance(context);
   while (router.has_work()) {
@@ -561,6 +567,7 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaderNo
   Leadership& leadership = router.leadership();
   const wire::Fitness before = leadership.FitnessOf(from);
   leadership.Receive(context.now.monotonic, from, notice);
+  MeasureLink(context.now.monotonic, from, notice);
   JudgeRestart(context.now.monotonic, notice);
   if (leadership.FitnessOf(from) != before) commands_.blocking().NoteNewLeaders();
   // The sender takes over keys by that layout when this node acknowledges, which may be before

@@ -18,6 +18,7 @@
 #include "node/hang_detector.h"
 #include "node/hint_book.h"
 #include "node/lease_keeper.h"
+#include "node/link_monitor.h"
 #include "node/log/database_logs.h"
 #include "node/log/direct_messages.h"
 #include "node/log/move_holds.h"
@@ -75,6 +76,9 @@ class Node::Core final : public Router {
   void UpdateStanding();
   // Continues the commands and writes that the last event has unblocked.
   void Resume(OpContext& context);
+  // As in Node.
+  bool LacksLeader(std::string_view database) const;
+  HealthFigures Figures() const;
 
   // Whether the time of one who waits is over before the next of two idle ticks.
   bool EndsSoon() const {
@@ -96,6 +100,7 @@ class Node::Core final : public Router {
   HangDetector hangs;
   ScriptTime scripts;
   NodeHealth health;
+  LinkMonitor links{&peers};
   Receipts receipts;
   BatchJournal journal;
   Outbox outbox;
@@ -169,7 +174,8 @@ class Node::Core final : public Router {
   // True: it has taken the request, which waits for a MOVE of one of its keys.
   [[gnu::noinline]] bool AwaitsMove(OpContext& context, const Origin& origin,
                                     wire::ClientRequest* request, MonotonicTime deadline);
-  [[gnu::noinline]] void BeginAdmittedWrites(Now now);
+  [[gnu::noinline]] void ResumeWork(OpContext& context);
+  void BeginAdmittedWrites(Now now);
   void Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request);
   void Handle(OpContext& context, PeerIndex from, wire::ReadReply&& reply);
   void Handle(OpContext& context, PeerIndex from, wire::DigestRequest request);
@@ -246,6 +252,8 @@ class Node::Core final : public Router {
   void TickHangs(OpContext& context);
 
   void TickHealth(MonotonicTime now);
+  void MeasureLink(MonotonicTime now, PeerIndex peer, const wire::LeaderNotice& notice);
+  void FindLeaderless(MonotonicTime now);
   void FollowLeaderSettings();
   // The peer has done without this node for a while.
   void NoteMissedBy(MonotonicTime now, PeerIndex peer);
@@ -305,6 +313,8 @@ class Node::Core final : public Router {
   bool may_have_returned_ =
       false;  // it was a member before this start, and has no penalty for that
   std::map<PeerIndex, MonotonicTime> missed_until_;
+  std::map<std::string, MonotonicTime, std::less<>> leaderless_since_;  // by logged database
+  MonotonicTime find_leaderless_at_;
   uint64_t leaders_version_ = 0;
   bool is_avoided_ = false;
   std::vector<uint16_t> moved_here_;  // as in wire::Candidacy

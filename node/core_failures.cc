@@ -13,6 +13,12 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureN
     NoteMissedBy(context.now.monotonic, from);
     return lease.EndRounds();
   }
+  if (notice.kind == wire::FailureNotice::Kind::kPong) {
+    links.NotePong(context.now.monotonic, from);
+  } else if (notice.kind == wire::FailureNotice::Kind::kPing &&
+             notice.op != wire::FailureNotice::kRoutinePing) {
+    links.NoteComplaint(context.now.monotonic, from);
+  }
   hangs.Receive(context, from, notice);
   resender_.Receive(context, notice);
 }

@@ -18,6 +18,12 @@ void Node::Core::UpdateStanding() {
   standing.candidacy = {.penalty = is_avoided_ ? wire::Penalty::kAvoided : health.penalty(),
                         .store_failed = health.store_failed(),
                         .moved_here = moved_here_};
+  // The other penalties only guard against a second election, which such keys do not have.
+  constexpr uint32_t kEventualPenaltyFormat = 19;
+  if (standing.candidacy.penalty >= wire::Penalty::kSlow &&
+      view_.common_format >= kEventualPenaltyFormat) {
+    standing.candidacy.eventual_penalty = standing.candidacy.penalty;
+  }
   router.leadership().Want(standing);
 }
 
@@ -68,6 +74,48 @@ void Node::Core::JudgeRestart(MonotonicTime now, const wire::LeaderNotice& notic
   UpdateStanding();
 }
 
+void Node::Core::MeasureLink(MonotonicTime now, PeerIndex peer, const wire::LeaderNotice& notice) {
+  const Leadership& leadership = router.leadership();
+  if (const wire::MemberReport* const report = leadership.ReportOf(peer)) {
+    // The penalty of an avoided node does not show whether it is slow too.
+    peers.NoteLags(peer, report->candidacy.penalty >= wire::Penalty::kSlow);
+  }
+  const std::optional<NodeHealth::Peer> measured = leadership.TimesOf(peer);
+  if (measured && topology.RegionOf(peer) == topology.region()) {
+    links.NoteNotice(now, peer, notice.times, measured->round_trip);
+  }
+}
+
+void Node::Core::FindLeaderless(MonotonicTime now) {
+  constexpr Duration kPeriod = std::chrono::milliseconds(100);
+  if (now < find_leaderless_at_ && leaderless_since_.empty()) return;
+  find_leaderless_at_ = now + kPeriod;
+  const auto before = std::exchange(leaderless_since_, {});
+  if (!started_ || router.leadership().is_intact()) return;
+  for (const auto& [name, bucket] : buckets.named()) {
+    if (!bucket.log) continue;
+    const auto placed = PlaceNow({.bucket = name});
+    const auto leader = placed ? router.leadership().ElectedOf(placed->placement) : std::nullopt;
+    if (leader && router.leadership().ReportOf(*leader) != nullptr) continue;
+    const auto known = before.find(name);
+    leaderless_since_.emplace(name, known != before.end() ? known->second : now);
+  }
+}
+
+bool Node::Core::LacksLeader(std::string_view database) const {
+  const auto since = leaderless_since_.find(database);
+  return since != leaderless_since_.end() &&
+         ticked_at_ - since->second >= options_.deadline_default;
+}
+
+Node::HealthFigures Node::Core::Figures() const {
+  const auto lacks_leader = [&](const auto& each) { return LacksLeader(each.first); };
+  return {.is_slow = health.WasJustSlow(ticked_at_),
+          .link_stalls = links.stalls_seen(),
+          .leaderless_databases =
+              static_cast<size_t>(std::ranges::count_if(leaderless_since_, lacks_leader))};
+}
+
 void Node::Core::TickHealth(MonotonicTime now) {
   Leadership& leadership = router.leadership();
   const Duration late_by = first_tick_at_ ? now - tick_due_at_ : Duration{};
@@ -76,12 +124,25 @@ void Node::Core::TickHealth(MonotonicTime now) {
 
   const bool had_failed = health.store_failed();
   health.NoteOutdatedDisk(background.mender().catches_up());
-  health.Tick(now, late_by, leadership.TimesOf(topology.neighbours()));
+  links.Tick(now, late_by, &effects.sends);
+  health.NoteLinksStall(links.is_at_fault());
+  std::vector<NodeHealth::Peer> neighbours;
+  neighbours.reserve(topology.neighbours().size());
+  for (const PeerIndex peer : topology.neighbours()) {
+    std::optional<NodeHealth::Peer> measured = leadership.TimesOf(peer);
+    if (!measured) continue;
+    // A slow relay would make both ends of its tunnel look as slow as itself.
+    if (links.IsRelayed(peer)) measured->round_trip = {};
+    neighbours.push_back(*measured);
+  }
+  health.Tick(now, late_by, neighbours);
   // The store may have missed the promises to other leaders.
   if (had_failed && !health.store_failed()) lease.EndRounds();
   JudgeReach(now);
+  FindLeaderless(now);
 
   wire::NodeTimes times = health.times();
+  if (times.stalls) times.stalls->links = links.stalled();
   times.ready_for = now - ready_at_.value_or(now);
   for (Duration* const time : {&times.ready_for, &times.sync, &times.round_trip}) {
     *time = std::min(*time, wire::kDeadlineMax);  // the longest that a message can carry

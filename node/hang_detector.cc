@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/leadership.h"
+
 namespace eddy::node {
 
 namespace {
@@ -62,8 +64,16 @@ void HangDetector::Receive(OpContext& context, PeerIndex from, const wire::Failu
   if (notice.kind == FailureKind::kHung) watch.votes.insert(from);
 }
 
+bool HangDetector::IsOverdue(PeerIndex member) const {
+  if (member == kSelf || member.value >= heard_at_.size() || busy_until_.contains(member))
+    return false;
+  return ticked_at_ - std::max(heard_at_[member.value], runs_since_) >=
+         Leadership::kRefreshPeriod + kHungAfter;
+}
+
 std::vector<PeerIndex> HangDetector::Tick(OpContext& context, std::span<const PeerIndex> members) {
   const MonotonicTime now = context.now.monotonic;
+  if (now - ticked_at_ >= kHungAfter / 2) runs_since_ = now;
   const Duration passed = std::min(now - std::exchange(ticked_at_, now), kSilenceStep);
   std::erase_if(watched_, [&](const auto& each) { return !context.peers.Reachable(each.first); });
   // Two nodes that take each other for hung would otherwise never exchange a message again.

@@ -44,6 +44,9 @@ class HangDetector {
   void Receive(OpContext& context, PeerIndex from, const wire::FailureNotice& notice);
   // Returns the peers that count as hung from now on. `members`: all but this node.
   std::vector<PeerIndex> Tick(OpContext& context, std::span<const PeerIndex> members);
+  // Whether the member's regular leader notice is kHungAfter late, as of the last tick. This needs
+  // no majority, so it tells a node that it is cut off. It must not decide who leads.
+  bool IsOverdue(PeerIndex member) const;
 
  private:
   struct Watch {
@@ -60,6 +63,7 @@ class HangDetector {
   std::map<PeerIndex, Watch> watched_;
   std::map<PeerIndex, MonotonicTime> busy_until_;
   MonotonicTime ticked_at_;
+  MonotonicTime runs_since_;  // this node's last long stall
   MonotonicTime ping_hung_at_;
 };
 

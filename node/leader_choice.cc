@@ -20,14 +20,18 @@ bool AreLinked(const wire::MemberReport& one, const wire::MemberReport& other) {
 
 }  // namespace
 
-unsigned LeaderRank(const wire::MemberReport& replica, const Placement& placement) {
+unsigned EventualLeaderRank(wire::Fitness fitness, wire::Penalty penalty) {
   const unsigned unfitness =
-      static_cast<unsigned>(wire::Fitness::kFit) - static_cast<unsigned>(replica.fitness);
+      static_cast<unsigned>(wire::Fitness::kFit) - static_cast<unsigned>(fitness);
+  return (unfitness << 2U) | WeightOfPenalty(penalty);
+}
+
+unsigned LeaderRank(const wire::MemberReport& replica, const Placement& placement) {
   const bool is_first = placement.log_slot &&
                         std::ranges::count(replica.candidacy.moved_here, *placement.log_slot) > 0;
-  const unsigned penalty =
-      placement.ignores_penalties ? 0U : WeightOfPenalty(replica.candidacy.penalty);
-  return (unfitness << 3U) | (penalty << 1U) | (is_first ? 0U : 1U);
+  const wire::Penalty penalty =
+      placement.ranks_as_eventual ? replica.candidacy.eventual_penalty : replica.candidacy.penalty;
+  return (EventualLeaderRank(replica.fitness, penalty) << 1U) | (is_first ? 0U : 1U);
 }
 
 LeaderChoice::LeaderChoice(const Placement& placement,

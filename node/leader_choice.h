@@ -16,6 +16,8 @@ namespace eddy::node {
 
 // Among candidates the least rank leads, and among equal ranks the first in the preference list.
 unsigned LeaderRank(const wire::MemberReport& replica, const Placement& placement);
+// Likewise for an eventually consistent key. The best rank is 0.
+unsigned EventualLeaderRank(wire::Fitness fitness, wire::Penalty penalty);
 
 class LeaderChoice {
  public:

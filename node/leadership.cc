@@ -13,13 +13,12 @@ namespace eddy::node {
 namespace {
 
 constexpr Duration kNoticeRetryPeriod = std::chrono::milliseconds(100);
-// Corrects a peer that has taken a late notice of an earlier life for the current one.
-constexpr Duration kNoticeRefreshPeriod = std::chrono::seconds(1);
 
 // After a failure the other replicas have taken over already, or the commands may never end.
 bool IsPlannedChange(const wire::Candidacy& from, const wire::Candidacy& to) {
-  return !to.store_failed && (to.moved_here != from.moved_here ||
-                              (to.penalty > from.penalty && to.penalty >= wire::Penalty::kSlow));
+  return !to.store_failed &&
+         (to.moved_here != from.moved_here || to.eventual_penalty > from.eventual_penalty ||
+          (to.penalty > from.penalty && to.penalty >= wire::Penalty::kSlow));
 }
 
 bool MayGainKeys(const wire::Candidacy& from, const wire::Candidacy& to) {
@@ -113,14 +112,10 @@ bool Leadership::HasFailedStore(PeerIndex peer) const {
   return report != nullptr && report->candidacy.store_failed;
 }
 
-std::vector<NodeHealth::Peer> Leadership::TimesOf(std::span<const PeerIndex> members) const {
-  std::vector<NodeHealth::Peer> times;
-  for (const PeerIndex member : members) {
-    const PeerState& state = StateOf(member);
-    if (!state.heard || !IsPresent(member) || HasFailedStore(member)) continue;
-    times.push_back({.times = state.heard->times, .round_trip = state.round_trip});
-  }
-  return times;
+std::optional<NodeHealth::Peer> Leadership::TimesOf(PeerIndex member) const {
+  const PeerState& state = StateOf(member);
+  if (!state.heard || !IsPresent(member) || HasFailedStore(member)) return std::nullopt;
+  return NodeHealth::Peer{.times = state.heard->times, .round_trip = state.round_trip};
 }
 
 std::optional<PeerIndex> Leadership::CandidateOf(const Placement& placement,
@@ -194,11 +189,18 @@ std::optional<PeerIndex> Leadership::LeaderOf(const Placement& placement,
     if (const auto candidate = CandidateOf(placement, passed_over)) return candidate;
   }
   std::optional<PeerIndex> best;
+  unsigned best_rank = 0;
   for (size_t place = 0; place < placement.readers; ++place) {
     const PeerIndex replica = placement.replicas[place];
     if ((passed_over & PlaceBit(place)) != 0 || !IsPresent(replica)) continue;
-    if (FitnessOf(replica) == wire::Fitness::kFit) return replica;
-    if (!best || FitnessOf(replica) > FitnessOf(*best)) best = replica;
+    const wire::MemberReport* const report = ReportOf(replica);
+    const unsigned rank = EventualLeaderRank(
+        FitnessOf(replica),
+        report != nullptr ? report->candidacy.eventual_penalty : wire::Penalty::kNone);
+    if (rank == 0) return replica;
+    if (best && rank >= best_rank) continue;
+    best = replica;
+    best_rank = rank;
   }
   return best;
 }
@@ -221,6 +223,7 @@ bool Leadership::AwaitsAcknowledgement(PeerIndex peer) const {
 
 bool Leadership::MayLead(const Placement& placement, PlaceMask passed_over) const {
   if (wanted_.fitness != announced_.fitness || wanted_.layout != announced_.layout) return false;
+  if (wanted_.candidacy.eventual_penalty != announced_.candidacy.eventual_penalty) return false;
   if (placement.linearizable &&
       (wanted_.candidacy != announced_.candidacy || !HasMajority(placement, passed_over))) {
     return false;
@@ -315,9 +318,11 @@ void Leadership::Announce(MonotonicTime now) {
     }
   }
   if (next == announced_) return;
-  takes_over_ |= next.fitness > announced_.fitness || next.layout != announced_.layout;
+  takes_over_ |= next.fitness > announced_.fitness || next.layout != announced_.layout ||
+                 next.candidacy.eventual_penalty < announced_.candidacy.eventual_penalty;
   gains_votes_ |= MayGainKeys(announced_.candidacy, next.candidacy);
   announced_ = next;
+  is_unannounced_ = wanted_ != announced_;
   BeginTerm(now);
 }
 
@@ -371,7 +376,7 @@ void Leadership::Notify(MonotonicTime now, PeerIndex peer, std::vector<wire::Sen
     state.wants_reply = true;
   }
   const bool awaits = AwaitsAcknowledgement(peer);
-  const Duration period = awaits ? kNoticeRetryPeriod : kNoticeRefreshPeriod;
+  const Duration period = awaits ? kNoticeRetryPeriod : kRefreshPeriod;
   const bool is_due = !state.sent_at || now >= *state.sent_at + period;
   if (!is_due && (!state.wants_reply || state.owed)) return;
   state.wants_reply = false;

@@ -1,7 +1,7 @@
 // Decides which replica leads a key, and hands leadership over without an overlap
 // (docs/internals/decisions/key-leader.md). The leader is the first replica in the preference list
-// among those with the best fitness. Each node announces its own fitness, so all nodes that see
-// each other choose the same leader.
+// among those with the best fitness, and then the least penalty. Each node announces its own, so
+// all nodes that see each other choose the same leader. A penalty is handed over like a fitness.
 //
 //   fitness falls:         stop taking commands, finish the running ones, then announce
 //   fitness rises,
@@ -36,6 +36,8 @@ namespace eddy::node {
 class Leadership {
  public:
   static constexpr Duration kHandoverMax = std::chrono::milliseconds(1500);
+  // Corrects a peer that has taken a late notice of an earlier life for the current one.
+  static constexpr Duration kRefreshPeriod = std::chrono::seconds(1);
 
   // What this node wants the others to know.
   struct Standing {
@@ -59,7 +61,10 @@ class Leadership {
   // The member's own, if this node reaches it. Valid until the next call that changes this.
   const wire::MemberReport* ReportOf(PeerIndex peer) const;
   bool HasFailedStore(PeerIndex peer) const;
-  std::vector<NodeHealth::Peer> TimesOf(std::span<const PeerIndex> members) const;
+  // nullopt: the member is not reached, or its store has failed.
+  std::optional<NodeHealth::Peer> TimesOf(PeerIndex member) const;
+  // All members reach each other, and their stores work.
+  bool is_intact() const { return is_intact_; }
   wire::Fitness FitnessOf(PeerIndex peer) const;
   // Whether the peer has announced its fitness on this connection.
   bool Announces(PeerIndex peer) const { return StateOf(peer).heard.has_value(); }
@@ -80,7 +85,10 @@ class Leadership {
   bool HaveEndedBefore(uint64_t ticket, std::string_view database) const;
 
   // These take effect on the others with the next Advance.
-  void Want(const Standing& standing) { wanted_ = standing; }
+  void Want(const Standing& standing) {
+    wanted_ = standing;
+    is_unannounced_ = wanted_ != announced_;
+  }
   void Tell(const wire::NodeTimes& times);
   void Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNotice& notice);
   // This node has stood still, so others may have taken over its keys. It takes them back as if it
@@ -93,7 +101,7 @@ class Leadership {
   // while handing_over(). Returns whether LeaderOf or MayLead may answer differently than before.
   bool Advance(MonotonicTime now, std::span<const PeerIndex> members,
                std::vector<wire::Send>* sends);
-  bool handing_over() const { return news_ || waits_ || wanted_ != announced_; }
+  bool handing_over() const { return news_ || waits_ || is_unannounced_; }
   // Whether any member's report has changed since the last call.
   bool TakeChangeOfReports() { return std::exchange(reports_changed_, false); }
 
@@ -147,15 +155,16 @@ class Leadership {
 
   std::vector<PeerIndex> members_;  // as of the last Advance, like the next two
   wire::MemberReport report_;
-  bool is_intact_ = false;  // all members reach each other, and their stores work
+  bool is_intact_ = false;
   bool reports_changed_ = false;
   wire::NodeTimes times_;
 
   std::deque<Command> commands_;  // from the oldest one that is running
   uint64_t first_ticket_ = 1;
 
-  bool news_ = false;   // since the last Advance
-  bool waits_ = false;  // for a command or an acknowledgement, as of the last Advance
+  bool news_ = false;            // since the last Advance
+  bool waits_ = false;           // for a command or an acknowledgement, as of the last Advance
+  bool is_unannounced_ = false;  // wanted_ != announced_, which every event asks
 };
 
 }  // namespace eddy::node

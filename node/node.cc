@@ -221,6 +221,25 @@ std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
   return leaders;
 }
 
+bool Node::LacksLeader(std::string_view database) const { return core_->LacksLeader(database); }
+
+bool Node::IsOverdue(NodeId member) const {
+  const auto peer = core_->peers.Find(member);
+  return peer && core_->hangs.IsOverdue(*peer);
+}
+
+LinkVerdict Node::JudgeLink(MonotonicTime now, const LinkUse& use) {
+  const auto peer = core_->peers.Find(use.peer);
+  if (!peer) return {.peer = use.peer};
+  // The traffic that returns when a slow node has given up its keys must not end its penalty.
+  core_->links.NoteUse(now, *peer, use, core_->health.penalty() != wire::Penalty::kSlow);
+  LinkVerdict verdict = core_->links.VerdictOn(*peer);
+  verdict.has_penalty = core_->peers.Lags(*peer);
+  return verdict;
+}
+
+Node::HealthFigures Node::health_figures() const { return core_->Figures(); }
+
 void Node::TakeEffects(Effects* effects) {
   core_->EndTurn();
   // Most lists are empty in most turns, and those are not swapped.

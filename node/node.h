@@ -29,6 +29,7 @@
 #include "node/cluster/view.h"
 #include "node/effects.h"
 #include "node/hint_book.h"
+#include "node/link_state.h"
 #include "node/log/key_events.h"
 #include "node/program.h"
 #include "node/regions/regions_report.h"
@@ -292,6 +293,18 @@ class Node {
   };
   // nullopt: the database has no log.
   std::optional<Leaders> LeadersOf(std::string_view database) const;
+  // This node has reached no leader of the logged database for as long as requests wait for one.
+  bool LacksLeader(std::string_view database) const;
+  // The member has been silent for too long, although it may still count as reachable.
+  bool IsOverdue(NodeId member) const;
+  // Call it for each member of this region, at least once a second.
+  LinkVerdict JudgeLink(MonotonicTime now, const LinkUse& use);
+  struct HealthFigures {
+    bool is_slow = false;  // unlike the penalty, this ends soon after its cause
+    uint64_t link_stalls = 0;
+    size_t leaderless_databases = 0;
+  };
+  HealthFigures health_figures() const;
 
   // Moves the effects out; `*effects` is cleared first, and its capacity reused.
   void TakeEffects(Effects* effects);

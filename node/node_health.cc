@@ -16,6 +16,10 @@ constexpr Duration kSlowSyncMargin = std::chrono::milliseconds(20);
 constexpr Duration kSlowNetworkMargin = std::chrono::milliseconds(50);
 // Causes that follow each other so closely count as one.
 constexpr Duration kSameCauseWithin = std::chrono::seconds(2);
+constexpr Duration kLoopStallMin = std::chrono::milliseconds(40);
+constexpr Duration kSyncStallMin = std::chrono::milliseconds(100);
+constexpr Duration kSyncStallsTolerated = std::chrono::milliseconds(1500);
+constexpr int kSyncStallSeconds = 3;
 
 // Ascending, and without those that are not measured.
 template <class Figure>
@@ -44,15 +48,18 @@ void NodeHealth::NoteStore(const StoreState& store) {
 
 void NodeHealth::Tick(MonotonicTime now, Duration late_by, std::span<const Peer> peers) {
   late_by_ = std::max(late_by_, late_by);
+  NoteStalls(now, late_by);
   if (now >= second_ends_at_) {
     second_ends_at_ = now + std::chrono::seconds(1);
     JudgeSpeed(peers);
+    JudgeStalls(now, peers);
   }
   // A sync that has stood still together with the process says nothing about the disk.
   if (late_by < kSyncLagsAfter || store_.syncing_for == Duration{}) JudgeStore(now, peers);
   if (store_failed_) {
     Penalise(now, wire::Penalty::kStoreFailed);
-  } else if (slow_seconds_ >= kSlowSeconds) {
+  } else if (IsSlow()) {
+    slow_at_ = now;
     Penalise(now, wire::Penalty::kSlow);
   }
   if (now >= caused_at_ + length_) penalty_ = wire::Penalty::kNone;
@@ -84,10 +91,43 @@ void NodeHealth::JudgeSpeed(std::span<const Peer> peers) {
   slow_seconds_ = is_slow ? std::min(slow_seconds_ + 1, kSlowSeconds) : 0;
 }
 
+void NodeHealth::NoteStalls(MonotonicTime now, Duration late_by) {
+  if (late_by >= kLoopStallMin) {
+    loop_stalls_.Add(now, late_by);
+    if (times_.stalls) times_.stalls->loop = loop_stalls_.Total();
+  }
+  const Duration before = std::exchange(syncing_for_, store_.syncing_for);
+  if (before >= kSyncStallMin && syncing_for_ < before) sync_stalls_.Add(now, before);
+}
+
+void NodeHealth::JudgeStalls(MonotonicTime now, std::span<const Peer> peers) {
+  loop_stalls_.Expire(now);
+  sync_stalls_.Expire(now);
+  times_.stalls = wire::StallTimes{.syncs = sync_stalls_.Total(), .loop = loop_stalls_.Total()};
+  const Duration own = sync_stalls_.Recurring(now) - 2 * times_.stalls->loop;
+  // A peer that does not sync shows nothing about a disk that it may share with this node.
+  const auto others = MeasuredTimes(peers, [](const Peer& peer) {
+    const wire::NodeTimes& times = peer.times;
+    return times.stalls && times.sync > Duration{} ? times.sync + times.stalls->syncs : Duration{};
+  });
+  const bool stalls = own >= kSyncStallsTolerated && IsFarAboveMedian(own, others);
+  sync_stall_seconds_ = stalls ? std::min(sync_stall_seconds_ + 1, kSyncStallSeconds) : 0;
+}
+
+bool NodeHealth::IsSlow() const {
+  return slow_seconds_ >= kSlowSeconds || sync_stall_seconds_ >= kSyncStallSeconds || links_stall_;
+}
+
+bool NodeHealth::WasJustSlow(MonotonicTime now) const {
+  return penalty_ == wire::Penalty::kSlow && slow_at_ &&
+         now < *slow_at_ + std::chrono::seconds(kSlowSeconds);
+}
+
 void NodeHealth::Penalise(MonotonicTime now, wire::Penalty cause) {
   if (length_ == Duration{} || now >= caused_at_ + kForgetsAfter) {
     length_ = kPenaltyMin;
-  } else if (now >= caused_at_ + kSameCauseWithin) {
+  } else if (now >= caused_at_ + kSameCauseWithin && penalty_ != wire::Penalty::kSlow) {
+    // A slow node's stalls come and go, and are all one fault.
     length_ = std::min(2 * length_, kPenaltyMax);
   }
   caused_at_ = now;

@@ -1,5 +1,5 @@
 // A node's verdict on itself: whether its store works, and whether it has a penalty, which makes
-// the other replicas lead its linearizable keys. Leadership, Sentinel, health checks and `status`
+// the other replicas lead its keys. Leadership, Sentinel, health checks and `status`
 // all use this verdict. Only the node itself judges, so that all nodes agree. It compares itself
 // with its peers, because load or a shared disk that slows all of them is no reason to change the
 // leader. Part of the node, on its thread.
@@ -11,6 +11,7 @@
 #include <span>
 
 #include "base/time.h"
+#include "node/stall_window.h"
 #include "node/store_state.h"
 #include "wire/candidacy.h"
 
@@ -36,23 +37,30 @@ class NodeHealth {
   void NoteStore(const StoreState& store);
   // An outdated disk (node/disk_generation.h) gives no votes, so it counts as a failed store.
   void NoteOutdatedDisk(bool is_outdated) { has_outdated_disk_ = is_outdated; }
+  // As LinkMonitor::is_at_fault.
+  void NoteLinksStall(bool stall) { links_stall_ = stall; }
   // `late_by`: how long this tick has waited for the node's own work, or for a processor.
   void Tick(MonotonicTime now, Duration late_by, std::span<const Peer> peers);
   // Call it for as long as the cause lasts.
   void Penalise(MonotonicTime now, wire::Penalty cause);
   // Ends the penalty, unless its cause lasts.
   void Pardon() {
-    if (!store_failed_ && slow_seconds_ < kSlowSeconds) penalty_ = wire::Penalty::kNone;
+    if (!store_failed_ && !IsSlow()) penalty_ = wire::Penalty::kNone;
   }
 
   wire::Penalty penalty() const { return penalty_; }
   bool store_failed() const { return store_failed_; }
-  // Without `ready_for`.
+  // Whether the cause of the penalty kSlow was seen in the last few seconds.
+  bool WasJustSlow(MonotonicTime now) const;
+  // Without `ready_for` and the stalls of links.
   const wire::NodeTimes& times() const { return times_; }
 
  private:
   void JudgeStore(MonotonicTime now, std::span<const Peer> peers);
   void JudgeSpeed(std::span<const Peer> peers);
+  void NoteStalls(MonotonicTime now, Duration late_by);
+  void JudgeStalls(MonotonicTime now, std::span<const Peer> peers);
+  bool IsSlow() const;
 
   StoreState store_;
   bool has_outdated_disk_ = false;
@@ -66,6 +74,13 @@ class NodeHealth {
   Duration late_by_{};
   Duration late_by_before_{};  // in the second before it
   int slow_seconds_ = 0;       // in a row
+
+  StallWindow loop_stalls_;
+  StallWindow sync_stalls_;
+  Duration syncing_for_{};      // at the last tick
+  int sync_stall_seconds_ = 0;  // in a row
+  bool links_stall_ = false;
+  std::optional<MonotonicTime> slow_at_;
 
   wire::Penalty penalty_ = wire::Penalty::kNone;
   MonotonicTime caused_at_;

@@ -1,5 +1,7 @@
 #include "node/peers.h"
 
+#include <algorithm>
+
 namespace eddy::node {
 
 Peers::Peers(NodeId self) {
@@ -24,6 +26,10 @@ std::optional<PeerIndex> Peers::Find(NodeId id) const {
   const auto found = by_id_.find(id);
   if (found == by_id_.end()) return std::nullopt;
   return found->second;
+}
+
+MonotonicTime Peers::AnsweredAt(PeerIndex peer) const {
+  return std::ranges::max(peers_[peer.value].times, {}, &AnswerTime::last_at).last_at();
 }
 
 void Peers::LeftUnanswered(PeerIndex peer) { ++peers_[peer.value].unanswered; }

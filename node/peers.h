@@ -53,7 +53,11 @@ class Peers {
   // The transport has, or has lost, a connection.
   void Up(PeerIndex peer, MonotonicTime now = {}) {
     Peer& state = peers_[peer.value];
-    state = Peer{.id = state.id, .connected = true, .shunned = state.shunned, .up_at = now};
+    state = Peer{.id = state.id,
+                 .connected = true,
+                 .shunned = state.shunned,
+                 .lags = state.lags,
+                 .up_at = now};
   }
   // `closed`: by the peer's machine, as when the process has ended.
   void Down(PeerIndex peer, bool closed = false) {
@@ -112,6 +116,11 @@ class Peers {
   bool Suspect(PeerIndex peer) const {
     return peers_[peer.value].liveness == gossip::Liveness::kSuspect;
   }
+  // It has the penalty for being slow. Its answer times may not show that, because a link that
+  // loses packets is quick between its stalls.
+  void NoteLags(PeerIndex peer, bool lags) { peers_[peer.value].lags = lags; }
+  bool Lags(PeerIndex peer) const { return peers_[peer.value].lags; }
+  bool IsAskedLast(PeerIndex peer) const { return Silent(peer) || Lags(peer); }
 
   // How long a peer's answers take, this node's own store included, as far as clients wait for
   // them. Refusals say nothing of that, and must not be added: who refuses is quick.
@@ -121,6 +130,8 @@ class Peers {
   const AnswerTime& TimeOf(PeerIndex peer, Work work) const {
     return peers_[peer.value].times[static_cast<size_t>(work)];
   }
+  // Of the last call of Took.
+  MonotonicTime AnsweredAt(PeerIndex peer) const;
   // See AnswerTime::TakeTest.
   bool TakeTest(PeerIndex peer, Work work, MonotonicTime now, Duration period) {
     return peers_[peer.value].times[static_cast<size_t>(work)].TakeTest(now, period);
@@ -144,6 +155,7 @@ class Peers {
     NodeId id;
     bool connected = false;
     bool shunned = false;
+    bool lags = false;
     bool hung = false;
     bool closed = false;
     gossip::Liveness liveness = gossip::Liveness::kAlive;

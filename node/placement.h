@@ -62,7 +62,7 @@ struct Placement {
   ring::RegionMask other_regions = 0;
   bool votes_across_regions = false;  // of a linearizable key
   bool linearizable = false;
-  bool ignores_penalties = false;         // of leaders, as an eventually consistent key does
+  bool ranks_as_eventual = false;         // its leader is that of an eventually consistent key
   std::optional<uint16_t> log_slot = {};  // the hash slot of a logged database
   // One for each live layout; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;

@@ -318,8 +318,8 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
   placement.linearizable = bucket.one_order();
-  // The first replica takes over while the log still makes that safe.
-  placement.ignores_penalties = bucket.log && bucket.gives_up_log;
+  // The future key leader takes over while the log still makes that safe.
+  placement.ranks_as_eventual = bucket.log && bucket.gives_up_log;
   if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);
   PlacementBuilder builder(machine_of_, &placement);
   const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,

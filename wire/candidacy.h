@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
@@ -17,7 +18,7 @@ enum class Fitness : uint8_t {
   kFit = 2,
 };
 
-// Why a node leads linearizable keys only if no other replica can (node/node_health.h).
+// Why a node leads only if no other replica can (node/node_health.h).
 enum class Penalty : uint8_t {
   kNone = 0,
   kRestarted = 1,
@@ -27,11 +28,14 @@ enum class Penalty : uint8_t {
   kAvoided = 5,  // by the operator
 };
 
-// It concerns only linearizable buckets.
+// All but the last field concern only linearizable buckets.
 struct Candidacy {
   Penalty penalty = Penalty::kNone;
   bool store_failed = false;
   std::vector<uint16_t> moved_here = {};  // the hash slots of the logs in whose order it is first
+  // The penalty that counts for eventually consistent keys. None before disk format 19, because
+  // nodes that ignore it would choose other leaders.
+  Penalty eventual_penalty = Penalty::kNone;
 
   friend bool operator==(const Candidacy&, const Candidacy&) = default;
 };
@@ -45,12 +49,22 @@ struct MemberReport {
   friend bool operator==(const MemberReport&, const MemberReport&) = default;
 };
 
+// The time that a node has recently lost (node/stall_window.h).
+struct StallTimes {
+  Duration links{};  // on the better half of its links
+  Duration syncs{};
+  Duration loop{};  // its event loop was late
+
+  friend bool operator==(const StallTimes&, const StallTimes&) = default;
+};
+
 // The figures with which the other nodes compare their own. Zero: not measured.
 struct NodeTimes {
   Duration ready_for{};
   Duration sync{};
-  Duration round_trip{};   // to the nearer half of its region
-  bool sync_lags = false;  // a sync is taking unusually long, or just has
+  Duration round_trip{};                  // to the nearer half of its region
+  bool sync_lags = false;                 // a sync is taking unusually long, or just has
+  std::optional<StallTimes> stalls = {};  // since version 0.5
 
   friend bool operator==(const NodeTimes&, const NodeTimes&) = default;
 };

@@ -209,18 +209,22 @@ Offset<flat::LeaderNotice> ToBody(FlatBufferBuilder* builder, const LeaderNotice
       lacks = builder->CreateVectorOfStructs<flat::Id>(
           report.lacks.size(), [&](size_t i, flat::Id* id) { *id = ToId(report.lacks[i]); });
     }
-    each.push_back(flat::CreateMemberReport(*builder, &node, static_cast<uint8_t>(report.fitness),
-                                            static_cast<uint8_t>(report.candidacy.penalty),
-                                            report.candidacy.store_failed, moved_here, lacks));
+    each.push_back(flat::CreateMemberReport(
+        *builder, &node, static_cast<uint8_t>(report.fitness),
+        static_cast<uint8_t>(report.candidacy.penalty), report.candidacy.store_failed, moved_here,
+        lacks, static_cast<uint8_t>(report.candidacy.eventual_penalty)));
   }
   Offset<flatbuffers::Vector<Offset<flat::MemberReport>>> reports;
   if (!each.empty()) reports = builder->CreateVector(each);
+  const StallTimes stalls = notice.times.stalls.value_or(StallTimes());
   return flat::CreateLeaderNotice(
       *builder, notice.life, static_cast<uint8_t>(notice.fitness), notice.layout,
       /*all_upgraded=*/true, notice.acknowledged, notice.wants_reply, reports,
       ToMicroseconds(notice.times.ready_for), ToMicroseconds(notice.times.sync),
       ToMicroseconds(notice.times.round_trip), notice.times.sync_lags,
-      static_cast<uint64_t>(notice.clock.count()), static_cast<uint64_t>(notice.echo.count()));
+      static_cast<uint64_t>(notice.clock.count()), static_cast<uint64_t>(notice.echo.count()),
+      notice.times.stalls.has_value(), ToMicroseconds(stalls.links), ToMicroseconds(stalls.syncs),
+      ToMicroseconds(stalls.loop));
 }
 Offset<flat::LeaseAnnouncement> ToBody(FlatBufferBuilder* builder, const LeaseAnnouncement& lease) {
   const flat::Id actor = ToId(lease.actor);
@@ -508,6 +512,7 @@ bool FromMemberReport(const flat::MemberReport& flat, MemberReport* report) {
   report->node = FromId<NodeId>(flat.node());
   report->fitness = static_cast<Fitness>(flat.fitness());
   report->candidacy.penalty = static_cast<Penalty>(flat.penalty());
+  report->candidacy.eventual_penalty = static_cast<Penalty>(flat.eventual_penalty());
   report->candidacy.store_failed = flat.store_failed();
   if (const auto* const slots = flat.moved_here()) {
     if (slots->size() > kReportedMax) return false;
@@ -517,7 +522,8 @@ bool FromMemberReport(const flat::MemberReport& flat, MemberReport* report) {
     if (lacks->size() > kReportedMax || !IsAligned(*lacks)) return false;
     for (const flat::Id* id : *lacks) report->lacks.push_back(FromId<NodeId>(id));
   }
-  return report->fitness <= Fitness::kFit && report->candidacy.penalty <= Penalty::kAvoided;
+  return report->fitness <= Fitness::kFit && report->candidacy.penalty <= Penalty::kAvoided &&
+         report->candidacy.eventual_penalty <= Penalty::kAvoided;
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::LeaderNotice& flat) {
   if (flat.fitness() > static_cast<uint8_t>(Fitness::kFit)) {
@@ -539,6 +545,11 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::LeaderNotice& flat) {
                                 .sync_lags = flat.sync_lags()},
                       .clock = clock(flat.clock_us()),
                       .echo = clock(flat.echo_us())};
+  if (flat.measures_stalls()) {
+    notice.times.stalls = StallTimes{.links = FromMicroseconds(flat.link_stalls_us()),
+                                     .syncs = FromMicroseconds(flat.sync_stalls_us()),
+                                     .loop = FromMicroseconds(flat.loop_stalls_us())};
+  }
   if (flat.reports() == nullptr) return notice;
   if (flat.reports()->size() > kReportedMax) return Malformed("leader notice");
   for (const flat::MemberReport* each : *flat.reports()) {

@@ -560,6 +560,9 @@ struct FailureNotice {
     kBusy = 6,      // it is the sender, and is about to run a long script; since disk format 14
   };
 
+  // The `op` of a ping whose sender has no complaint about the receiver (node/link_monitor.h).
+  static constexpr uint64_t kRoutinePing = 1;
+
   uint64_t op = 0;
   Kind kind = Kind::kPing;
   NodeId node;

@@ -47,6 +47,10 @@ class Commands {
   void Advance(OpContext& context) {
     if (HasWork(context)) TakeInbox(context);
   }
+  bool HasWork(const OpContext& context) const {
+    return context.inbox.HasResults() || executor_.HasHandovers() || executor_.HasUngrouped() ||
+           room_.HasChanged();
+  }
   void Tick(OpContext& context);
   // Must be called before the node's effects are taken.
   void EndTurn(const Peers& peers, Effects* effects) {
@@ -73,10 +77,6 @@ class Commands {
   const TransactionPause& pause() const { return pause_; }
 
  private:
-  bool HasWork(const OpContext& context) const {
-    return context.inbox.HasResults() || executor_.HasHandovers() || executor_.HasUngrouped() ||
-           room_.HasChanged();
-  }
   void TakeInbox(OpContext& context);
 
   const Services node_;

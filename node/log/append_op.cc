@@ -141,6 +141,8 @@ bool AppendOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   Duration usual = context.options.hedge_min;
   for (const PeerIndex peer : placement().replicas) {
     if ((PlaceBit(placement().PlaceOf(peer)) & others & ~unasked_) == 0) continue;
+    // It was among the first once, but may stall at any time.
+    if (context.peers.Lags(peer)) unasked_ = 0;
     usual = std::max(usual, context.peers.TimeOf(peer, Work::kWrite).usual());
   }
   late_at_ = context.now.monotonic + 3 * usual;

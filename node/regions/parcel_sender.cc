@@ -309,7 +309,7 @@ void ParcelSender::Address(OpContext& context, uint64_t id, Transfer* transfer) 
   if (receivers.empty() && placed->quorum.sloppy) add_reachable(placed->placement.stand_ins);
   if (receivers.empty()) return Fail(context.now.monotonic, id);
   std::ranges::stable_partition(receivers,
-                                [&](PeerIndex peer) { return !context.peers.Silent(peer); });
+                                [&](PeerIndex peer) { return !context.peers.IsAskedLast(peer); });
   ready_[receivers[transfer->item.failures % receivers.size()]].push_back(id);
 }
 

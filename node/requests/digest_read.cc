@@ -18,7 +18,7 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
   const Peers& peers = context.peers;
   const auto usual = [&](PeerIndex owner) { return peers.TimeOf(owner, Work::kRead).usual(); };
   const auto is_well = [&](PeerIndex owner) {
-    return owner != kSelf && peers.Reachable(owner) && !peers.Silent(owner) &&
+    return owner != kSelf && peers.Reachable(owner) && !peers.IsAskedLast(owner) &&
            !context.hints.MayHold(peers.IdOf(owner));
   };
   Partners well;

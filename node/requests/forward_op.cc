@@ -18,7 +18,7 @@ bool TakeForwardTest(OpContext& context, PeerIndex member, Work work) {
   constexpr Duration kWritePeriod = std::chrono::seconds(1);
   constexpr Duration kReadPeriod = std::chrono::milliseconds(100);
   const MonotonicTime now = context.now.monotonic;
-  if (context.peers.Suspect(member)) return false;
+  if (context.peers.Suspect(member) || context.peers.Lags(member)) return false;
   if (work == Work::kForwardedWrite) return context.peers.TakeTest(member, work, now, kWritePeriod);
   return context.peers.TakeTest(member, work, now, kReadPeriod) && context.hedges.Take();
 }
@@ -58,8 +58,13 @@ Candidates::Candidates(const Placement& placement, bool sloppy) {
 Candidates::Choice Candidates::Choose(OpContext& context, Work work,
                                       std::span<const PeerIndex> excluded) const {
   const auto may_try = [&](PeerIndex member) { return MayTry(context, member, excluded); };
+  // A replica that lags is still better than a fallback node.
+  const bool has_choice = std::ranges::any_of(readers(), [&](PeerIndex member) {
+    return may_try(member) && !context.peers.IsAskedLast(member);
+  });
   const auto sound = [&](PeerIndex member) {
-    return may_try(member) && !context.peers.Silent(member);
+    return may_try(member) && !context.peers.Silent(member) &&
+           !(has_choice && context.peers.Lags(member));
   };
   const auto usual = [&](PeerIndex member) { return context.peers.TimeOf(member, work).usual(); };
   const std::span replicas = readers();

@@ -252,7 +252,7 @@ Duration GetOp::SlowFrom(const OpContext& context) const {
   Duration quickest = Duration::max();
   for (size_t place = 0; IsOwner(place); ++place) {
     const PeerIndex peer = candidates_[place];
-    if (!MayBeAsked(context, place) || context.peers.Silent(peer)) continue;
+    if (!MayBeAsked(context, place) || context.peers.IsAskedLast(peer)) continue;
     quickest = std::min(quickest, context.peers.TimeOf(peer, Work::kRead).usual());
   }
   return AnswerTime::SlowFrom(quickest, context.options.slack);
@@ -261,7 +261,7 @@ Duration GetOp::SlowFrom(const OpContext& context) const {
 GetOp::Merit GetOp::MeritOf(const OpContext& context, size_t place) const {
   const PeerIndex peer = candidates_[place];
   // This node's own store may hang, but nobody can stand in for what it holds.
-  if (context.peers.Silent(peer)) return peer == kSelf ? Merit::kSlow : Merit::kSilent;
+  if (context.peers.IsAskedLast(peer)) return peer == kSelf ? Merit::kSlow : Merit::kSilent;
   if (IsSlow(context, peer)) return Merit::kSlow;
   // Those would have to be brought level first, since they were away and wait for hints, or let the
   // key go as data moves.
@@ -284,7 +284,10 @@ GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
   for (size_t place = 0; IsOwner(place); ++place) {
     if (!MayBeAsked(context, place)) continue;
     auto& first = owners[static_cast<size_t>(MeritOf(context, place))];
-    if (!first || (shares_packet(place) && !shares_packet(*first))) first = place;
+    if (first && context.peers.Lags(candidates_[place])) continue;
+    if (!first || context.peers.Lags(candidates_[*first]) ||
+        (shares_packet(place) && !shares_packet(*first)))
+      first = place;
   }
   return owners;
 }
@@ -381,10 +384,14 @@ bool GetOp::Hedge(OpContext& context, size_t place) {
 
 void GetOp::TestOthers(OpContext& context) {
   constexpr Duration kPeriod = std::chrono::milliseconds(100);
-  bool could_be_quicker = false;
+  PlaceMask slow = 0;
+  bool has_silent = false;
   for (size_t place = 0; IsOwner(place); ++place) {
-    could_be_quicker |= Is(place, State::kAsked) && !IsQuick(context, candidates_[place]);
+    if (!IsQuick(context, candidates_[place])) slow |= PlaceBit(place);
+    if (context.peers.Silent(candidates_[place])) has_silent = true;
   }
+  if (slow == 0 && !has_silent) return;
+  const bool could_be_quicker = (slow & PlacesIn(State::kAsked)) != 0;
   for (size_t place = 0; IsOwner(place); ++place) {
     const PeerIndex peer = candidates_[place];
     if (!MayBeAsked(context, place)) continue;

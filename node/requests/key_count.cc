@@ -136,6 +136,10 @@ void KeyCount::AddPartition(const OpContext& context, const Partition& partition
   verdict->lacking = verdict->lacking || answers.size() < quorum;
   verdict->counting = verdict->counting || (answers.size() < quorum && counting);
   if (answers.empty()) return;
+  // The chosen replica evicts, and writes wait for that.
+  if (aim_ == Aim::kSize && context.peers.Lags(answers[0].replica)) {
+    std::rotate(answers.begin(), answers.begin() + 1, answers.end());
+  }
   const ReplicaAnswer chosen = aim_ == Aim::kSize        ? ChooseForSize(answers)
                                : agreed == answers.end() ? answers[0]
                                                          : *agreed;
@@ -146,7 +150,9 @@ void KeyCount::AddPartition(const OpContext& context, const Partition& partition
 
 Progress KeyCount::Decide(OpContext& context) {
   const bool patient = context.now.monotonic < asked_at_ + kPatience;
-  if (aim_ == Aim::kSize && patient && !awaited_.empty()) return Progress::kUnderWay;
+  const auto lags = [&](PeerIndex replica) { return context.peers.Lags(replica); };
+  if (aim_ == Aim::kSize && patient && !std::ranges::all_of(awaited_, lags))
+    return Progress::kUnderWay;
   counted_ = {};
   Verdict verdict;
   const std::optional<uint8_t> r = setting_.buckets.Find(bucket_).r;

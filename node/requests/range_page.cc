@@ -52,7 +52,7 @@ bool RangePage::AskEnough(OpContext& context) {
       const PeerIndex peer = peers[place];
       const bool fits = choice == Choice::kOwn
                             ? peer == kSelf
-                            : choice == Choice::kAny || !context.peers.Silent(peer);
+                            : choice == Choice::kAny || !context.peers.IsAskedLast(peer);
       const PlaceMask wanted = Lacking(asked_ & ~late_) & ~asked_ & ~failed_;
       if (fits && (wanted & PlaceBit(place)) != 0 && context.peers.Reachable(peer)) {
         Ask(context, place);

@@ -6,6 +6,6 @@ eddy_test(node_test IN node_test
           common_format_test.cc executor_test.cc large_partition_test.cc
           dropped_hints_test.cc receipts_test.cc regions_test.cc
           database_log_test.cc transaction_group_test.cc transaction_op_test.cc transaction_pause_test.cc waiting_room_test.cc
-          leader_choice_test.cc node_health_test.cc leadership_test.cc overwrite_test.cc parked_requests_test.cc write_router_test.cc
+          leader_choice_test.cc link_monitor_test.cc node_health_test.cc leadership_test.cc overwrite_test.cc parked_requests_test.cc write_router_test.cc
           cluster_clock_test.cc caches_test.cc command_ids_test.cc log_pages_test.cc transaction_queues_test.cc voted_chunks_test.cc
   LINKS eddy_node)

@@ -63,7 +63,7 @@ TEST(LeaderChoice, ALogThatIsGivenUpGetsTheLeaderThatItsDatabaseWillHave) {
   ReportingReplicas replicas(3);
   replicas.reports[0].candidacy.penalty = wire::Penalty::kRestarted;
   EXPECT_EQ(replicas.Choice().Elected(), 1U);
-  replicas.placement.ignores_penalties = true;
+  replicas.placement.ranks_as_eventual = true;
   EXPECT_EQ(replicas.Choice().Elected(), 0U);
 }
 

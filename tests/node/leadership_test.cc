@@ -62,6 +62,12 @@ class LeadershipOfAKey : public ::testing::Test {
     At(number).Want({.fitness = fitness, .layout = layout});
     Advance(number);
   }
+  void BecomeWith(size_t number, Fitness fitness, wire::Penalty penalty) {
+    At(number).Want({.fitness = fitness,
+                     .layout = 1,
+                     .candidacy = {.penalty = penalty, .eventual_penalty = penalty}});
+    Advance(number);
+  }
   bool Deliver(size_t from, size_t to) {
     auto& inbox = replicas_[to]->inbox[from];
     if (inbox.empty()) return false;
@@ -124,6 +130,23 @@ TEST_F(LeadershipOfAKey, ReturnsOnlyAfterTheSuccessorsCommands) {
   DeliverAll();
   EXPECT_TRUE(Acting().empty());
   EndCommand(1, command);
+  EXPECT_EQ(Acting(), Only(0));
+}
+
+TEST_F(LeadershipOfAKey, LeavesASlowReplicaAndReturnsWithoutAnOverlap) {
+  for (const size_t leader : {0U, 1U}) {
+    const uint64_t command = BeginCommand(leader);
+    BecomeWith(0, Fitness::kFit, leader == 0 ? wire::Penalty::kSlow : wire::Penalty::kNone);
+    DeliverAll();
+    EXPECT_TRUE(Acting().empty());
+    EndCommand(leader, command);
+    EXPECT_EQ(Acting(), Only(1 - leader));
+  }
+}
+
+TEST_F(LeadershipOfAKey, StaysWithASlowReplicaThatIsAlone) {
+  BecomeWith(0, Fitness::kFit, wire::Penalty::kSlow);
+  for (const PeerIndex other : replicas_[0]->others) replicas_[0]->peers.Down(other);
   EXPECT_EQ(Acting(), Only(0));
 }
 
@@ -252,7 +275,7 @@ TEST_F(LeadershipOfALog, AStoppingReplicaLeadsIfNoOtherCan) {
   EXPECT_TRUE(At(0).MayLead(replicas_[0]->placement));
 }
 
-TEST_F(LeadershipOfALog, APenaltyDoesNotMoveEventualKeys) {
+TEST_F(LeadershipOfALog, ARestartDoesNotMoveEventualKeys) {
   Declare(0, {.penalty = wire::Penalty::kRestarted});
   EXPECT_EQ(Acting(), Only(1));
   for (const auto& replica : replicas_) replica->placement.linearizable = false;
@@ -266,7 +289,9 @@ TEST_F(LeadershipOfAKey, NeverOverlapsInAnyOrderOfEvents) {
   for (int step = 0; step < 50'000; ++step) {
     const size_t i = random.Below(kReplicas);
     if (random.Chance(1, 40)) {
-      Become(i, static_cast<Fitness>(random.Below(3)));
+      const wire::Penalty penalty =
+          random.Chance(1, 3) ? wire::Penalty::kSlow : wire::Penalty::kNone;
+      BecomeWith(i, static_cast<Fitness>(random.Below(3)), penalty);
     } else if (!running[i].empty() && random.Chance(1, 3)) {
       At(i).End(running[i].front());
       running[i].pop_front();

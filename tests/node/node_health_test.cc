@@ -82,6 +82,29 @@ TEST_F(HealthOfANode, IsSlowByItsNetworkButNotByOneLinkOrItsOwnLoad) {
   EXPECT_EQ(PenaltyAfter(seconds(4)), wire::Penalty::kSlow);
 }
 
+TEST_F(HealthOfANode, IsSlowIfOnlyItsOwnSyncsKeepStalling) {
+  for (const int shared : {5, 0}) {
+    for (NodeHealth::Peer& peer : peers_)
+      peer.times.stalls = wire::StallTimes{.syncs = seconds(shared)};
+    for (int i = 0; i < 12; ++i) {
+      store_.syncing_for = milliseconds(500);
+      PenaltyAfter(milliseconds(500));
+      store_.syncing_for = {};
+      PenaltyAfter(milliseconds(500));
+    }
+    EXPECT_EQ(health_.penalty(), shared > 0 ? wire::Penalty::kNone : wire::Penalty::kSlow);
+  }
+}
+
+TEST_F(HealthOfANode, StallsThatComeAndGoAreOneFault) {
+  for (const bool stall : {true, false, true, false, true, false}) {
+    health_.NoteLinksStall(stall);
+    EXPECT_EQ(PenaltyAfter(seconds(10)), wire::Penalty::kSlow);
+    EXPECT_EQ(health_.WasJustSlow(now_), stall);
+  }
+  EXPECT_EQ(PenaltyAfter(seconds(20)), wire::Penalty::kNone);
+}
+
 TEST_F(HealthOfANode, IsSlowByItsDiskOnlyIfThePeersDisksAreQuick) {
   store_.last_sync = peers_[0].times.sync = milliseconds(100);
   EXPECT_EQ(PenaltyAfter(seconds(20)), wire::Penalty::kNone);

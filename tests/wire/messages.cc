@@ -379,11 +379,13 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
           MakeNumber(random),
           MakeNumber(random),
           random->Chance(1, 2),
-          std::vector<MemberReport>(op % 3, MemberReport{NodeId{op, 1},
-                                                         Fitness::kFull,
-                                                         {Penalty::kSlow, true, {7, 16383}},
-                                                         {NodeId{op, 2}}}),
-          {Duration(1), Duration(2), Duration(3), true},
+          std::vector<MemberReport>(
+              op % 3, MemberReport{NodeId{op, 1},
+                                   Fitness::kFull,
+                                   {Penalty::kSlow, true, {7, 16383}, Penalty::kAvoided},
+                                   {NodeId{op, 2}}}),
+          {Duration(1), Duration(2), Duration(3), true,
+           StallTimes{Duration(4), Duration(5), Duration(6)}},
           std::chrono::hours(1000),
           Duration(5)};
     case 32:

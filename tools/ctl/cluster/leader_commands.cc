@@ -195,7 +195,7 @@ void AddLeaderCommands(Verb app) {
   move.Take("NODE", &words->name, "The name of one of its replicas").Value(" ").Required();
   move.Does([words](const GlobalOptions& global) { return MoveLeader(global, *words); });
 
-  const Verb avoid = leader.Add("avoid", "Let a node lead linearizable keys only if no other can");
+  const Verb avoid = leader.Add("avoid", "Let a node lead keys and databases only if no other can");
   avoid.Take("NODE", &words->name, "The member's name").Value(" ").Required();
   avoid.Does([words](const GlobalOptions& global) { return AvoidLeader(global, words->name); });
 
