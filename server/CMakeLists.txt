@@ -56,7 +56,7 @@ eddy_library(eddy_changes
   LINKS eddy_base eddy_storage eddy_wire eddy_node eddy_insight fmt::fmt nlohmann_json::nlohmann_json)
 
 # Likewise.
-eddy_library(eddy_route_policy SOURCES net/route_policy.cc LINKS eddy_base)
+eddy_library(eddy_route_policy SOURCES net/route_policy.cc net/tcp_loss.cc net/tunnel_router.cc LINKS eddy_base eddy_ring eddy_wire)
 eddy_library(eddy_admission
   SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
           memory/reply_memory.cc memory/write_cost.cc

@@ -131,13 +131,20 @@ class Listeners::PortFront final : public Front {
     const node::Node& node = backend_.shard->node();
     std::erase_if(leaders.members, [&](NodeId id) { return node.CandidacyOf(id).store_failed; });
     const auto chosen = node.LeadersOf(bucket);
-    if (!chosen) return leaders;
-    if (!node.Reachable(chosen->elected)) return {};
     // Clients stay in their region.
     const auto region_of = [&](NodeId id) {
       const ring::Member* const member = node.layout().Find(id);
       return member != nullptr ? member->region : std::string();
     };
+    if (!chosen) {
+      const auto abroad = std::ranges::find_if(leaders.members, [&](NodeId id) {
+        return region_of(id) != region_of(leaders.members.front());
+      });
+      std::ranges::stable_sort(leaders.members.begin(), abroad, {},
+                               [&](NodeId id) { return node.CandidacyOf(id).eventual_penalty; });
+      return leaders;
+    }
+    if (!node.Reachable(chosen->elected)) return {};
     const auto elected = std::ranges::find(leaders.members, chosen->elected);
     if (elected != leaders.members.end() &&
         region_of(*elected) == region_of(leaders.members.front())) {
@@ -338,14 +345,16 @@ bool Listeners::IsInRegions(NodeId peer, ring::RegionMask regions) const {
 std::optional<QuorumView> Listeners::QuorumOf(std::string_view bucket, bool counts_suspects) const {
   if (!view_.member || !view_.layouts) return std::nullopt;
   const node::Node& node = backend_.shard->node();
-  if (node.LacksVote(bucket)) return std::nullopt;
+  if (node.LacksVote(bucket) || node.LacksLeader(bucket)) return std::nullopt;
   // In the node's own copy the members of other regions have no weight.
   const ring::Layout* const whole = view_.layouts->Find(node.layout().version());
   const ring::Layout& layout = whole != nullptr ? *whole : node.layout();
   const bool votes = node.buckets().Find(bucket).one_order();
   std::vector<bool> reachable;
   for (const ring::Member& member : layout.members()) {
-    const bool counts = counts_suspects || view_.LivenessOf(member.id) == gossip::Liveness::kAlive;
+    const bool counts =
+        !node.IsOverdue(member.id) &&
+        (counts_suspects || view_.LivenessOf(member.id) == gossip::Liveness::kAlive);
     reachable.push_back((member.id == node.id() || (counts && node.Reachable(member.id))) &&
                         !(votes && node.CandidacyOf(member.id).store_failed));
   }

@@ -454,6 +454,8 @@ void Process::Tick() {
   if (moment.monotonic - sampled_at_ >= kSampleEvery) {
     sampled_at_ = moment.monotonic;
     monitor_->Sample(moment.monotonic);
+    peers_->transport().JudgeLinks(
+        [&](const node::LinkUse& use) { return shard_->node().JudgeLink(moment.monotonic, use); });
     monitor_->events().WriteOn(&*inspector_);
     admin_->CheckBackup();
     listeners_->ReportFileShortage();
@@ -555,6 +557,11 @@ void Process::Reload() {
   tls_.Reload();
   reload_began_ = clock();
   reread_ = CallDetached(options_.reread);
+  if (reread_.valid()) return;
+  log_.Log(LogLevel::kError,
+           "SIGHUP: nothing was changed, because no thread could be started: raise the limit on "
+           "tasks, and reload again");
+  TellServiceManager("READY=1");
 }
 
 void Process::FinishReload(const Result<Config>& read) {

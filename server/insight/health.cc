@@ -288,6 +288,16 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   const auto rebuilding =
       NamesOf(views, [](const NodeView& view) { return FindMissingTrees(view).has_value(); });
   if (!rebuilding.empty()) health.state = NodesThat(rebuilding, "rebuilding Merkle trees");
+  const auto slow =
+      NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_node_slow") > 0U; });
+  if (!slow.empty()) {
+    health.state = NodesThat(slow, "much slower than the other nodes");
+    health.advice.emplace_back(
+        "Check the slow node's disk, and its network for delay and packet loss.");
+  }
+  const auto leaderless = NamesOf(views, [](const NodeView& view) {
+    return view.ready() && CounterOf(view, "now_leaderless_databases") > 0U;
+  });
   const auto relayed =
       NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_broken_links") > 0U; });
   if (!relayed.empty()) {
@@ -318,7 +328,11 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
         "and writes of their keys can fail.",
         health.state, health.partitions_impaired, layout.partition_count(), majority, replicas,
         cut ? " within reach of some node" : "");
-  } else if (!silent.empty() || cut || full || !relayed.empty() ||
+  } else if (cut && !leaderless.empty()) {
+    health.verdict = Verdict::kImpaired;
+    health.headline = fmt::format("NOT SAFE: {}. {}, so its commands fail there.", health.state,
+                                  NodesThat(leaderless, "cut off from the leader of a database"));
+  } else if (!silent.empty() || cut || full || !relayed.empty() || !slow.empty() ||
              (!rebuilding.empty() && damaged.empty())) {
     health.headline =
         fmt::format("DEGRADED: {}. All keys are readable and writable. {}", health.state, margin);

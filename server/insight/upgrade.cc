@@ -22,6 +22,7 @@ struct FormatFeature {
 // What waits for the finish. Add a row with each use of the common format.
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {19, "CONFIG SET lua-time-limit"},
+    {19, "moving eventually consistent keys away from a slow or avoided node"},
     {19, "cheap listings after a flush"},
     {19, "ordered invalidations, resent messages outside replicated logs, and an isolated MOVE"},
     {19, "small votes in a replicated log while a member is slow or dead"},

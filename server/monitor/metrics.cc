@@ -184,6 +184,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"peer_connections_made", "Connections established with other nodes."},
     {"peer_connections_lost", "Connections with other nodes that were lost."},
     {"log_lines_dropped", "Log lines that were dropped because their reader was too slow."},
+    {"link_stalls", "Times a member of this region answered nothing for 100 ms or more."},
+    {"thread_starts_failed", "Lookups, file reads and log writes put off for lack of a thread."},
     {"name_lookups_failed", "Failed lookups of other nodes' names. The last good address stays."},
     {"relayed_calls", "Calls that this node passed on to a member that eddyctl did not reach."},
     {"relayed_calls_refused", "Calls that were not passed on, because too many were waiting."},
@@ -241,6 +243,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the node accepts only deletes because its disk is full or below "
      "disk_reserve_percent."},
     {"now_tunnels", "Members that this node reaches through a relay because of a broken link."},
+    {"now_node_slow",
+     "1 while this node's network or disk is much slower than those of its peers."},
+    {"now_leaderless_databases", "Logged databases whose leader this node does not reach."},
     {"now_broken_links", "Tunnels of this node whose direct link has not recovered yet."},
     {"now_io_uring", "1 if client sockets use io_uring; 0 if it is turned off or not allowed."},
     {"now_tunnels_relayed", "Tunnels between other nodes that this node relays."},

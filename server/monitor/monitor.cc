@@ -8,6 +8,7 @@
 
 #include "server/admin/admin_calls.h"
 #include "server/admin/bucket_rules.h"
+#include "server/detached_call.h"
 #include "server/memory/allocator.h"
 #include "server/monitor/node_metrics.h"
 #include "server/monitor/process_figures.h"
@@ -311,6 +312,11 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("client_requests_crowded_out", shard.crowded_out());
   add("freed_memory_returned", memory_returns_);
   add("log_lines_dropped", parts_.log == nullptr ? 0 : parts_.log->lines_dropped());
+  add("thread_starts_failed", FailedThreadStarts());
+  const node::Node::HealthFigures health = shard.node().health_figures();
+  add("link_stalls", health.link_stalls);
+  add("now_node_slow", health.is_slow ? 1 : 0);
+  add("now_leaderless_databases", health.leaderless_databases);
   add("loop_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(0));
   add("sync_hangs", watchdog_ == nullptr ? 0 : watchdog_->Hangs(1));
   add("client_connections_accepted", accepted);

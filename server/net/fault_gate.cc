@@ -11,10 +11,11 @@ FaultGate::Way FaultGate::Admit(const FaultTable::Verdict& verdict, MonotonicTim
     has_gap_ = true;
     return Way::kDropped;
   }
-  if (verdict.lose || has_gap_) return Way::kBreak;
-  if (verdict.delay == Duration::zero() && kept_.empty()) return Way::kPass;
+  if (has_gap_) return Way::kBreak;
+  const Duration delay = verdict.delay + loss_.DelayOf(now, verdict.losses);
+  if (delay == Duration::zero() && kept_.empty()) return Way::kPass;
   if (kept_.size() >= kKeptMax) return Way::kBreak;
-  const MonotonicTime due = now + verdict.delay;
+  const MonotonicTime due = now + delay;
   kept_.push_back({kept_.empty() ? due : std::max(due, kept_.back().due), std::move(*message)});
   return Way::kKept;
 }
@@ -28,6 +29,7 @@ std::optional<wire::PeerMessage> FaultGate::Next(MonotonicTime now) {
 
 void FaultGate::Reset() {
   kept_.clear();
+  loss_ = {};
   has_gap_ = false;
 }
 

@@ -1,7 +1,7 @@
 // One way of one peer connection under the fault table. A stream of messages has no gaps and keeps
-// its order, so a message that was dropped or lost ends the connection, as soon as anything could
+// its order, so a message that was dropped ends the connection, as soon as anything could
 // follow it; until then the connection stands there in silence, as one over a cut cable does.
-// Loop thread only.
+// A lost packet stalls the stream. Loop thread only.
 #pragma once
 
 #include <deque>
@@ -9,6 +9,7 @@
 
 #include "base/time.h"
 #include "server/net/fault_table.h"
+#include "server/net/tcp_loss.h"
 #include "wire/peer_message.h"
 
 namespace eddy::server {
@@ -39,6 +40,7 @@ class FaultGate {
     wire::PeerMessage message;
   };
   std::deque<Kept> kept_;
+  TcpLoss loss_;
   bool has_gap_ = false;
 };
 

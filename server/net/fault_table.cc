@@ -5,6 +5,8 @@
 
 #include <fmt/core.h>
 
+#include "server/net/tcp_loss.h"
+
 namespace eddy::server {
 
 Status FaultTable::Set(std::vector<Rule> rules) {
@@ -31,13 +33,12 @@ FaultTable::Verdict FaultTable::Judge(std::string_view host, uint16_t port, Dire
     if (rule.port != port || rule.host != host) continue;
     if (!(direction == Direction::kOut ? rule.out : rule.in)) continue;
     verdict.drop = verdict.drop || rule.drop;
-    verdict.lose = verdict.lose || (rule.lose_per_mille > 0 &&
-                                    random_.Chance(rule.lose_per_mille, kLosePerMilleMax));
+    verdict.losses = std::max(verdict.losses, TcpLoss::DrawLosses(&random_, rule.lose_per_mille));
     verdict.delay = std::max(verdict.delay, rule.delay);
   }
   if (verdict.drop) {
     ++counters_.dropped;
-  } else if (verdict.lose) {
+  } else if (verdict.losses > 0) {
     ++counters_.lost;
   } else if (verdict.delay > Duration::zero()) {
     ++counters_.delayed;

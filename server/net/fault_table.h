@@ -28,13 +28,13 @@ class FaultTable {
     bool out = true;
     bool in = true;
     bool drop = false;            // nothing passes
-    uint32_t lose_per_mille = 0;  // so many are lost; what was sent before and after passes
+    uint32_t lose_per_mille = 0;  // of the packets (server/net/tcp_loss.h)
     Duration delay{};             // what passes comes so much later
     bool tunnel = true;           // false: there is no tunnel to that peer
   };
   struct Verdict {
     bool drop = false;
-    bool lose = false;  // this one message
+    uint32_t losses = 0;  // of its packet, in a row; a datagram is gone after the first
     Duration delay{};
   };
   // Of the machine that the node believes to run on.

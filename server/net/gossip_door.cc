@@ -116,7 +116,7 @@ bool GossipDoor::Passes(FaultTable::Direction direction, const gossip::Address& 
                         std::string_view bytes) {
   if (faults_ == nullptr) return true;
   const auto verdict = faults_->Judge(NameOf(peer).host, peer.port, direction);
-  if (verdict.drop || verdict.lose ||
+  if (verdict.drop || verdict.losses > 0 ||
       (verdict.delay > Duration::zero() && kept_.size() >= kKeptMax)) {
     return false;
   }

@@ -77,7 +77,7 @@ class PeerSession final : public Session {
 
   size_t Consume(std::string_view input) override {
     const bool has_new_bytes = input.size() > unused_bytes_;
-    if (has_new_bytes && link_ != nullptr && !transport_->IsCut(*link_)) link_->policy.NoteHeard();
+    if (has_new_bytes && link_ != nullptr && !transport_->IsCut(*link_)) link_->policy->NoteHeard();
     size_t used = 0;
     while (!ended_) {
       const size_t payload_max =
@@ -229,26 +229,24 @@ Status PeerTransport::Listen() {
 
 void PeerTransport::SetCluster(Digest origin, const std::vector<ring::Member>& members) {
   options_.hello.layout = origin;
-  for (auto& [id, link] : links_) link.target.is_member = link.is_neighbour = false;
-  const auto self = std::ranges::find(members, options_.hello.node, &ring::Member::id);
+  for (auto& [id, link] : links_) link.target.is_member = false;
+  router_.SetMembers(options_.hello.node, members);
   members_ = 0;
   for (const ring::Member& member : members) {
     if (member.id == options_.hello.node) continue;
-    Link& link = links_[member.id];
+    Link& link = FindOrAdd(member.id);
     const bool moved =
         link.target.host != member.doors.host || link.target.port != member.doors.peer;
-    link.id = member.id;
     link.target.name = member.name;
     link.target.host = member.doors.host;
     link.target.port = member.doors.peer;
     link.target.node = member.id;
     link.target.is_member = true;
-    link.is_neighbour = self != members.end() && self->region == member.region;
     if (moved) link.target.backoff = options_.redial_min;
     if (link.connection == nullptr) link.doors = member.doors;
     ++members_;
   }
-  relay_.KeepOnly([this](NodeId node) { return links_.at(node).is_neighbour; });
+  relay_.KeepOnly([this](NodeId node) { return router_.IsNeighbour(node); });
 }
 
 void PeerTransport::RequireFormat(uint32_t common_format) {
@@ -276,6 +274,13 @@ void PeerTransport::Learn(NodeId node, const std::string& host, uint16_t port) {
 const PeerTransport::Link* PeerTransport::Find(NodeId node) const {
   const auto found = links_.find(node);
   return found == links_.end() ? nullptr : &found->second;
+}
+
+PeerTransport::Link& PeerTransport::FindOrAdd(NodeId node) {
+  Link& link = links_[node];
+  link.id = node;
+  link.policy = &router_.PolicyOf(node);
+  return link;
 }
 
 const ring::Doors* PeerTransport::DoorsOf(NodeId node) const {
@@ -383,7 +388,7 @@ void PeerTransport::SendTo(NodeId to, const wire::PeerMessage& message, std::str
   if (link == nullptr) return;
   if (options_.faults != nullptr) {
     wire::PeerMessage copy = message;
-    link->policy.NoteSent();
+    link->policy->NoteSent();
     if (WantsAnswer(message)) link->asked = true;
     if (!Passes(link, FaultTable::Direction::kOut, &copy)) return;
   }
@@ -411,7 +416,7 @@ void PeerTransport::NoteQueued(Link* link, const wire::PeerMessage& message, siz
   link->largest.Note(waiting, bytes);
   link->bytes_moved += bytes;
   ++counters_.messages_sent;
-  link->policy.NoteSent();
+  link->policy->NoteSent();
   if (WantsAnswer(message)) link->asked = true;
   link->connection->EndMessage();
   link->connection->QueueFlush();
@@ -508,7 +513,8 @@ void PeerTransport::Tick(MonotonicTime now) {
     }
   }
   TickDials(now);
-  TickTunnels(now);
+  relay_.Tick(now);
+  router_.Tick(now);
   if (now - times_checked_at_ < kCheckPeersEvery) return;
   times_checked_at_ = now;
   listener_.CheckTimes(now);
@@ -556,7 +562,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     if (dialled == nullptr) {
       SayHello(connection);
     } else {
-      links_.at(*dialled->node).policy.NoteProbeAnswered(handler_->clock());
+      links_.at(*dialled->node).policy->NoteProbeAnswered(handler_->clock());
     }
     return nullptr;
   }
@@ -565,8 +571,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
                 fmt::format("node {} is in contact with too many nodes that are not members",
                             options_.hello.node_name));
   }
-  Link& link = links_[theirs.node];
-  link.id = theirs.node;
+  Link& link = FindOrAdd(theirs.node);
   if (!link.target.is_member) link.target.name = theirs.node_name;
   const bool has_moved =
       theirs.doors.host != link.doors.host || theirs.doors.peer != link.doors.peer;
@@ -586,7 +591,7 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
   if (ours) dialled->backoff = options_.redial_min;
   Adopt(link, connection, path.relay, theirs);
   // The answer to our hello shows that the peer has adopted the connection too.
-  if (ours) link.policy.NoteHeard();
+  if (ours) link.policy->NoteHeard();
   return &link;
 }
 
@@ -602,8 +607,7 @@ void PeerTransport::Adopt(Link& link, TcpConnection* connection, const Link* rel
   link.told_tick = 0;
   link.processes.NoteConnected(theirs.started_ms);
   link.relay = relay;
-  link.policy.SetRoute(relay != nullptr ? RoutePolicy::Route::kTunnel
-                                        : RoutePolicy::Route::kDirect);
+  router_.NoteConnected(link.id, relay != nullptr ? std::optional(relay->id) : std::nullopt);
   link.ignored = false;
   link.target.backoff = options_.redial_min;
   link.asked = false;
@@ -705,13 +709,13 @@ void PeerTransport::OnClosed(TcpConnection* connection, Link* link, Target* dial
   if (link == nullptr || link->connection != connection) return;
   // A peer that moves to a tunnel closes its old connection.
   const bool peer_ended =
-      connection->closed_by_peer() && link->policy.IsCloseByPeer() && !link->offered_tunnel;
+      connection->closed_by_peer() && link->policy->IsCloseByPeer() && !link->offered_tunnel;
   link->offered_tunnel = link->target.JoinsTunnel();
   if (link->target.path.is_probe) CancelDial(&link->target);
   link->connection = nullptr;
   link->processes.NoteClosed();
   link->relay = nullptr;
-  link->policy.SetRoute(RoutePolicy::Route::kNone);
+  router_.NoteDisconnected(link->id);
   link->down_since = handler_->clock();
   ++counters_.connections_lost;
   if (!closing_) {

@@ -16,11 +16,13 @@
 // meet nevertheless, that which the smaller id dialled stays.
 //
 // Two members of a region whose link is broken connect through a third one
-// (server/net/route_policy.h). The handler sees such a tunnel as an ordinary connection.
+// (server/net/tunnel_router.h). The handler sees such a tunnel as an ordinary connection.
 #pragma once
 
 #include <uv.h>
 
+#include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -46,6 +48,7 @@
 #include "server/net/tcp_listener.h"
 #include "server/net/tunnel_notice.h"
 #include "server/net/tunnel_relay.h"
+#include "server/net/tunnel_router.h"
 #include "storage/undo/history_clock.h"
 #include "wire/admin.h"
 #include "wire/codec.h"
@@ -104,7 +107,7 @@ struct PeerOptions {
 
 class PeerSession;
 
-class PeerTransport {
+class PeerTransport final : private TunnelHost {
  public:
   struct Counters {
     uint64_t messages_sent = 0;
@@ -119,7 +122,7 @@ class PeerTransport {
   // `handler` outlives the transport. The port 0 opens no door.
   PeerTransport(uv_loop_t* loop, PeerOptions options, PeerHandler* handler, LogSink* log,
                 Random random);
-  ~PeerTransport();
+  ~PeerTransport() override;
   PeerTransport(const PeerTransport&) = delete;
   PeerTransport& operator=(const PeerTransport&) = delete;
 
@@ -174,7 +177,9 @@ class PeerTransport {
   // The names of the members that it reaches through tunnels, each with that of the relay.
   std::map<std::string, std::string> Tunnels() const;
   // How many of those it still cannot reach directly.
-  size_t CountBrokenLinks() const;
+  size_t CountBrokenLinks() const { return router_.CountBrokenLinks(); }
+  // Routes by what `judge` says about each connection within the region.
+  void JudgeLinks(const std::function<node::LinkVerdict(const node::LinkUse&)>& judge);
   Resolver& resolver() { return resolver_; }
   const Resolver& resolver() const { return resolver_; }
   const TunnelRelay& relay() const { return relay_; }
@@ -235,12 +240,12 @@ class PeerTransport {
     size_t payload_bytes_max = 0;  // of the largest message that it takes
     uint32_t format = 0;           // the newest that it reads
     bool answers_nodes = false;    // takes admin calls of nodes
-    bool is_neighbour = false;     // it and this node are members in one region
     // This node has dialled a tunnel that the peer may adopt, even if the dial fails at this end.
     bool offered_tunnel = false;
-    RoutePolicy policy;
+    RoutePolicy* policy = nullptr;  // the router's
     SecondCopyDetector processes;
-    size_t bytes_moved = 0;  // both ways, since a ping last found the link good and its queue empty
+    uint64_t bytes_moved = 0;      // both ways
+    uint64_t bytes_when_idle = 0;  // when a ping last found the link good and its queue empty
     // Set once hellos are exchanged.
     const Link* relay = nullptr;  // of the connection, if that is a tunnel
     TcpConnection* connection = nullptr;
@@ -268,7 +273,10 @@ class PeerTransport {
 
   void SayHello(TcpConnection* connection);
   const Link* Find(NodeId node) const;
-  bool has_tls() const { return options_.tls != nullptr && options_.tls->context != nullptr; }
+  Link& FindOrAdd(NodeId node);
+  bool has_tls() const override {
+    return options_.tls != nullptr && options_.tls->context != nullptr;
+  }
   // By an injected fault.
   bool IsCut(const ring::Doors& doors) const {
     return options_.faults != nullptr && options_.faults->Cuts(doors.host, doors.peer);
@@ -314,19 +322,20 @@ class PeerTransport {
   const Link* MemberOf(const Target& seed) const;
 
   // Tunnels (peer_tunnels.cc).
-  // Whether the link can be one of the two hops of a tunnel.
-  bool IsGoodHop(const Link& link) const;
+  bool IsCutFrom(NodeId peer) const override;
+  bool ForbidsTunnelTo(NodeId peer) const override;
+  void Tell(NodeId peer, const TunnelNotice& notice) override;
+  void DialRelay(NodeId relay, const TunnelNotice& join) override;
+  void DialDirectly(NodeId peer, bool is_probe) override;
+  std::optional<NodeId> DialledRelayTo(NodeId peer) const override;
+  void CloseTunnel(NodeId peer, std::string_view reason) override;
+  bool CanRelayMore() const override { return !relay_.full(); }
+  std::optional<std::array<TunnelTicket, 2>> IssueTickets(NodeId a, NodeId b) override;
   // Pings and probes bypass the fault gates, so injected faults are applied to their results.
   Duration InjectedRoundTrip(const ring::Doors& doors) const;
   bool FailsProbe(const ring::Doors& doors) const;
   void OnPingAnswered(Link* link, MonotonicTime sent_at);
-  bool MayTunnelTo(const Link& link) const;
-  void Tell(const Link& link, const TunnelNotice& notice);
-  void TickTunnels(MonotonicTime now);
-  void SearchRelay(Link* link, MonotonicTime now);
   void OnNotice(const Link& from, const TunnelNotice& notice);
-  void ActAsRelay(const Link& from, const Link& to, const TunnelNotice& notice);
-  void ActAsEnd(const Link& relay, Link* peer, const TunnelNotice& notice);
   // Replaces the dial in progress. Where TLS is required, `tls` cannot turn it off.
   void Redial(Target* target, const Path& path, bool tls);
   void OnPreamble(TcpConnection* connection, std::string_view bytes);
@@ -354,6 +363,7 @@ class PeerTransport {
   TcpShared shared_;
   TcpListener listener_;
   TunnelRelay relay_;
+  TunnelRouter router_{this};
 
   const storage::HistoryClock* history_ = nullptr;
   std::map<NodeId, Link> links_;

@@ -12,12 +12,18 @@ void RoutePolicy::SetRoute(Route route) {
     slow_ = false;
     breaks_ = 0;
   }
+  Advise({});
   // A silent connection that is given up continues its outage.
   if (route != Route::kNone) NoteHeard();
   route_ = route;
   probes_ = {};
   heard_ = false;
   connected_at_.reset();
+}
+
+void RoutePolicy::Advise(Advice advice) {
+  wants_detour_ = advice.wants_detour;
+  returns_early_ = advice.is_slow;
 }
 
 void RoutePolicy::NotePingAnswered(Duration round_trip) {
@@ -47,7 +53,7 @@ void RoutePolicy::NoteProbeAnswered(MonotonicTime now) {
 
 RoutePolicy::Steps RoutePolicy::Tick(MonotonicTime now) {
   Steps steps;
-  if (route_ == Route::kNone || unanswered_ || IsPoor()) TickOutage(now, &steps);
+  if (route_ == Route::kNone || unanswered_ || IsPoor() || wants_detour_) TickOutage(now, &steps);
   if (route_ == Route::kDirect) TickQuality(now, &steps);
   if (route_ == Route::kTunnel) TickProbes(now, &steps);
   return steps;
@@ -76,7 +82,8 @@ void RoutePolicy::TickProbes(MonotonicTime now, Steps* steps) {
   if (now < probes_.next_at) return;
   probes_.next_at = now + kProbeEvery;
   if (std::exchange(probes_.unanswered, true)) probes_.good_since.reset();
-  steps->leave = probes_.good_since && now - *probes_.good_since >= kReturnAfter;
+  const Duration proof = returns_early_ ? kProbeEvery * 3 / 2 : kReturnAfter;
+  steps->leave = probes_.good_since && now - *probes_.good_since >= proof;
   steps->probe = !steps->leave;
 }
 

@@ -45,12 +45,21 @@ class RoutePolicy {
   void NoteHeard() {
     unanswered_ = false;
     heard_ = true;
-    if (!IsPoor()) outage_.reset();
+    if (!IsPoor() && !wants_detour_) outage_.reset();
   }
   void NotePingAnswered(Duration round_trip);
   // `relay` had an answer from the peer. True: open a tunnel through it now.
   [[nodiscard]] bool NoteReached(MonotonicTime now, NodeId relay);
   void NoteProbeAnswered(MonotonicTime now);
+  // Until the route changes. `wants_detour`: the connection works, but a healthy relay would be
+  // better. `is_slow`: a tunnel ends as soon as the direct link has answered two probes.
+  struct Advice {
+    bool wants_detour = false;
+    bool is_slow = false;
+  };
+  void Advise(Advice advice);
+  // The search is only for a better route, so not every relay will do.
+  bool IsChoosy() const { return wants_detour_ && !IsPoor(); }
 
   // The direct link is slower than kRoundTripMax, or has broken more than kBreaksMax times since a
   // connection last lived for kStableAfter.
@@ -94,6 +103,8 @@ class RoutePolicy {
   bool heard_ = false;  // on this connection
   bool used_ = false;   // since the last measurement
   bool slow_ = false;
+  bool wants_detour_ = false;
+  bool returns_early_ = false;
   uint32_t breaks_ = 0;
   std::optional<MonotonicTime> connected_at_;
   MonotonicTime measured_at_;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/net/tcp_loss.h"
 
 namespace eddy::server {
 
@@ -81,10 +82,11 @@ class TunnelRelay::EndSession final : public Session {
   size_t Consume(std::string_view input) override {
     const FaultTable::Verdict in = Judge(from_, FaultTable::Direction::kIn);
     const FaultTable::Verdict out = Judge(to_, FaultTable::Direction::kOut);
-    if (in.drop || in.lose || out.drop || out.lose) {
+    if (in.drop || out.drop) {
       splice_->Close();  // a stream cannot have a gap
     } else {
-      to_.Send(input, relay_->now_, in.delay + out.delay);
+      const Duration stall = loss_.DelayOf(relay_->now_, std::max(in.losses, out.losses));
+      to_.Send(input, relay_->now_, in.delay + out.delay + stall);
       relay_->bytes_relayed_ += input.size();
     }
     return input.size();
@@ -102,6 +104,7 @@ class TunnelRelay::EndSession final : public Session {
   const std::shared_ptr<Splice> splice_;
   const End& from_;
   End& to_;
+  TcpLoss loss_;
 };
 
 std::optional<std::array<TunnelTicket, 2>> TunnelRelay::Issue(const Member& a, const Member& b) {

@@ -20,7 +20,9 @@ inline std::string RespNotReadyText(Front* front) {
 inline std::string RespUnhealthyText(Front* front, uint32_t database) {
   std::string text = RespNotReadyText(front);
   if (text.empty() && !front->HasQuorum(node::BucketTable::RedisBucket(database))) {
-    text = "CLUSTERDOWN this node cannot reach a quorum of the replicas; try another node";
+    text =
+        "CLUSTERDOWN this node cannot reach a quorum of the replicas, or their leader; try another "
+        "node";
   }
   return text;
 }

@@ -16,7 +16,7 @@ using Way = FaultGate::Way;
 TEST(FaultTable, WithoutRulesEverythingPasses) {
   FaultTable table{Random(1)};
   const auto verdict = table.Judge("h", 1, Direction::kOut);
-  EXPECT_FALSE(verdict.drop || verdict.lose);
+  EXPECT_FALSE(verdict.drop || verdict.losses > 0);
   EXPECT_EQ(verdict.delay, Duration::zero());
   EXPECT_FALSE(table.Cuts("h", 1));
 }
@@ -94,7 +94,23 @@ TEST_F(FaultGateTest, NothingFollowsAGap) {
   EXPECT_EQ(Admit(3), Way::kBreak);
   gate_.Reset();
   EXPECT_EQ(Admit(4), Way::kPass);
-  EXPECT_EQ(Admit(5, {.lose = true}), Way::kBreak);
+}
+
+TEST_F(FaultGateTest, ALostPacketStallsWhatFollowsForDoublingTimeouts) {
+  EXPECT_EQ(Admit(1, {.losses = 2}), Way::kKept);
+  now_ += milliseconds(599);
+  EXPECT_EQ(Admit(2, {.losses = 3}), Way::kKept);
+  EXPECT_EQ(Next(), 0);
+  now_ += milliseconds(1);
+  EXPECT_EQ(Next(), 1);
+  EXPECT_EQ(Next(), 2);
+}
+
+TEST_F(FaultGateTest, ABusyConnectionRepairsOneLossWithoutATimeout) {
+  EXPECT_EQ(Admit(1), Way::kPass);
+  EXPECT_EQ(Admit(2, {.losses = 1}), Way::kKept);
+  now_ += milliseconds(2);
+  EXPECT_EQ(Next(), 2);
 }
 
 TEST_F(FaultGateTest, KeepsNoMoreThanItsLimit) {

@@ -702,13 +702,14 @@ TEST_F(PeerFaultTest, AConnectionThatLostSomethingEndsWhenTheFaultDoes) {
   EXPECT_TRUE(b_->received.empty());
 }
 
-TEST_F(PeerFaultTest, ALostMessageEndsTheConnection) {
+TEST_F(PeerFaultTest, ALostPacketOnlyDelaysItsMessage) {
   Start2();
   Set({.lose_per_mille = 1000});
+  const MonotonicTime begin = time_;
   a_->transport->Send(b_->id, wire::WriteReply{.op = 1});
-  ASSERT_TRUE(loop_.Until([&] { return a_->down[b_->id] == 1; }));
-  EXPECT_TRUE(b_->received.empty());
-  EXPECT_TRUE(Connect(a_, b_));
+  ASSERT_TRUE(loop_.Until([&] { return b_->received.size() == 1; }));
+  EXPECT_GE(time_ - begin, TcpLoss::kTimeoutMin);
+  EXPECT_EQ(a_->down[b_->id], 0);
 }
 
 TEST_F(PeerFaultTest, DelayedMessagesComeLaterInTheirOrder) {
@@ -775,6 +776,20 @@ TEST_F(PeerTunnelTest, StaysUntilTheDirectLinkHasWorkedForThirtySeconds) {
   Pass(std::chrono::seconds(5));
   EXPECT_EQ(a_->up[b_->id], 3);
   EXPECT_EQ(a_->ended[b_->id] + b_->ended[a_->id], 0);
+}
+
+TEST_F(PeerTunnelTest, ASlowRelayIsKeptOnlyWhileThereIsNoOtherWay) {
+  Cut();
+  ASSERT_TRUE(UntilTunnels(1));
+  a_->transport->JudgeLinks([&](const node::LinkUse& use) {
+    return node::LinkVerdict{.peer = use.peer, .has_penalty = use.peer == r_->id};
+  });
+  Pass(std::chrono::seconds(10));
+  EXPECT_EQ(a_->up[b_->id], 2);
+  ASSERT_TRUE(faults_.Set({}).has_value());
+  const MonotonicTime healed = time_;
+  ASSERT_TRUE(UntilTunnels(0) && Connect(a_, b_));
+  EXPECT_LT(time_ - healed, RoutePolicy::kReturnAfter);
 }
 
 TEST_F(PeerTunnelTest, OpensWhenDialsAreRefused) {

@@ -55,6 +55,17 @@ Duration Network::DelayOf(NodeIndex from, NodeIndex to, std::optional<NodeIndex>
   return relay ? first + DelayOf(*relay, to, std::nullopt) : first;
 }
 
+uint32_t Network::DrawLosses(NodeIndex from, NodeIndex to) {
+  return server::TcpLoss::DrawLosses(&random_, DirectionOf(from, to).lost_per_mille);
+}
+
+Duration Network::StallOf(NodeIndex from, NodeIndex to) {
+  const std::optional<NodeIndex> relay = RelayOf(from, to);
+  uint32_t losses = DrawLosses(from, relay.value_or(to));
+  if (relay) losses = std::max(losses, DrawLosses(*relay, to));
+  return DirectionOf(from, to).loss.DelayOf(MonotonicTime(world_->now.time_since_epoch()), losses);
+}
+
 bool Network::IsCut(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay) {
   return DirectionOf(from, relay.value_or(to)).cuts > 0 ||
          (relay && DirectionOf(*relay, to).cuts > 0);
@@ -101,6 +112,10 @@ void Network::Send(NodeIndex from, NodeIndex to, wire::PeerMessage&& message) {
 
 void Network::SendDatagram(NodeIndex from, NodeIndex to, std::string bytes) {
   world_->trace.Mix(bytes);
+  if (DrawLosses(from, to) > 0) {
+    ++lost_;
+    return;
+  }
   SendPacket(Packet{from, to, 0, std::move(bytes)},
              plan_.lost_per_10000 + plan_.datagrams_lost_per_10000);
 }
@@ -129,8 +144,9 @@ bool Network::PassCodec(Version version, wire::PeerMessage* message) {
 
 void Network::ScheduleArrival(NodeIndex from, NodeIndex to) {
   Direction& direction = DirectionOf(from, to);
+  const VirtualTime leaves_at = world_->now + StallOf(from, to);
   direction.last_arrival =
-      std::max(direction.last_arrival, world_->now + DelayOf(from, to, RelayOf(from, to)));
+      std::max(direction.last_arrival, leaves_at + DelayOf(from, to, RelayOf(from, to)));
   world_->queue.Push(direction.last_arrival, Event{.kind = Event::Kind::kArrival,
                                                    .node = to,
                                                    .peer = from,
@@ -258,6 +274,7 @@ void Network::Establish(NodeIndex a, NodeIndex b) {
   connection.number = next_connection_++;
   for (const auto& [at, peer] : {std::pair(a, b), std::pair(b, a)}) {
     DirectionOf(peer, at).last_arrival = world_->now;
+    DirectionOf(peer, at).loss = {};
     world_->Schedule(
         Draw(plan_.delay),
         Event{

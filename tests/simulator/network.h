@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/net/tcp_loss.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/world.h"
 #include "wire/admin.h"
@@ -78,6 +79,10 @@ class Network {
   // All that the node sends, and is sent.
   void SlowNode(NodeIndex node, Duration by);
   void RestoreNode(NodeIndex node, Duration by) { SlowNode(node, -by); }
+  // Of the packets from now on: datagrams vanish, and a connection stalls.
+  void Lose(NodeIndex from, NodeIndex to, uint32_t per_mille) {
+    DirectionOf(from, to).lost_per_mille = per_mille;
+  }
   void Reset(NodeIndex a, NodeIndex b);
   void Storm(uint32_t lost_per_10000, uint32_t repeated_per_10000, Duration late);
   void Calm() { Storm(0, 0, Duration{}); }
@@ -87,6 +92,10 @@ class Network {
   std::optional<NodeIndex> RelayOf(NodeIndex a, NodeIndex b) { return ConnectionOf(a, b).relay; }
   // The delay that faults add; nullopt: the path is broken.
   std::optional<Duration> RoundTrip(NodeIndex a, NodeIndex b, std::optional<NodeIndex> relay);
+  // Draws whether a handshake on the direct link loses a packet.
+  bool LosesHandshake(NodeIndex a, NodeIndex b) {
+    return DrawLosses(a, b) > 0 || DrawLosses(b, a) > 0;
+  }
   // Replaces the connection. Requires a path that is not broken.
   void Reroute(NodeIndex a, NodeIndex b, std::optional<NodeIndex> relay);
   // Both ends notice at once, and neither takes the connection for closed by the other.
@@ -105,6 +114,8 @@ class Network {
   struct Direction {
     uint32_t cuts = 0;
     Duration slowed{};
+    uint32_t lost_per_mille = 0;
+    server::TcpLoss loss;
     VirtualTime last_arrival;
     // Sent over the present connection, in order. Arrivals that found the direction cut are owed.
     std::deque<wire::PeerMessage> queue;
@@ -139,6 +150,8 @@ class Network {
   bool Runs(NodeIndex node) const { return runs_[node.value]; }
   Duration Draw(const Span& span);
   Duration DelayOf(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay);
+  uint32_t DrawLosses(NodeIndex from, NodeIndex to);
+  Duration StallOf(NodeIndex from, NodeIndex to);
   bool IsCut(NodeIndex from, NodeIndex to, std::optional<NodeIndex> relay);
   // Datagrams use no tunnel.
   std::optional<NodeIndex> RelayOf(const Packet& packet);

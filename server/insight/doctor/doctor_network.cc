@@ -155,7 +155,7 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
     if (slow.observers.empty() && node.view.status &&
         node.view.status->penalty == wire::Penalty::kSlow) {
       diagnosis->Warning(fmt::format("{} has recently been much slower than the other nodes", name),
-                         {"check its disk and network; it leads databases and tables again when "
+                         {"check its disk and network; it leads keys and databases again when "
                           "its penalty ends, unless you run '{}'",
                           Command("eddyctl leader avoid {}", name)});
     }

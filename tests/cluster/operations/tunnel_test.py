@@ -62,7 +62,7 @@ class TunnelTest(unittest.TestCase):
     def test_a_slow_and_a_lossy_link_get_tunnels(self):
         with Cluster(4, FLAGS) as cluster:
             n1 = cluster.nodes[0]
-            n1.admin("fault.set", rules=[{"peer": "n2", "delay_ms": 3000}, {"peer": "n3", "lose_per_mille": 400}])
+            n1.admin("fault.set", rules=[{"peer": "n2", "delay_ms": 3000}, {"peer": "n3", "lose_per_mille": 200}])
 
             def has_tunnels():
                 # Only messages show that a link is poor, so the writes matter and their outcomes do not.
@@ -70,7 +70,7 @@ class TunnelTest(unittest.TestCase):
                     n1.put(key, "v", "-w", "1", "--timeout", "100ms")
                 return relays(n1) == {"n2": "n4", "n3": "n4"}
 
-            wait_until(has_tunnels, "two tunnels")
+            wait_until(has_tunnels, "two tunnels", 120)
 
     def test_tls_runs_through_a_tunnel_and_a_dead_relay_is_replaced(self):
         with Cluster(4, FLAGS, start=False) as cluster:

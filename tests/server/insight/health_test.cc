@@ -76,6 +76,19 @@ TEST(Health, ARelayIsNeededOnlyWhileTheLinkIsBroken) {
   }
 }
 
+TEST(Health, NamesASlowNodeAndOneWithoutALeader) {
+  const wire::NodeStatus status = StatusOf(3);
+  const ring::Layout layout = *client::LayoutOf(status);
+  std::vector<NodeView> views;
+  for (const wire::MemberStatus& member : status.members) views.push_back({member, status});
+  views[2].status->counters = {{"now_node_slow", 1}};
+  EXPECT_TRUE(Judge(layout, views).headline.starts_with("DEGRADED: n3 is much slower"));
+  views[2].status->counters = {{"now_leaderless_databases", 1}};
+  views[2].status->members[1].reachable = false;
+  EXPECT_EQ(Judge(layout, views).verdict, Verdict::kImpaired);
+  EXPECT_TRUE(Judge(layout, views).headline.contains("n3 is cut off from the leader"));
+}
+
 TEST(Health, OneFullDiskOfThreeLeavesNothingToSpare) {
   const Health health = JudgeWithFullDisks(3, 1);
   EXPECT_EQ(health.verdict, Verdict::kDegraded);

@@ -65,6 +65,19 @@ class NetworkTest : public ::testing::Test, public NetworkListener {
   std::string heard_;
 };
 
+TEST_F(NetworkTest, PacketLossStallsAConnectionAndLosesOnlyDatagrams) {
+  Make(true);
+  Pass(seconds(1));
+  network_->Lose(kNodeA, kNodeB, 1000);
+  Send(1, 10);
+  network_->SendDatagram(kNodeA, kNodeB, "gone");
+  Pass(seconds(1));
+  EXPECT_TRUE(arrived_.empty());
+  Pass(seconds(10));
+  EXPECT_EQ(arrived_, UpTo(10));
+  EXPECT_TRUE(datagrams_.empty());
+}
+
 TEST_F(NetworkTest, AConnectionKeepsTheOrder) {
   Make(true);
   Pass(seconds(1));
