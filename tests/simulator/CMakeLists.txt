@@ -30,7 +30,7 @@ eddy_library(eddy_sim
           checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc region_schedules.cc
           redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
           checkers/wait_checker.cc sim_admission.cc
-          availability.cc availability_plan.cc tunnels.cc
+          availability.cc availability_plan.cc sickness.cc tunnels.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
           tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc

@@ -27,7 +27,11 @@ Availability::Availability(Setting setting)
     : setting_(std::move(setting)),
       world_(*setting_.world),
       faults_(*setting_.plan->lasting),
-      tunnels_(setting_.world, setting_.network, setting_.plan->nodes, setting_.bug) {
+      tunnels_(setting_.world, setting_.network, *setting_.layout, setting_.nodes, setting_.bug) {
+  if (faults_.sickness) {
+    settle_time_ =
+        sickness_.emplace(&world_, setting_.plan, setting_.network, setting_.nodes).SettleTime();
+  }
   for (NodeIndex node; node.value < setting_.plan->nodes; ++node.value) {
     clients_.push_back({.node = node,
                         .must_be_served = MustServe(*setting_.plan, *setting_.layout, node),
@@ -55,10 +59,15 @@ void Availability::Tick() {
   if (faults_.tunnels_close && age >= kTunnelsCloseAfter && !std::exchange(tunnels_closed_, true)) {
     tunnels_.CloseAll();
   }
-  if (age >= kSettleMax) stage_ = Stage::kChecking;
+  if (sickness_ && stage_ != Stage::kHealthy) {
+    sickness_->Tick();
+    if (const std::string blame = sickness_->FindFalseBlame(); !blame.empty()) Fail(blame);
+  }
+  if (age >= settle_time_) stage_ = Stage::kChecking;
 }
 
 void Availability::Heal() {
+  if (sickness_) sickness_->Heal();
   if (std::exchange(stage_, Stage::kHealed) != Stage::kHealthy) SetFaults(false);
 }
 
@@ -82,9 +91,10 @@ void Availability::SetFaults(bool on) {
 }
 
 void Availability::TickClient(Client* client) {
-  const bool is_checked = stage_ == Stage::kChecking && client->must_be_served;
+  const bool is_checked = stage_ == Stage::kChecking && client->must_be_served &&
+                          !(sickness_ && sickness_->Affects(client->node));
   if (client->waits_since) {
-    const VirtualTime settled(faults_.begin + kSettleMax);
+    const VirtualTime settled(faults_.begin + settle_time_);
     if (is_checked && world_.now - std::max(*client->waits_since, settled) > kProbeWaitMax) {
       Fail(fmt::format("served: n{} does not answer", client->node.value));
     }
@@ -95,7 +105,7 @@ void Availability::TickClient(Client* client) {
   const auto done = [this, client, is_checked](const std::string& error) {
     if (is_checked) CheckReply(*client, world_.now - *client->waits_since, error);
     client->waits_since.reset();
-    client->next_at = world_.now + kProbePause;
+    client->next_at = world_.now + (sickness_ ? kProbePause / 4 : kProbePause);
   };
   setting_.send({.node = client->node, .key = client->probes++ % kProbeKeys, .done = done});
 }
@@ -105,8 +115,13 @@ void Availability::CheckReply(const Client& client, Duration took, const std::st
   ++probes_checked_;
   if (!error.empty()) return Fail(fmt::format("served: n{} answers {}", client.node.value, error));
   const bool is_linearizable = setting_.plan->tables || setting_.plan->redis->linearizable();
-  if (is_linearizable && faults_.impairment == Impairment::kSlow && faults_.cuts.empty() &&
-      client.node.value != faults_.node && took >= kSlowNodeRoundTrip) {
+  if (setting_.plan->redis && setting_.plan->redis->has_log &&
+      (*setting_.nodes)[client.node.value]->leaderless_databases() > 0) {
+    Fail(fmt::format("honest: n{} says that it reaches no leader", client.node.value));
+  }
+  const bool avoids_slow_node = is_linearizable && faults_.impairment == Impairment::kSlow &&
+                                faults_.cuts.empty() && client.node.value != faults_.node;
+  if ((sickness_ || avoids_slow_node) && took >= kSlowNodeRoundTrip) {
     Fail(fmt::format("prompt: a write at n{} took {} ms", client.node.value, took.count() / 1'000));
   }
 }

@@ -2,7 +2,9 @@
 // has had kSettleMax to adapt, and until the faults end, it checks:
 //
 //   served     every probe succeeds at its first attempt on each node that MustServe
-//   prompt     no linearizable write at another node waits for a slow node, unless links are cut
+//   prompt     no linearizable write at another node waits for a slow node, unless links are cut;
+//              with a sickness (tests/simulator/sickness.h), no probe at another node waits
+//   honest     a node that serves its probes does not tell health checks that it lacks a leader
 //   elections  neither a log nor a linearizable key keeps electing leaders
 //
 // No process ends in such a run, so at no time may a node hear that a peer closed its connection.
@@ -18,6 +20,7 @@
 #include <vector>
 
 #include "tests/simulator/probe.h"
+#include "tests/simulator/sickness.h"
 #include "tests/simulator/sim_node.h"
 #include "tests/simulator/tunnels.h"
 
@@ -76,6 +79,8 @@ class Availability {
   World& world_;
   const LastingFaults& faults_;
   Tunnels tunnels_;
+  std::optional<Sickness> sickness_;
+  Duration settle_time_ = kSettleMax;
 
   Stage stage_ = Stage::kHealthy;
   bool tunnels_closed_ = false;

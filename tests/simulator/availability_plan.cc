@@ -105,11 +105,42 @@ Plan DrawAvailabilityPlan(const PlanOptions& options) {
   return plan;
 }
 
+Plan DrawSicknessPlan(const PlanOptions& options) {
+  Random random(options.seed ^ 0x7369'636b);
+  PlanOptions base = options;
+  const uint64_t bucket = random.Below(4);
+  base.log = bucket == 0;
+  base.tables = bucket == 1;
+  base.linearizable = false;
+  Plan plan = DrawAvailabilityPlan(base);
+  LastingFaults& faults = *plan.lasting;
+  faults = {.begin = faults.begin, .node = faults.node};
+  SicknessPlan& sickness = faults.sickness.emplace();
+  sickness.symptom =
+      static_cast<Symptom>(random.Between(0, std::to_underlying(Symptom::kBusyCores)));
+  sickness.hits_relay = sickness.symptom < Symptom::kStallingDisk && random.Chance(1, 3);
+  if (sickness.hits_relay) {
+    faults.cuts.emplace(faults.node, static_cast<uint8_t>((faults.node + 1U) % plan.nodes));
+    // Three nodes have no other relay.
+    sickness.cut_heals = plan.nodes == 3 || random.Chance(1, 3);
+  }
+  return plan;
+}
+
 std::string DescribeLastingFaults(const LastingFaults& faults) {
   constexpr std::array kWords = {"", "is slow", "has a failed disk", "has a hanging disk"};
   std::string text = faults.has_tunnels ? "with tunnels" : "without tunnels";
   if (faults.impairment != Impairment::kNone) {
     text += fmt::format(", n{} {}", faults.node, kWords[std::to_underlying(faults.impairment)]);
+  }
+  if (const auto& sickness = faults.sickness) {
+    constexpr std::array kSymptoms = {
+        "is delayed",          "loses incoming packets", "loses outgoing packets", "loses packets",
+        "has a stalling disk", "has one lossy link",     "shares busy cores"};
+    text += fmt::format(", {} {}{}",
+                        sickness->hits_relay ? "the relay" : fmt::format("n{}", faults.node),
+                        kSymptoms[std::to_underlying(sickness->symptom)],
+                        sickness->cut_heals ? " once the cut has healed" : "");
   }
   for (const auto& [from, to] : faults.cuts) text += fmt::format(", n{} -> n{} is cut", from, to);
   return text;

@@ -2,6 +2,7 @@
 // clients, whose only faults are lasting ones. Pure functions.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "ring/layout.h"
@@ -11,6 +12,9 @@
 namespace eddy::sim {
 
 Plan DrawAvailabilityPlan(const PlanOptions& options);
+// For `eddy-sim --sickness`. The seed also chooses the kind of bucket.
+Plan DrawSicknessPlan(const PlanOptions& options);
+inline constexpr std::chrono::seconds kSicknessLength{30};
 std::string DescribeLastingFaults(const LastingFaults& faults);
 
 // Whether the node's clients must be served: its disk works, and in every partition it reaches a

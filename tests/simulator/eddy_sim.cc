@@ -22,6 +22,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
+#include "tests/simulator/availability_plan.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/connection_plan.h"
 #include "tests/simulator/minimize.h"
@@ -56,6 +57,7 @@ struct Options {
   bool admission = false;
   bool connections = false;
   bool availability = false;
+  bool sickness = false;
   bool regions = false;
   bool rewind = false;
   bool has_operator = false;
@@ -112,6 +114,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.admission = options.admission || IsOfAdmission(run.bug);
   run.plan.connections = options.connections;
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
+  run.plan.sickness = options.sickness;
   run.plan.has_operator = options.has_operator || IsOfOperators(run.bug);
   run.plan.rewind = options.rewind;
   run.listener = ListenerOf(options);
@@ -195,6 +198,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.admission) command += " --admission";
   if (run.plan.connections) command += " --connections";
   if (run.plan.availability) command += " --availability";
+  if (run.plan.sickness) command += " --sickness";
   if (run.plan.has_operator) command += " --operator";
   if (run.plan.rewind) command += " --rewind";
   if (run.plan.regions) command += " --regions";
@@ -427,6 +431,9 @@ void AddRedisOptions(CLI::App* app, Options* options) {
                 "Check that clients are served under lasting faults; takes --log, --linearizable "
                 "or --tables")
       ->excludes("--regions", "--admission", "--streams", "--focus", "--without");
+  app->add_flag("--sickness", options->sickness,
+                "Check that a node with packet loss, a delay or a stalling disk slows no other")
+      ->excludes("--regions", "--admission", "--streams", "--focus", "--without", "--availability");
   app->add_flag("--linearizable", options->linearizable,
                 "Give every seed with an ordered network Redis clients of a linearizable database");
   app->add_flag("--rewind", options->rewind,
@@ -528,6 +535,10 @@ int Main(int argc, char** argv) {
   options.rewind |= IsOfRewinds(PlantedOf(options));
   if (options.rewind && app.count("--seconds") == 0) {
     options.seconds = static_cast<uint64_t>(kRewindLength.count());
+  }
+  options.sickness |= IsOfSickness(PlantedOf(options));
+  if (options.sickness && app.count("--seconds") == 0) {
+    options.seconds = static_cast<uint64_t>(kSicknessLength.count());
   }
   options.connections |= IsOfConnections(PlantedOf(options));
   if (options.connections && app.count("--seconds") == 0) {

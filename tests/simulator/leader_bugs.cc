@@ -19,6 +19,13 @@ void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
     }
   } else if (bug == PlantedBug::kSlowNodeLeads) {
     notice->echo = {};
+  } else if (bug == PlantedBug::kStallsUnmeasured) {
+    notice->times.stalls.reset();
+  } else if (bug == PlantedBug::kLoopStallsUntold) {
+    if (notice->times.stalls) notice->times.stalls->loop = {};
+  } else if (bug == PlantedBug::kSlowNodeKeepsKeys) {
+    for (wire::MemberReport& report : reports)
+      report.candidacy.eventual_penalty = wire::Penalty::kNone;
   } else if (bug == PlantedBug::kReturnsAtOnce) {
     notice->times.ready_for = {};
   }

@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "model/types/number.h"
+#include "tests/simulator/availability_plan.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/connection_plan.h"
 #include "tests/simulator/region_plan.h"
@@ -67,6 +68,9 @@ bool MayExpose(PlantedBug bug, uint64_t seed) {
   if (bug == PlantedBug::kRepairAwaitsRest) return DrawPlan(options).converges_under_writes;
   if (bug == PlantedBug::kStrandedWriteCrosses)
     return DrawRegionPlan(options).regions->strands_writes;
+  if (bug == PlantedBug::kLoopStallsUntold) {
+    return DrawPlan(options).lasting->sickness->symptom == Symptom::kBusyCores;
+  }
   if (bug != PlantedBug::kFillBeforeNotes) return true;
   const Plan plan = DrawRegionPlan(options);
   return plan.regions->change == RegionPlan::Change::kAdd &&
@@ -92,6 +96,8 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   if (options.plan.connections) options.length = kConnectionsLength;
   if (bug == PlantedBug::kLeaderUnwatched) options.plan.focus = "split";
   options.plan.availability = IsOfAvailability(bug);
+  options.plan.sickness = IsOfSickness(bug);
+  if (options.plan.sickness) options.length = kSicknessLength;
   options.plan.has_operator = IsOfOperators(bug);
   options.plan.rewind = IsOfRewinds(bug);
   if (options.plan.rewind) options.length = kRewindLength;

@@ -386,6 +386,7 @@ std::string Plan::NameOf(uint32_t index) const {
 
 Plan DrawPlan(const PlanOptions& options) {
   if (options.rewind) return DrawRewindPlan(options);
+  if (options.sickness) return DrawSicknessPlan(options);
   if (options.availability) return DrawAvailabilityPlan(options);
   if (options.connections) return DrawConnectionPlan(options);
   if (options.admission) return DrawPlanWithAdmission(options);

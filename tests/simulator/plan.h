@@ -216,6 +216,22 @@ struct AdmissionPlan {
 
 enum class Impairment : uint8_t { kNone, kSlow, kFailedDisk, kHangingDisk };
 
+// Partial failures (tests/simulator/sickness.h).
+enum class Symptom : uint8_t {
+  kDelay,
+  kLossIn,
+  kLossOut,
+  kLossBothWays,
+  kStallingDisk,
+  kLossyLink,
+  kBusyCores
+};
+struct SicknessPlan {
+  Symptom symptom = Symptom::kDelay;
+  bool hits_relay = false;  // of the plan's one cut, in place of the plan's node
+  bool cut_heals = false;   // when the symptom begins
+};
+
 // Faults that begin together and stay (tests/simulator/availability.h).
 struct LastingFaults {
   Duration begin{};
@@ -224,6 +240,7 @@ struct LastingFaults {
   Impairment impairment = Impairment::kNone;
   bool has_tunnels = true;
   bool tunnels_close = false;  // once, soon after they have opened
+  std::optional<SicknessPlan> sickness;
 
   Impairment ImpairmentOf(uint8_t index) const {
     return index == node ? impairment : Impairment::kNone;
@@ -299,6 +316,7 @@ struct Plan {
   bool OnlyKills() const { return focus == "kill"; }
   // Whether the first life of node 0 stands for the previous release.
   bool MixesVersions() const { return OnlyKills() && seed % 4 == 0 && !connections; }
+  bool HasSickness() const { return lasting && lasting->sickness; }
   // One judge has RedisPlan::kFlushedDatabase to itself.
   bool FlushesDatabase() const {
     return redis && redis->linearizable() && redis->has_log && !admission && !lasting &&
@@ -345,6 +363,7 @@ struct PlanOptions {
   std::string schedule = {};         // with `regions`: tests/simulator/region_schedules.h
   bool rewind = false;               // tests/simulator/rewind/rewind_plan.h
   bool has_operator = false;         // tests/simulator/operator/operator_world.h
+  bool sickness = false;             // tests/simulator/sickness.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;
@@ -354,6 +373,8 @@ inline constexpr uint64_t kPinnedSeedsMax = 1'600;
 inline constexpr uint64_t kFirstSeedWithCache = 2'201;
 // From here on, the nodes of every mode end a cancelled change at once, as eddyd does.
 inline constexpr uint64_t kFirstSeedWithQuickCancel = 900'000'000;
+// From here on, the nodes of every mode measure the stalls of their links and disks.
+inline constexpr uint64_t kFirstSeedWithStallTimes = 910'000'000;
 
 Plan DrawPlan(const PlanOptions& options);
 

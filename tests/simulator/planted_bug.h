@@ -241,6 +241,11 @@ enum class PlantedBug : uint8_t {
   kLeadsByOwnView,       // a node takes a replica that it lacks for one that all nodes lack
   kFailedDiskLeads,      // the other nodes go on choosing a replica whose store has failed
   kSlowNodeLeads,        // a slow network brings no penalty
+  // Of partial failures (tests/simulator/sickness.h).
+  kStallsUnmeasured,    // only a constant delay brings a penalty
+  kLoopStallsUntold,    // a node does not say that it has waited for a processor
+  kSlowNodeKeepsKeys,   // the other nodes ignore a penalty for eventually consistent keys
+  kRoutesIgnoreHealth,  // a sick relay keeps its tunnels, and a lossy link gets none
   // Of replicated logs (tests/simulator/log_bugs.h).
   kLogAppliedUndecided,  // a replica applies an entry as soon as it votes for it
   kLogAppliedAtLeader,   // the other replicas acknowledge an entry's records without storing them
@@ -499,6 +504,10 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "leads-by-own-view",
                         "failed-disk-leads",
                         "slow-node-leads",
+                        "stalls-unmeasured",
+                        "loop-stalls-untold",
+                        "slow-node-keeps-keys",
+                        "routes-ignore-health",
                         "log-applied-undecided",
                         "log-applied-at-leader",
                         "log-unsynced",
@@ -535,7 +544,10 @@ constexpr bool IsOfConnections(PlantedBug bug) {
 }
 constexpr bool IsOfLogs(PlantedBug bug) { return bug > PlantedBug::kCloseWithoutScan; }
 constexpr bool IsOfAvailability(PlantedBug bug) {
-  return bug >= PlantedBug::kTunnelReportsClosed && bug < PlantedBug::kLogAppliedUndecided;
+  return bug >= PlantedBug::kTunnelReportsClosed && bug < PlantedBug::kStallsUnmeasured;
+}
+constexpr bool IsOfSickness(PlantedBug bug) {
+  return bug >= PlantedBug::kStallsUnmeasured && bug <= PlantedBug::kRoutesIgnoreHealth;
 }
 constexpr bool IsOfTables(PlantedBug bug) {
   return bug > PlantedBug::kDrainUnsent && !IsOfLogs(bug);

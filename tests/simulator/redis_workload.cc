@@ -56,7 +56,9 @@ void RedisWorkload::Begin() {
 }
 
 void RedisWorkload::Send(const Probe& probe) {
-  const RedisCommand write = {"SET", fmt::format("probe{}", probe.key), "value"};
+  // Unlike SET, APPEND needs the key's leader in every kind of bucket.
+  const RedisCommand write = {plan().HasSickness() ? "APPEND" : "SET",
+                              fmt::format("probe{}", probe.key), "value"};
   clients_.Ask(probe.node, plan().redis->database, {write},
                [probe](const RedisClients::Replies& replies) {
                  probe.done(replies[0].done() ? std::string() : replies[0].value.text);

@@ -608,6 +608,12 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
         notice->reports.clear();
         notice->clock = {};
       }
+      // As from version 0.4, so that no pings change the worlds of older seeds.
+      if (auto* notice = std::get_if<wire::LeaderNotice>(&message);
+          notice != nullptr && !setting_.plan->HasSickness() &&
+          setting_.plan->seed < kFirstSeedWithStallTimes) {
+        notice->times.stalls.reset();
+      }
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));

@@ -191,6 +191,11 @@ class SimNode {
   void PauseTransactions(Duration length);
   node::PauseState pause_state() const;
   node::RegionsReport ReportRegions() const { return node_->ReportRegions(ProcessNow()); }
+  node::LinkVerdict JudgeLink(const node::LinkUse& use) {
+    return node_->JudgeLink(ProcessNow().monotonic, use);
+  }
+  wire::Penalty penalty() const { return node_->CandidacyOf(node_->id()).penalty; }
+  size_t leaderless_databases() const { return node_->health_figures().leaderless_databases; }
   uint64_t LeftoverMark() const { return node_->LeftoverMark(); }
   bool HasLeftovers(uint64_t mark) const { return node_->HasLeftovers(mark); }
   bool MayLoseLog(std::string_view database) const { return node_->MayLoseLog(database); }

@@ -1,23 +1,30 @@
-// Routes the connections of a simulated network around broken links. Each end of each link runs
-// eddyd's own server::RoutePolicy. This replaces server/net/peer_tunnels.cc: pings, searches and
-// probes are not sent, but succeed at once if their path is open.
+// Routes the connections of a simulated network around broken links. Each node runs eddyd's own
+// server::TunnelRouter. Its notices take the delay that faults add to their path, and dials succeed
+// at once if their path is open.
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <functional>
+#include <map>
+#include <memory>
 #include <vector>
 
-#include "server/net/route_policy.h"
+#include "ring/layout.h"
 #include "tests/simulator/network.h"
 #include "tests/simulator/planted_bug.h"
+#include "tests/simulator/sim_node.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {
 
 class Tunnels {
  public:
-  // Borrows the world and the network, which must be ordered.
-  Tunnels(World* world, Network* network, uint32_t nodes, PlantedBug bug);
+  // Borrows the world, the nodes and the network, which must be ordered. All nodes are members.
+  Tunnels(World* world, Network* network, const ring::Layout& layout,
+          const std::vector<std::unique_ptr<SimNode>>* nodes, PlantedBug bug);
+  ~Tunnels();
+  Tunnels(const Tunnels&) = delete;
+  Tunnels& operator=(const Tunnels&) = delete;
 
   // Call several times within RoutePolicy::kAskEvery.
   void Tick();
@@ -27,24 +34,19 @@ class Tunnels {
   uint64_t opened() const { return opened_; }
 
  private:
-  using Route = server::RoutePolicy::Route;
-  struct End {
-    NodeIndex node;
-    NodeIndex peer;
-    Route route = Route::kNone;
-    server::RoutePolicy policy = {};
-  };
+  class Host;
 
   MonotonicTime now() const { return MonotonicTime(world_.now.time_since_epoch()); }
-  Route RouteOf(NodeIndex a, NodeIndex b) const;
-  void Tick(End* end);
-  void Search(End* end);
-  void Close(const End& end);
+  void FollowConnections();
 
   World& world_;
   Network& network_;
+  const std::vector<std::unique_ptr<SimNode>>& nodes_;
   const PlantedBug bug_;
-  std::vector<End> ends_;
+  std::vector<std::unique_ptr<Host>> hosts_;                    // by node
+  std::multimap<VirtualTime, std::function<void()>> arrivals_;  // of notices
+  VirtualTime judge_at_;
+  uint64_t tickets_ = 0;
   uint64_t opened_ = 0;
 };
 

@@ -7,6 +7,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/simulator/availability_plan.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/connection_plan.h"
 #include "tests/simulator/tables/table_plan.h"
@@ -230,6 +231,26 @@ TEST(ChosenSeeds, StayAvailableUnderLastingFaults) {
     EXPECT_GT(counters["tunnels_opened"], Share(30)) << mode;
   }
 }
+
+void ExpectSickNodesSlowNoOther(const std::vector<uint64_t>& seeds) {
+  uint64_t probes = 0;
+  for (const uint64_t seed : seeds) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.sickness = true;
+    options.length = kSicknessLength;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --sickness --seed " << seed;
+    probes += report.counters.at("probes_checked");
+  }
+  EXPECT_GT(probes, 50 * seeds.size());
+}
+
+TEST(TenSeeds, WithASickNodeSlowNoOther) {
+  ExpectSickNodesSlowNoOther({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+}
+
+TEST(ChosenSeeds, WithASickNodeSlowNoOther) { ExpectSickNodesSlowNoOther(Sweep(11, 200)); }
 
 TEST(PinnedSeeds, StayAvailableWhenAHangingDiskAnswersOnlySomeReads) {
   RunOptions options;
