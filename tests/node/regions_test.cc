@@ -123,11 +123,11 @@ TEST_F(NeighbourReports, GossipDecidesBesideAnOlderVersion) {
 }
 
 // A sender with an endless backlog, on a link with that rate and a round trip of 450 ms.
-struct LinkUse {
+struct WindowUse {
   double share_of_rate = 0;
   Duration longest_queue{};
 };
-LinkUse UseLink(int64_t bytes_per_ms, Duration length) {
+WindowUse UseLink(int64_t bytes_per_ms, Duration length) {
   constexpr Duration kRoundTrip = std::chrono::milliseconds(450);
   struct Sent {
     MonotonicTime at;
@@ -141,7 +141,7 @@ LinkUse UseLink(int64_t bytes_per_ms, Duration length) {
   std::deque<Sent> in_flight;
   size_t bytes_in_flight = 0;
   size_t answered = 0;
-  LinkUse use;
+  WindowUse use;
   for (MonotonicTime now = start; now < start + length; in_flight.pop_front()) {
     while (bytes_in_flight < window.bytes()) {
       const size_t bytes = window.parcel_bytes();
@@ -164,7 +164,7 @@ LinkUse UseLink(int64_t bytes_per_ms, Duration length) {
 
 TEST(LinkWindow, FillsALongLinkSoonAndKeepsItsQueueShorterThanTheLease) {
   for (const int64_t bytes_per_ms : {1'250, 12'500, 50'000}) {
-    const LinkUse use = UseLink(bytes_per_ms, std::chrono::seconds(5));
+    const WindowUse use = UseLink(bytes_per_ms, std::chrono::seconds(5));
     EXPECT_GT(use.share_of_rate, 0.7) << bytes_per_ms;
     EXPECT_LT(use.longest_queue, std::chrono::seconds(1)) << bytes_per_ms;
   }
