@@ -98,15 +98,14 @@ insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
 
 insight::BucketRules WithBucketClasses(insight::BucketRules rules, const node::BucketTable& table,
                                        BucketNaming naming, const node::Node* router) {
-  std::map<std::string, size_t> class_index;  // by the text of its rules
+  std::map<insight::BucketClass, size_t> class_index;  // by its rules, without names
   for (const std::string& name : DistinctBuckets(table)) {
     insight::BucketClass own = ClassOfBucket(rules.layouts, table, name);
     const auto leaders = own.has_log && router != nullptr ? router->LeadersOf(name) : std::nullopt;
     const ring::Member* const member =
         leaders ? rules.layouts[rules.reading].Find(leaders->elected) : nullptr;
     if (member != nullptr) own.leader = member->name;
-    const auto [known, is_new] =
-        class_index.emplace(insight::ToJson(own).dump(), rules.classes.size());
+    const auto [known, is_new] = class_index.emplace(own, rules.classes.size());
     if (is_new) rules.classes.push_back(std::move(own));
     insight::BucketClass& buckets = rules.classes[known->second];
     ++buckets.count;

@@ -21,6 +21,8 @@ struct QuorumRule {
   size_t w = 0;
   size_t pr = 0;
   size_t pw = 0;
+
+  friend auto operator<=>(const QuorumRule&, const QuorumRule&) = default;
 };
 
 // The replicas that form one quorum: those of one region, or all of a linearizable bucket.
@@ -28,6 +30,8 @@ struct ReplicaGroup {
   struct Share {
     std::string region;  // as layouts store it; it holds data
     size_t replicas = 0;
+
+    friend auto operator<=>(const Share&, const Share&) = default;
   };
 
   // The primary replicas in the layout that the group belongs to.
@@ -37,6 +41,8 @@ struct ReplicaGroup {
   std::vector<Share> shares = {};
   // For 1, 2, ... up to all replicas, because a quorum also counts machines, which may be fewer.
   std::vector<QuorumRule> quorums = {};
+
+  friend auto operator<=>(const ReplicaGroup&, const ReplicaGroup&) = default;
 };
 
 // Buckets that follow the same rules.
@@ -61,6 +67,8 @@ struct BucketClass {
   std::string leader = {};                          // of a database with a log; empty: unknown
   // For each live layout, in the order of preference. None: no region stores the bucket.
   std::vector<std::vector<ReplicaGroup>> groups = {};
+
+  friend auto operator<=>(const BucketClass&, const BucketClass&) = default;
 };
 
 struct BucketRules {
