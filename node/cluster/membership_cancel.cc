@@ -12,7 +12,7 @@ namespace eddy::cluster {
 namespace {
 
 // The log is durable and reaches every member, so it carries the withdrawal.
-constexpr std::string_view kWithdrawalEntry = "the waiting changes are withdrawn";
+constexpr std::string_view kWithdrawalEntry = "any waiting changes are withdrawn";
 // The clock of the member that has withdrawn the changes may be behind this one's.
 constexpr std::chrono::seconds kWithdrawalSkewMax{10};
 

@@ -97,10 +97,8 @@ AdminAnswer CancelClusterChange(const AdminSubject& subject, const Json& argumen
   const std::set<std::string> withdrawn = ChangesToWithdraw(cluster);
   if (arguments.value("plan", Json()) != true) {
     const cluster::Orderer orderer = OrdererOf(subject, arguments);
-    // A member that is cut off may hold a change of which this node has not heard.
-    if (!withdrawn.empty() || !MemberFaults::Of(cluster, subject.node, {}).down.empty()) {
-      cluster.WithdrawAll(subject.now, orderer);
-    }
+    // Another member may hold a change of which this node has not heard yet.
+    cluster.WithdrawAll(subject.now, orderer);
     const Status ordered =
         cancellation ? OrderCancellation(subject, *cancellation, orderer) : Status();
     if (!ordered) return std::unexpected(ordered.error());
