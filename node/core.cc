@@ -219,7 +219,7 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       const bool is_resendable =
           request.IsWrite() && resender_.Covers(origin, request, bucket, placed->quorum);
       if (is_resendable) router.Identify(kSelf, target, request, &origin, &routing);
-      if (is_resendable || !request.IsWrite()) router.Keep(origin, request, deadline);
+      router.Keep(origin, request, deadline);
     }
   } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
     return refuse(here.error());

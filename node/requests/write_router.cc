@@ -319,6 +319,11 @@ bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
   if (!reply.error || reply.error->reason != Reason::kSuperseded) return false;
   auto kept = kept_.extract(origin.position.serial);
   if (kept.empty()) return false;
+  // Only a write with a command id can be repeated after it may have taken effect.
+  if (reply.error->code == Code::kUnknownOutcome && !origin.command &&
+      kept.mapped().request.IsWrite()) {
+    return false;
+  }
   ParkedWrite write{
       origin, std::move(kept.mapped().request), kept.mapped().deadline, {.has_log = true}};
   leadership_.End(std::exchange(write.origin.ticket, 0));
