@@ -76,9 +76,11 @@ class IncidentTest(unittest.TestCase):
     def test_a_change_in_progress_is_cancelled_beside_a_dead_member(self):
         self.kill(self.n3)
         for line in ("cluster set-weight n2 300 --yes", "bucket set redis n=4 --yes"):
-            self.ctl(line)
-            wait_until(lambda: len(self.shown("versions")) == 2, "the change to begin")
-            self.ctl("cluster cancel --yes --wait")
+            with ThreadPoolExecutor() as pool:
+                waited = pool.submit(self.ctl, line + " --wait", code=REFUSED)
+                wait_until(lambda: len(self.shown("versions")) == 2, "the change to begin")
+                self.ctl("cluster cancel --yes --wait")
+                self.assertIn("is not in effect", waited.result())
             self.await_service()
         self.assertEqual((self.replica_counts(), {each["weight"] for each in self.shown("members")}), ({3}, {100}))
 

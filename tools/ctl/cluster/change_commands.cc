@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -68,21 +69,48 @@ Json ChangesOf(const ChangeOptions& options) {
   return changes;
 }
 
-// A cluster also comes to rest when a waiting change disappears.
-Status CheckChangeHasBegun(const GlobalOptions& global, const wire::NodeStatus& before) {
-  const uint64_t former = std::max(before.layout_version, before.layout_newest);
-  uint64_t newest = 0;  // stays so if the change has replaced all those members
-  for (const auto& now : AskStatusOfAll(global, AddressesOfMembers(before))) {
-    if (now) newest = std::max(newest, now->layout_version);
-  }
-  if (newest != former) return {};
-  return Fail(Code::kConflict,
-              "the change has not begun: it was withdrawn, or the node that accepted it has "
-              "stopped. Check 'eddyctl status', and repeat the command if you still want it");
+// Whether `now` shows what this row of a plan changes about the members `before`.
+bool IsRowInEffect(const Json& row, const std::vector<wire::MemberStatus>& before,
+                   const std::vector<wire::MemberStatus>& now) {
+  const std::string name = row.value("name", "");
+  const std::string change = row.value("change", "");
+  const auto former = std::ranges::find(before, name, &wire::MemberStatus::name);
+  const auto member = std::ranges::find(now, name, &wire::MemberStatus::name);
+  // A replacement may have the name of the member that it replaces.
+  const bool has_stayed = former != before.end() && member != now.end() && former->id == member->id;
+  if (change == "joins") return member != now.end() && !has_stayed;
+  if (!change.empty()) return !has_stayed || member->standing == wire::Standing::kLeaving;
+  const auto is_as_planned = [&](const wire::MemberStatus& each) {
+    const std::string region = ring::ShownRegionName(each.region);
+    return row.value("weight", each.weight) == each.weight &&
+           row.value("zone", each.zone) == each.zone && row.value("region", region) == region;
+  };
+  return !has_stayed || is_as_planned(*former) || is_as_planned(*member);
 }
 
-ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, const Json& answer,
-                 bool wait, const FinalStep& final_step = {}) {
+// A cluster also comes to rest when a change is cancelled, or disappears while it waits.
+Status CheckPlanIsInEffect(const GlobalOptions& global, const wire::NodeStatus& before,
+                           const Json& plan) {
+  std::optional<wire::NodeStatus> newest;
+  for (const auto& now : AskStatusOfAll(global, AddressesOfMembers(before))) {
+    if (now && (!newest || now->layout_version > newest->layout_version)) newest = *now;
+  }
+  if (!newest) return {};  // the change has replaced all those members
+  const auto former = CurrentMembers(before);
+  const auto members = CurrentMembers(*newest);
+  for (const Json& row : plan.value("members", Json::array())) {
+    if (IsRowInEffect(row, former, members)) continue;
+    return Fail(Code::kConflict,
+                fmt::format("the change of {} is not in effect: it was withdrawn, cancelled or "
+                            "overtaken, or the node that accepted it has stopped. Check 'eddyctl "
+                            "status', and repeat the command if you still want it",
+                            row.value("name", "")));
+  }
+  return {};
+}
+
+ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, const Json& plan,
+                 const Json& answer, bool wait, const FinalStep& final_step = {}) {
   const auto waiting = answer.value("waiting", std::vector<std::string>());
   if (!waiting.empty()) {
     global.output.Aside(fmt::format(
@@ -91,8 +119,8 @@ ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, co
   }
   if (wait) {
     return WaitUntilSettled(global, AddressesOfMembers(status), [&] {
-      const Status begun = waiting.empty() ? Status() : CheckChangeHasBegun(global, status);
-      if (!begun) return global.output.Fail(begun.error());
+      if (Status ok = CheckPlanIsInEffect(global, status, plan); !ok)
+        return global.output.Fail(ok.error());
       return final_step ? final_step() : ExitCode::kOk;
     });
   }
@@ -199,7 +227,7 @@ ExitCode CommitChanges(const GlobalOptions& global, const ChangeOptions& options
   const auto ordered =
       OrderAt(global, AddressOfSelf(*status), "cluster.commit", {{"digest", plan->at("digest")}});
   if (!ordered) return output.Fail(ordered.error());
-  return Ordered(global, *status, *ordered, options.wait);
+  return Ordered(global, *status, *plan, *ordered, options.wait);
 }
 
 void PrintCancellation(const Output& output, const Json& plan) {
@@ -221,7 +249,7 @@ ExitCode CancelChange(const GlobalOptions& global, const ChangeOptions& options)
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
   const auto plan = AskJson(global, AddressOfSelf(*status), "cluster.cancel", {{"plan", true}});
-  // Even then the node withdraws what may wait at the members that it does not reach.
+  // Even then the node withdraws what may wait at other members.
   const bool knows_none = !plan && plan.error().code == Code::kConflict;
   if (!plan && (!knows_none || !options.yes || options.plan)) return output.Fail(plan.error());
   if (plan && !output.json()) {
@@ -235,7 +263,7 @@ ExitCode CancelChange(const GlobalOptions& global, const ChangeOptions& options)
     return *ended;
   const auto ordered = OrderAt(global, AddressOfSelf(*status), "cluster.cancel", Json::object());
   if (!ordered) return output.Fail(ordered.error());
-  return Ordered(global, *status, *ordered, options.wait);
+  return Ordered(global, *status, Json::object(), *ordered, options.wait);
 }
 
 ExitCode Clear(const GlobalOptions& global) {
@@ -347,7 +375,7 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   }
   if (!change.note.empty()) output.Note(change.note);
   if (change.without_vote && !skips_vote)
-    output.Note("A majority of the members is up, so this removal is put to the vote after all.");
+    output.Note("A majority of the members is up, so this removal would need their vote.");
   if (const auto ended =
           AskToContinue(output, change.yes, "Make this change?", "--plan to preview"))
     return *ended;
@@ -356,8 +384,8 @@ ExitCode ChangeAtOnce(const GlobalOptions& global, const ImmediateChange& change
   const auto ordered = OrderAt(global, AddressOfSelf(*status),
                                change.without_vote ? "cluster.force" : "cluster.order", arguments);
   if (!ordered) return output.Fail(ordered.error());
-  if (*final_step) return Ordered(global, *status, *ordered, true, *final_step);
-  const ExitCode code = Ordered(global, *status, *ordered, change.wait);
+  if (*final_step) return Ordered(global, *status, *plan, *ordered, true, *final_step);
+  const ExitCode code = Ordered(global, *status, *plan, *ordered, change.wait);
   if (change.loses_writes) RebuildIndexesAfterLoss(global, change.wait && code == ExitCode::kOk);
   return code;
 }

@@ -126,12 +126,33 @@ std::set<std::string> RegionsLeftBy(const Json& plan) {
   return regions;
 }
 
-ExitCode FinishMove(const GlobalOptions& global, const std::set<std::string>& regions_left) {
+// A cluster also comes to rest when a change is cancelled.
+Status CheckMoveIsInEffect(const GlobalOptions& global, const Json& values) {
+  const auto settings = AskSettings(global);
+  if (!settings) return std::unexpected(settings.error());
+  for (const auto& [name, wanted] : values.items()) {
+    const Json now = FindSetting(*settings, name).value;
+    for (const char* property : {"n", "regions"}) {
+      if (now.value(property, Json()) == wanted.value(property, Json())) continue;
+      return Fail(Code::kConflict,
+                  fmt::format("the change of {} is not in effect: it was cancelled or overtaken. "
+                              "Check 'eddyctl bucket list', and repeat the command if you still "
+                              "want it",
+                              property));
+    }
+  }
+  return {};
+}
+
+ExitCode FinishMove(const GlobalOptions& global, const Json& values,
+                    const std::set<std::string>& regions_left) {
   const auto status = AskStatus(global);
   if (!status) return global.output.Fail(status.error());
   bool has_purged = regions_left.empty();
   const ExitCode code = WaitUntilSettled(global, AddressesOfMembers(*status), [&] {
-    if (std::exchange(has_purged, true)) return ExitCode::kOk;
+    const bool needs_purge = !std::exchange(has_purged, true);
+    if (Status ok = CheckMoveIsInEffect(global, values); !ok) return global.output.Fail(ok.error());
+    if (!needs_purge) return ExitCode::kOk;
     global.output.Note(
         fmt::format("Removing the data from the files of {}.", fmt::join(regions_left, " and ")));
     return PurgeRegions(global, regions_left);
@@ -274,7 +295,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
   if (changes("regions") && !moves) {
     if (Status ok = WaitForSettings(global, *version, false); !ok) return output.Fail(ok.error());
   }
-  if (moves && awaits_end) return FinishMove(global, regions_left);
+  if (moves && awaits_end) return FinishMove(global, values, regions_left);
   const ExitCode shown = ShowChanged(output, bucket, *version, properties);
   if (moves) {
     output.Note(
