@@ -102,6 +102,16 @@ std::vector<SimNode*> OperatedCluster::All() const {
   return all;
 }
 
+void OperatedCluster::ForgetLostLayouts() {
+  const ring::Layout* survivor = nullptr;
+  for (const SimNode* node : All()) {
+    if (node->layouts() == nullptr) continue;
+    const ring::Layout& known = node->layouts()->newest();
+    if (survivor == nullptr || known.version() > survivor->version()) survivor = &known;
+  }
+  if (survivor != nullptr && survivor->version() < newest_.version()) newest_ = *survivor;
+}
+
 std::vector<SimNode*> OperatedCluster::Members() const {
   std::vector<SimNode*> members = All();
   std::erase_if(members, [&](const SimNode* node) {
