@@ -368,6 +368,7 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
   std::array<List, Placement::kLayoutsMax> voters;
   std::array<std::span<const ring::MemberIndex>, Placement::kLayoutsMax> walks;
   const Live* read = nullptr;
+  uint8_t most_replicas = 0;
   for (size_t i = 0; i < live_.size(); ++i) {
     uint8_t replicas = 0;
     ForEachRegion(live_[i], n, [&](const ring::Layout::Region& each, uint8_t count) {
@@ -378,10 +379,11 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
     if (replicas == 0) continue;
     if (bucket.one_order()) walks[i] = voters[i] = ListOf(live_[i], region, partition, n);
     if (read == nullptr || i == reading_) read = &live_[i];
+    // A layout with a region that is being removed has more voters than the next, and all count.
     if (CountsBefore(live_[i])) {
-      there.n_before = replicas;
+      there.n_before = std::max(there.n_before.value_or(0), replicas);
     } else {
-      there.n = replicas;
+      there.n = most_replicas = std::max(most_replicas, replicas);
     }
   }
   if (read == nullptr) return StoredNowhere(bucket);

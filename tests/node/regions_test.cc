@@ -49,6 +49,32 @@ TEST(Parcel, HoldsItsRecordsAndSurvivesDamage) {
   EXPECT_EQ(codec.Unpack(codec.Pack(records)), std::nullopt);
 }
 
+TEST(RegionVoters, AllCountWhileTheirRegionIsBeingRemoved) {
+  std::vector<ring::Member> members;
+  for (uint64_t i = 1; i <= 5; ++i) {
+    members.push_back(
+        {.id = Bench::Peer(i), .name = std::to_string(i), .region = i <= 3 ? "eu" : "us"});
+  }
+  ring::LayoutHistory history(
+      ring::PlanLayout({.members = members, .first_region = "eu"}).value().layout);
+  members.resize(3);
+  ASSERT_TRUE(history.Add(
+      ring::PlanLayout({.members = members, .previous = &history.newest()}).value().layout));
+  BucketTable buckets;
+  ASSERT_TRUE(buckets.Set(
+      "locks", {.consistency = Consistency::kLinearizable, .regions = {{"eu", 3}, {"us", 2}}}));
+  Peers peers(Bench::Self());
+  Topology topology(LayoutOf(1), &peers);
+  topology.Follow(history, history.oldest().version());
+  topology.Follow(buckets);
+
+  const Placement placement =
+      topology.Place(ring::TokenOf("locks", "k"), buckets.Find("locks"), {}).value().placement;
+  EXPECT_FALSE(placement.IsWriteQuorum(PlaceBit(0) | PlaceBit(1)))
+      << "the other three were a majority";
+  EXPECT_TRUE(placement.IsWriteQuorum(PlaceBit(0) | PlaceBit(1) | PlaceBit(3)));
+}
+
 // This node and its neighbours 2 and 3, which have both reported.
 class NeighbourReports : public ::testing::Test {
  protected:
