@@ -184,6 +184,13 @@ Result<std::vector<Member>> MembersAfter(const Layout& layout,
       return std::unexpected(status.error());
     }
   }
+  if (std::ranges::all_of(members, [](const Member& member) { return member.weight == 0; }) &&
+      std::ranges::all_of(changes, &LayoutChange::is_forced)) {
+    // All others are lost, so the members that were leaving have the only data.
+    for (Member& member : members) {
+      if (std::exchange(member.leaving, false)) member.weight = Member().weight;
+    }
+  }
   std::ranges::sort(members, {}, &Member::id);
   if (Status status = CheckMembers(members); !status) return std::unexpected(status.error());
   return members;

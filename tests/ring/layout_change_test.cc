@@ -90,6 +90,14 @@ TEST(LayoutChange, WhoWasToLeaveStaysWhenGivenAWeight) {
   }
 }
 
+TEST(LayoutChange, ALeavingMemberStaysIfAllOthersAreLost) {
+  const LayoutChange leave{.kind = Kind::kLeave, .id = IdOf(3), .member = {}};
+  const Layout leaving = LayoutOf(MembersAfter(Three(), {&leave, 1}).value());
+  const std::vector<LayoutChange> losses = {{.kind = Kind::kRemove, .id = IdOf(1), .member = {}},
+                                            {.kind = Kind::kRemove, .id = IdOf(2), .member = {}}};
+  EXPECT_EQ(MembersAfter(leaving, losses).value(), std::vector{MemberOf(3)});
+}
+
 TEST(LayoutChange, WhatCannotBeSaysWhyAndWhatToDo) {
   const auto refusal = [](LayoutChange change) {
     const auto members = MembersAfter(Three(), {&change, 1});
