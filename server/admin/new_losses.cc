@@ -93,18 +93,14 @@ uint64_t QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& la
 }
 
 // The groups whose write quorums the bucket's acknowledged writes depend on. An eventual bucket
-// gives up its last writes with a whole region by design, and the removal reports their age.
+// gives up its last writes with a removed region by design, and the removal reports their age.
 std::vector<insight::ReplicaGroup> GroupsAtStake(const insight::BucketRules& rules,
                                                  const insight::BucketClass& buckets) {
   std::vector<insight::ReplicaGroup> groups = buckets.groups[rules.reading];
   if (groups.size() == 1) return groups;
   std::erase_if(groups, [&](const insight::ReplicaGroup& group) {
-    const auto survives = [&](const ring::Member& member) {
-      return member.region == group.shares.front().region &&
-             rules.layouts.back().Find(member.id) != nullptr;
-    };
-    return buckets.w_regions > 1 ||
-           std::ranges::none_of(rules.layouts[rules.reading].members(), survives);
+    const auto* const region = rules.layouts[rules.reading].FindRegion(group.shares.front().region);
+    return buckets.w_regions > 1 || rules.layouts.back().FindRegion(region->id()) == nullptr;
   });
   return groups;
 }

@@ -61,7 +61,9 @@ TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
   EXPECT_THAT(Lost().Names(), ElementsAre("patients"));  // it has one replica
   EXPECT_FALSE(Lost().Of("patients").is_whole());
   ChangeTo({MemberIn("us", 3), MemberIn("eu", 4), MemberIn("eu", 5)});
-  EXPECT_THAT(Lost().Names(), ElementsAre("locks", "patients"));
+  EXPECT_TRUE(Lost().Of("locks").is_whole() && Lost().Of("patients").is_whole());
+  EXPECT_TRUE(Lost().Of("carts").keeps_replicas()) << "us may lack the last writes";
+  EXPECT_FALSE(Lost().Contains("orders"));
 }
 
 TEST_F(RegionLossTest, CorruptionIsMarkedOnceAndHidesNoGreaterLoss) {
