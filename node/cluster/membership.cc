@@ -598,6 +598,9 @@ void Membership::Tick(Context& context) {
   if (!started_at_) started_at_ = now;
   if (!history_) return LookForCluster(context);
   if (!IsMember()) return;
+  // Otherwise its old request could bring a node back after its removal, with outdated data.
+  std::erase_if(
+      askers_, [this](const auto& each) { return history_->newest().Find(each.first) != nullptr; });
   ApplyProgressNotes();
   if (!unmatched_notes_.empty()) {
     // One of the two lacks a layout.

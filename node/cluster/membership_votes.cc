@@ -31,7 +31,9 @@ void Membership::Announce(Context& context, const Orderer& orderer, std::string 
 void Membership::JoinLog(Context& context, const std::string& encoded) {
   const auto log = LayoutLog::Decode(encoded);
   if (!log) return context.counters.Add(Count::kRefusedMalformed);
+  const bool had_waiting = !waiting_.text().empty();
   FollowWithdrawals(*log);
+  if (had_waiting && waiting_.text().empty()) TellAll(context, Detail::kProgress);
   if (log_.Join(*log)) {
     log_told_ = log_.Encode();
     log_due_ = true;

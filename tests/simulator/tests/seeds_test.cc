@@ -123,6 +123,15 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
   }
 }
 
+TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
+  for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U}) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.has_operator = true;
+    EXPECT_EQ(RunWorld(options).violation, "") << "eddy-sim --operator --seed " << seed;
+  }
+}
+
 TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   size_t worlds = 0;
   uint64_t evicted = 0;
