@@ -14,7 +14,8 @@ namespace eddy::storage {
 
 namespace {
 
-constexpr uint32_t kTableFormatReadableMax = ROCKSDB_MAJOR >= 9 ? 6 : kTableFormatVersion;
+constexpr uint32_t kTableFormatReadableMax =
+    (ROCKSDB_MAJOR * 100) + ROCKSDB_MINOR >= 806 ? 6 : kTableFormatVersion;
 
 // From format 6 on (RocksDB's table/format.h), a table ends with
 //
