@@ -212,9 +212,33 @@ TEST(TypedTime, AcceptsTheUsualFormsAndGuessesNothing) {
     EXPECT_EQ(ParseTypedTime(text, now).value_or(0), kSecond) << text;
   }
   for (const char* text : {"", "10m", "ago", "10 ago", "5ms ago", "1 month ago", "999999999d ago",
-                           "20260301", "10", "1041", "10:4", "yesterday", "10:41 pm", "10:41 UTC+",
+                           "20260301", "10", "1041", "10:4", "yesterday", "13:41 pm", "10:41 UTC+",
                            "2026-02-30T10:41Z", "2026-03-01T24:00Z", "2026-03-01T10:41Z+1"}) {
     EXPECT_FALSE(ParseTypedTime(text, now)) << text;
+  }
+}
+
+TEST(TypedTime, ReadsWhatProgramsPrintOrNamesTheAmbiguity) {
+  const WallTime now{std::chrono::seconds(1'772'361'660 + 5400)};
+  const auto read = [now](std::string_view text) {
+    const auto second = ParseTypedTime(text, now);
+    return second ? FormatUnixSecond(*second) : second.error().text;
+  };
+  for (const char* text :
+       {"Sun Mar  1 10:41:00 UTC 2026", "Sun Mar  1 11:41:00 AM CET 2026",
+        "Sun Mar  1 13:41:00 +03 2026", "Sun 01 Mar 2026 07:41:00 PM JST",
+        "Sun, 01 Mar 2026 10:41:00 GMT", "[01/Mar/2026:11:41:00 +0100]", "2026/03/01 10:41:00 UTC",
+        "Mar  1 10:41:00 UTC", "4711:M 01 Mar 2026 10:41:00.123 UTC",
+        "2026-03-01 11:41:00.5 +0100 CET m=+0.01",
+        "Sun Mar 01 2026 11:41:00 GMT+0100 (Central European Standard Time)",
+        "01-Mar-2026 10:41:00 UTC", "1.3.2026 10:41Z", "2/28/2026 11:41 PM -11", "12:41 am HST",
+        "1.5h ago", "-90m", "now-1h30m", "1772361660000000000"}) {
+    EXPECT_EQ(read(text), "2026-03-01T10:41:00Z") << text;
+  }
+  EXPECT_EQ(read("2026-03-01 UTC"), "2026-03-01T00:00:00Z");
+  EXPECT_EQ(read("Dec 31 23:00:00 UTC"), "2025-12-31T23:00:00Z");
+  for (const char* text : {"03/01/2026 10:41", "Mon Mar 1 10:41:00 UTC 2026", "10:41 XYZ"}) {
+    EXPECT_THAT(read(text), ::testing::HasSubstr("is ambiguous"));
   }
 }
 

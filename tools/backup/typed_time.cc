@@ -1,10 +1,12 @@
 #include "tools/backup/typed_time.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <ctime>
 #include <initializer_list>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -26,6 +28,34 @@ struct ClockReading {
   std::optional<int64_t> offset;  // seconds ahead of UTC; nullopt: local time
 };
 
+struct NamedZone {
+  std::string_view name;
+  int minutes = 0;  // ahead of UTC
+};
+
+// A name with several rows is ambiguous.
+constexpr auto kNamedZones = std::to_array<NamedZone>(
+    {{"ut", 0},      {"utc", 0},    {"gmt", 0},    {"wet", 0},    {"west", 60},  {"bst", 60},
+     {"cet", 60},    {"cest", 120}, {"eet", 120},  {"eest", 180}, {"msk", 180},  {"wat", 60},
+     {"sast", 120},  {"eat", 180},  {"pkt", 300},  {"wib", 420},  {"hkt", 480},  {"sgt", 480},
+     {"jst", 540},   {"kst", 540},  {"awst", 480}, {"acst", 570}, {"acdt", 630}, {"aest", 600},
+     {"aedt", 660},  {"nzst", 720}, {"nzdt", 780}, {"brt", -180}, {"est", -300}, {"edt", -240},
+     {"cdt", -300},  {"mst", -420}, {"mdt", -360}, {"pst", -480}, {"pdt", -420}, {"akst", -540},
+     {"akdt", -480}, {"hst", -600}, {"cst", -360}, {"cst", 480},  {"ist", 330},  {"ist", 120},
+     {"ist", 60},    {"ast", -240}, {"ast", 180}});
+constexpr auto kMonthNames =
+    std::to_array<std::string_view>({"january", "february", "march", "april", "may", "june", "july",
+                                     "august", "september", "october", "november", "december"});
+constexpr auto kWeekdayNames = std::to_array<std::string_view>(
+    {"sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"});
+
+// The parts of a date and a time, in whichever order they were written.
+struct TimeFields {
+  std::optional<int64_t> year, month, day, weekday, days_ago, second_of_day, offset;
+  std::string_view zone;
+  bool may_swap = false;  // the month and the day
+};
+
 // Each of its public functions reads the whole text, which is in lower case, as one form.
 class TimeScanner {
  public:
@@ -35,57 +65,149 @@ class TimeScanner {
     Skip({"@"});
     const size_t digits = CountDigits();
     // Other lengths are more likely a date or a duration that lacks something.
-    if (digits != 10 && digits != 13) return std::nullopt;
-    const int64_t second = Number(digits) / (digits == 13 ? 1000 : 1);
+    if (digits != 10 && digits != 13 && digits != 16 && digits != 19) return std::nullopt;
+    const int64_t second = Number(10);
+    SkipAll(kDecimals);
     SkipFraction();
     return IfAtEnd(second);
   }
 
   std::optional<int64_t> Before(int64_t now) {
+    const bool has_sign = Skip({"now-", "-"});
     do {
-      const int64_t count = Number(std::clamp<size_t>(CountDigits(), 1, 9));
+      int64_t thousandths = 1000 * Number(std::clamp<size_t>(CountDigits(), 1, 9));
+      if (Skip({"."})) {
+        for (int64_t worth = 100; ok_ && CountDigits() > 0; worth /= 10)
+          thousandths += worth * Number(1);
+      }
       SkipAll(" ");
-      now -= count * Unit();
+      now -= thousandths * Unit() / 1000;
       SkipAll(" ");
-    } while (ok_ && now >= 0 && !Skip({"ago"}));
+    } while (ok_ && now >= 0 && !(has_sign ? rest_.empty() : Skip({"ago"})));
     return IfAtEnd(now);
   }
 
-  std::optional<ClockReading> DateAndTime() {
-    ClockReading reading;
-    if (CountDigits() >= 4) {
-      reading.day = Date();
-      if (!Skip({"t", " "})) return std::nullopt;
-    } else if (Skip({"today "})) {
-      reading.days_ago = 0;
-    } else if (Skip({"yesterday "})) {
-      reading.days_ago = 1;
+  std::optional<TimeFields> DateAndTime() {
+    SkipRedisProcess();
+    for (SkipAll(kSeparators); ok_ && !rest_.empty(); SkipAll(kSeparators)) {
+      // Go adds its monotonic clock, and JavaScript and Java the zone's long name.
+      if (fields_.offset && Skip({"m=", "(", "["})) break;
+      if (Skip({"["})) continue;
+      if (CountDigits() > 0) {
+        NumericField();
+      } else if (fields_.second_of_day && (rest_.front() == '+' || rest_.front() == '-')) {
+        Set(&fields_.offset, Offset());
+      } else if (!Skip({"-"})) {
+        WordField();
+      }
     }
-    SkipAll(" ");
-    reading.second_of_day = Hours();
-    Skip({":"});
-    reading.second_of_day += TwoDigitsBelow(60) * 60;
-    if (Skip({":"}) || CountDigits() > 0) {
-      reading.second_of_day += TwoDigitsBelow(60);
-      SkipFraction();
-    }
-    SkipAll(" ");
-    if (!rest_.empty()) reading.offset = Offset();
-    if (!IfAtEnd(0)) return std::nullopt;
-    return reading;
+    const bool has_date = fields_.month && fields_.day && !fields_.days_ago;
+    const bool has_no_date = !fields_.year && !fields_.month && !fields_.day && !fields_.weekday;
+    if (!ok_ || !(has_date || (has_no_date && fields_.second_of_day))) return std::nullopt;
+    return fields_;
   }
 
  private:
   static constexpr std::string_view kDecimals = "0123456789";
+  static constexpr std::string_view kSeparators = " \t\n,/]\"";
 
-  int64_t Date() {
-    const std::chrono::year year(static_cast<int>(Number(4)));
-    Skip({"-"});
-    const std::chrono::month month(static_cast<unsigned>(Number(2)));
-    Skip({"-"});
-    const std::chrono::year_month_day date = year / month / static_cast<int>(Number(2));
-    if (!date.ok()) ok_ = false;
-    return ok_ ? int64_t{std::chrono::sys_days(date).time_since_epoch().count()} : 0;
+  void Set(std::optional<int64_t>* field, int64_t value) {
+    if (std::exchange(*field, value)) ok_ = false;
+  }
+
+  // Such as "4711:M ".
+  void SkipRedisProcess() {
+    TimeScanner ahead = *this;
+    ahead.SkipAll(kDecimals);
+    if (ahead.Skip({":m ", ":s ", ":c ", ":x "})) rest_ = ahead.rest_;
+  }
+
+  void NumericField() {
+    const size_t digits = CountDigits();
+    const std::string_view next = rest_.substr(digits, 2);
+    const bool begins_date = !fields_.month && next.size() == 2 &&
+                             std::string_view("-/.").contains(next[0]) &&
+                             kDecimals.contains(next[1]);
+    TimeScanner ahead(rest_.substr(digits));
+    if (digits == 8 && (next.starts_with('t') || (next.size() == 2 && next[0] == ' '))) {
+      Set(&fields_.year, Number(4));
+      Set(&fields_.month, Number(2));
+      Set(&fields_.day, Number(2));
+    } else if (begins_date) {
+      NumericDate();
+    } else if (digits == 4 && !fields_.year) {
+      Set(&fields_.year, Number(4));
+      Skip({":"});
+    } else if (digits > 2 ? fields_.day || fields_.days_ago
+                          : next.starts_with(':') || ahead.Skip({"am", "pm"})) {
+      TimeOfDay();
+    } else {
+      Set(&fields_.day, UpToTwoDigits());
+      Skip({".", "st", "nd", "rd", "th"});
+    }
+  }
+
+  void NumericDate() {
+    const bool begins_with_year = CountDigits() == 4;
+    int64_t first = begins_with_year ? Number(4) : UpToTwoDigits();
+    const std::string_view separator = rest_.substr(0, 1);
+    Skip({separator});
+    int64_t month = UpToTwoDigits();
+    if (!Skip({separator})) ok_ = false;
+    // With dots, the day comes first in every country.
+    if (!begins_with_year && separator != ".") {
+      if (month > 12) std::swap(first, month);
+      fields_.may_swap = first <= 12 && first != month;
+    }
+    Set(&fields_.month, month);
+    Set(&fields_.day, begins_with_year ? UpToTwoDigits() : first);
+    Set(&fields_.year, begins_with_year ? first : Number(4));
+  }
+
+  void TimeOfDay() {
+    constexpr int64_t kNoon = kTypedDaySeconds / 2;
+    int64_t second = Hours();
+    if (Skip({":"}) || CountDigits() > 0) second += TwoDigitsBelow(60) * 60;
+    if (Skip({":"}) || CountDigits() > 0) {
+      second += TwoDigitsBelow(60);
+      SkipFraction();
+    }
+    SkipAll(" ");
+    const bool is_afternoon = Skip({"pm", "p.m."});
+    if (is_afternoon || Skip({"am", "a.m."})) {
+      if (second < 3600 || second >= kNoon + 3600) ok_ = false;
+      second = second % kNoon + (is_afternoon ? kNoon : 0);
+    }
+    Set(&fields_.second_of_day, second);
+  }
+
+  void WordField() {
+    const std::string_view word =
+        rest_.substr(0, rest_.find_first_not_of("abcdefghijklmnopqrstuvwxyz"));
+    rest_.remove_prefix(word.size());
+    const auto is_meant = [word](std::string_view name) {
+      return word.size() >= 3 && name.starts_with(word);
+    };
+    const auto month = std::ranges::find_if(kMonthNames, is_meant) - kMonthNames.begin();
+    const auto weekday = std::ranges::find_if(kWeekdayNames, is_meant) - kWeekdayNames.begin();
+    if (month < std::ssize(kMonthNames)) return Set(&fields_.month, month + 1);
+    if (weekday < std::ssize(kWeekdayNames)) return Set(&fields_.weekday, weekday);
+    if (word == "today" || word == "yesterday")
+      return Set(&fields_.days_ago, word == "today" ? 0 : 1);
+    if (word == "z") return Set(&fields_.offset, 0);
+    if ((word == "t" || word == "at") && !rest_.empty()) return;
+    const bool may_be_zone =
+        word.size() >= 2 && word.size() <= 5 && (fields_.second_of_day || fields_.year);
+    // An offset counts only from UTC.
+    const bool has_offset = rest_.starts_with('+') || rest_.starts_with('-');
+    if (!may_be_zone || !fields_.zone.empty() || (has_offset && word != "utc" && word != "gmt"))
+      ok_ = false;
+    fields_.zone = word;
+  }
+
+  int64_t UpToTwoDigits() {
+    if (CountDigits() > 2) ok_ = false;
+    return Number(std::clamp<size_t>(CountDigits(), 1, 2));
   }
 
   // In seconds.
@@ -93,9 +215,6 @@ class TimeScanner {
 
   // "utc+2" is ahead of UTC, as people mean it, although TZ has the opposite sign.
   int64_t Offset() {
-    if (Skip({"z"})) return 0;
-    if (Skip({"utc", "gmt"})) SkipAll(" ");
-    if (rest_.empty()) return 0;
     const int64_t sign = rest_.starts_with('-') ? -1 : 1;
     if (!Skip({"+", "-"})) ok_ = false;
     int64_t offset = Hours();
@@ -148,6 +267,7 @@ class TimeScanner {
 
   std::string_view rest_;
   bool ok_ = true;
+  TimeFields fields_;
 };
 
 int64_t OffsetOfReadingAt(const ClockReading& reading, int64_t second) {
@@ -209,13 +329,86 @@ Result<uint64_t> SecondOfReading(const ClockReading& reading, std::string_view t
   return static_cast<uint64_t>(shown - offsets.front());
 }
 
+std::unexpected<Error> AmbiguousTime(std::string_view text, const std::string& why) {
+  return Fail(Code::kInvalidArgument, fmt::format("{} is ambiguous: {}", Quoted(text), why));
+}
+
+// In days since 1970. Requires a month and a day.
+Result<int64_t> DayOfFields(const TimeFields& fields, std::string_view text, int64_t now) {
+  namespace chrono = std::chrono;
+  if (fields.may_swap) {
+    return AmbiguousTime(text, fmt::format("write {0}-{1:02}-{2:02} or {0}-{2:02}-{1:02}",
+                                           *fields.year, *fields.month, *fields.day));
+  }
+  // Some zones have that day already.
+  const chrono::year_month_day tomorrow{chrono::sys_days(chrono::days(now / kTypedDaySeconds + 1))};
+  const chrono::year year =
+      fields.year ? chrono::year(static_cast<int>(*fields.year)) : tomorrow.year();
+  chrono::year_month_day date =
+      year / static_cast<int>(*fields.month) / static_cast<int>(*fields.day);
+  if (!fields.year && date > tomorrow) date -= chrono::years(1);
+  if (!date.ok())
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{} is not a time: the calendar has no such day", Quoted(text)));
+  const chrono::sys_days day(date);
+  if (fields.weekday && *fields.weekday != chrono::weekday(day).c_encoding()) {
+    return AmbiguousTime(text, "that date is on another day of the week");
+  }
+  return day.time_since_epoch().count();
+}
+
+// `near`: a time within a day of the one that is meant.
+Result<int64_t> OffsetOfZone(std::string_view zone, std::string_view text, int64_t near) {
+  ::tzset();
+  std::string local;
+  for (const std::time_t time : {near - kTypedDaySeconds, near + kTypedDaySeconds}) {
+    std::tm fields = {};
+    if (::localtime_r(&time, &fields) == nullptr) continue;
+    local = fields.tm_zone;
+    if (LowerCase(local) == zone) return fields.tm_gmtoff;
+  }
+  // People say CET all year, but GMT in a log means UTC.
+  if (zone != "gmt" && (LowerCase(::tzname[0]) == zone || LowerCase(::tzname[1]) == zone)) {
+    return AmbiguousTime(
+        text,
+        fmt::format("the local clock shows {} on that day. Write that, or an offset such as +01:00",
+                    local));
+  }
+  const auto count = std::ranges::count(kNamedZones, zone, &NamedZone::name);
+  if (count == 1)
+    return int64_t{60} * std::ranges::find(kNamedZones, zone, &NamedZone::name)->minutes;
+  return AmbiguousTime(
+      text, fmt::format("{} is the name of {}. Write an offset, such as +01:00", Quoted(zone),
+                        count == 0 ? "no known time zone" : "several time zones"));
+}
+
+Result<uint64_t> SecondOfFields(const TimeFields& fields, std::string_view text, int64_t now) {
+  ClockReading reading{.day = {},
+                       .days_ago = fields.days_ago,
+                       .second_of_day = fields.second_of_day.value_or(0),
+                       .offset = fields.offset};
+  if (fields.month) {
+    const auto day = DayOfFields(fields, text, now);
+    if (!day) return std::unexpected(day.error());
+    reading.day = *day;
+  }
+  if (!fields.offset && !fields.zone.empty()) {
+    const auto offset =
+        OffsetOfZone(fields.zone, text,
+                     reading.day ? *reading.day * kTypedDaySeconds + reading.second_of_day : now);
+    if (!offset) return std::unexpected(offset.error());
+    reading.offset = *offset;
+  }
+  return SecondOfReading(reading, text, now);
+}
+
 }  // namespace
 
 Result<uint64_t> ParseTypedTime(std::string_view text, WallTime now) {
   const std::string lower = LowerCase(text);
   const auto second_now = static_cast<int64_t>(UnixSecondOf(now));
-  if (const auto reading = TimeScanner(lower).DateAndTime()) {
-    return SecondOfReading(*reading, text, second_now);
+  if (const auto fields = TimeScanner(lower).DateAndTime()) {
+    return SecondOfFields(*fields, text, second_now);
   }
   auto second = TimeScanner(lower).UnixTime();
   if (!second) second = TimeScanner(lower).Before(second_now);
