@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "storage/apply.h"
+#include "storage/hint_key.h"
 #include "storage/memory_engine.h"
 #include "storage/record_codec.h"
 
@@ -179,6 +180,12 @@ class RevokedImages {
   std::map<std::pair<Space, std::string>, std::string> replacements_;
 };
 
+bool IsWantedImage(const UndoImage& image, const RewindOptions& options) {
+  if (!options.is_wanted || image.space == Space::kMeta) return true;
+  const size_t owner_bytes = image.space == Space::kHints ? kHintOwnerBytes : 0;
+  return image.key.size() <= owner_bytes || options.is_wanted(image.key.substr(owner_bytes));
+}
+
 Result<WriteBatch> ImagesNewestFirst(Engine* checkpoint, const Engine::Range& segment,
                                      const RewindOptions& options, RevokedImages* revoked) {
   WriteBatch batch;
@@ -186,6 +193,7 @@ Result<WriteBatch> ImagesNewestFirst(Engine* checkpoint, const Engine::Range& se
   bool continues = true;
   const Status read = VisitUndoRange(checkpoint, segment, [&](const UndoPage& page, size_t bytes) {
     for (const UndoImage& image : page.images) {
+      if (!IsWantedImage(image, options)) continue;
       replacements.emplace_back(image.replacement);
       batch.push_back({.space = image.space,
                        .key = std::string(image.key),
@@ -212,18 +220,27 @@ Result<std::unique_ptr<Engine>> Rewind(std::unique_ptr<Engine> checkpoint,
   if (!segments) return std::unexpected(segments.error());
   if (segments->empty()) return checkpoint;
   std::unique_ptr<Engine> images = std::make_unique<MemoryEngine>();
-  const bool uses_scratch = segments->size() > 1 && options.make_scratch;
-  if (uses_scratch) {
-    auto scratch = options.make_scratch();
-    if (!scratch) return std::unexpected(scratch.error());
-    images = std::move(*scratch);
-  }
+  bool uses_scratch = false;
+  WriteBatch unwritten;
+  size_t bytes = 0;
   RevokedImages revoked;
   // Newest first, so that older images overwrite newer ones, and no row has to be looked up.
   for (; !segments->empty(); segments->pop_back()) {
-    const auto batch = ImagesNewestFirst(checkpoint.get(), segments->back(), options, &revoked);
+    auto batch = ImagesNewestFirst(checkpoint.get(), segments->back(), options, &revoked);
     if (!batch) return std::unexpected(batch.error());
-    const Status written = images->Write(*batch, Logging::kUnlogged);
+    for (Write& image : *batch) {
+      bytes += image.key.size() + (image.value ? image.value->size() : 0);
+      unwritten.push_back(std::move(image));
+    }
+    const bool is_large = bytes > options.segment_bytes;
+    if (!is_large && segments->size() > 1) continue;
+    if (is_large && options.make_scratch && !std::exchange(uses_scratch, true)) {
+      auto scratch = options.make_scratch();
+      if (!scratch) return std::unexpected(scratch.error());
+      images = std::move(*scratch);
+    }
+    if (unwritten.empty()) continue;
+    const Status written = images->Write(std::exchange(unwritten, {}), Logging::kUnlogged);
     if (!written) return Fail(Code::kIo, written.error().text);
   }
   // This frees its memory, because a restore keeps the engines of all nodes open.

@@ -17,11 +17,14 @@ namespace eddy::storage {
 
 struct RewindOptions {
   uint64_t tick = 0;
-  // Makes an empty engine for the images, if there is more than one segment. Null: use memory.
+  // Makes an empty engine for the images, once they exceed `segment_bytes`. Null: use memory.
   std::function<Result<std::unique_ptr<Engine>>()> make_scratch = {};
   // Receives the size of each page, twice. False ends the rewind with kUnavailable.
   std::function<bool(uint64_t bytes)> progress = {};
   size_t segment_bytes = size_t{4} << 20;  // of the pages that are in memory at a time
+  // Receives the key (storage/key.h) of each record or hint that has an image. False: the row is
+  // not rewound, and takes no space. Null: all rows are wanted.
+  std::function<bool(std::string_view key)> is_wanted = {};
 };
 
 // kCorruption if a page after the tick is damaged.
