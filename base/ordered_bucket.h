@@ -41,6 +41,12 @@ inline std::string_view ListedParent(std::string_view parent) {
   return parent.empty() ? kBuiltInParent : parent;
 }
 
+// Whether it is kBuiltInParent, or a hidden bucket of one of its tables.
+inline bool IsOfBuiltInParent(std::string_view name) {
+  const auto table = OrderedBucket::Parse(name);
+  return (table ? ListedParent(table->parent) : name) == kBuiltInParent;
+}
+
 // Inline, because every request asks, and the first byte usually tells.
 inline bool IsOrderedBucket(std::string_view name) {
   return name.starts_with('\0') && OrderedBucket::Parse(name);

@@ -1,7 +1,7 @@
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 eddy_library(eddy_node
   SOURCES actor_lease.cc bucket.cc core.cc core_layouts.cc core_reaping.cc disk_generation.cc lease_keeper.cc node.cc operation.cc peers.cc
-          read_choice.cc staleness.cc staleness_target.cc topology.cc
+          read_choice.cc restore_locks.cc staleness.cc staleness_target.cc topology.cc
           requests/batch_write.cc requests/chunk_page.cc requests/digest_read.cc requests/elect_op.cc requests/forward_op.cc
           requests/get_answer.cc requests/get_op.cc requests/key_list.cc requests/lost_data.cc requests/operations.cc requests/put_op.cc
           requests/parked_requests.cc requests/recent_requests.cc requests/served_op.cc requests/writes.cc

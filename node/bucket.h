@@ -20,6 +20,7 @@
 #include "node/bucket_regions.h"
 #include "node/caches/eviction_policy.h"
 #include "node/replica_count.h"
+#include "node/restore_locks.h"
 #include "node/staleness_target.h"
 #include "ring/bucket_loss.h"
 #include "ring/leader_settings.h"
@@ -216,6 +217,9 @@ class BucketTable {
   // Null if the bucket has lost nothing.
   const ring::BucketLoss* LossOf(std::string_view bucket) const;
   size_t CountLost() const;
+
+  void SetRestoreLocks(RestoreLocks locks) { restore_locks_ = std::move(locks); }
+  const RestoreLocks& restore_locks() const { return restore_locks_; }
   void SetLeaders(ring::LeaderSettings leaders) { leaders_ = std::move(leaders); }
   const ring::LeaderSettings& leaders() const { return leaders_; }
   // The ids of the tables and indexes that exist, each with its table's newest id, and the least id
@@ -281,6 +285,7 @@ class BucketTable {
   std::optional<RegionRename> rename_;
   ring::BucketLosses lost_;
   ring::LeaderSettings leaders_;
+  RestoreLocks restore_locks_;
 };
 
 }  // namespace eddy::node

@@ -66,9 +66,11 @@ Status CheckRestoreOfItem(const BucketTable& buckets, const wire::ClientRequest&
   if (!std::holds_alternative<wire::RestoreAction>(request.action)) return {};
   const auto items = buckets.item_buckets().find(request.bucket);
   if (items == buckets.item_buckets().end() || !items->second.has_stream) return {};
+  // A restore adds the backup's context to an item that it has just written with an event.
+  if (request.restore_run != 0 && Writes::OnlyDeletes(request)) return {};
   return Fail(Code::kInvalidArgument,
               fmt::format("nothing restored: table {} has a stream, which would miss the change. "
-                          "Disable the stream first, or restore into a new table",
+                          "Restore again with this release's eddyctl, or disable the stream first",
                           items->second.table));
 }
 

@@ -19,6 +19,7 @@
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_revocation.h"
 #include "server/resp/resp_session.h"
+#include "server/tables/restored_items.h"
 #include "server/tables/table_service.h"
 #include "storage/identity.h"
 #include "wire/port_switch.h"
@@ -63,6 +64,9 @@ class Listeners::PortFront final : public Front {
         timed_(door.has_value()) {}
 
   void Submit(wire::ClientRequest&& request, Done done) override {
+    if (request.restore_run != 0 && door_ == Door::kNative &&
+        ServeRestoredItems(backend_.tables, &request, &done))
+      return;
     done = listeners_.key_watch_.Watch(request, std::move(done));
     backend_.shard->Submit(std::move(request), std::move(done), door_);
   }

@@ -359,9 +359,31 @@ void Shard::Follow(node::BucketTable buckets) {
       buckets.uses_regions() != buckets_.uses_regions()) {
     trees_.ForgetAll();
   }
+  if (buckets.restore_locks().HasNewRunSince(buckets_.restore_locks())) restore_seen_at_ = clock();
   buckets_ = std::move(buckets);
   node_.Follow(host_.now(), buckets_);
   ChooseReads();
+  UnblockLockedClients();
+}
+
+void Shard::UnblockLockedClients() {
+  if (buckets_.restore_locks().empty()) return;
+  for (auto& [ticket, awaited] : awaited_keys_) {
+    if (!awaited.access) continue;
+    awaited.access = buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys);
+    if (!awaited.access) Unblock(ticket);
+  }
+}
+
+size_t Shard::RequestsBeforeRestore() const {
+  if (buckets_.restore_locks().empty()) return 0;
+  const auto running = std::ranges::count_if(tickets_, [&](const Ticket& ticket) {
+    return ticket.done && ticket.since <= restore_seen_at_;
+  });
+  const auto blocked =
+      std::ranges::count_if(awaited_keys_, [](const auto& each) { return !each.second.access; });
+  const bool may_be_queued = host_.now().monotonic < restore_seen_at_ + 2 * config_.deadline;
+  return static_cast<size_t>(running + blocked) + (may_be_queued ? requests_waiting() : 0);
 }
 
 void Shard::RefuseWrites(std::optional<Error> why, bool spares_caches) {
@@ -409,6 +431,12 @@ void Shard::Submit(wire::ClientRequest&& request, Front::Done done, Door door) {
     // Frees the value, which would otherwise stay in the connection, where no budget counts it.
     const wire::ClientRequest late = std::move(request);
     return Refuse(late, std::move(done), door, clock() - waited, *std::move(error));
+  }
+  if (request.restore_run != 0 || !buckets_.restore_locks().empty()) [[unlikely]] {
+    if (Status access = buckets_.restore_locks().Check(request); !access) {
+      const wire::ClientRequest locked = std::move(request);
+      return Refuse(locked, std::move(done), door, clock(), std::move(access.error()));
+    }
   }
   // The default deadline starts when the request does, as it does after a wait for admission.
   if (!patient) request.deadline -= waited;
@@ -504,7 +532,13 @@ uint64_t Shard::NewBareTicket(Front::Done done) {
 }
 
 uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, Front::Done done) {
+  AwaitedKeys awaited{.bucket = request.bucket, .keys = node::RestoreLocks::KeysOf(request)};
+  if (Status access = buckets_.restore_locks().CheckKeys(awaited.bucket, awaited.keys); !access) {
+    Refuse(request, std::move(done), Door::kRedis, clock(), std::move(access.error()));
+    return kBlockedTickets + blocked_count_++;
+  }
   const uint64_t ticket = NewBareTicket(std::move(done));
+  awaited_keys_.emplace(ticket, std::move(awaited));
   node_.Block(host_.now(), ticket, std::move(request), wait_max);
   return ticket;
 }
@@ -512,10 +546,15 @@ uint64_t Shard::Block(wire::ClientRequest request, Duration wait_max, Front::Don
 void Shard::Answer(node::ClientAnswer&& answer) {
   if (answer.ticket >= kBlockedTickets) {
     auto blocked = blocked_.extract(answer.ticket);
+    const auto awaited = awaited_keys_.extract(answer.ticket);
+    if (awaited && !awaited.mapped().access && answer.reply.waiting == wire::Waiting::kOver) {
+      answer.reply = {.id = answer.reply.id, .error = awaited.mapped().access.error()};
+    }
     return blocked.mapped()(std::move(answer.reply));
   }
   const auto ticket = static_cast<uint32_t>(answer.ticket);
   Ticket asked = std::move(tickets_[ticket]);
+  tickets_[ticket].done = nullptr;
   admission_.Ended(
       clock(), ticket,
       answer.reply.error ? std::nullopt : std::optional<size_t>(BytesOf(answer.reply)));

@@ -13,9 +13,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -115,7 +117,7 @@ class Shard final : AdmissionStage::Host {
   // Something is left to do at once; and: nothing waits here but the node's own timers.
   bool HasMore() const {
     return admission_.HasNext() || store_.turns().has_background() || has_groups_ ||
-           node_.has_evictions();
+           node_.has_evictions() || !refused_.empty();
   }
   bool IsIdle() const { return requests_waiting() == 0 && store_.turns().idle(); }
   void Tick(Now now);
@@ -154,6 +156,8 @@ class Shard final : AdmissionStage::Host {
   const node::ReadChoice& reads() const { return reads_; }
   KeyTracer& tracer() { return tracer_; }
   size_t requests_waiting() const { return admission_.waiting(); }
+  // Those that arrived before this node learned of the newest restore, and may not have ended.
+  size_t RequestsBeforeRestore() const;
   // Which the sessions of the doors share.
   RequestMemory& memory() { return admission_.memory(); }
   AdmissionStage& admission() { return admission_; }
@@ -201,6 +205,8 @@ class Shard final : AdmissionStage::Host {
   void Refuse(const wire::ClientRequest& request, Front::Done done, Door door, MonotonicTime since,
               Error error);
   void BeginGroups();
+  // They would take the elements that a restore writes.
+  void UnblockLockedClients();
   Error NoteNoMemory();
   bool NeedsSpace(const wire::ClientRequest& request) const;
   void ExpectTicket(uint64_t ticket) const;  // prefetches its state
@@ -249,6 +255,13 @@ class Shard final : AdmissionStage::Host {
   static constexpr uint64_t kBlockedTickets = uint64_t{1} << 32;
   std::unordered_map<uint64_t, Front::Done> blocked_;
   uint64_t blocked_count_ = 0;
+  struct AwaitedKeys {
+    std::string bucket;
+    std::vector<std::string> keys;
+    Status access = {};  // an error: a restore has locked one of them
+  };
+  std::map<uint64_t, AwaitedKeys> awaited_keys_;  // by the ticket of a blocked client
+  MonotonicTime restore_seen_at_;
   std::vector<Refused> refused_;
   uint64_t too_late_ = 0;
   uint64_t crowded_out_ = 0;

@@ -110,7 +110,7 @@ Offset<flat::ClientRequest> ToClientRequest(FlatBufferBuilder* builder,
       *builder, &id, bucket, key, ToOptional(quorum.n), ToOptional(quorum.r), ToOptional(quorum.w),
       ToOptional(quorum.pr), ToOptional(quorum.pw), ToMicroseconds(request.deadline), type,
       action.value, ToOptional(quorum.sloppy), ToMicroseconds(request.sent_ago), request.done_below,
-      seen);
+      seen, request.restore_run);
 }
 
 Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
@@ -127,6 +127,7 @@ Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
   request.deadline = FromMicroseconds(flat->deadline_us());
   request.sent_ago = FromMicroseconds(flat->sent_ago_us());
   request.done_below = flat->done_below();
+  request.restore_run = flat->restore_run();
   request.seen = FromBytes(flat->seen());
   if (flat->action_type() > flat::Action::MAX) {
     return Fail(Code::kUnsupported,

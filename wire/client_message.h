@@ -162,6 +162,8 @@ struct ClientRequest {
   Duration age{};
   // The process makes it for its own work, so background work does not yield to it.
   bool is_background = false;
+  // Not 0: the request belongs to this run of a restore (wire/restore_request.h).
+  uint64_t restore_run = 0;
 
   bool IsWrite() const {
     return !std::holds_alternative<GetAction>(action) &&

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "base/ids.h"
+#include "base/ordered_bucket.h"
 #include "base/time.h"
 #include "base/words.h"
 #include "model/record/causal_context.h"
@@ -17,6 +18,32 @@
 #include "wire/client_message.h"
 
 namespace eddy::wire {
+
+// ClientRequest::restore_run of a restore that the cluster has not recorded. It may read what
+// another restore has locked (node/restore_locks.h). Recorded runs have greater numbers.
+inline constexpr uint64_t kUnrecordedRun = 1;
+
+// Whether the tables of the client's node serve the request (server/tables/restored_items.h).
+//
+//   PutAction    `value` is an item, or empty for a delete. `context` is empty, or the u64 that
+//                ItemCommand::replaced_hash takes. The result is kItemChanged if that differs
+//   ListAction   with a `cursor`, begins after the request's key. The result is packed words: the
+//                key to continue after, which is empty at the end, and the keys of the items
+inline bool IsRestoreOfItems(const ClientRequest& request) {
+  if (request.restore_run == 0) return false;
+  const auto bucket = OrderedBucket::Parse(request.bucket);
+  return bucket && bucket->kind == OrderedBucket::Kind::kItems &&
+         (std::holds_alternative<PutAction>(request.action) ||
+          std::holds_alternative<ListAction>(request.action));
+}
+inline constexpr std::string_view kItemChanged = "changed";
+
+// As the actor of GetAction::only, with `record`, it asks for some records of a large collection,
+// from the one with the counter's number on; the key's own is number 1. The result has them as
+// packed words. The reply's sibling has the dot that asks for the next ones, with the counter
+// kNoMoreChunks at the end. Older nodes return the whole collection.
+inline constexpr ActorId kChunkPageActor{.high = 0x7061676500000000, .low = 0};
+inline constexpr uint64_t kNoMoreChunks = UINT32_MAX;
 
 // As the first of GetAction::words, it marks the read as part of a restore. Such a read needs the
 // right to restore, and also works on tables and lost buckets. Older nodes refuse it.
@@ -28,7 +55,8 @@ inline bool IsRestoreRead(const ClientRequest& request) {
 }
 
 inline bool IsOfRestore(const ClientRequest& request) {
-  return std::holds_alternative<RestoreAction>(request.action) || IsRestoreRead(request);
+  return request.restore_run != 0 || std::holds_alternative<RestoreAction>(request.action) ||
+         IsRestoreRead(request);
 }
 
 // Requires that the words begin with kRestoreRead.

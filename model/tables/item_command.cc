@@ -102,11 +102,15 @@ std::string ItemCommand::EncodeBody() const {
   }
   AppendVarint(&out, epoch);
   AppendEntries(&out, entries);
-  if (stream != 0) {
+  if (stream != 0 || is_restore) {
     AppendVarint(&out, stream);
     AppendU8(&out, static_cast<uint8_t>(view));
     AppendU8(&out, is_expiry ? 1 : 0);
     AppendVarint(&out, trimmed);
+  }
+  if (is_restore) {
+    AppendU8(&out, replaced_hash ? 1 : 0);
+    if (replaced_hash) AppendU64(&out, *replaced_hash);
   }
   return out;
 }
@@ -136,6 +140,8 @@ std::optional<ItemCommand> ItemCommand::DecodeBody(std::string_view body) {
     command.is_expiry = reader.U8() != 0;
     command.trimmed = reader.Varint();
   }
+  command.is_restore = !reader.AtEnd();
+  if (command.is_restore && reader.U8() != 0) command.replaced_hash = reader.U64();
   if (!reader.AtEnd() || command.kind > Kind::kTrim || write.kind > ItemWrite::Kind::kCheck ||
       command.view > StreamView::kBothImages) {
     return std::nullopt;

@@ -62,6 +62,11 @@ struct ItemCommand {
   bool is_expiry = false;
   uint64_t trimmed = 0;
 
+  // The item comes from a backup, and may be older than an index that would refuse its attributes.
+  bool is_restore = false;
+  // Of a restore: the condition that the stored item, or the empty string, has this Hash64.
+  std::optional<uint64_t> replaced_hash = {};
+
   std::string_view name() const;
   std::string EncodeBody() const;
   static std::optional<ItemCommand> DecodeBody(std::string_view body);

@@ -160,6 +160,7 @@ class ItemEditor {
                   fmt::format("Item size {}has exceeded the maximum allowed size",
                               is_update ? "to update " : ""));
     }
+    if (command_.is_restore) return after;
     for (const IndexSchema& index : command_.indexes) {
       const KeySchema& keys = index.keys;
       Status ok = CheckIndexKey(index, keys.partition, kPartitionKeyBytesMax, before, Value(*after),
@@ -198,12 +199,20 @@ class ItemEditor {
     return entries;
   }
 
+  bool HasChangedSinceRestoreRead() const {
+    if (!command_.replaced_hash) return false;
+    const std::string_view item = stored_.item().encoded();
+    const bool deletes = command_.write.kind == ItemWrite::Kind::kDelete;
+    const bool is_repeated = deletes ? item.empty() : item == command_.write.item;
+    return !is_repeated && Hash64(item) != *command_.replaced_hash;
+  }
+
   void Write() {
     const ItemWrite& write = command_.write;
     const Value before = stored_.item();
     ItemResult& result = reply_.result;
     result.old_bytes = before ? before.StoredBytes() : 0;
-    if (write.condition && !Holds(*write.condition, before)) {
+    if ((write.condition && !Holds(*write.condition, before)) || HasChangedSinceRestoreRead()) {
       result.outcome = ItemResult::Outcome::kConditionFailed;
       if (write.returns_old_on_failure) result.attributes = before.encoded();
       return;

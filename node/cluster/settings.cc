@@ -109,6 +109,13 @@ Result<Settings> Settings::With(SettingsOrder order, uint64_t newest_layout) con
     }
   }
   if (order.moves_data()) next.replicas_since_ = newest_layout + 1;
+  if (order.changes.size() == 1 && order.changes.front().name.starts_with(kRecordPrefix)) {
+    std::erase_if(next.made_, [&](const Made& made) {
+      const std::vector<SettingsChange>& earlier = made.order.changes;
+      return earlier.size() == 1 && earlier.front().name == order.changes.front().name &&
+             earlier.front().seen != 0 && earlier.front().value;
+    });
+  }
   next.made_.push_back({next.version_, std::move(order)});
   size_t bytes = 0;
   for (const Made& made : next.made_) bytes += BytesOf(made.order);

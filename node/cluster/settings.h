@@ -77,6 +77,9 @@ class Settings {
   // The value that is there once a table has been created (server/insight/table_definition.h).
   // From then on members tell each other which version they have stored.
   static constexpr std::string_view kTableIdsName = "table_ids";
+  // Of values in which tools keep their state, and which they update often. The history keeps only
+  // the last update of each, so that it still shows what people have changed.
+  static constexpr std::string_view kRecordPrefix = "record/";
   static constexpr size_t kMadeMax = 100;
   // Of the orders that are remembered, and never less than the last one.
   static constexpr size_t kMadeBytesMax = size_t{256} << 10;

@@ -135,6 +135,11 @@ Result<types::Overlay::Records> ProgramEvaluator::OpenRecords(OpContext& context
   types::Overlay::Records records;
   for (Run::Key& key : run.keys()) {
     key.guessed.reset();
+    // The client's node has checked only the keys that a script declares.
+    if (const RestoreLocks& locks = node_.buckets.restore_locks(); !locks.empty()) {
+      if (!locks.CheckKeys(run.coordination().bucket, {std::string(key.client_key)}))
+        return std::unexpected(KeyIsBeingRestored());
+    }
     if (key.large || (run.coordination().one_order ? storage::HasVotedChunks(key.opened.record)
                                                    : chunks_.IsLarge(key.opened.record))) {
       chunks_.Open(context, run, &key);

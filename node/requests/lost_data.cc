@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/ordered_bucket.h"
+#include "node/log/database_logs.h"
 #include "storage/key.h"
 #include "wire/restore_request.h"
 
@@ -17,6 +18,10 @@ namespace {
 
 bool NeedsLostKeys(const ring::BucketLoss& loss, const wire::ClientRequest& request) {
   if (wire::IsOfRestore(request)) return false;
+  // The first step of a listing that has passed this check.
+  const auto* const get = std::get_if<wire::GetAction>(&request.action);
+  if (get != nullptr && !get->words.empty() && FirstWord(get->words) == kAwaitApplyCommand)
+    return false;
   const auto* const list = std::get_if<wire::ListAction>(&request.action);
   if (list == nullptr) return loss.Contains(ring::TokenOf(request.bucket, request.key));
   // A listing without bounds skips empty partitions, so it would end as if it were complete.

@@ -83,6 +83,10 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
     std::erase_if(reports, [](const StreamReport& each) { return !each.stream->closed_at; });
     ended_streams = HealthOfStreams(reports);
   }
+  std::vector<insight::RestoreView> restores;
+  for (const insight::RestoreRecord& record : RestoresOf(process.cluster.settings())) {
+    restores.push_back(insight::RestoreView::Of(record, process.now.wall));
+  }
   const storage::EngineHealth health = process.engine.Health();
   const bool on_disk = process.config.engine == EngineKind::kRocksDb;
   return Json{
@@ -106,6 +110,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"tombstone_tables", std::move(tombstone_tables)},
       {"streams", insight::ToJson(streams)},
       {"ended_streams", insight::ToJson(ended_streams)},
+      {"restores", insight::ToJson(restores)},
       {"founded_apart", std::move(apart)},
       {"second_copies", std::move(copies)},
       {"tunnels", std::move(tunnels)},

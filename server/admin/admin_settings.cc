@@ -27,6 +27,7 @@
 #include "server/insight/bucket_rules.h"
 #include "server/insight/leaders.h"
 #include "server/insight/regions.h"
+#include "server/insight/restores.h"
 #include "server/insight/table_definition.h"
 #include "server/insight/undo_default.h"
 #include "server/resp/programs/resp_libraries.h"
@@ -130,7 +131,7 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_scripts &&
       !of_library && !of_regions && change.name != insight::kLeadersSetting &&
-      change.name != kUndoHoursName) {
+      change.name != kUndoHoursName && !change.name.starts_with(Settings::kRecordPrefix)) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,
@@ -346,15 +347,39 @@ bool ChangesBucketsLike(const SettingsOrder& order, std::string_view prefix) {
   });
 }
 
+// Every release of eddyctl marks a restore in `by`, which AuthorizeCall has put after the caller's
+// name.
+bool RestoresSettings(const SettingsOrder& order) {
+  return order.by.contains("(calls itself 'restore, ") ||
+         order.by.contains("(calls itself 'restore ");
+}
+
+Status ReviewRecords(const ProcessSubject& process, SettingsOrder* order) {
+  for (SettingsChange& change : order->changes) {
+    if (!change.name.starts_with(Settings::kRecordPrefix)) continue;
+    // An older eddyctl would copy the records of the cluster that was backed up.
+    if (change.seen == 0 && RestoresSettings(*order)) change.value.reset();
+    if (!change.value) continue;
+    if (process.cluster.common_format() < storage::kFormatOfRecords) {
+      return Fail(Code::kUnsupported,
+                  "the cluster keeps such records once the upgrade is finished: see 'eddyctl "
+                  "upgrade status'");
+    }
+    if (change.name == insight::kRestoresSetting && !insight::DecodeRestores(*change.value)) {
+      return Fail(Code::kInvalidArgument,
+                  "only 'eddyctl backup restore' and 'eddyctl backup abandon' change the record of "
+                  "restores");
+    }
+  }
+  return {};
+}
+
 // Amends the order by GuardDatabases. Returns the part of the answer that says how.
 Result<Json> ReviewDatabases(const ProcessSubject& process, const DatabaseFacts& facts,
                              SettingsOrder* order) {
   Json answer = Json::object();
-  // A backup's settings must keep their meaning. Every release of eddyctl marks a restore in `by`,
-  // which AuthorizeCall has put after the caller's name.
-  const bool restores = order->by.contains("(calls itself 'restore, ") ||
-                        order->by.contains("(calls itself 'restore ");
-  if (restores || !ChangesBucketsLike(*order, "redis")) return answer;
+  // A backup's settings must keep their meaning.
+  if (RestoresSettings(*order) || !ChangesBucketsLike(*order, "redis")) return answer;
   const Settings& settings = process.cluster.settings();
   const BucketValues before = BucketValuesInForce(process.config, settings);
   BucketValues wanted = before;
@@ -517,6 +542,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
       if (!named) order.changes.push_back({.name = name, .value = std::move(text)});
     }
   }
+  if (Status ok = ReviewRecords(process, &order); !ok) return std::unexpected(ok.error());
   if (Status ok = ReviewLostBuckets(settings, &order); !ok) return std::unexpected(ok.error());
   const auto amendments = ReviewDatabases(process, facts, &order);
   if (!amendments) return std::unexpected(amendments.error());

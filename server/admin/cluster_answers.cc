@@ -118,6 +118,8 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
     if (processes.back()) {
       view.hints.push_back(insight::ReadHints(member.member.name, *processes.back()));
       insight::AddStreamsOfProcess(*processes.back(), &view.streams);
+      if (arguments.value("bucket_names", Json()) != false)
+        insight::AddRestoresOfProcess(*processes.back(), &view.restores);
     }
   }
   const insight::ClusterVerdict verdict =

@@ -84,6 +84,7 @@ Asked AskedBy(const wire::ClientRequest& request) {
 
 // Commands that clients have no use for: a key that one of them holds is held for ever.
 Status MayAsk(const wire::ClientRequest& request) {
+  if (wire::IsRestoreOfItems(request)) return {};
   // A backup brings items back as they were stored: plain values, without fields or chunks.
   const auto* const restore = std::get_if<wire::RestoreAction>(&request.action);
   const bool restores_item = restore != nullptr
@@ -211,6 +212,14 @@ Status MayRequest(Authority* authority, std::string_view user, const wire::Clien
     if (Status ok = authority->CheckLoggedIn({user, from}, kPut.name); !ok) return ok;
   }
   if (Status ok = MayAsk(request); !ok || !needs_check) return ok;
+  if (request.restore_run != 0) {
+    const bool lists = std::holds_alternative<wire::ListAction>(request.action);
+    const access::KeyUse restored{
+        request.bucket, request.key,
+        request.IsWrite() ? access::Touch::kWrites : access::Touch::kReads, lists};
+    Status ok = authority->Check({user, from}, {.command = kRestore, .keys = {&restored, 1}});
+    if (!ok || wire::IsRestoreOfItems(request)) return ok;
+  }
   if (std::holds_alternative<wire::ListAction>(request.action)) {
     return MayListKeys(authority, user, request.bucket, from);
   }

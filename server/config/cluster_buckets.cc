@@ -30,12 +30,15 @@ std::string TextOf(const Json& value) {
 Status StartFromBuiltInParent(Json* set, node::BucketProperties* properties) {
   set->erase(kHoldsTables);
   *properties = {.consistency = node::Consistency::kLinearizable, .holds_tables = true};
-  if (set->size() == set->count("n") + set->count("regions")) return {};
-  return Fail(Code::kInvalidArgument,
-              fmt::format("bucket '{}' holds the tables that name no bucket, and only its n and "
-                          "regions can change. For other properties, create a bucket and name it "
-                          "in the tag eddy:bucket of CreateTable",
-                          kBuiltInParent));
+  if (set->size() == set->count("n") + set->count("regions") + set->count("point_in_time"))
+    return {};
+  return Fail(
+      Code::kInvalidArgument,
+      fmt::format(
+          "bucket '{}' holds the tables that name no bucket, and only its n, "
+          "regions and point_in_time can change. For other properties, create a bucket and name it "
+          "in the tag eddy:bucket of CreateTable",
+          kBuiltInParent));
 }
 
 // The keys of a bucket that are set, over what it has otherwise.
@@ -173,6 +176,22 @@ Status ReadUndoHours(const cluster::Settings& settings, node::BucketTable* bucke
   return {};
 }
 
+node::RestoreLocks LocksOfRestores(const cluster::Settings& settings,
+                                   const node::BucketTable& buckets) {
+  std::vector<node::RestoreLock> locks;
+  for (const insight::RestoreRecord& restore : RestoresOf(settings)) {
+    node::RestoreLock& lock = locks.emplace_back();
+    lock.run = restore.run;
+    lock.keys = restore.held_keys;
+    if (restore.is_exact()) lock.buckets = restore.targets.buckets;
+    for (const auto& [bucket, items] : buckets.item_buckets()) {
+      if (restore.LocksTable(items.table))
+        lock.tables[bucket] = restore.new_tables.contains(items.table);
+    }
+  }
+  return node::RestoreLocks(std::move(locks));
+}
+
 Json Shown(node::BucketProperties properties) {
   Json shown = Json::object();
   for (const Field& field : BucketFields(&properties)) shown[std::string(field.key)] = field.show();
@@ -271,6 +290,7 @@ Result<node::BucketTable> BucketsOf(const cluster::Settings& settings) {
   }
   if (Status ok = ReadTables(settings, &table); !ok) return std::unexpected(ok.error());
   if (Status ok = ReadUndoHours(settings, &table); !ok) return std::unexpected(ok.error());
+  table.SetRestoreLocks(LocksOfRestores(settings, table));
   table.SetLost(LostBucketsOf(settings).losses);
   if (const auto* value = settings.Find(insight::kLeadersSetting)) {
     auto leaders = insight::LeaderSettingsFromJson(Json::parse(value->text, nullptr, false));
@@ -332,6 +352,12 @@ insight::HiddenNames HiddenNamesOf(const cluster::Settings& settings) {
       defined.emplace(name, *std::move(table));
   }
   return insight::HiddenNames(defined);
+}
+
+insight::Restores RestoresOf(const cluster::Settings& settings) {
+  const auto* const value = settings.Find(insight::kRestoresSetting);
+  if (value == nullptr) return {};
+  return insight::DecodeRestores(value->text).value_or(insight::Restores());
 }
 
 insight::LostBuckets LostBucketsOf(const cluster::Settings& settings) {

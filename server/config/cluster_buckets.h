@@ -28,6 +28,7 @@
 #include "server/config/config.h"
 #include "server/insight/hidden_names.h"
 #include "server/insight/lost_buckets.h"
+#include "server/insight/restores.h"
 
 namespace eddy::server {
 
@@ -72,6 +73,7 @@ node::BucketProperties PropertiesIn(const ring::Layout& layout, const node::Buck
 // kBuiltInParent if a table uses it.
 std::set<std::string> DistinctBuckets(const node::BucketTable& table);
 
+insight::Restores RestoresOf(const cluster::Settings& settings);
 insight::LostBuckets LostBucketsOf(const cluster::Settings& settings);
 cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
                                             const insight::LostBuckets& lost);

@@ -130,6 +130,10 @@ Task<Answer> Describe(const Call* call, TableRef table, std::string_view member,
     backfills.emplace_back(&state.stream_progress.emplace(),
                            service.ProgressOf(table, state.stream->id));
   }
+  if (const node::RestoreLocks& locks = service.context().host().buckets().restore_locks();
+      !locks.CheckTable(table->Bucket())) {
+    state.status = locks.IsCreating(table->Bucket()) ? "CREATING" : "UPDATING";
+  }
   for (const auto& size : sizes) *size.first = co_await size.second;
   for (const auto& backfill : backfills) *backfill.first = co_await backfill.second;
   JsonWriter out;

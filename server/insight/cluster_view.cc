@@ -147,6 +147,7 @@ Json ToJson(const ClusterView& view, const ClusterVerdict& verdict) {
           {"layout_newest", view.first.layout_newest},
           {"regions", ToJson(DescribeRegions(view.members))},
           {"streams", ToJson(view.streams)},
+          {"restores", ToJson(view.restores)},
           {"nodes", std::move(nodes)}};
 }
 

@@ -12,6 +12,7 @@
 #include "ring/layout.h"
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/health.h"
+#include "server/insight/restores.h"
 #include "server/insight/safety.h"
 #include "server/insight/stream_health.h"
 #include "wire/hello.h"
@@ -30,6 +31,7 @@ struct ClusterView {
   std::vector<HintsAt> hints;  // of those members that say so
   bool hints_refused = false;  // the user may not ask, so `hints` says nothing
   StreamsHealth streams = {};  // likewise of those members that say so
+  std::vector<RestoreView> restores = {};
 };
 
 // For whom a node keeps hints, by its answer to process.show.

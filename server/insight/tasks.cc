@@ -16,8 +16,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-const std::vector<std::string> kKinds = {"repair", "transfer", "handover", "trees",
-                                         "scrub",  "mend",     "hints",    "backfill"};
+const std::vector<std::string> kKinds = {"repair", "transfer", "handover", "trees",  "scrub",
+                                         "mend",   "hints",    "backfill", "restore"};
 
 std::optional<uint64_t> NumberOf(const Json& task, const char* name) {
   const auto found = task.find(name);
@@ -88,6 +88,7 @@ Json ToJson(const LongTask& task) {
   if (task.kind == "hints" || task.kind == "backfill") {
     object.update({{"for", task.for_node}, {"waits", task.waits}});
   }
+  if (task.restore) object["restore"] = ToJson(std::vector{*task.restore}).front();
   if (task.percent) object["percent"] = *task.percent;
   if (task.done) object["done"] = *task.done;
   if (task.total) object["total"] = *task.total;

@@ -10,6 +10,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
+#include "server/insight/restores.h"
 
 namespace eddy::insight {
 
@@ -28,6 +29,7 @@ struct LongTask {
   std::string table = {};
   std::string index = {};
   std::optional<uint64_t> percent = {};
+  std::optional<RestoreView> restore = {};  // of the kind "restore", which has no node
 };
 
 // A node's answer to tasks.show. Throws what the JSON library throws where it is not one.

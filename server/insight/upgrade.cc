@@ -23,6 +23,8 @@ struct FormatFeature {
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {19, "CONFIG SET lua-time-limit"},
     {19, "moving eventually consistent keys away from a slow or avoided node"},
+    {19, "exact and recorded restores, and restores into tables with a stream"},
+    {19, "point_in_time on the bucket ~tables"},
     {19, "cheap listings after a flush"},
     {19, "ordered invalidations, resent messages outside replicated logs, and an isolated MOVE"},
     {19, "small votes in a replicated log while a member is slow or dead"},

@@ -279,6 +279,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_common_format", "Newest disk format that the members may write."},
     {"now_newest_format", "Newest disk format that this node reads."},
     {"now_upgrade_held", "1 while an upgrade waits for 'eddyctl upgrade finish'."},
+    {"now_requests_before_restore",
+     "Requests that an exact restore waits for, because they began before it."},
     {"now_lost_buckets",
      "Buckets with data that was lost with all its replicas, until it is restored or the loss is "
      "accepted."},

@@ -361,6 +361,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_newest_format", storage::kFormatVersion);
   add("now_upgrade_held", parts_.cluster.IsUpgradeHeld() ? 1 : 0);
   add("now_lost_buckets", shard.node().buckets().CountLost());
+  add("now_requests_before_restore", shard.RequestsBeforeRestore());
   const storage::UndoLog& undo = shard.undo();
   const storage::HistoryClock& history = undo.state().clock;
   const Duration window =

@@ -76,6 +76,12 @@ bool IsMaintained(const Catalogue& catalogue, const PageRequest& request) {
   return table != nullptr && std::ranges::count(table->Ids(), request.index->id) > 0;
 }
 
+Status CheckNotBeingRestored(TableContext* context, const insight::Table& table,
+                             const RequestScope& scope) {
+  const node::RestoreLocks& locks = context->host().buckets().restore_locks();
+  return locks.empty() || scope.restore_run != 0 ? Status() : locks.CheckTable(table.Bucket());
+}
+
 bool IsRefusedAsBusy(const wire::ClientReply& reply) {
   return reply.error && reply.error->code == Code::kBusy;
 }
@@ -126,6 +132,8 @@ bool ScanSegment::Contains(std::string_view bucket, std::string_view key) const 
 // --- Items by their keys
 
 Task<Result<std::string>> ItemReader::Get(ItemName item, RequestScope scope) {
+  if (Status ok = CheckNotBeingRestored(&context_, *item.table, scope); !ok)
+    co_return std::unexpected(ok.error());
   const MonotonicTime until = context_.now().monotonic + context_.deadline();
   for (;;) {
     const auto sent = context_.Submit(GetRequest(item.table->Bucket(), item.key), scope);
@@ -346,6 +354,8 @@ Task<Result<ItemPage>> ItemReader::Scan(PageRequest request, ScanSegment segment
 }
 
 Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
+  if (Status ok = CheckNotBeingRestored(&context_, *request.table, request.scope); !ok)
+    co_return std::unexpected(ok.error());
   request.scope.arrival = context_.now().monotonic;
   TableContext::Charged charge;
   if (request.charge == nullptr) {
@@ -360,6 +370,9 @@ Task<Result<ItemPage>> ItemReader::Read(PageRequest request, Rows rows) {
     if (!request.start.empty()) range.SkipKey(StartKeyOf(request));
     const auto filled = Fill(request, std::move(range), request.charge);
     Result<ItemPage> page = co_await filled;
+    // A restore may have begun during the page.
+    if (Status ok = CheckNotBeingRestored(&context_, *request.table, request.scope); !ok)
+      co_return std::unexpected(ok.error());
     // Writers stop naming the entries of an index once it is deleted or rebuilt.
     if (page && request.index != nullptr && !IsMaintained(catalogue_, request)) {
       page = Fail(Code::kUnavailable, "the index has changed; try again", Reason::kTableChanged);

@@ -132,6 +132,16 @@ Task<Result<tables::ItemResult>> ItemWriter::Expire(TableRef table, std::string 
                     .scope = kBackgroundScope});
 }
 
+Task<Result<tables::ItemResult>> ItemWriter::Restore(TableWrite write,
+                                                     std::optional<uint64_t> replaced_hash,
+                                                     uint64_t run) {
+  return WritePart({.table = std::move(write.table),
+                    .command = {.write = std::move(write.write),
+                                .is_restore = true,
+                                .replaced_hash = replaced_hash},
+                    .scope = {.restore_run = run}});
+}
+
 Status ItemWriter::Complete(Part* part) const {
   std::optional<std::string> key =
       tables::KeyOf(part->table->keys, tables::Value(part->command.write.item));

@@ -61,6 +61,9 @@ class ItemWriter {
                                            Invocation invocation);
   // Deletes the item if its TTL attribute still has the value that it has in `item`.
   Task<Result<tables::ItemResult>> Expire(TableRef table, std::string item);
+  // For this run of a restore. `replaced_hash`: as in tables::ItemCommand.
+  Task<Result<tables::ItemResult>> Restore(TableWrite write, std::optional<uint64_t> replaced_hash,
+                                           uint64_t run);
 
  private:
   using Part = ItemPart;

@@ -2,6 +2,7 @@
 // value.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "base/time.h"
@@ -12,6 +13,7 @@ struct RequestScope {
   // The parts' waits for admission count from here. nullopt: each counts from its own start.
   std::optional<MonotonicTime> arrival = {};
   bool is_background = false;  // as in wire::ClientRequest
+  uint64_t restore_run = 0;    // likewise
 };
 
 inline constexpr RequestScope kBackgroundScope{.is_background = true};

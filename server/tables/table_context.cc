@@ -9,6 +9,7 @@ Future<wire::ClientReply> TableContext::Submit(wire::ClientRequest request,
                                                const RequestScope& scope) {
   if (scope.arrival) request.age = now().monotonic - *scope.arrival;
   request.is_background = scope.is_background;
+  request.restore_run = scope.restore_run;
   Future<wire::ClientReply> reply;
   host_.front().Submit(std::move(request), reply.Callback());
   return reply;

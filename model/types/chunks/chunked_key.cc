@@ -370,6 +370,25 @@ std::optional<Result<Record>> ChunkedKey::Whole() {
   return view_;
 }
 
+std::optional<ChunkedKey::Page> ChunkedKey::ReadPage(uint64_t first, size_t bytes) {
+  FinishSlices();
+  if (!HasCounts()) return std::nullopt;
+  const ChunkBook::Chunks& all = book_->chunks();
+  const uint64_t skipped = std::min<uint64_t>(first == 0 ? 0 : first - 1, all.size());
+  auto next = std::next(all.begin(), static_cast<ptrdiff_t>(skipped));
+  std::set<std::string> chunks;
+  if (first == 0) chunks.emplace();
+  for (size_t taken = 0; next != all.end() && taken < bytes; ++next) {
+    chunks.insert(next->first);
+    taken += next->second.bytes;
+  }
+  if (!HasAll(chunks)) return std::nullopt;
+  Page page{.is_last = next == all.end()};
+  for (const std::string& chunk : chunks)
+    page.records.push_back(&rows_.at(chunk).excerpt.ReadAll());
+  return page;
+}
+
 std::optional<ChunkedKey::Outline> ChunkedKey::Show() {
   FinishSlices();
   if (!HasCounts()) return std::nullopt;

@@ -61,6 +61,13 @@ class ChunkedKey {
   // All siblings in one record, whose context says nothing; nullopt: see `lacking`. kTooLarge
   // beyond kWholeBytesMax.
   std::optional<Result<lattice::Record>> Whole();
+  // About `bytes` of its records, from the one with this number on. The key's own has the number 0.
+  // Requires a book. nullopt: see `lacking`.
+  struct Page {
+    std::vector<const lattice::Record*> records = {};
+    bool is_last = false;
+  };
+  std::optional<Page> ReadPage(uint64_t first, size_t bytes);
   // What can be said of the key without its elements; nullopt likewise.
   struct Outline {
     Type type = Type::kNone;

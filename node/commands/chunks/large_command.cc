@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include "base/bytes.h"
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/words.h"
@@ -19,16 +20,35 @@
 #include "storage/voted/intent.h"
 #include "storage/voted/voted.h"
 #include "wire/context_token.h"
+#include "wire/restore_request.h"
 
 namespace eddy::node {
 
 namespace {
+
+// As wire::kChunkPageActor describes.
+std::optional<wire::ClientReply> ShowChunkPage(types::ChunkedKey* chunked, uint64_t first) {
+  constexpr size_t kChunkPageBytes = size_t{512} << 10;
+  const auto page = chunked->ReadPage(first - 1, kChunkPageBytes);
+  if (!page) return std::nullopt;
+  wire::ClientReply reply;
+  for (const lattice::Record* record : page->records) {
+    AppendBytes(&reply.result, storage::EncodeRecord(*record));
+  }
+  reply.siblings.emplace_back().dot = {
+      wire::kChunkPageActor, page->is_last ? wire::kNoMoreChunks : first + page->records.size()};
+  return reply;
+}
 
 // A plain read, which names no command: it gets the key's context, and a summary or the record.
 std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
                                               const EditQueue::Edit& edit) {
   types::ChunkedKey& chunked = *key.large->chunked;
   const wire::GetAction& look = *edit.look;
+  if (look.record && look.only && look.only->actor == wire::kChunkPageActor &&
+      key.large->book != nullptr) {
+    return ShowChunkPage(&chunked, look.only->counter);
+  }
   const auto shown = chunked.Show();
   if (!shown) return std::nullopt;
   wire::ClientReply reply;

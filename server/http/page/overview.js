@@ -26,7 +26,9 @@ function showSafety(status) {
   say($('verdict'), word.charAt(0).toUpperCase() + word.slice(1).toLowerCase() + '.');
   document.documentElement.dataset.verdict = status.verdict;
   say($('headline'), sentence(rest));
-  render($('advice'), status.advice, () => status.advice.map((text) => h('li', {}, text)));
+  const advice = [...status.advice, ...(status.restores ?? []).flatMap((restore) =>
+    [sentence(restore.text), `To continue it${restore.running ? ' if it dies' : ''}: ${restore.continue}`, `To abandon it: ${restore.abandon}`])];
+  render($('advice'), advice, () => advice.map((text) => h('li', {}, text)));
   const damaged = status.nodes.filter(damageOf);
   const facts = [
     ['Availability', status.sentences.serving],

@@ -38,6 +38,12 @@ class Command {
   template <class... Words>
   explicit Command(std::string_view pattern, const Words&... words)
       : text_(fmt::format(fmt::runtime(pattern), ShellQuoted(fmt::to_string(words))...)) {}
+  // `line` is quoted already.
+  static Command Whole(std::string line) {
+    Command command("");
+    command.text_ = std::move(line);
+    return command;
+  }
 
   const std::string& text() const { return text_; }
 

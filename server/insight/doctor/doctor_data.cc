@@ -16,6 +16,7 @@
 #include "server/insight/health.h"
 #include "server/insight/missing_trees.h"
 #include "server/insight/region_risks.h"
+#include "server/insight/restores.h"
 #include "server/insight/stream_health.h"
 
 namespace eddy::insight {
@@ -45,6 +46,24 @@ void ExamineTombstoneTables(Diagnosis* diagnosis) {
                     table),
         "if the table is a queue, begin each query after the last item that was processed, with "
         "ExclusiveStartKey or a condition on the sort key");
+  }
+}
+
+void ExamineRestores(Diagnosis* diagnosis) {
+  std::vector<RestoreView> restores;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (node.process) AddRestoresOfProcess(*node.process, &restores);
+  }
+  for (const RestoreView& restore : restores) {
+    const Advice advice("{}continue it with: {} ; or abandon it with: {}",
+                        restore.is_running ? "wait for it. If it has just died, " : "",
+                        Command::Whole(restore.continue_command),
+                        Command::Whole(restore.AbandonCommand()));
+    if (restore.is_running || restore.locked.empty()) {
+      diagnosis->Warning(restore.Say(), advice);
+    } else {
+      diagnosis->Problem(restore.Say(), advice);
+    }
   }
 }
 
@@ -96,6 +115,7 @@ void ExamineSpare(Diagnosis* diagnosis, const BucketRules& rules,
 
 void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string& good) {
   const std::vector<NodeView> views = AsMembersSeeThem(ViewsOf(diagnosis->nodes()));
+  ExamineRestores(diagnosis);
   ExamineQueues(diagnosis);
   ExamineTombstoneTables(diagnosis);
   ExamineStreams(diagnosis);
