@@ -45,6 +45,7 @@ eddy_library(eddy_tools
           backup/store/s3_signature.cc
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
           backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/restore_lease.cc backup/value_summary.cc
+          backup/record_queue.cc backup/restored_item.cc
   LINKS eddy_backup_reader eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
@@ -62,6 +63,7 @@ eddy_library(eddy_commands
           ctl/backup/restored_losses.cc ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_changes.cc
           ctl/data/log_removal.cc
           ctl/backup/restore_pass.cc ctl/backup/restore_plan.cc ctl/backup/restore_report.cc ctl/backup/restore_source.cc ctl/backup/restore_time.cc
+          ctl/backup/held_keys.cc ctl/backup/live_keys.cc ctl/backup/restore_recorder.cc ctl/backup/restore_records.cc
           ctl/cluster/wait_command.cc
           ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/doctor_command.cc
           ctl/backup/export_command.cc ctl/diagnose/fault_commands.cc ctl/cluster/hint_commands.cc ctl/diagnose/history_command.cc

@@ -70,12 +70,7 @@ def restore_over_newer_data(deployment, data):
     """The restore must neither undo a later write nor bring back a removed element."""
     folder = create_backup(deployment)
     verify(deployment, data)
-    refused = deployment.run("backup", "restore", folder, "--table", data.tables[0].name)
-    assert refused.returncode != harness.OK and b"has a stream" in refused.stderr, refused
-    with deployment.http() as client:
-        data.tables[0].disable_stream(client)
     deployment.ctl("backup", "restore", folder)
-    data.enable_streams(deployment)
     verify(deployment, data)
 
 

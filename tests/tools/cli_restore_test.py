@@ -2,7 +2,6 @@
 
 import json
 import os
-import signal
 import subprocess
 import unittest
 
@@ -113,7 +112,7 @@ class LiveKeysTest(CliTest):
                 self.redis.ask("DEL", "jobs")
                 with self.start_restore("--rate", "2", *flags) as process:
                     wait_until(lambda: self.redis.ask("KEYS", "*"), "the first jobs")
-                    process.send_signal(signal.SIGINT)
+                    process.kill()
                 for command in (("RPUSH", "jobs", "new"), ("LLEN", "jobs"), ("DEL", "jobs"), ("SET", "jobs", "text"),
                                 ("EVAL", "return redis.call('LPOP', KEYS[1])", 1, "jobs")):
                     with self.assertRaisesRegex(RespError, "is being restored"):

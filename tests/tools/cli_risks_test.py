@@ -14,7 +14,7 @@ from cli_case import EDDYCTL, OK, REFUSED, USAGE, CliTest, Cluster, wait_until
 
 COMMANDS = {
     "asks": "bucket create, bucket set, bucket defaults, bucket drop, user set, import, backup prune, cluster commit, "
-            "backup restore, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
+            "backup restore, backup abandon, cluster force-layout, cluster bootstrap, region add, region remove, region rename, "
             "cluster cancel, cluster accept-loss, region accept-loss, region promote, compact, settings set, table set, upgrade finish",
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",

@@ -346,6 +346,23 @@ class RestoreTest(TableCase):
             self.assert_holds(table, items)
             call(self.node, "DeleteTable", TableName=table)
 
+    def test_a_later_backup_updates_the_restored_items_that_no_client_has_changed(self):
+        def delete(table, number):
+            call(self.node, "DeleteItem", TableName=table, Key={name: order(number)[name] for name in ("customer", "number")})
+
+        table = self.create("followed", list(map(order, range(4))))
+        first = ("backup", "restore", self.backup(), "--table", table, "--as", "follower")
+        self.ctl(*first)
+        for number in (0, 1):
+            call(self.node, "PutItem", TableName=table, Item=order(number, "newer"))
+        delete(table, 2)
+        call(self.node, "PutItem", TableName="follower", Item=order(1, "own"))
+        delete("follower", 3)
+        self.ctl("backup", "restore", self.backup(), *first[3:])
+        self.assertEqual(self.items("follower"), [order(0, "newer"), order(1, "own")])
+        self.ctl(*first)
+        self.assertEqual(self.items("follower"), [order(0, "newer"), order(1, "own")])
+
     def test_a_copy_has_ttl_off_and_a_missing_index_is_reported(self):
         table = self.create("expiring", [order(1)])
         call(self.node, "UpdateTimeToLive", TableName=table, TimeToLiveSpecification={"Enabled": True, "AttributeName": "ends"})
@@ -379,10 +396,11 @@ class RestoreTest(TableCase):
         table = self.create("slow", items)
         words = ["backup", "restore", self.backup(), "--table", table, "--as", "resumed", "--node", self.node.address]
         with subprocess.Popen([EDDYCTL, *words, "--rate", "2", "--json"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
-            wait_until(lambda: self.run_ctl("table", "query", "resumed").stdout, "the first item")
+            wait_until(lambda: any(task.get("done") for task in self.ctl_json("tasks")["tasks"] if task["kind"] == "restore"), "an item")
             process.send_signal(signal.SIGINT)
             report = json.loads(process.communicate(timeout=60)[0])
-        self.assertNotIn("GlobalSecondaryIndexes", self.ctl_json("table", "show", "resumed"), "an incomplete index")
+        self.assertEqual(self.ctl_json("table", "show", "resumed")["TableStatus"], "CREATING")
+        self.assertIn(b"has stopped unfinished", self.ctl("table", "show", "resumed").replace(b"\n", b" "))
         self.ctl(*words, "--continue-from", report["continue_from"], node=False)
         self.assert_holds("resumed", items)
 

@@ -7,13 +7,16 @@
 #include <utility>
 
 #include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
 #include <rapidcheck/gtest.h>
 
+#include "base/bytes.h"
 #include "base/ordered_bucket.h"
 #include "model/tables/stored_item.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
 #include "ring/token.h"
+#include "server/insight/restores.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tests/model/record/generators.h"
@@ -461,7 +464,63 @@ TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {
     EXPECT_EQ(restore.counts().expired, 1u);
     options.equal_collections = restore.equal_collections();
   }
-  EXPECT_EQ(reads, 2u);
+  EXPECT_EQ(reads, 4u);
+}
+
+TEST(Restore, ALargeCollectionIsEqualOnlyIfEveryPageIs) {
+  for (const std::string last : {"a", "b"}) {
+    const auto serve = [&](const wire::ClientRequest& request, Restore::Done done) {
+      wire::ClientReply reply;
+      reply.context = wire::EncodeContextToken(types::ContextOfLevels(1), "b", "k");
+      reply.siblings.emplace_back().left_out_bytes = UINT32_MAX;
+      if (const auto page = std::get<wire::GetAction>(request.action).only) {
+        const bool is_first = page->counter == 1;
+        AppendBytes(&reply.result,
+                    storage::EncodeRecord(PartOfLargeSet(1, is_first ? "" : last, false).record));
+        reply.siblings.front().dot = {wire::kChunkPageActor, is_first ? 2 : wire::kNoMoreChunks};
+      }
+      done(std::move(reply));
+    };
+    Restore restore({.overwrite = true, .dry_run = true}, serve,
+                    [](const std::string&, const Error&) {});
+    restore.Take(PartOfLargeSet(1, "", true));
+    restore.Take(PartOfLargeSet(1, "a", false));
+    EXPECT_EQ(restore.account().count(last == "a" ? KeyOutcome::kEqual : KeyOutcome::kNewer), 1u);
+  }
+}
+
+TEST(RestoreRecords, OnlyARestoreThatCompletesALockedOneTakesItsPlace) {
+  using insight::RestoreRecord;
+  const RestoreRecord dead{.run = 2,
+                           .id = "first",
+                           .mode = RestoreRecord::Mode::kOverwrite,
+                           .targets = {.buckets = {.names = {"a", "b\xff"}}},
+                           .held_keys = {{"a", "k\xff"}},
+                           .token = 5};
+  insight::Restores restores;
+  const auto admit = [&](RestoreRecord next) {
+    restores = insight::DecodeRestores(insight::EncodeRestores({dead}).dump()).value();
+    return insight::AdmitRestore(&next, WallTime(), &restores) ? restores.size() : 0;
+  };
+  RestoreRecord next{
+      .run = 3, .id = "first", .mode = dead.mode, .targets = dead.targets, .token = 9};
+  ASSERT_EQ(admit(next), 1u);
+  EXPECT_EQ(restores.front().token, 5u);
+  EXPECT_EQ(restores.front().held_keys, dead.held_keys);
+  next.id = "another moment";
+  EXPECT_EQ(admit(next), 0u);
+  next.mode = RestoreRecord::Mode::kExact;
+  ASSERT_EQ(admit(next), 1u);
+  EXPECT_EQ(restores.front().token, 0u);
+  next.targets.buckets = {.is_inverted = true, .names = {"a"}};
+  EXPECT_EQ(admit(next), 0u);
+  next.targets.buckets.names = dead.targets.buckets.names;
+  EXPECT_EQ(admit(next), 2u);
+
+  restores.assign(insight::kRestoresMax, dead);
+  EXPECT_FALSE(insight::AdmitRestore(&next, WallTime(), &restores));
+  EXPECT_TRUE(dead.IsRunningAt(WallTime(insight::kRestoreHeartbeat)));
+  EXPECT_FALSE(dead.IsRunningAt(WallTime(std::chrono::minutes(1))));
 }
 
 TEST(Restore, ReplacesTheMarkThatAnIndexQueryHasLeftForAnAbsentItem) {

@@ -60,6 +60,7 @@ void BackupReader::TakeDatabaseLogs(const std::string& from) {
         changes ? storage::Clearings::Decode(row->clearings) : std::unexpected(changes.error());
     if (clearings) {
       logged_.insert(changes->lower_bound(from), changes->end());
+      for (const auto& change : *changes) keys_in_logs_.insert(change.first);
       clearings_[database] = *clearings;
     } else {
       Flaw("the log of " + database, clearings.error().text);
@@ -120,6 +121,31 @@ void BackupReader::Fill(Source* source) {
            row.record.error().text);
     }
   }
+}
+
+Result<bool> BackupReader::Holds(const std::string& key) {
+  if (keys_in_logs_.contains(key)) return true;
+  std::string joined;
+  for (const Source& source : sources_) {
+    const Directory& directory = directories_[source.directory];
+    const std::string row_key =
+        source.hint_owner ? storage::EncodeHintKey(*source.hint_owner, key) : key;
+    std::string row;
+    const auto found =
+        directory.engine->Get(source.hint_owner ? storage::Space::kHints : storage::Space::kData,
+                              row_key, storage::Tier::kDisk, &row);
+    if (found && *found == storage::Presence::kAbsent) continue;
+    if (!found || !storage::UnsealRecord(row_key, &row)) {
+      return Fail(Code::kCorruption, fmt::format("the backup of {} is damaged", directory.name));
+    }
+    if (!storage::IsVoted(row) && storage::SiblingsIn(row) > 0) return true;
+    JoinRow(source.directory, std::move(row), &joined);
+  }
+  const storage::Voted row = *storage::DecodeVoted(joined);
+  const bool committed = !row.holder.empty() && IsCommitted(row.holder);
+  const auto record = storage::DecodeOutline(committed ? row.held : row.record);
+  if (!record) return std::unexpected(record.error());
+  return !record->empty();
 }
 
 std::optional<BackupRecord> BackupReader::Next() {

@@ -17,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -54,6 +55,9 @@ class BackupReader {
   std::optional<BackupRecord> Next();
   // Starts again at this key, and forgets the counts and flaws so far.
   void Seek(const std::string& from);
+  // Whether Next has a record, which may be a tombstone, for this key of no chunk. kCorruption if
+  // a copy of it cannot be read.
+  [[nodiscard]] Result<bool> Holds(const std::string& key);
 
   // Rows that were read by now, the copies of a key each for itself.
   uint64_t rows() const { return rows_; }
@@ -93,6 +97,7 @@ class BackupReader {
   std::vector<Source> sources_;
   std::optional<BackupRecord> next_;
   std::map<std::string, std::string> logged_;  // changes of chunks that are still to come, by key
+  std::set<std::string> keys_in_logs_;
   std::map<std::string, storage::Clearings, std::less<>> clearings_;  // by database
   std::map<std::string, bool, std::less<>> verdicts_;                 // a cache, by transaction
   uint64_t rows_ = 0;

@@ -33,7 +33,8 @@ std::vector<const BucketHistory*> HistoriesOfTarget(const BackupHistory* history
   for (const BucketHistory& each : history->buckets) {
     const bool may_be_table =
         IsOrderedBucket(each.bucket) && (each.table.empty() || each.table == target.table);
-    if (target.is_all() || (target.table.empty() ? &each == bucket : may_be_table))
+    const bool is_child = target.bucket == kBuiltInParent && IsOfBuiltInParent(each.bucket);
+    if (target.is_all() || is_child || (target.table.empty() ? &each == bucket : may_be_table))
       found.push_back(&each);
   }
   return found;

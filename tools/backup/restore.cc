@@ -6,9 +6,12 @@
 #include <string_view>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
+#include "base/hash.h"
 #include "base/ordered_bucket.h"
 #include "base/words.h"
+#include "model/tables/item_edit.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
@@ -17,6 +20,7 @@
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "tools/backup/record_parts.h"
+#include "tools/backup/restored_item.h"
 #include "tools/backup/returned_record.h"
 #include "wire/context_token.h"
 #include "wire/restore_request.h"
@@ -143,8 +147,7 @@ Restore::Restore(RestoreOptions options, Submit submit, Failed failed)
       failed_(std::move(failed)),
       window_(options_.window, ByteWindow::kWrittenBytesMax) {}
 
-std::optional<Record> Restore::LivePartOf(const Work& work) const {
-  const WallTime now = Now();
+std::optional<Record> Restore::LivePartOf(const Work& work, WallTime now) const {
   const Record& record = work.record;
   if (types::HasParts(record)) {
     const bool lives = TypeShown(record, now) != Type::kNone ||
@@ -169,6 +172,17 @@ std::optional<Record> Restore::LivePartOf(const Work& work) const {
   return Record::FromParts(record.context(), std::move(live), record.marks());
 }
 
+Restore::WorkPointer Restore::Begin(const std::string& key) {
+  const storage::RecordKey named = *storage::DecodeKey(key);
+  auto work = std::make_shared<Work>(
+      Work{.key = key, .bucket = std::string(named.bucket), .client_key = std::string(named.key)});
+  if (options_.bucket_for) work->bucket = options_.bucket_for(named.bucket);
+  work->rules = RulesOf(work->bucket);
+  work->taken_at = Now();
+  open_tokens_.insert(named.token);
+  return work;
+}
+
 void Restore::Take(BackupRecord record) {
   CHECK(Ready());
   const auto named = storage::DecodeKey(record.key);
@@ -176,22 +190,47 @@ void Restore::Take(BackupRecord record) {
   const bool is_chunk = named->IsChunk();
   WorkPointer work = std::move(current_);
   if (!work || !is_chunk) {
-    work = std::make_shared<Work>(Work{.key = storage::KeyWithoutChunk(record.key),
-                                       .bucket = std::string(named->bucket),
-                                       .client_key = std::string(named->key)});
-    if (options_.bucket_for) work->bucket = options_.bucket_for(named->bucket);
-    work->rules = RulesOf(work->bucket);
+    work = Begin(storage::KeyWithoutChunk(record.key));
     // A chunk whose key's own record is in no copy is kept, in case the cluster has that record.
     // A linearizable key could be another one by now.
     if (is_chunk)
-      work->chunks = work->rules.linearizable || options_.dry_run || options_.is_copy
-                         ? Chunks::kSkipped
-                         : Chunks::kSent;
+      work->chunks =
+          work->rules.linearizable || options_.dry_run || options_.is_copy || options_.exact
+              ? Chunks::kSkipped
+              : Chunks::kSent;
   }
   work->chunks_follow = record.chunks_follow;
   current_ = record.chunks_follow ? work : nullptr;
   if (is_chunk) return TakeChunk(work, std::move(record));
   TakeOwnRecord(work, std::move(record.record));
+}
+
+void Restore::TakeAbsent(const std::string& key) {
+  CHECK(Ready() && (options_.exact || options_.dry_run));
+  const WorkPointer work = Begin(key);
+  work->bytes = Open(work.get(), work->record);
+  Remove(work);
+}
+
+bool Restore::IsWithinCollection() const {
+  return current_ && !current_->error && current_->chunks != Chunks::kSkipped && !options_.dry_run;
+}
+
+std::optional<uint64_t> Restore::FirstUnfinishedToken() const {
+  std::optional<uint64_t> first;
+  if (!open_tokens_.empty()) first = *open_tokens_.begin();
+  if (first_failed_)
+    first = std::min(first.value_or(UINT64_MAX), storage::TokenOfKey(*first_failed_));
+  return first;
+}
+
+void Restore::ShiftExpiry(Work* work) const {
+  const Type type = TypeShown(work->record, *options_.moment);
+  const bool may_have_expiring_fields =
+      work->chunks_follow && (type == Type::kHash || type == Type::kNone);
+  if (!may_have_expiring_fields && !HasExpiry(work->record)) return;
+  work->shift = std::max(work->taken_at, *options_.moment) - *options_.moment;
+  work->record = WithLaterExpiries(work->record, *work->shift);
 }
 
 uint64_t Restore::Open(Work* work, const Record& record) {
@@ -206,29 +245,40 @@ void Restore::TakeOwnRecord(const WorkPointer& work, Record record) {
   work->bytes = Open(work.get(), record);
   work->record = std::move(record);
   work->is_tombstone = work->record.IsTombstone();
-  if (work->is_tombstone && options_.is_copy) return Skip(work, std::nullopt);
-  if (work->is_tombstone) return Write(work, std::nullopt);
+  if (work->is_tombstone) {
+    if (options_.exact || options_.dry_run) return Remove(work);
+    if (options_.is_copy) return Skip(work, std::nullopt);
+    return options_.imported_tables.contains(work->bucket) ? Look(work) : Write(work, std::nullopt);
+  }
   if (HoldsLease(work->record)) {
     // A failure in the dry run would keep an overwrite from all other keys.
-    return options_.dry_run ? Skip(work, std::nullopt) : Refuse(work, IncompleteInBackup());
+    return options_.dry_run && !options_.exact ? Skip(work, std::nullopt)
+                                               : Refuse(work, IncompleteInBackup());
   }
-  auto live = LivePartOf(*work);
+  auto live = LivePartOf(*work, work->taken_at);
   // In a table, only the marks of absent items expire.
+  if (options_.moment && !work->rules.is_item) {
+    work->has_expired_since = !live && LivePartOf(*work, *options_.moment);
+    if (options_.shift_expiry) ShiftExpiry(work.get());
+    if (work->shift) live = LivePartOf(*work, work->taken_at);
+  }
   work->is_expired = !live && !work->rules.is_item;
-  if (!live) return Skip(work, std::nullopt);
+  if (!live) return options_.exact ? Remove(work) : Skip(work, std::nullopt);
   work->record = *std::move(live);
-  const Type type = TypeShown(work->record, Now());
+  const Type type = TypeShown(work->record, work->taken_at);
   work->has_elements = type != Type::kNone;
   work->large = work->chunks_follow && type != Type::kString;
-  work->saved.Add(work->record.siblings(), Now());
+  work->saved.Add(work->record.siblings(), work->taken_at);
+  if (work->large) work->expires_at = types::Elements(work->record, work->taken_at).expires_at();
   Look(work);
 }
 
 void Restore::TakeChunk(const WorkPointer& work, BackupRecord chunk) {
   Open(work.get(), chunk.record);
+  if (work->shift) chunk.record = WithLaterExpiries(chunk.record, *work->shift);
   const types::Contents contents = types::ContentsOf(chunk.record.siblings(), Now());
   work->has_elements = work->has_elements || contents.counts.any();
-  work->saved.Add(chunk.record.siblings(), Now());
+  work->saved.Add(chunk.record.siblings(), work->taken_at);
   if (work->chunks == Chunks::kUndecided) return work->waiting.push_back(std::move(chunk));
   SendChunk(work, std::move(chunk));
 }
@@ -287,33 +337,177 @@ void Restore::Read(const WorkPointer& work, Detail detail, TakeFound take) {
         if (reply.error && reply.error->code == Code::kTooLarge && !outline) {
           return Read(work, Detail::kOutline, std::move(then));
         }
+        if (reply.error && reply.error->code == Code::kBusy && !outline &&
+            work->rules.linearizable && options_.overwrite) {
+          // An unfinished restore may have left a lease.
+          return Read(work, Detail::kOutline,
+                      [this, busy = *reply.error,
+                       next = std::move(then)](const Result<Found>& found) mutable {
+                        next(found && wire::IsBeingRestored(found->context, Now())
+                                 ? found
+                                 : std::unexpected(busy));
+                      });
+        }
         if (reply.error) return then(std::unexpected(*reply.error));
         const auto context =
             wire::DecodeContextToken(reply.context, work->bucket, work->client_key);
         if (!context) return then(std::unexpected(context.error()));
-        if (detail == Detail::kWholeIfCheap && !wire::IsBeingRestored(*context, Now()) &&
-            !reply.siblings.empty() &&
-            reply.siblings.front().left_out_bytes.value_or(0) <= kCheapBytesMax) {
+        const bool needs_value = detail == Detail::kSummary &&
+                                 !wire::IsBeingRestored(*context, Now()) && !reply.siblings.empty();
+        if (needs_value && reply.siblings.front().left_out_bytes.value_or(0) <= kCheapBytesMax) {
           return Read(work, Detail::kWhole, std::move(then));
         }
         const bool shows_text = !reply.siblings.empty() && !reply.siblings.front().left_out_bytes;
         Found found{.context = *context,
-                    .is_large = types::ChunkLevels(*context) > 0 && !shows_text};
+                    .is_large = types::ChunkLevels(*context) > 0 && !shows_text,
+                    .siblings = reply.siblings.size()};
+        if (needs_value && found.is_large) {
+          found.value.emplace();
+          return ReadPages(work, 1, std::move(found), std::move(then));
+        }
         if (!outline) {
           auto record = RecordInReply(reply, *context);
           if (!record) return then(std::unexpected(record.error()));
           found.record = *std::move(record);
         }
         if (!reply.siblings.empty()) {
-          found.value = outline ? ValueSummary(reply.siblings.front())
-                                : ValueSummary(found.record->siblings(), Now());
+          found.value = outline ? ValueSummary::Unknown()
+                                : ValueSummary(found.record->siblings(), work->taken_at);
         }
         then(std::move(found));
       });
 }
 
+void Restore::ReadPages(const WorkPointer& work, uint64_t first, Found found, TakeFound take) {
+  const wire::GetAction get{.only = lattice::Dot{wire::kChunkPageActor, first},
+                            .words = WordsOfRead(*work, ""),
+                            .record = true};
+  Ask(*work, get,
+      [this, work, first, sum = std::move(found),
+       then = std::move(take)](const wire::ClientReply& reply) mutable {
+        if (reply.error && reply.error->code != Code::kTooLarge)
+          return then(std::unexpected(*reply.error));
+        const lattice::Dot next =
+            reply.siblings.empty() ? lattice::Dot() : reply.siblings.front().dot;
+        const bool is_page = next.actor == wire::kChunkPageActor;
+        std::vector<std::string_view> records;
+        if (is_page) {
+          records = UnpackWords(reply.result).value_or(records);
+        } else if (first == 1 && !reply.result.empty()) {
+          records.emplace_back(reply.result);
+        } else {
+          sum.value = ValueSummary::Unknown();
+        }
+        for (const std::string_view encoded : records) {
+          const auto record = storage::DecodeRecord(encoded);
+          if (!record) return then(std::unexpected(record.error()));
+          sum.value->Add(record->siblings(), work->taken_at);
+        }
+        if (!is_page || next.counter == wire::kNoMoreChunks) return then(sum);
+        ReadPages(work, next.counter, std::move(sum), std::move(then));
+      });
+}
+
+bool Restore::StaysDeleted(const Work& work, const lattice::CausalContext& there) const {
+  // Nodes delete what has expired, and nothing tells that from a client's delete.
+  return !options_.over_deletes && !options_.is_copy && !work.has_expired_since &&
+         HasSeenAnyOf(there, work.record) && !IsLeftByRestore(work.record, there);
+}
+
+bool Restore::MayClear(const Work& work) const {
+  return options_.overwrite && (options_.exact || !RefusesClients(work));
+}
+
+void Restore::Hold(const WorkPointer& work, Then then) {
+  if (options_.holder == nullptr) return then();
+  options_.holder->Hold({work->bucket, work->client_key}, [this, work, next = std::move(then)](
+                                                              const Status& held) mutable {
+    if (held) return next();
+    Refuse(work,
+           {Code::kUnavailable,
+            "the key is unchanged, because the cluster could not lock it: " + held.error().text});
+  });
+}
+
+void Restore::EndLease(const WorkPointer& work, const lattice::CausalContext& there, Then then) {
+  if (std::exchange(work->has_ended_lease, true)) return Refuse(work, WrittenDuringRestore());
+  Hold(work, [this, work, end = storage::EncodeRecord(EndOfLease(there)),
+              next = std::move(then)]() mutable {
+    SendParts(work, {}, {end}, [this, work, last = std::move(next)]() mutable {
+      work->error ? Decide(work, Chunks::kSkipped) : last();
+    });
+  });
+}
+
+void Restore::Remove(const WorkPointer& work) {
+  const Detail detail = work->rules.is_item ? Detail::kWhole : Detail::kOutline;
+  Read(work, detail, [this, work](const Result<Found>& found) {
+    if (!found) return Refuse(work, found.error());
+    work->is_later =
+        found->record ? !tables::ItemIn(*found->record).empty() : found->value.has_value();
+    if (options_.dry_run) return Skip(work, std::nullopt);
+    if (work->rules.linearizable && wire::IsBeingRestored(found->context, Now())) {
+      return EndLease(work, found->context, [this, work] { Remove(work); });
+    }
+    if (!work->is_later) return Skip(work, std::nullopt);
+    if (found->record) return PutItem(work, "", *found->record);
+    const auto done = [this, work](const wire::ClientReply& reply) {
+      reply.error ? Refuse(work, *reply.error) : Skip(work, std::nullopt);
+    };
+    if (found->is_large || work->rules.linearizable) {
+      return Ask(*work, wire::EditAction{PackWords(std::vector<std::string_view>{"DEL"})}, done);
+    }
+    Ask(*work,
+        wire::DeleteAction{
+            wire::EncodeContextToken(found->context, work->bucket, work->client_key)},
+        done);
+  });
+}
+
+void Restore::CompareItem(const WorkPointer& work, Record there) {
+  StripStreamEvents(&there);
+  UseOriginalDot(work->record, &there);
+  const std::string live = tables::ItemIn(there);
+  std::string saved = tables::ItemIn(work->record);
+  if (saved.empty()) {
+    const bool is_earlier = !live.empty() && HasSeenAllOf(work->record.context(), there);
+    return is_earlier && !options_.dry_run ? PutItem(work, "", there) : Skip(work, std::nullopt);
+  }
+  if (live == saved) return Skip(work, KeyOutcome::kEqual);
+  const KeyOutcome outcome = options_.overwrite && !live.empty()
+                                 ? KeyOutcome::kNewer
+                                 : DecideRestore(work->record, there, work->rules, Now()).outcome;
+  const bool writes = outcome == KeyOutcome::kRestored || options_.overwrite ||
+                      (outcome == KeyOutcome::kDeleted && options_.over_deletes);
+  if (!writes || options_.dry_run) return Skip(work, outcome);
+  work->outcome = KeyOutcome::kRestored;
+  PutItem(work, std::move(saved), there);
+}
+
+void Restore::PutItem(const WorkPointer& work, std::string item, const Record& there) {
+  wire::PutAction put{.value = std::move(item), .context = {}};
+  const bool is_forced = work->outcome ? options_.overwrite : options_.exact;
+  if (!is_forced) AppendU64(&put.context, Hash64(tables::ItemIn(there)));
+  std::vector<std::string> origin;
+  if (work->outcome && !HasSeenAllOf(there.context(), work->record)) {
+    origin.push_back(storage::EncodeRecord(OriginOfItem(work->record)));
+  }
+  Ask(*work, std::move(put), [this, work, origin](const wire::ClientReply& reply) {
+    if (reply.error) return Refuse(work, *reply.error);
+    if (reply.result == wire::kItemChanged) {
+      return Skip(work, work->outcome ? std::optional(KeyOutcome::kNewer) : std::nullopt);
+    }
+    SendParts(work, {}, origin, [this, work] { Decide(work, Chunks::kSkipped); });
+  });
+}
+
 void Restore::Look(const WorkPointer& work) {
-  const Detail detail = work->large ? Detail::kWholeIfCheap : Detail::kWhole;
+  const bool was_equal = options_.equal_collections.contains(work->key);
+  if (was_equal && options_.exact) return Skip(work, KeyOutcome::kEqual);
+  const bool was_compared = MayClear(*work) && !options_.dry_run && !was_equal;
+  const Detail detail = !work->large   ? Detail::kWhole
+                        : was_compared ? Detail::kOutline
+                                       : Detail::kSummary;
   Read(work, detail, [this, work](const Result<Found>& found) {
     if (!found) {
       // Older nodes let nobody read these, and a user may have the right only to write.
@@ -321,20 +515,37 @@ void Restore::Look(const WorkPointer& work) {
       const bool is_unreadable =
           RefusesClients(*work) &&
           (code == Code::kDenied || code == Code::kUnsupported || code == Code::kInvalidArgument);
-      if (!is_unreadable || options_.overwrite) return Refuse(work, found.error());
+      if (!is_unreadable || options_.overwrite || work->shift) return Refuse(work, found.error());
+      if (options_.imported_tables.contains(work->bucket)) {
+        if (work->is_tombstone) return Skip(work, std::nullopt);
+        work->outcome = KeyOutcome::kUnchecked;
+        return PutItem(work, tables::ItemIn(work->record), Record());
+      }
       return Write(work, work->rules.is_item ? KeyOutcome::kUnchecked : KeyOutcome::kRestored);
     }
     work->may_lack_data = MayLackData(*work, *found);
+    if (found->record && options_.imported_tables.contains(work->bucket))
+      return CompareItem(work, *found->record);
     const bool is_large = work->large || found->is_large;
     if (!is_large && found->record) return Compare(work, *found->record);
     work->there = found->context;
     work->read_back = work->rules.linearizable;
-    if (IsExposedInParts(*work) && wire::IsBeingRestored(work->there, Now())) return Resume(work);
+    if (work->rules.linearizable && wire::IsBeingRestored(work->there, Now())) {
+      if (options_.dry_run && options_.run != 0) return Skip(work, KeyOutcome::kNewer);
+      // The lock of a recorded restore takes the place of the lease.
+      if (MayClear(*work) && options_.run > wire::kUnrecordedRun) {
+        return EndLease(work, work->there, [this, work] { Look(work); });
+      }
+      if (IsExposedInParts(*work)) return Resume(work);
+    }
     work->before = found->value;
     if (!found->value) return CompareAbsent(work, found->context);
-    if (!is_large && found->context == work->record.context())
+    // A delete of some siblings leaves the context as it is.
+    if (!is_large && !work->shift && found->context == work->record.context() &&
+        found->siblings == work->record.siblings().size()) {
       return Skip(work, KeyOutcome::kEqual);
-    if (options_.overwrite && !RefusesClients(*work)) return Clear(work);
+    }
+    if (MayClear(*work)) return Clear(work);
     ComparePresent(work, found->context);
   });
 }
@@ -349,11 +560,18 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
     if (ShowSameValue(work->record, there, work->rules, now)) return Skip(work, KeyOutcome::kEqual);
     return options_.dry_run ? Skip(work, KeyOutcome::kNewer) : rewrite();
   }
-  if (options_.is_copy) {
-    if (TypeShown(there, now) == Type::kNone) return rewrite();
-    const bool is_equal = ShowSameValue(work->record, there, work->rules, now);
+  if (NeedsNewDots(*work)) {
+    if (TypeShown(there, now) == Type::kNone) {
+      return StaysDeleted(*work, there.context()) ? Skip(work, KeyOutcome::kDeleted) : rewrite();
+    }
+    const bool is_equal =
+        ShowSameValue(work->record, work->shift ? WithLaterExpiries(there, *work->shift) : there,
+                      work->rules, now);
     return Skip(work, is_equal ? KeyOutcome::kEqual : KeyOutcome::kNewer);
   }
+  // A join would leave out the parts that the cluster has seen.
+  if (options_.overwrite && !options_.dry_run && HasSeenAnyOf(there.context(), work->record))
+    return rewrite();
   RestoreDecision decision = DecideRestore(work->record, there, work->rules, now);
   if (decision.outcome == KeyOutcome::kDeleted && options_.over_deletes) return rewrite();
   if (!decision.record) return Skip(work, decision.outcome);
@@ -362,7 +580,9 @@ void Restore::Compare(const WorkPointer& work, const Record& there) {
 }
 
 void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContext& there) {
-  if (options_.is_copy) return Undelete(work, there);
+  if (NeedsNewDots(*work)) {
+    return StaysDeleted(*work, there) ? Skip(work, KeyOutcome::kDeleted) : Undelete(work, there);
+  }
   if (there.empty()) return Write(work, KeyOutcome::kRestored);
   // What has ended there is another value, which must not show again as a part of this one.
   const bool is_unrelated = work->rules.linearizable && !HasSeenAnyOf(there, work->record);
@@ -382,7 +602,7 @@ void Restore::CompareAbsent(const WorkPointer& work, const lattice::CausalContex
 
 // Count turns kNewer into kEqual, because that needs all chunks of the backup.
 void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalContext& there) {
-  if (options_.is_copy && UndeleteOf(work->record, there) == 0)
+  if (NeedsNewDots(*work) && UndeleteOf(work->record, there) == 0)
     return Skip(work, KeyOutcome::kNewer);
   const KeyOutcome outcome =
       HasSeenAllOf(there, work->record) ? KeyOutcome::kNewer : KeyOutcome::kRestored;
@@ -393,7 +613,8 @@ void Restore::ComparePresent(const WorkPointer& work, const lattice::CausalConte
   work->read_back = true;
   if (work->rules.linearizable) return CompareLinearizable(work, there);
   if (work->record.context().Covers(there)) return Write(work, outcome);
-  const uint64_t undelete = options_.over_deletes ? UndeleteOf(work->record, there) : 0;
+  const uint64_t undelete =
+      options_.over_deletes || work->shift ? UndeleteOf(work->record, there) : 0;
   const wire::GetAction type{.words = WordsOfRead(*work, "TYPE")};
   Ask(*work, type, [=, this](const wire::ClientReply& reply) {
     if (reply.error) return Refuse(work, *reply.error);
@@ -459,7 +680,7 @@ void Restore::Clear(const WorkPointer& work) {
   probe->bucket = work->bucket;
   probe->client_key = ProbeKeyFor(work->bucket, work->client_key);
   SendParts(probe, {}, ProbeWrites(Now()), [this, work, probe] {
-    if (!probe->error) return Replace(work);
+    if (!probe->error) return Hold(work, [this, work] { Replace(work); });
     Error& error = *probe->error;
     if (error.code == Code::kDenied)
       error.text += "; allow this user the keys eddy-restore-probe-*";
@@ -514,6 +735,7 @@ void Restore::Delete(const WorkPointer& work) {
 void Restore::FailDelete(const WorkPointer& work, Error error) {
   if (error.code == Code::kUnknownOutcome) {
     may_clear_ = false;
+    work->is_touched = true;
     error.text = "the key may have been deleted: " + error.text +
                  ". To get the backup's value: " + options_.command;
   }
@@ -552,6 +774,14 @@ void Restore::Undelete(const WorkPointer& work, const lattice::CausalContext& th
 void Restore::Write(const WorkPointer& work, std::optional<KeyOutcome> outcome) {
   if (options_.dry_run) return Skip(work, outcome);
   work->outcome = outcome;
+  // Where there are no leases, clients would take its first chunks for all of it.
+  if (work->large && !work->rules.linearizable && !work->before) {
+    return Hold(work, [this, work] { SendOwnRecord(work); });
+  }
+  SendOwnRecord(work);
+}
+
+void Restore::SendOwnRecord(const WorkPointer& work) {
   const WallTime now = Now();
   if (NeedsLease(*work)) work->lease.emplace(&work->record, work->there, now, options_.deadline);
   // Others may have written some of the chunks, so it is restored only if it reads back equal.
@@ -636,6 +866,7 @@ void Restore::SendParts(const WorkPointer& work, std::string chunk, std::vector<
       [this, work, name = std::move(chunk), rest = std::move(parts),
        next = std::move(then)](const wire::ClientReply& reply) mutable {
         if (reply.error) work->error = reply.error;
+        work->is_touched |= !reply.error || reply.error->code == Code::kUnknownOutcome;
         SendParts(work, std::move(name), std::move(rest), std::move(next));
       });
 }
@@ -651,7 +882,7 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
   }
   if (is_last && !work->error && std::exchange(work->read_back, false) && !work->WasEqual()) {
     const bool may_differ = work->before || work->outcome == KeyOutcome::kNewer;
-    const Detail detail = may_differ ? Detail::kWholeIfCheap : Detail::kOutline;
+    const Detail detail = may_differ ? Detail::kSummary : Detail::kOutline;
     return Read(work, detail, [this, work, bytes](const Result<Found>& after) {
       if (after) {
         JudgeWritten(work.get(), *after);
@@ -660,6 +891,15 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
       }
       Close(work, bytes);
     });
+  }
+  if (is_last && work->outcome == KeyOutcome::kDeleted && work->expires_at <= Now()) {
+    work->is_expired = work->has_expired_since = true;
+  }
+  const bool differs = work->outcome == KeyOutcome::kNewer || work->outcome == KeyOutcome::kDeleted;
+  if (is_last && options_.exact && !options_.dry_run && differs && !work->error &&
+      !work->is_expired && work->has_elements) {
+    work->error = Error{Code::kUnavailable,
+                        "the key has changed while it was being restored: continue the restore"};
   }
   --work->open;
   --records_under_way_;
@@ -680,6 +920,10 @@ void Restore::JudgeWritten(Work* work, const Found& after) {
 
 void Restore::Count(const Work& work) {
   const auto name = [&] { return options_.name_of ? options_.name_of(work.key) : work.client_key; };
+  open_tokens_.erase(open_tokens_.find(storage::TokenOfKey(work.key)));
+  if (options_.holder != nullptr && !(work.error && (work.is_touched || work.is_cleared))) {
+    options_.holder->Settle({work.bucket, work.client_key}, work.error.has_value());
+  }
   if (work.error) {
     account_.Add(KeyOutcome::kFailed, name);
     ++counts_.failed;
@@ -692,10 +936,14 @@ void Restore::Count(const Work& work) {
     return failed_(work.key, work.is_cleared ? DeletedAndNotWritten(*work.error, options_.command)
                                              : *work.error);
   }
+  const bool is_emptied =
+      options_.exact && work.large && !work.has_elements && (work.before || work.is_cleared);
+  if (work.is_later || is_emptied) later_.Add(KeyOutcome::kNewer, name);
   if (work.is_expired || (work.large && !work.has_elements)) {
     // An overwrite must not delete the live key for it.
-    if (options_.dry_run && work.large) equal_collections_.insert(work.key);
+    if (options_.dry_run && work.large && !options_.exact) equal_collections_.insert(work.key);
     ++counts_.expired;
+    if (work.has_expired_since || (work.large && options_.moment)) ++counts_.expired_since;
     return;
   }
   failures_in_row_ = 0;
@@ -726,6 +974,7 @@ void Restore::Ask(const Work& work, decltype(wire::ClientRequest::action) action
   request.key = work.client_key;
   request.quorum = options_.quorum;
   request.deadline = options_.deadline;
+  request.restore_run = options_.run;
   if (work.lease) request.deadline = std::min(options_.deadline, RestoreLease::kDeadlineMax);
   const bool is_conditional = work.chunks == Chunks::kUndecided || work.before;
   if (is_conditional && std::holds_alternative<wire::RestoreAction>(action)) {

@@ -21,6 +21,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -36,6 +37,20 @@
 #include "wire/client_message.h"
 
 namespace eddy::tools {
+
+// Keeps clients from a key while it has neither its old value nor the backup's, even if the restore
+// dies.
+class KeyHolder {
+ public:
+  using Key = std::pair<std::string, std::string>;  // bucket and key, in the cluster
+  using Held = std::move_only_function<void(Status)>;
+
+  virtual ~KeyHolder() = default;
+  // Calls `held` exactly once, now or later.
+  virtual void Hold(Key key, Held held) = 0;
+  // Of every key, held or not, unless it has failed after a write. `has_failed`: it is as before.
+  virtual void Settle(const Key& key, bool has_failed) = 0;
+};
 
 struct RestoreOptions {
   wire::QuorumOptions quorum;
@@ -63,20 +78,31 @@ struct RestoreOptions {
   // After so many records in a row that could not be stored for want of a cluster, no more are
   // taken.
   uint64_t failures_in_row_max = 100;
+
+  uint64_t run = 0;  // as in wire::ClientRequest
+  // Also deletes the keys for which the backup has no value. Requires `overwrite`, that the cluster
+  // refuses other clients, and that `equal_collections` were found since it does.
+  bool exact = false;
+  std::optional<WallTime> moment = {};  // that the backup shows
+  bool shift_expiry = false;            // by the time since that moment
+  // The cluster's buckets of the tables whose items are written like a client's.
+  std::set<std::string, std::less<>> imported_tables = {};
+  KeyHolder* holder = nullptr;  // borrowed; null: no key needs to be held, or none can be
 };
 
 struct RestoreCounts {
   uint64_t restored =
       0;  // what the backup has of the key is in the cluster, or in what it has seen
-  uint64_t tombstones = 0;  // of them, keys that are deleted in the backup
-  uint64_t back = 0;        // of them, keys of which readers see more than before
-  uint64_t there = 0;       // ... the same as in the backup
-  uint64_t newer = 0;       // ... something newer
-  uint64_t deleted = 0;     // ... nothing, since they were deleted after the backup
-  uint64_t items = 0;       // of them, items of tables that are neither newer nor deleted
-  uint64_t expired = 0;     // left out
-  uint64_t failed = 0;      // not stored for sure, or not all of it; again is no harm
-  uint64_t refused = 0;     // of those, keys for which another attempt would fail as well
+  uint64_t tombstones = 0;     // of them, keys that are deleted in the backup
+  uint64_t back = 0;           // of them, keys of which readers see more than before
+  uint64_t there = 0;          // ... the same as in the backup
+  uint64_t newer = 0;          // ... something newer
+  uint64_t deleted = 0;        // ... nothing, since they were deleted after the backup
+  uint64_t items = 0;          // of them, items of tables that are neither newer nor deleted
+  uint64_t expired = 0;        // left out
+  uint64_t expired_since = 0;  // of those, keys that had not expired at the backup's moment
+  uint64_t failed = 0;         // not stored for sure, or not all of it; again is no harm
+  uint64_t refused = 0;        // of those, keys for which another attempt would fail as well
 };
 
 // The keys that may have lost data of the backup and were not refilled, all counted as newer. By
@@ -97,6 +123,13 @@ class Restore {
   bool Ready() const { return window_.HasRoom() && !gave_up(); }
   // Requires Ready(), and a key greater than those before.
   void Take(BackupRecord record);
+  // A key of the cluster of which the backup has no record, encoded as the backup would have it.
+  // Requires Ready(), and `exact` or `dry_run`.
+  void TakeAbsent(const std::string& key);
+  // Whether stopping now would leave a collection without its last chunks.
+  bool IsWithinCollection() const;
+  // The least token of the keys that were taken, and have failed or are not done.
+  std::optional<uint64_t> FirstUnfinishedToken() const;
 
   bool idle() const { return records_under_way_ == 0; }
   // The cluster does not answer, and no more records are taken.
@@ -104,6 +137,8 @@ class Restore {
   const RestoreCounts& counts() const { return counts_; }
   const KeyAccount& account() const { return account_; }
   const UnfilledKeys& unfilled() const { return unfilled_; }
+  // The keys that `exact` has deleted, or would delete after a dry run, all counted as newer.
+  const KeyAccount& later() const { return later_; }
   // Of a dry run, by encoded key.
   const std::set<std::string>& equal_collections() const { return equal_collections_; }
   // The least key that failed.
@@ -111,14 +146,16 @@ class Restore {
 
  private:
   using Then = std::move_only_function<void()>;
-  // How much of a value to read. Of one that is too large, an outline is read.
-  enum class Detail : uint8_t { kWhole, kWholeIfCheap, kOutline };
+  // How much of a value to read. kWhole reads only an outline of one that is too large, and
+  // kSummary reads that page by page.
+  enum class Detail : uint8_t { kWhole, kSummary, kOutline };
   // What a read has found.
   struct Found {
     lattice::CausalContext context;
     std::optional<lattice::Record> record = {};  // none: only an outline was read
     std::optional<ValueSummary> value = {};      // none: the key is absent
     bool is_large = false;                       // it may have chunks
+    size_t siblings = 0;                         // that the reply shows
   };
   using TakeFound = std::move_only_function<void(const Result<Found>&)>;
   enum class Chunks : uint8_t { kUndecided, kSkipped, kSent };
@@ -133,6 +170,13 @@ class Restore {
     uint64_t bytes = 0;           // of that record, in the window
     bool is_tombstone = false;
     bool is_expired = false;
+    bool has_expired_since = false;  // the backup's moment
+    bool is_later = false;           // the cluster has a value, and the backup has none
+    WallTime taken_at = {};          // decides what has expired in all its summaries
+    WallTime expires_at = lattice::Sibling::kNever;
+    std::optional<std::chrono::milliseconds> shift = {};  // of its expiries
+    bool is_touched = false;                              // some write may have been stored
+    bool has_ended_lease = false;
     std::optional<KeyOutcome> outcome = {};  // none: the backup has no value
     std::optional<Error> error = {};
     size_t open = 0;  // records that are taken and not done
@@ -161,7 +205,9 @@ class Restore {
   WallTime Now() const { return options_.now ? options_.now() : WallTime{}; }
   // What is worth restoring of the key's own record, so that readers see what they would have
   // seen by now; nullopt: nothing any more.
-  std::optional<lattice::Record> LivePartOf(const Work& work) const;
+  std::optional<lattice::Record> LivePartOf(const Work& work, WallTime now) const;
+  WorkPointer Begin(const std::string& key);
+  void ShiftExpiry(Work* work) const;
   void TakeOwnRecord(const WorkPointer& work, lattice::Record record);
   void TakeChunk(const WorkPointer& work, BackupRecord chunk);
   uint64_t Open(Work* work, const lattice::Record& record);
@@ -175,6 +221,21 @@ class Restore {
   // For GetAction::words; `command` may be empty.
   std::string WordsOfRead(const Work& work, std::string_view command) const;
   void Read(const WorkPointer& work, Detail detail, TakeFound take);
+  // Adds the records from this one on (wire::kChunkPageActor) to `found.value`.
+  void ReadPages(const WorkPointer& work, uint64_t first, Found found, TakeFound take);
+  // Whether its old dots cannot be used, so that it is never merged.
+  bool NeedsNewDots(const Work& work) const { return options_.is_copy || work.shift; }
+  // Of such a key, which is absent.
+  bool StaysDeleted(const Work& work, const lattice::CausalContext& there) const;
+  bool MayClear(const Work& work) const;
+  // These call `then`, unless the key fails.
+  void Hold(const WorkPointer& work, Then then);
+  void EndLease(const WorkPointer& work, const lattice::CausalContext& there, Then then);
+  // Deletes the cluster's value, because the backup has none.
+  void Remove(const WorkPointer& work);
+  // For RestoreOptions::imported_tables. An empty item is an absent one.
+  void CompareItem(const WorkPointer& work, lattice::Record there);
+  void PutItem(const WorkPointer& work, std::string item, const lattice::Record& there);
   // Reads the key, and decides.
   void Look(const WorkPointer& work);
   void Compare(const WorkPointer& work, const lattice::Record& there);
@@ -196,6 +257,7 @@ class Restore {
 
   // The decisions: the key's own record and its chunks are sent, or nothing is.
   void Write(const WorkPointer& work, std::optional<KeyOutcome> outcome);
+  void SendOwnRecord(const WorkPointer& work);
   void Skip(const WorkPointer& work, std::optional<KeyOutcome> outcome);
   void Refuse(const WorkPointer& work, Error error);
   // The key's own record is done.
@@ -221,6 +283,8 @@ class Restore {
   KeyAccount account_;
   std::set<std::string> equal_collections_;
   UnfilledKeys unfilled_;
+  KeyAccount later_;
+  std::multiset<uint64_t> open_tokens_;
   bool may_clear_ = true;  // until a cleared key fails
   uint64_t failures_in_row_ = 0;
   std::optional<std::string> first_failed_;

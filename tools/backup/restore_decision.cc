@@ -81,7 +81,7 @@ bool HasSeenAnyOf(const lattice::CausalContext& context, const Record& record) {
 }
 
 bool ShowSameValue(const Record& saved, const Record& there, const KeyRules& rules, WallTime now) {
-  if (saved.siblings() == there.siblings()) return true;
+  if (saved.siblings() == there.siblings() && saved.marks() == there.marks()) return true;
   const std::vector<Sibling> ours = StandaloneSiblings(saved, rules, now);
   const std::vector<Sibling> theirs = StandaloneSiblings(there, rules, now);
   if (!rules.is_item) return ValueSummary(theirs, now).Matches(ValueSummary(ours, now));
@@ -89,6 +89,20 @@ bool ShowSameValue(const Record& saved, const Record& there, const KeyRules& rul
   return std::ranges::equal(ours, theirs, [](const Sibling& one, const Sibling& other) {
     return tables::StoredItem(one.value).item() == tables::StoredItem(other.value).item();
   });
+}
+
+bool HasExpiry(const Record& record) {
+  return std::ranges::any_of(record.siblings(), [](const Sibling& sibling) {
+    return sibling.expires_at != Sibling::kNever;
+  });
+}
+
+Record WithLaterExpiries(const Record& record, std::chrono::milliseconds shift) {
+  std::vector<Sibling> siblings = record.siblings();
+  for (Sibling& sibling : siblings) {
+    if (sibling.expires_at < Sibling::kNever - shift) sibling.expires_at += shift;
+  }
+  return *Record::FromParts(record.context(), std::move(siblings), record.marks());
 }
 
 Record RewrittenRecord(const Record& saved, lattice::CausalContext there, const KeyRules& rules,

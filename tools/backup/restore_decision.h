@@ -43,6 +43,11 @@ bool ShowSameValue(const lattice::Record& saved, const lattice::Record& there,
 lattice::Record RewrittenRecord(const lattice::Record& saved, lattice::CausalContext there,
                                 const KeyRules& rules, WallTime now);
 
+// Whether it, or any part of it, expires.
+bool HasExpiry(const lattice::Record& record);
+// With all expiries so much later. Its writes need new dots before they are stored.
+lattice::Record WithLaterExpiries(const lattice::Record& record, std::chrono::milliseconds shift);
+
 types::Type TypeShown(const lattice::Record& record, WallTime now);
 bool HasSeenAllOf(const lattice::CausalContext& context, const lattice::Record& record);
 bool HasSeenAnyOf(const lattice::CausalContext& context, const lattice::Record& record);

@@ -81,6 +81,12 @@ void ReplaceReleasedExpiry(const lattice::CausalContext& there, lattice::Record*
   own->Delete(released);
 }
 
+lattice::Record EndOfLease(const lattice::CausalContext& there) {
+  lattice::CausalContext context;
+  context.Add({wire::kRestoreLeaseActor, 0, there.LastOf(wire::kRestoreLeaseActor).last + 1});
+  return *lattice::Record::FromParts(std::move(context), {});
+}
+
 RestoreLease::RestoreLease(lattice::Record* own, const lattice::CausalContext& there, WallTime now,
                            Duration deadline)
     : actor_(LeaseExpiryActorOf(*own)),

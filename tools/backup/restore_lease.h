@@ -32,6 +32,9 @@ bool IsChangedSince(lattice::CausalContext saved, const lattice::CausalContext& 
 // If `own` has an expiry that is new to the key, makes it replace the one that a release wrote.
 void ReplaceReleasedExpiry(const lattice::CausalContext& there, lattice::Record* own);
 
+// To be joined with a key whose lease still lasts: ends the lease, so that the key can be deleted.
+lattice::Record EndOfLease(const lattice::CausalContext& there);
+
 class RestoreLease {
  public:
   // Of a request under a lease. It keeps the lease shorter than two minutes.

@@ -205,6 +205,7 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
         name == cluster::Settings::kReplicasFromName)
       continue;
     if (name == insight::LostBuckets::kSetting || IsTableSetting(name)) continue;
+    if (name.starts_with(cluster::Settings::kRecordPrefix)) continue;
     if (name == insight::kLeadersSetting) continue;  // it names the nodes of another cluster
     const auto there = target.settings.find(name);
     if (there != target.settings.end()) {

@@ -1,6 +1,7 @@
 #include "tools/ctl/interrupt.h"
 
 #include <csignal>
+#include <initializer_list>
 
 namespace eddy::tools {
 
@@ -19,5 +20,11 @@ void CatchInterrupt() {
 }
 
 bool Interrupted() { return interrupted != 0; }
+
+void CatchHangUp() {
+  for (const int number : {SIGHUP, SIGTERM}) {
+    if (std::signal(number, [](int) { interrupted = 1; }) == SIG_IGN) std::signal(number, SIG_IGN);
+  }
+}
 
 }  // namespace eddy::tools

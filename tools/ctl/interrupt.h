@@ -6,5 +6,7 @@ namespace eddy::tools {
 
 void CatchInterrupt();
 bool Interrupted();
+// SIGHUP and SIGTERM count as Ctrl-C too, unless they are ignored, as under nohup.
+void CatchHangUp();
 
 }  // namespace eddy::tools

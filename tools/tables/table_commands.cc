@@ -19,6 +19,7 @@
 #include "model/tables/item_key.h"
 #include "model/tables/number.h"
 #include "server/insight/cluster_verdict.h"
+#include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
 #include "tools/ctl/session.h"
@@ -230,6 +231,15 @@ ExitCode ShowTable(const GlobalOptions& global, const TableOptions& options) {
     return ExitCode::kOk;
   }
   output.Line("table        " + options.table);
+  if (const std::string state = table->value("TableStatus", "ACTIVE"); state != "ACTIVE")
+    output.Line("state        " + LowerCase(state));
+  if (const auto status = AskStatus(global)) {
+    for (const insight::RestoreView& restore : AskRestores(global, *status)) {
+      if (std::ranges::count(restore.tables, options.table) == 0) continue;
+      output.Paragraph("restore      " + restore.Say());
+      PrintRestoreCommands(output, restore);
+    }
+  }
   output.Line("keys         " + SayKeySchema(KeysOf(*table, *table)));
   output.Line("consistency  " + table->value("EddyConsistency", ""));
   if (placement) {

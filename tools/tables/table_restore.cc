@@ -8,10 +8,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/check.h"
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "model/tables/stored_item.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/json_input.h"
 
@@ -19,7 +17,7 @@ namespace eddy::tools {
 
 namespace {
 
-// A table that a restore has created has this tag until the restore has added the indexes. A
+// With old nodes, a new table has this tag until the restore has added the indexes. A
 // repeated restore tells by it that nobody has dropped them on purpose.
 constexpr const char* kIndexesFollowTag = "eddy:restore";
 
@@ -64,33 +62,16 @@ std::string WrongWithTableName(const std::string& name) {
              : "a table's name has 3 to 255 letters, digits, '_', '-' or '.'";
 }
 
-void StripStreamEvents(lattice::Record* record) {
-  const auto has_events = [](const lattice::Sibling& sibling) {
-    return !tables::StoredItem(sibling.value).events().empty();
-  };
-  if (std::ranges::none_of(record->siblings(), has_events)) return;
-  std::vector<lattice::Sibling> kept;
-  for (lattice::Sibling sibling : record->siblings()) {
-    if (auto plain = tables::StoredItem::WithoutEvents(sibling.value)) {
-      if (plain->empty()) continue;
-      sibling.value = *std::move(plain);
-    }
-    kept.push_back(std::move(sibling));
-  }
-  auto stripped = lattice::Record::FromParts(record->context(), std::move(kept), record->marks());
-  CHECK(stripped.has_value());
-  *record = *std::move(stripped);
-}
-
 Result<TableRestore> TableRestore::Choose(const GlobalOptions& global, const SettingValues& backup,
                                           const TableScope& scope) {
   TableRestore restore(global);
+  restore.has_old_nodes_ = scope.has_old_nodes;
   restore.id_min_ = NextTableIdIn(backup);
   std::vector<std::string> names;
   for (auto& [name, table] : TablesIn(backup)) {
     names.push_back(name);
     if (!scope.table.empty() && name != scope.table) continue;
-    if (!scope.bucket.empty() && table.parent != scope.bucket) continue;
+    if (!scope.bucket.empty() && ListedParent(table.parent) != scope.bucket) continue;
     restore.chosen_.insert(table.Bucket());
     restore.tables_.emplace(scope.as.empty() ? name : scope.as, std::move(table));
   }
@@ -125,24 +106,37 @@ void TableRestore::Plan(const SettingValues& cluster, const SettingsPlan& settin
                           .needs_other_name = true});
       return true;
     }
-    // Restored items replace the stored ones as they are, so the stream would miss the changes.
+    // Joined items replace the stored ones as they are, so the stream would miss the changes.
     // One that is closing would lose the records that still wait in the items.
-    if (HasOpenStream(cluster, there->second)) {
+    const bool has_stream = HasOpenStream(cluster, there->second);
+    if (has_stream && has_old_nodes_) {
       refused_.push_back(
           {.table = saved.name,
            .why = fmt::format("this cluster's table {0} has a stream, which would miss the "
-                              "restored items. Turn it off and wait until it has closed, with "
+                              "restored items until the upgrade is finished. Turn it off and wait "
+                              "until it has closed, with "
                               "'eddyctl table set {0} stream=off'",
                               name),
            .needs_other_name = true});
       return true;
     }
-    has_live_indexes_ = has_live_indexes_ || !there->second.indexes.empty();
+    if (has_stream || !there->second.indexes.empty()) {
+      has_stale_indexes_ = has_old_nodes_;
+      if (!has_old_nodes_) imported_.insert(there->second.Bucket());
+    }
     buckets_[saved.Bucket()] = there->second.Bucket();
     return false;
   });
-  for (const std::string& name : Names()) {
-    NoteDifferences(name, present.contains(name) ? &present.at(name) : nullptr);
+  const insight::LostBuckets lost = LostBucketsIn(cluster);
+  for (const auto& [name, saved] : tables_) {
+    const bool is_present = present.contains(name);
+    NoteDifferences(name, is_present ? &present.at(name) : nullptr);
+    if (!is_present) missing_.insert(name);
+    insight::Table table = is_present ? present.at(name) : saved;
+    if (has_old_nodes_ || MarkIndexesFollow(&table, false) ||
+        (is_present && lost.Contains(ListedParent(table.parent)))) {
+      rebuilt_.push_back(name);
+    }
   }
 }
 
@@ -161,7 +155,7 @@ void TableRestore::NoteDifferences(const std::string& name, const insight::Table
                     "in the backup, call UpdateTimeToLive with attribute {}.",
                     name, Quoted(saved.ttl_attribute)));
   }
-  if (saved.stream) {
+  if (saved.stream && (there == nullptr || !there->stream)) {
     warnings_.push_back(fmt::format(
         "Table {0} has its stream off. To begin a new one after the restore: eddyctl table set {0} "
         "stream={1}",
@@ -203,15 +197,21 @@ Status TableRestore::CreateMissing() {
     if (!*table) {
       made.name = name;
       made.newest_id = made.id = (*next_id)++;
-      made.indexes.clear();
+      if (has_old_nodes_) made.indexes.clear();
+      // No member can know the table without its indexes, so they need no backfill.
+      for (insight::TableIndex& index : made.indexes) {
+        made.newest_id = index.id = (*next_id)++;
+        index.building_id = index.retired_id = 0;
+      }
       made.stream.reset();
       // A copy is often made to get back what TTL has deleted.
       if (name != saved.name) made.ttl_attribute.clear();
       // Like the copy of a bucket, it spends no disk space on a history.
       made.point_in_time = made.point_in_time && name == saved.name;
-      MarkIndexesFollow(&made, !saved.indexes.empty());
+      MarkIndexesFollow(&made, has_old_nodes_ && !saved.indexes.empty());
     }
-    if (made.keys != saved.keys || made.stream) return TableWasChanged(name);
+    if (made.keys != saved.keys || (made.stream && has_old_nodes_)) return TableWasChanged(name);
+    if (!has_old_nodes_ && (made.stream || !made.indexes.empty())) imported_.insert(made.Bucket());
     buckets_[saved.Bucket()] = made.Bucket();
     *table = std::move(made);
     return {};
@@ -224,8 +224,7 @@ const std::string* TableRestore::BucketFor(std::string_view saved) const {
   return found == buckets_.end() ? nullptr : &found->second;
 }
 
-Status TableRestore::RebuildIndexes() {
-  if (tables_.empty()) return {};
+Status TableRestore::BeginRebuilds() {
   const auto renew = [&](const std::string& name, std::optional<insight::Table>* edited,
                          uint64_t* next_id) -> Status {
     const insight::Table& saved = tables_.at(name);
@@ -243,7 +242,11 @@ Status TableRestore::RebuildIndexes() {
     RenewIndexes(&table, next_id);
     return {};
   };
-  if (Status begun = ChangeTables(*global_, Names(), id_min_, renew); !begun) return begun;
+  return ChangeTables(*global_, rebuilt_, id_min_, renew);
+}
+
+Status TableRestore::AwaitRebuilds() const {
+  if (rebuilt_.empty()) return {};
   const auto lost = AskLostBuckets(*global_);
   if (!lost) return std::unexpected(lost.error());
   for (const auto& [name, saved] : tables_) {
@@ -253,7 +256,7 @@ Status TableRestore::RebuildIndexes() {
                             "data, is reopened: 'eddyctl doctor' says how",
                             name));
   }
-  return WaitForIndexes(*global_, Names());
+  return WaitForIndexes(*global_, rebuilt_);
 }
 
 }  // namespace eddy::tools

@@ -1,7 +1,9 @@
 // The tables of a restore. A table that the cluster lacks is created under a new id, so its items
-// go to another hidden bucket than they came from. Index entries are not restored: the nodes build
-// all indexes anew from the items. A new table gets its indexes only then, so that it never has an
-// incomplete one. Streams are not restored, and stay off. One thread.
+// go to another hidden bucket than they came from. Index entries and streams are not restored: in a
+// table that has any, the nodes write each item like a client's.
+//
+// Nodes of version 0.4 cannot do that. With them, items are joined, indexes are rebuilt afterwards,
+// and a table with a stream is refused. One thread.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +15,6 @@
 #include <vector>
 
 #include "base/status.h"
-#include "model/record/record.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/command.h"
 #include "tools/tables/table_settings.h"
@@ -23,13 +24,11 @@ namespace eddy::tools {
 // Empty if DynamoDB's API takes the name.
 std::string WrongWithTableName(const std::string& name);
 
-// Removes the changes that wait in an item for its table's stream.
-void StripStreamEvents(lattice::Record* record);
-
 struct TableScope {
-  std::string table = {};   // not empty: only this one
-  std::string as = {};      // its name in the cluster, if that is another
-  std::string bucket = {};  // not empty: only the tables with this parent
+  std::string table = {};      // not empty: only this one
+  std::string as = {};         // its name in the cluster, if that is another
+  std::string bucket = {};     // not empty: only the tables with this parent
+  bool has_old_nodes = false;  // the cluster's format is that of version 0.4 or older
 };
 
 class TableRestore {
@@ -55,17 +54,22 @@ class TableRestore {
   bool IsChosen(std::string_view saved) const { return chosen_.contains(saved); }
   // How the cluster's tables will differ from the backup's, one sentence each.
   const std::vector<std::string>& warnings() const { return warnings_; }
-  // Whether a table that the cluster has already has indexes, which lack the restored items until
-  // RebuildIndexes has ended.
-  bool has_live_indexes() const { return has_live_indexes_; }
+  // Whether a table that the cluster has already has indexes that lack the restored items until
+  // they are rebuilt.
+  bool has_stale_indexes() const { return has_stale_indexes_; }
+  // The names of those that the cluster lacks.
+  const std::set<std::string>& missing() const { return missing_; }
+  // As RestoreOptions::imported_tables.
+  const std::set<std::string, std::less<>>& imported() const { return imported_; }
 
   [[nodiscard]] Status CreateMissing();
   // Where the rows of one of the backup's hidden buckets go. Null: nowhere, or to a table that
   // CreateMissing has yet to create.
   const std::string* BucketFor(std::string_view saved) const;
-  // Ends when the indexes are complete; otherwise as WaitForIndexes.
-  [[nodiscard]] Status RebuildIndexes();
-
+  // Has the nodes rebuild the indexes that may lack entries, after a loss or with old nodes.
+  [[nodiscard]] Status BeginRebuilds();
+  // Ends when those are complete; otherwise as WaitForIndexes.
+  [[nodiscard]] Status AwaitRebuilds() const;
   std::vector<std::string> Names() const;
 
  private:
@@ -81,7 +85,11 @@ class TableRestore {
   std::vector<Refusal> refused_;
   std::set<std::string, std::less<>> chosen_;
   std::vector<std::string> warnings_;
-  bool has_live_indexes_ = false;
+  bool has_old_nodes_ = false;
+  bool has_stale_indexes_ = false;
+  std::set<std::string> missing_;
+  std::set<std::string, std::less<>> imported_;
+  std::vector<std::string> rebuilt_;
   std::map<std::string, std::string, std::less<>> buckets_;
 };
 

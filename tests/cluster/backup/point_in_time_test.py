@@ -244,7 +244,7 @@ class ProcedureTest(PastCase):
         self.assertIn(f"{flush}  deleted keys: all", self.ctl("backup", "list", self.backups))
         moment = second_of(flush) - PRECISION_SECONDS
         for number in range(3):
-            self.restore(f"redis:{number}", iso(moment))
+            self.restore(f"redis:{number}", iso(moment), "--exact", "--yes")
 
         jobs, items = list(map(int, queue.ask("LRANGE", "jobs", 0, -1))), sorted(map(int, cart.ask("HKEYS", "cart")))
         for numbers in (jobs, items):

@@ -339,10 +339,11 @@ class OperatorTest(StreamsCase):
         try:
             self.db.delete_item(TableName=name, Key=typed({"id": "a"}))
             self.db.update_table(TableName=name, **OFF)
-            refused = self.node.ctl("backup", "restore", folder, "--table", name, "--overwrite", "--yes")
-            self.assertIn(b"until it has closed", refused.stderr)
+            refused = self.node.ctl("backup", "restore", folder, "--table", name, "--overwrite", "--yes", "--timeout", "2s")
+            self.assertNotEqual(refused.returncode, harness.OK, refused)
         finally:
             self.set_disks_full(False)
+        self.ctl("backup", "restore", folder, "--table", name, "--overwrite", "--yes")
         self.assertEqual([record["eventName"] for record in Consumer(self.streams, arn).wait_for_end()], ["INSERT", "REMOVE"])
 
     def test_a_delete_on_full_disks_reaches_the_stream_when_there_is_space(self):
@@ -398,7 +399,7 @@ class OperatorTest(StreamsCase):
         harness.wait_until(lambda: json.loads(self.ctl("table", "show", name, "--json"))["EddyStream"].get("Records") == 0,
                            "only the new stream to count")
 
-    def test_a_restore_leaves_streams_off_and_does_not_merge_into_one(self):
+    def test_a_restore_adds_to_a_stream_and_gives_a_copy_none(self):
         name, arn = self.table()
         self.ctl("table", "set", name, "point_in_time=true")
         for key in "ab":
@@ -410,9 +411,6 @@ class OperatorTest(StreamsCase):
         restore = ("backup", "restore", folder, "--table", name, "--at", moment, "--over-deletes")
         both = [{"id": key, "n": 1} for key in "ab"]
 
-        refused = self.node.ctl(*restore)
-        self.assertEqual(refused.returncode, harness.REFUSED, refused)
-        self.assertRegex(refused.stderr.decode(), "has a stream.*eddyctl --node .*table set .*stream=off.*--as")
         self.ctl(*restore, "--as", "copy")
         self.assertCountEqual(all_items(self.db.scan, TableName="copy"), both)
         self.assertNotIn("LatestStreamArn", self.db.describe_table(TableName="copy")["Table"])
@@ -422,10 +420,10 @@ class OperatorTest(StreamsCase):
         self.assertIn(b"stream=new_and_old_images", self.node.ctl("table", "set", "copy", "stream=on").stdout)
         self.ctl("table", "set", "copy", "stream=off")
 
-        self.ctl("table", "set", name, "stream=off")
         self.ctl(*restore)
+        self.ctl("table", "set", name, "stream=off")
         self.assertCountEqual(all_items(self.db.scan, TableName=name), both)
-        self.assertEqual(len(Consumer(self.streams, arn).wait_for_end()), 3)
+        self.assertEqual(len(Consumer(self.streams, arn).wait_for_end()), 4)
         self.ctl("table", "set", name, "stream=new_image")
         arn = self.db.describe_table(TableName=name)["Table"]["LatestStreamArn"]
         self.wait_for_status(arn, "ENABLED")

@@ -11,7 +11,9 @@
 
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
+#include "node/cluster/settings.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/occupied_buckets.h"
@@ -34,13 +36,20 @@ Status ClusterRestore::Read() {
     }
     for (const auto& made : shown->at("made")) {
       // The restore and the nodes change tables on the way.
-      if (IsTableSetting(made.at("changes").at(0).at("name").get<std::string>())) continue;
+      const auto name = made.at("changes").at(0).at("name").get<std::string>();
+      if (IsTableSetting(name) || name.starts_with(cluster::Settings::kRecordPrefix)) continue;
       resumes_ = made.at("by").get<std::string>().contains(unfinished_);
     }
   } catch (const nlohmann::json::exception&) {
     return std::unexpected(kUnreadable);
   }
   return {};
+}
+
+bool ClusterRestore::HasLockedKeys(const std::string& bucket) const {
+  return std::ranges::any_of(RestoresIn(target_.settings), [&](const insight::RestoreRecord& each) {
+    return each.LocksKeysOf(bucket);
+  });
 }
 
 void ClusterRestore::Assume(const BucketSettings& buckets) {
@@ -53,7 +62,7 @@ void ClusterRestore::SetMembers(const wire::NodeStatus& status) {
 
 Result<bool> ClusterRestore::IsNew() const {
   // Listings of keys leave out items.
-  if (!TablesIn(target_.settings).empty()) return false;
+  if (!TablesIn(target_.settings).empty() || HasLockedKeys("")) return false;
   // A cluster with users may have dropped the backup's on purpose, so deleted keys count there.
   if (HasUsers(target_.settings)) return WasNeverWritten(global_, "");
   const auto occupied = OccupiedBuckets(global_, {""});
@@ -76,9 +85,12 @@ Status ClusterRestore::Plan(const SettingValues& backup, const SettingsScope& sc
   SettingsScope in_use = scope;
   in_use.add = scope.add || resumes_;
   plan_ = PlanSettings(backup, target_, in_use);
-  auto occupied = OccupiedBuckets(global_, plan_.unused);
+  std::set<std::string> readable;
+  for (const std::string& bucket : plan_.unused)
+    (HasLockedKeys(bucket) ? target_.occupied : readable).insert(bucket);
+  auto occupied = OccupiedBuckets(global_, readable);
   if (!occupied) return std::unexpected(occupied.error());
-  target_.occupied = *std::move(occupied);
+  target_.occupied.merge(*occupied);
   for (const auto& [name, table] : TablesIn(target_.settings))
     target_.occupied.emplace(ListedParent(table.parent));
   // A bucket that an interrupted restore created has its keys, and only remains to be closed.
@@ -110,9 +122,12 @@ Status ClusterRestore::ApplyBeforeKeys() {
   return applied;
 }
 
-Status ClusterRestore::ApplyAfterKeys() { return Apply(plan_.after_keys, "restore"); }
+Status ClusterRestore::ApplyAfterKeys(const nlohmann::ordered_json& also) {
+  return Apply(plan_.after_keys, "restore", &also);
+}
 
-Status ClusterRestore::Apply(const SettingValues& values, const std::string& by) {
+Status ClusterRestore::Apply(const SettingValues& values, const std::string& by,
+                             const nlohmann::ordered_json* also) {
   // The rest of a call is for the names of the unused buckets.
   constexpr size_t kBatchBytesMax = wire::kAdminArgumentsBytesMax / 2;
   constexpr size_t kChangeOverheadBytes = 64;
@@ -136,6 +151,8 @@ Status ClusterRestore::Apply(const SettingValues& values, const std::string& by)
                          {"value", ParseNodeAnswer(next->second)},
                          {"seen", versions_[next->first]}});
     }
+    if (next == ordered.end() && also != nullptr)
+      changes.insert(changes.end(), also->begin(), also->end());
     const auto made =
         ChangeSettings(global_, std::move(changes), unused, fmt::format("{}, {}", by, Somebody()));
     if (!made) return std::unexpected(made.error());

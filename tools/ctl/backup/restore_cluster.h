@@ -6,6 +6,8 @@
 #include <map>
 #include <string>
 
+#include <nlohmann/json_fwd.hpp>
+
 #include "base/status.h"
 #include "tools/backup/restore_settings.h"
 #include "tools/ctl/command.h"
@@ -22,6 +24,8 @@ class ClusterRestore {
   // What the cluster has now. kDenied if the user may not see that.
   [[nodiscard]] Status Read();
   const SettingValues& current() const { return target_.settings; }
+  // Whether a restore has locked keys of the bucket, or of any if the name is empty.
+  bool HasLockedKeys(const std::string& bucket) const;
   // Instead of Read, for a user who may only see the buckets.
   void Assume(const BucketSettings& buckets);
 
@@ -35,11 +39,13 @@ class ClusterRestore {
   // Each returns when every member that answers uses the new settings. If the nodes refuse the
   // bucket properties, ApplyBeforeKeys still restores the users and functions before it fails.
   [[nodiscard]] Status ApplyBeforeKeys();
-  [[nodiscard]] Status ApplyAfterKeys();
+  // `also`: changes that go with the last ones, after which this user may be locked out.
+  [[nodiscard]] Status ApplyAfterKeys(const nlohmann::ordered_json& also);
 
  private:
   [[nodiscard]] Result<bool> IsNew() const;
-  [[nodiscard]] Status Apply(const SettingValues& values, const std::string& by);
+  [[nodiscard]] Status Apply(const SettingValues& values, const std::string& by,
+                             const nlohmann::ordered_json* also = nullptr);
 
   const GlobalOptions& global_;
   const std::string unfinished_;  // the author of the changes before the keys

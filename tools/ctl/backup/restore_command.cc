@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "base/figures.h"
 #include "base/limits.h"
@@ -25,6 +26,7 @@
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/session.h"
+#include "wire/restore_request.h"
 
 namespace eddy::tools {
 
@@ -42,10 +44,24 @@ Result<uint64_t> TokenFrom(const std::string& text) {
           Quoted(text)));
 }
 
-// Whether any member, even one that is down, may ignore leases. An old node reports no format.
-bool MayHaveOldMembers(const wire::NodeStatus& status) {
+// That all members can read, even those that are down. An old node reports none.
+uint64_t CommonFormatIn(const wire::NodeStatus& status) {
   const auto format = std::ranges::find(status.counters, "now_common_format", &wire::Counter::name);
-  return format == status.counters.end() || format->value < storage::kFormatOfRestoreLeases;
+  return format == status.counters.end() ? 0 : format->value;
+}
+
+// The last second that the chosen backup covers.
+Result<uint64_t> LatestCoveredTime(const RestoreFlags& flags) {
+  const auto place = OpenBackupPlace(flags.location);
+  if (!place) return std::unexpected(place.error());
+  const auto list = (*place)->List();
+  if (!list) return std::unexpected(list.error());
+  const auto found = ChooseBackup(flags.location, *list, flags.id);
+  if (!found) return std::unexpected(found.error());
+  if (found->manifest->history) return found->manifest->history->until();
+  return Fail(
+      Code::kConflict,
+      "nothing was restored: this backup has no history. Leave out --at to restore its own time");
 }
 
 // Empty if --as is absent or right.
@@ -69,6 +85,7 @@ class RestoreWork {
         source_(output_, flags_) {
     flags_.options.deadline = global.timeout;
     flags_.options.is_copy = flags_.copies_bucket();
+    flags_.options.overwrite |= flags_.options.exact;
     flags_.options.over_deletes |= flags_.options.overwrite || flags_.options.is_copy;
   }
 
@@ -79,9 +96,12 @@ class RestoreWork {
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!overwritten) return output_.Fail(overwritten.error());
     if (const auto ended = plan_->AskConsent(*overwritten)) return *ended;
+    CatchHangUp();
     if (const auto ended = plan_->ApplyBeforeKeys()) return *ended;
-    auto keys = RunPass(flags_.options);
-    return keys ? Complete(*std::move(keys)) : output_.Fail(keys.error());
+    if (Status recorded = BeginRecord(); !recorded) return output_.Fail(recorded.error());
+    auto keys = RestoreKeys();
+    return keys ? Complete(*std::move(keys))
+                : StopWith(keys.error(), ExitCodeOf(keys.error().code));
   }
 
  private:
@@ -95,19 +115,113 @@ class RestoreWork {
       if (!token) return output_.FailOutsideCluster(token.error());
       from_ = *token;
     }
+    if (flags_.at_latest) {
+      const auto latest = LatestCoveredTime(flags_);
+      if (!latest) return output_.FailOutsideCluster(latest.error());
+      flags_.at = *latest;
+    }
     if (Status found = source_.Find(); !found) return output_.FailOutsideCluster(found.error());
     const auto status = ReachCluster();
     if (!status) return output_.Fail(status.error());
-    flags_.options.has_old_members = MayHaveOldMembers(*status);
+    status_ = *status;
+    if (Status possible = CompleteOptions(); !possible) return output_.Fail(possible.error());
     CatchInterrupt();
     if (const auto ended = source_.Verify()) return ended;
     const Status opened = source_.Open();
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!opened) return output_.Fail(opened.error());
-    const Status planned = plan_.emplace(global_, flags_, &source_).Make(*status);
+    const Status planned =
+        plan_.emplace(global_, flags_, &source_).Make(status_, from_, clock_.Now());
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!planned) return output_.Fail(planned.error());
+    from_ = plan_->first_token();
     return std::nullopt;
+  }
+
+  Status CompleteOptions() {
+    RestoreOptions& options = flags_.options;
+    options.has_old_members = CommonFormatIn(status_) < storage::kFormatOfRestoreLeases;
+    if (CommonFormatIn(status_) >= storage::kFormatOfRecords) options.run = wire::kUnrecordedRun;
+    options.moment = source_.time().Moment();
+    if (options.exact && flags_.has_old_nodes()) {
+      return Fail(Code::kConflict,
+                  "nothing was restored: --exact needs all nodes on version 0.5, with the upgrade "
+                  "finished ('eddyctl upgrade status'). Until then, stop the clients, delete all "
+                  "keys of the target, and use --overwrite");
+    }
+    if (options.shift_expiry && !options.moment) {
+      return Fail(Code::kInvalidArgument,
+                  "nothing was restored: --shift-expiry needs a backup, because copied directories "
+                  "do not tell their time");
+    }
+    const auto clock = AskClock(global_);
+    if (!clock) return std::unexpected(clock.error());
+    clock_ = *clock;
+    return {};
+  }
+
+  // A restore that is not exact also runs where the cluster cannot record it.
+  Status BeginRecord() {
+    const std::vector<wire::MemberStatus> members = CurrentMembers(status_);
+    const auto reachable = std::ranges::count_if(members, &wire::MemberStatus::reachable);
+    Status begun;
+    if (flags_.has_old_nodes()) {
+      begun = Fail(Code::kUnsupported, "that needs a finished upgrade to version 0.5");
+    } else if (2 * reachable <= std::ssize(members) && !flags_.options.exact) {
+      begun = Fail(Code::kUnsupported, "that needs a majority of the members");
+    } else {
+      begun = recorder_.emplace(global_, clock_).Begin(plan_->record());
+    }
+    if (begun) {
+      flags_.options.run = plan_->record().run;
+      from_ = recorder_->Record().token;
+      return {};
+    }
+    recorder_.reset();
+    const Error& error = begun.error();
+    if (error.code == Code::kConflict) return begun;
+    if (flags_.options.exact || (error.code != Code::kUnsupported && error.code != Code::kDenied &&
+                                 error.code != Code::kTooLarge)) {
+      return Fail(
+          error.code,
+          "no keys were restored, because the cluster could not record the restore: " + error.text);
+    }
+    output_.Aside(
+        fmt::format("WARNING: the cluster does not record this restore ({}). If it is killed, run "
+                    "it again, because nothing will show that it is unfinished.",
+                    error.text));
+    return {};
+  }
+
+  Result<RestoredKeys> RestoreKeys() {
+    RestoreOptions& options = flags_.options;
+    Status ready = recorder_ ? recorder_->AwaitLocks() : Status();
+    if (ready) ready = plan_->CreateTables();
+    if (!ready) return Fail(ready.error().code, "no keys were restored: " + ready.error().text);
+    if (options.exact) completion_.regions = recorder_->AwaitRegions();
+    if (options.exact && !options.equal_collections.empty()) {
+      // Clients could still write when these were compared.
+      const std::set<std::string> were_equal = std::exchange(options.equal_collections, {});
+      auto compared = RunPass(DryOptions(), {.from = from_, .only = &were_equal});
+      if (!compared) return compared;
+      options.equal_collections = std::move(compared->equal_collections);
+    }
+    LiveKeys live(global_, status_, client_.get(), options.run);
+    auto keys = RunPass(options, {.from = from_,
+                                  .live = options.exact ? &live : nullptr,
+                                  .recorder = recorder_ ? &*recorder_ : nullptr});
+    if (keys && !options.exact) {
+      keys->later = std::move(preview_.later);
+      keys->listed = std::move(preview_.listed);
+    }
+    return keys;
+  }
+
+  RestoreOptions DryOptions() const {
+    RestoreOptions dry = flags_.options;
+    dry.dry_run = true;
+    dry.over_deletes = false;
+    return dry;
   }
 
   Result<wire::NodeStatus> ReachCluster() {
@@ -126,13 +240,13 @@ class RestoreWork {
     return *status;
   }
 
-  Result<RestoredKeys> RunPass(RestoreOptions options) {
+  Result<RestoredKeys> RunPass(RestoreOptions options, const RestorePass::Scope& scope) {
     const auto terms = AskTerms(global_);
     if (!terms) return std::unexpected(terms.error());
     options.now = [clock = terms->clock] { return clock.Now(); };
     options.buckets_now = terms->buckets;
     options.command = source_.Again().Text();
-    return RestorePass(output_, flags_, *plan_, &source_, from_)
+    return RestorePass(output_, flags_, *plan_, &source_, scope)
         .Run(client_.get(), std::move(options));
   }
 
@@ -140,41 +254,100 @@ class RestoreWork {
   Result<std::vector<std::string>> FindOverwritten() {
     std::vector<std::string> losses;
     if (!flags_.options.overwrite) return losses;
-    RestoreOptions dry = flags_.options;
-    dry.dry_run = true;
-    dry.over_deletes = false;
-    auto keys = RunPass(std::move(dry));
+    LiveKeys live(global_, status_, client_.get(), flags_.options.run);
+    auto keys = RunPass(DryOptions(), {.from = from_, .live = &live});
     if (!keys) return std::unexpected(keys.error());
     flags_.options.equal_collections = std::move(keys->equal_collections);
+    if (flags_.options.exact && source_.is_damaged()) {
+      return Fail(Code::kCorruption,
+                  "nothing was restored: the backup is damaged, so it cannot be restored exactly. "
+                  "Use another backup, or --overwrite");
+    }
+    if (flags_.options.exact && !keys->listed) {
+      return Fail(
+          keys->listed.error().code,
+          "nothing was restored: the keys could not be listed: " + keys->listed.error().text);
+    }
     if (keys->counts.failed > 0) {
       return Fail(Code::kUnavailable,
                   "nothing was restored: --overwrite could not read some keys. Check 'eddyctl "
                   "status', and that all nodes have the version of this eddyctl");
     }
-    const auto add = [&](KeyOutcome outcome, std::string_view action) {
-      const uint64_t count = keys->account.count(outcome);
+    const auto add = [&](const KeyAccount& account, KeyOutcome outcome, std::string_view action) {
+      const uint64_t count = account.count(outcome);
       if (count == 0) return;
       losses.push_back(fmt::format("This {} {} key{}: {}.", action, FormatCount(count),
-                                   count == 1 ? "" : "s", keys->account.Examples(outcome)));
+                                   count == 1 ? "" : "s", account.Examples(outcome)));
     };
-    add(KeyOutcome::kNewer, "replaces the current value of");
-    add(KeyOutcome::kDeleted, "undoes the delete of");
+    add(keys->account, KeyOutcome::kNewer, "replaces the current value of");
+    add(keys->account, KeyOutcome::kDeleted, "undoes the delete of");
+    if (flags_.options.exact) {
+      add(keys->later, KeyOutcome::kNewer, "deletes");
+      if (keys->counts.expired_since > 0 && !flags_.options.shift_expiry && !losses.empty()) {
+        losses.push_back(
+            fmt::format("Keys that have expired since that moment ({}) will be absent, unless you "
+                        "pass --shift-expiry.",
+                        FormatCount(keys->counts.expired_since)));
+      }
+    } else if (const uint64_t later = keys->later.count(KeyOutcome::kNewer);
+               later > 0 && (flags_.plan || !flags_.yes)) {
+      output_.Aside(
+          fmt::format("Keys that were created later ({}) stay, so transactions may be split. "
+                      "--exact deletes them.",
+                      FormatCount(later)));
+    }
+    preview_ = *std::move(keys);
     return losses;
   }
 
   ExitCode Complete(RestoredKeys keys) {
-    RestoreCompletion completion;
-    if (keys.complete && keys.counts.failed == 0 && !source_.LacksMachines(plan_->buckets_then())) {
-      auto losses = plan_->ReopenLostBuckets(keys.withheld > 0, keys.unfilled);
-      if (!losses) return output_.Fail(losses.error(), ExitCode::kPartial);
-      completion.losses = *std::move(losses);
-    }
-    const bool are_keys_complete = keys.complete && keys.counts.failed == keys.counts.refused;
     const auto began = std::chrono::steady_clock::now();
-    completion.indexes = plan_->RebuildIndexes(are_keys_complete);
+    const bool is_whole = keys.complete && keys.counts.failed == 0;
+    // Another run would not help the refused keys, but what is locked must not open without them.
+    const bool is_over = is_whole || (keys.complete && keys.counts.failed == keys.counts.refused &&
+                                      !(recorder_ && recorder_->Record().has_locks()));
+    // First, because nothing shows that they are due once the lost buckets are reopened.
+    completion_.indexes = plan_->BeginRebuilds(is_over);
+    if (is_whole && completion_.indexes && !source_.LacksMachines(plan_->buckets_then())) {
+      auto losses = plan_->ReopenLostBuckets(keys.withheld > 0, keys.unfilled);
+      if (!losses) return StopWith(losses.error(), ExitCode::kPartial);
+      completion_.losses = *std::move(losses);
+    }
+    if (is_over && completion_.indexes) completion_.indexes = plan_->tables().AwaitRebuilds();
+    if (is_over && flags_.options.exact && completion_.regions)
+      completion_.regions = recorder_->AwaitRegions();
     keys.elapsed += std::chrono::steady_clock::now() - began;
-    completion.settings = plan_->ApplyAfterKeys(are_keys_complete);
-    return RestoreReport(flags_, source_, *plan_, keys, completion).Print(output_);
+    ApplyLastSettings(is_over);
+    return RestoreReport(flags_, source_, *plan_, keys, completion_).Print(output_);
+  }
+
+  void ApplyLastSettings(bool is_over) {
+    // They may take this user's rights away, so the record has to go in the same change.
+    const bool ends_with_them = recorder_ && is_over && !plan_->settings().after_keys.empty();
+    const auto also = ends_with_them ? recorder_->PlanFinish() : nlohmann::ordered_json::array();
+    completion_.settings =
+        also ? plan_->ApplyAfterKeys(is_over, *also) : std::unexpected(also.error());
+    if (!recorder_ || (ends_with_them && completion_.settings)) return;
+    if (!is_over || ends_with_them) return StopRecord();
+    completion_.record = recorder_->Finish();
+    if (!completion_.record) NoteUnfinished();
+  }
+
+  void StopRecord() {
+    completion_.record = recorder_->Stop();
+    NoteUnfinished();
+  }
+
+  void NoteUnfinished() {
+    if (!recorder_->is_superseded())
+      completion_.unfinished = insight::RestoreView::Of(recorder_->Record(), clock_.Now());
+  }
+
+  ExitCode StopWith(const Error& error, ExitCode code) {
+    if (recorder_) StopRecord();
+    std::vector<std::string> details;
+    if (const auto& left = completion_.unfinished) details = {left->Say(), left->Advice()};
+    return output_.Fail(error, Interrupted() ? ExitCode::kInterrupted : code, details);
   }
 
   const GlobalOptions& global_;
@@ -184,12 +357,19 @@ class RestoreWork {
   uint64_t from_ = 0;  // the token to begin at
   std::unique_ptr<client::Client> client_;
   std::optional<RestorePlan> plan_;
+  wire::NodeStatus status_;
+  NodeClock clock_;
+  RestoredKeys preview_;
+  std::optional<RestoreRecorder> recorder_;
+  RestoreCompletion completion_;
 };
 
 void AddMomentOptions(Verb restore, RestoreFlags* flags) {
   restore.Take("--backup", &flags->id, "Backup to use [the newest, or the first that covers --at]")
       .Value("ID");
   const auto read_time = [flags](const std::string& text) -> Status {
+    flags->at_latest = LowerCase(text) == "latest";
+    if (flags->at_latest) return {};
     const auto second = ParseTypedTime(text, WallTimeNow());
     if (!second) return std::unexpected(second.error());
     flags->at = *second;
@@ -199,7 +379,7 @@ void AddMomentOptions(Verb restore, RestoreFlags* flags) {
       .Read("--at", read_time,
             "Restore what has point_in_time=true as it was at this time: "
             "2026-03-01T10:41:55Z, 10:41 or 'yesterday 10:41' (local time without an offset), Unix "
-            "seconds, or '10m ago'")
+            "seconds, '10m ago', latest, or a time copied from date or a log")
       .Value("TIME");
 }
 
@@ -210,7 +390,8 @@ void AddRestoreCommand(Verb backup) {
       "restore",
       "Merge a backup into a running cluster of any size. An empty cluster also gets the "
       "bucket properties, users and functions; missing tables are created; existing settings stay, "
-      "and so does newer data unless you pass --overwrite. A key deleted since the backup stays "
+      "and so does newer data unless you pass --overwrite or --exact. A key deleted since the "
+      "backup stays "
       "deleted while its "
       "tombstone exists (reap_minutes), unless you pass --over-deletes");
   const auto run = std::make_shared<RestoreFlags>(RestoreFlags{.verb = restore});
@@ -240,21 +421,32 @@ void AddRestoreCommand(Verb backup) {
   restore.Flag("--overwrite", &run->options.overwrite,
                "Also replace values that have changed since the backup; includes --over-deletes, "
                "and asks first");
+  const Option exact =
+      restore.Flag("--exact", &run->options.exact,
+                   "Make the data equal to the backup's: includes --overwrite, and also deletes "
+                   "keys that were created later. Clients are refused until it is complete");
+  restore.Flag("--shift-expiry", &run->options.shift_expiry,
+               "Give each restored key the time to live that it had at the backup's moment, even "
+               "if it has expired since");
   restore.Flag("--plan", &run->plan,
-               "List the settings that differ and what --overwrite replaces, and change nothing");
+               "List the settings that differ and what --overwrite or --exact would change, and "
+               "change nothing");
   const Option keep = restore.Flag("--keep-settings", &run->keep_settings,
                                    "Restore only keys: no bucket properties, users or functions");
   restore
       .Flag("--add-settings", &run->add_settings,
             "Add the backup's missing users and functions to a cluster that is in use")
       .Excludes(keep);
-  restore.Flag("--yes", &run->yes,
-               "Do not ask before --overwrite replaces values, --as merges into a table with "
-               "items, or --add-settings adds users");
+  restore.Flag(
+      "--yes", &run->yes,
+      "Do not ask before --overwrite or --exact changes values, --as merges into a table with "
+      "items, or --add-settings adds users");
   restore.Flag("--another-cluster", &run->another_cluster,
                "Allow restoring into a cluster with a different name");
-  restore.Flag("--despite-damage", &run->despite_damage,
-               "Restore the readable parts of a damaged backup");
+  restore
+      .Flag("--despite-damage", &run->despite_damage,
+            "Restore the readable parts of a damaged backup")
+      .Excludes(exact);
   restore.Flag("--unverified", &run->unverified,
                "Skip the initial file check; every record is still verified");
   AddQuorumOption(restore, "-w", "Replicas that must store each record [the bucket's w]",
@@ -268,6 +460,7 @@ void AddRestoreCommand(Verb backup) {
       .Take("--continue-from", &run->continue_from, "Resume an interrupted restore from this token")
       .Value("TOKEN");
   restore.Does([run](const GlobalOptions& global) { return RestoreWork(global, *run).Run(); });
+  AddAbandonCommand(backup);
 }
 
 }  // namespace eddy::tools

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "base/ordered_bucket.h"
 #include "tools/backup/backup_location.h"
 #include "tools/backup/restore.h"
 #include "tools/ctl/output.h"
@@ -19,6 +20,7 @@ struct RestoreFlags {
   BackupLocation location;
   std::string id;
   std::optional<uint64_t> at;  // in Unix seconds
+  bool at_latest = false;      // `at` has yet to be looked up
   std::string bucket;          // empty: all
   std::string table;           // not empty: nothing else
   std::string as;              // not empty: the name of that bucket or table in the cluster
@@ -35,6 +37,9 @@ struct RestoreFlags {
   Verb verb;
 
   bool rewinds_all() const { return at && bucket.empty() && table.empty(); }
+  // Whether --at leaves out what has no history, because the flags do not name it.
+  bool rewinds_some() const { return rewinds_all() || (at && bucket == kBuiltInParent); }
+  bool has_old_nodes() const { return options.run == 0; }
   bool copies_bucket() const { return !bucket.empty() && !as.empty() && as != bucket; }
 };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <string_view>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "ring/token.h"
 #include "server/insight/hidden_names.h"
 #include "storage/key.h"
+#include "tools/backup/restored_item.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/tables/table_settings.h"
 
@@ -30,19 +32,27 @@ uint64_t RecordsAllowed(uint64_t rate, Clock::duration elapsed) {
   return 1 + rate * static_cast<uint64_t>(ms) / 1000;
 }
 
+void AwaitRestoreReplies(client::Client* client) {
+  if (client->in_flight() > 0) {
+    client->Poll(std::chrono::milliseconds(10));
+  } else {
+    poll(nullptr, 0, 2);
+  }
+}
+
 }  // namespace
 
 RestorePass::RestorePass(const Output& output, const RestoreFlags& flags, const RestorePlan& plan,
-                         RestoreSource* source, uint64_t from)
+                         RestoreSource* source, const Scope& scope)
     : output_(output),
       flags_(flags),
       plan_(plan),
       time_(source->time()),
-      from_(from),
+      scope_(scope),
       rows_(source->RowCount()),
-      reader_(source->ReadFrom(plan.lost().Names().empty() ? from : 0)),
+      reader_(source->ReadFrom(plan.lost().Names().empty() ? scope.from : 0)),
       progress_("records", RestoreShowsProgress(output)),
-      last_taken_(from) {}
+      last_taken_(scope.from) {}
 
 RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) && {
   options.lost = plan_.lost();
@@ -52,77 +62,156 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
     const std::string* const moved = plan_.tables().BucketFor(bucket);
     return moved != nullptr ? *moved : std::string(TargetOf(bucket));
   };
+  options.imported_tables = plan_.tables().imported();
+  const bool is_exact = options.exact;
+  if (scope_.recorder != nullptr && !is_exact) options.holder = &held_.emplace(scope_.recorder);
   Restore restore(
       std::move(options),
       [client](wire::ClientRequest request, Restore::Done done) {
         client->Submit(std::move(request), std::move(done));
       },
       [this](const std::string& key, const Error& error) { ShowFailed(key, error); });
-  Send(client, &restore);
+  if (scope_.live != nullptr) keys_.listed = SendAbsent(client, &restore);
+  if (keys_.listed || !is_exact) Send(client, &restore);
+  if (held_) held_->ReleaseUnused();
+  keys_.elapsed = Clock::now() - began_;
+  keys_.later = restore.later();
   progress_.Hide();
   keys_.counts = restore.counts();
   keys_.account = restore.account();
   keys_.unfilled = restore.unfilled();
   keys_.equal_collections = restore.equal_collections();
-  if (const auto& failed = restore.first_failed()) {
-    keys_.continue_from = storage::TokenOfKey(*failed);
-  } else if (!keys_.complete) {
-    keys_.continue_from = last_taken_;
-  }
+  if (restore.first_failed() || !keys_.complete) keys_.continue_from = TokenToContinue(restore);
   return std::move(keys_);
 }
 
-void RestorePass::Send(client::Client* client, Restore* restore) {
-  const Clock::time_point began = Clock::now();
-  uint64_t taken = 0;
-  bool reading = true;
-  while (reading || !restore->idle()) {
-    while (reading && restore->Ready() && !Interrupted() &&
-           taken < RecordsAllowed(flags_.rate, Clock::now() - began)) {
-      std::optional<BackupRecord> next = NextWanted(client);
-      if (Interrupted()) break;
-      if (!next) {
-        keys_.complete = true;
-        reading = false;
-        break;
-      }
-      ++taken;
-      last_taken_ = std::max(from_, storage::TokenOfKey(next->key));
-      restore->Take(std::move(*next));
-    }
-    if (Interrupted() || restore->gave_up()) reading = false;
-    if (client->in_flight() > 0) {
-      client->Poll(std::chrono::milliseconds(10));
-    } else if (reading) {
-      poll(nullptr, 0, 5);
-    }
-    progress_.Update(reader_.rows(), rows_, restore->counts().restored);
+Status RestorePass::SendAbsent(client::Client* client, Restore* restore) {
+  const auto buckets = scope_.live->Buckets(plan_.record().targets.buckets);
+  if (!buckets) return std::unexpected(buckets.error());
+  std::map<std::string, std::string> live_by_saved;
+  for (const std::string& bucket : *buckets)
+    live_by_saved[flags_.copies_bucket() ? flags_.bucket : bucket] = bucket;
+  for (const auto& [name, table] : plan_.tables().tables()) {
+    if (const std::string* const live = plan_.tables().BucketFor(table.Bucket()))
+      live_by_saved[table.Bucket()] = *live;
   }
-  keys_.elapsed = Clock::now() - began;
+  for (const auto& each : live_by_saved) {
+    Status listed = scope_.live->List(each.second, [&](const std::vector<std::string>& keys) {
+      return SendAbsentAmong(each.first, keys, client, restore);
+    });
+    if (!listed) return listed;
+  }
+  return {};
 }
 
-std::optional<BackupRecord> RestorePass::NextWanted(client::Client* client) {
-  constexpr uint64_t kSkippedPerPoll = 1024;
-  for (uint64_t read = 1; !Interrupted(); ++read) {
-    // Skipping other buckets may take longer than the deadlines and leases of the keys in flight.
-    if (read % kSkippedPerPoll == 0 && client->in_flight() > 0) client->Poll(Duration());
-    auto next = reader_.Next();
-    if (!next) return next;
-    if (storage::TokenOfKey(next->key) < from_ && !IsLost(next->key)) continue;
-    const auto named = storage::DecodeKey(next->key);
-    if (named && IsOrderedBucket(named->bucket)) {
-      if (plan_.tables().IsChosen(named->bucket)) StripStreamEvents(&next->record);
-      if (plan_.tables().BucketFor(named->bucket) != nullptr) return next;
-      const bool is_item = next->record.LastWriter(WallTime()) != nullptr;
-      if (is_item && plan_.tables().IsChosen(named->bucket)) ++keys_.refused_items;
-      continue;
-    }
-    if (!flags_.table.empty() || (named && time_.LeavesOut(named->bucket))) continue;
-    if (!flags_.bucket.empty() && (!named || named->bucket != flags_.bucket)) continue;
-    if (!named || !plan_.settings().Withholds(TargetOf(named->bucket))) return next;
-    if (!named->IsChunk() && !next->record.IsTombstone()) ++keys_.withheld;
+Status RestorePass::SendAbsentAmong(const std::string& saved, const std::vector<std::string>& keys,
+                                    client::Client* client, Restore* restore) {
+  // All look-ups come first, because they may wait for the disk.
+  std::vector<std::string> absent;
+  for (const std::string& name : keys) {
+    std::string key = storage::EncodeKey({ring::TokenOf(saved, name).value, saved, name});
+    const Result<bool> is_saved = reader_.Holds(key);
+    if (!is_saved) return std::unexpected(is_saved.error());
+    if (!*is_saved) absent.push_back(std::move(key));
   }
-  return std::nullopt;
+  for (auto next = absent.begin(); next != absent.end() && !MustStop(*restore);) {
+    if (restore->Ready() && IsWithinRate()) {
+      ++taken_;
+      restore->TakeAbsent(*next++);
+    } else {
+      AwaitRestoreReplies(client);
+      NoteProgress(*restore, 0);
+    }
+  }
+  client->Drain();
+  return MustStop(*restore) ? Fail(Code::kUnavailable, "the restore has stopped") : Status();
+}
+
+void RestorePass::Send(client::Client* client, Restore* restore) {
+  RecordQueue records(&reader_, [this](BackupRecord* record) { return IsWanted(record); });
+  // At full speed, because the operator waits.
+  const auto is_finishing = [&] {
+    return Interrupted() && restore->IsWithinCollection() && !restore->gave_up();
+  };
+  const auto awaits_lock = [&] { return held_ && held_->has_waiting(); };
+  bool has_said_so = false;
+  while (!restore->idle() || is_finishing() || !(records.HasEnded() || MustStop(*restore))) {
+    // Bounded, because some records need no request.
+    constexpr uint64_t kTakenAtOnce = 1024;
+    uint64_t room = kTakenAtOnce;
+    while (room > 0 && restore->Ready() && !awaits_lock()) {
+      if (!is_finishing() && (MustStop(*restore) || !IsWithinRate())) break;
+      std::optional<BackupRecord> next = records.Pop();
+      if (!next) break;
+      // A chunk that is only compared causes no request.
+      if (restore->IsWithinCollection() || storage::ChunkIn(next->key).empty()) ++taken_;
+      --room;
+      last_taken_ = std::max(scope_.from, storage::TokenOfKey(next->key));
+      restore->Take(std::move(*next));
+    }
+    if (is_finishing() && !std::exchange(has_said_so, true)) {
+      progress_.Hide();
+      output_.Note("Completing a large collection before stopping.");
+    }
+    if (awaits_lock() && client->in_flight() == 0) held_->LockWaiting(NextCollections(records));
+    room == 0 ? client->Poll(Duration()) : AwaitRestoreReplies(client);
+    NoteProgress(*restore, records.RowsPassed());
+  }
+  keys_.complete = records.HasEnded();
+}
+
+bool RestorePass::IsWithinRate() const {
+  return taken_ < RecordsAllowed(flags_.rate, Clock::now() - began_);
+}
+
+bool RestorePass::MustStop(const Restore& restore) const {
+  return Interrupted() || restore.gave_up() ||
+         (scope_.recorder != nullptr && scope_.recorder->is_superseded());
+}
+
+uint64_t RestorePass::TokenToContinue(const Restore& restore) const {
+  return std::min(last_taken_, restore.FirstUnfinishedToken().value_or(UINT64_MAX));
+}
+
+void RestorePass::NoteProgress(const Restore& restore, uint64_t rows) {
+  constexpr uint64_t kPercentMax = 99;
+  const uint64_t keys = restore.counts().restored + restore.later().count(KeyOutcome::kNewer);
+  progress_.Update(rows, rows_, keys);
+  if (scope_.recorder == nullptr) return;
+  const uint64_t percent =
+      rows_ > 0U && scope_.from == 0 ? rows * 100 / *rows_ : last_taken_ / (UINT64_MAX / 100);
+  scope_.recorder->NoteProgress(keys, std::min(percent, kPercentMax), TokenToContinue(restore));
+}
+
+std::vector<KeyHolder::Key> RestorePass::NextCollections(const RecordQueue& records) const {
+  // About a second's work, because clients cannot use them meanwhile.
+  constexpr uint64_t kRecordsAhead = 8192;
+  std::vector<KeyHolder::Key> keys;
+  for (const std::string& key : records.NextCollections(
+           std::min(flags_.rate == 0 ? kRecordsAhead : flags_.rate, kRecordsAhead))) {
+    if (flags_.options.equal_collections.contains(key)) continue;
+    const auto named = storage::DecodeKey(key);
+    keys.emplace_back(TargetOf(named->bucket), named->key);
+  }
+  return keys;
+}
+
+bool RestorePass::IsWanted(BackupRecord* record) {
+  if (scope_.only != nullptr) return scope_.only->contains(storage::KeyWithoutChunk(record->key));
+  if (storage::TokenOfKey(record->key) < scope_.from && !IsLost(record->key)) return false;
+  const auto named = storage::DecodeKey(record->key);
+  if (IsOrderedBucket(named->bucket)) {
+    if (!plan_.tables().IsChosen(named->bucket)) return false;
+    StripStreamEvents(&record->record);
+    if (plan_.tables().BucketFor(named->bucket) != nullptr) return true;
+    if (record->record.LastWriter(WallTime()) != nullptr) ++keys_.refused_items;
+    return false;
+  }
+  if (!flags_.table.empty() || time_.LeavesOut(named->bucket)) return false;
+  if (!flags_.bucket.empty() && named->bucket != flags_.bucket) return false;
+  if (!plan_.settings().Withholds(TargetOf(named->bucket))) return true;
+  if (!named->IsChunk() && !record->record.IsTombstone()) ++keys_.withheld;
+  return false;
 }
 
 std::string_view RestorePass::TargetOf(std::string_view bucket) const {

@@ -1,24 +1,70 @@
 #include "tools/ctl/backup/restore_plan.h"
 
 #include <algorithm>
+#include <filesystem>
+#include <random>
 #include <utility>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/database_properties.h"
 #include "base/figures.h"
+#include "base/hash.h"
 #include "base/ordered_bucket.h"
 #include "base/text.h"
+#include "base/words.h"
 #include "tools/backup/typed_time.h"
+#include "tools/ctl/backup/restore_records.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/data/occupied_buckets.h"
 #include "tools/tables/table_api.h"
+#include "wire/restore_request.h"
 
 namespace eddy::tools {
 
-Status RestorePlan::Make(const wire::NodeStatus& status) {
+namespace {
+
+std::string PathForAnyDirectory(const std::string& path) {
+  std::error_code failed;
+  const std::string absolute = std::filesystem::absolute(path, failed).string();
+  return failed || path.contains("://") ? path : absolute;
+}
+
+// Without its targets.
+insight::RestoreRecord RecordOfRestore(const RestoreFlags& flags, const RestoreSource& source) {
+  using Mode = insight::RestoreRecord::Mode;
+  const RestoreOptions& options = flags.options;
+  CommandAgain command =
+      source.Again().With("DIR", PathForAnyDirectory(flags.location.path)).With("--yes");
+  if (!flags.location.key_file.empty())
+    command.With("--key-file", PathForAnyDirectory(flags.location.key_file));
+  for (const std::string_view name : kConnectionOptions) command.Without(std::string(name));
+  command.Without("--continue-from").Without("--work-dir").Without("--json").Without("--quiet");
+  const std::string moment = options.moment ? FormatUnixSecond(UnixSecondOf(*options.moment)) : "";
+  const std::string work = PackWords(
+      std::vector<std::string_view>{source.id(), moment, flags.bucket, flags.table, flags.as});
+  // JSON readers keep 53 bits.
+  std::uniform_int_distribution<uint64_t> runs(wire::kUnrecordedRun + 1, uint64_t{1} << 53);
+  std::random_device random;
+  return {.run = runs(random),
+          .id = fmt::format("{:08x}", Hash64(work) >> 32),
+          .mode = options.exact          ? Mode::kExact
+                  : options.overwrite    ? Mode::kOverwrite
+                  : options.over_deletes ? Mode::kOverDeletes
+                                         : Mode::kMerge,
+          .source = PathForAnyDirectory(source.path()),
+          .moment = moment,
+          .by = Somebody(),
+          .command = command.Text()};
+}
+
+}  // namespace
+
+Status RestorePlan::Make(const wire::NodeStatus& status, uint64_t from, WallTime now) {
   cluster_.SetMembers(status);
   SettingsScope scope{.bucket = flags_.bucket,
                       .keep = flags_.keep_settings,
@@ -27,11 +73,15 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
   Status read = cluster_.Read();
   if (!read) {
     const auto terms = AskTerms(global_);
-    if (read.error().code != Code::kDenied || !terms) return read;
+    if (read.error().code != Code::kDenied || !terms || flags_.options.exact) return read;
     output_.Aside("This user may not see the cluster's settings, so only keys are restored.");
     cluster_.Assume(terms->buckets);
     scope.keep = true;
   }
+  record_ = RecordOfRestore(flags_, source_);
+  insight::Restores restores = RestoresIn(cluster_.current());
+  continues_ = flags_.continue_from ||
+               std::ranges::count(restores, record_.id, &insight::RestoreRecord::id) > 0;
   lost_ = LostBucketsIn(cluster_.current());
   backup_settings_ = source_.Settings(cluster_.current());
   buckets_then_ = BucketSettings(BucketPropertiesIn(backup_settings_));
@@ -39,7 +89,8 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
       TableRestore::Choose(global_, flags_.copies_bucket() ? SettingValues() : backup_settings_,
                            {.table = flags_.table,
                             .as = flags_.table.empty() ? "" : flags_.as,
-                            .bucket = flags_.bucket});
+                            .bucket = flags_.bucket,
+                            .has_old_nodes = flags_.has_old_nodes()});
   if (!chosen) return std::unexpected(chosen.error());
   tables_.emplace(*std::move(chosen));
   // For a lost bucket, the report says what the backup lacks.
@@ -61,12 +112,81 @@ Status RestorePlan::Make(const wire::NodeStatus& status) {
   if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin); !planned) return planned;
   if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
   tables_->Plan(cluster_.current(), cluster_.plan());
-  return CheckTableCopy(status);
+  if (Status possible = CheckExact(); !possible) return possible;
+  record_.targets = Targets();
+  record_.new_tables = tables_->missing();
+  // The keys that an earlier run has written have aged since, while nobody could use them.
+  record_.token = flags_.options.exact && flags_.options.shift_expiry ? 0 : from;
+  insight::RestoreRecord admitted = record_;
+  if (Status free = insight::AdmitRestore(&admitted, now, &restores); !free) return free;
+  first_token_ = admitted.token;
+  return flags_.options.exact ? Status() : CheckTableCopy(status);
+}
+
+Status RestorePlan::CheckExact() const {
+  if (!flags_.options.exact) return {};
+  if (source_.LacksMachines(buckets_then_) || source_.is_damaged()) {
+    return Fail(Code::kConflict,
+                "nothing was restored: this backup may lack keys, which --exact would delete. Use "
+                "another backup, or --overwrite");
+  }
+  const std::string& bucket = flags_.copies_bucket() ? flags_.as : flags_.bucket;
+  if (bucket.empty() || !BucketSettings(BucketPropertiesIn(cluster_.current())).Closed(bucket))
+    return {};
+  return Fail(Code::kConflict, fmt::format("nothing was restored: bucket {} is closed. First run: "
+                                           "eddyctl bucket set {} closed=false",
+                                           Quoted(bucket), ShellQuoted(bucket)));
+}
+
+insight::RestoreTargets RestorePlan::Targets() const {
+  insight::RestoreTargets targets;
+  for (const auto& [name, table] : tables_->tables()) targets.tables.insert(name);
+  if (!flags_.table.empty()) return targets;
+  const auto is_restored = [&](const std::string& bucket) {
+    return !source_.time().LeavesOut(bucket) && !settings().Withholds(bucket);
+  };
+  std::vector<std::string> names = {flags_.copies_bucket() ? flags_.as : flags_.bucket};
+  if (flags_.bucket.empty()) {
+    targets.buckets.is_inverted = is_restored("");
+    names = source_.time().BucketsWithHistory();
+    for (const std::string& database : ColocatedDatabases()) names.push_back(database);
+    for (const auto& [bucket, is_withheld] : settings().withheld) names.push_back(bucket);
+  }
+  for (const std::string& name : names) {
+    if (is_restored(name) != targets.buckets.is_inverted) targets.buckets.names.insert(name);
+  }
+  return targets;
+}
+
+void RestorePlan::SayLimits() const {
+  if (flags_.bucket == "redis") {
+    output_.Note(
+        "The bucket 'redis' is only database 0 of the Redis Cluster port. The other databases are "
+        "the buckets redis:0 to redis:15: name one of those, or leave out --bucket to restore "
+        "all.");
+  }
+  insight::RestoreTargets saved = record_.targets;
+  if (flags_.copies_bucket()) saved.buckets.names = {flags_.bucket};
+  if (!flags_.table.empty()) saved.tables = {flags_.table};
+  for (const insight::RestoreRecord& earlier : RestoresIn(backup_settings_)) {
+    if (!earlier.targets.Overlaps(saved)) continue;
+    output_.Aside(
+        fmt::format("WARNING: at that moment, another restore of {} was unfinished, so the backup "
+                    "has only a part of its work.",
+                    earlier.targets.Say()));
+  }
+  if (!flags_.options.exact || !flags_.table.empty() || flags_.copies_bucket()) return;
+  insight::RestoreTargets others;
+  for (const auto& [name, table] : TablesIn(cluster_.current())) {
+    const bool is_in_bucket = flags_.bucket.empty() || flags_.bucket == ListedParent(table.parent);
+    if (is_in_bucket && !saved.tables.contains(name)) others.tables.insert(name);
+  }
+  if (!others.tables.empty()) output_.Aside(fmt::format("This does not change {}.", others.Say()));
 }
 
 Status RestorePlan::CheckTableCopy(const wire::NodeStatus& status) {
   const std::string& copy = flags_.as;
-  if (flags_.table.empty() || copy == flags_.table || flags_.continue_from ||
+  if (flags_.table.empty() || copy == flags_.table || continues_ ||
       !tables_->tables().contains(copy) || !TablesIn(cluster_.current()).contains(copy)) {
     return {};
   }
@@ -102,7 +222,7 @@ Status RestorePlan::PlanBucketCopy(SettingsScope* scope) {
                     "first run 'eddyctl cluster accept-loss'",
                     Quoted(copy)));
   }
-  if (!flags_.options.overwrite && !flags_.continue_from) {
+  if (!flags_.options.overwrite && !continues_ && !cluster_.HasLockedKeys(copy)) {
     const auto occupied = OccupiedBuckets(global_, {copy});
     if (!occupied) return std::unexpected(occupied.error());
     if (!occupied->empty()) {
@@ -116,6 +236,18 @@ Status RestorePlan::PlanBucketCopy(SettingsScope* scope) {
     if (table.parent != flags_.bucket) continue;
     output_.Aside(
         fmt::format("Table {} is not copied with its bucket: use --table and --as.", name));
+  }
+  // A database keeps its log, because its clients rely on that.
+  if (BucketSettings(BucketPropertiesIn(cluster_.current())).HasLog(copy) &&
+      !buckets_then_.HasLog(flags_.bucket)) {
+    scope->keep = true;
+    if (!buckets_then_.LastWriterWins(flags_.bucket) &&
+        !buckets_then_.Linearizable(flags_.bucket)) {
+      copy_losses_.push_back(
+          fmt::format("Database {} has a replicated log, so the copy keeps only the latest sibling "
+                      "of each key.",
+                      Quoted(copy)));
+    }
   }
   CopyBucketProperties(flags_.bucket, copy, &backup_settings_);
   buckets_then_ = BucketSettings(BucketPropertiesIn(backup_settings_));
@@ -173,6 +305,7 @@ std::optional<ExitCode> RestorePlan::Explain() const {
                               source_.Again().Without("--plan").With("--add-settings").Text()));
   }
   if (refuses) return RefuseWeakening(plan.weakened.front());
+  SayLimits();
   return SayTables();
 }
 
@@ -194,6 +327,9 @@ std::optional<ExitCode> RestorePlan::AskConsent(const std::vector<std::string>& 
   }
   std::vector<std::string> all = copy_losses_;
   all.insert(all.end(), losses.begin(), losses.end());
+  if (flags_.yes && flags_.options.exact) {
+    for (const std::string& loss : all) output_.Note(loss);
+  }
   return ConfirmLosses(output_, flags_.yes, all, "--plan to preview");
 }
 
@@ -204,18 +340,13 @@ std::optional<ExitCode> RestorePlan::ApplyBeforeKeys() {
          "no keys were restored, because the settings were not: " + applied.error().text},
         ExitCodeOf(applied.error().code), {"To restore only the keys: " + KeysOnly()});
   }
-  if (Status created = tables_->CreateMissing(); !created) {
-    return output_.Fail(
-        {created.error().code, "no keys were restored, because the tables could not be created: " +
-                                   created.error().text});
-  }
   return std::nullopt;
 }
 
 Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys,
                                                       const UnfilledKeys& unfilled) const {
   // A lost bucket, or one of its tables, may have been left out for lack of a history.
-  if (flags_.copies_bucket() || flags_.rewinds_all()) return RestoredLosses();
+  if (flags_.copies_bucket() || flags_.rewinds_some()) return RestoredLosses();
   const bool is_one_table = !flags_.table.empty();
   if (lost_.losses.empty() || (is_one_table && tables_->tables().empty())) return RestoredLosses();
   const std::string_view bucket = is_one_table
@@ -237,15 +368,15 @@ Result<RestoredLosses> RestorePlan::ReopenLostBuckets(bool has_withheld_keys,
   return losses;
 }
 
-Status RestorePlan::RebuildIndexes(bool are_keys_complete) {
-  if (are_keys_complete) return tables_->RebuildIndexes();
-  if (!tables_->has_live_indexes()) return {};
+Status RestorePlan::BeginRebuilds(bool are_keys_complete) {
+  if (are_keys_complete) return tables_->BeginRebuilds();
+  if (!tables_->has_stale_indexes()) return {};
   return Fail(Code::kUnavailable, "the indexes lack restored items until the restore is complete");
 }
 
 // These settings come last, so that the same user can repeat an incomplete restore.
-Status RestorePlan::ApplyAfterKeys(bool are_keys_complete) {
-  if (are_keys_complete) return cluster_.ApplyAfterKeys();
+Status RestorePlan::ApplyAfterKeys(bool are_keys_complete, const nlohmann::ordered_json& also) {
+  if (are_keys_complete) return cluster_.ApplyAfterKeys(also);
   if (settings().after_keys.empty()) return {};
   return Fail(Code::kUnavailable, "they follow when all keys are restored");
 }

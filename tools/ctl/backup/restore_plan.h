@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "server/insight/lost_buckets.h"
+#include "server/insight/restores.h"
 #include "tools/ctl/backup/restore_cluster.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/backup/restore_source.h"
@@ -27,21 +28,26 @@ class RestorePlan {
         source_(*source),
         cluster_(global, source->id()) {}
 
-  [[nodiscard]] Status Make(const wire::NodeStatus& status);
+  // `from`: the token of --continue-from. kConflict if an unfinished restore is in the way.
+  [[nodiscard]] Status Make(const wire::NodeStatus& status, uint64_t from, WallTime now);
 
   // These return an exit code if the restore must end. `losses` is what --overwrite would undo.
   std::optional<ExitCode> Explain() const;
   std::optional<ExitCode> AskConsent(const std::vector<std::string>& losses) const;
   std::optional<ExitCode> ApplyBeforeKeys();
+  [[nodiscard]] Status CreateTables() { return tables_->CreateMissing(); }
 
   // Requires that all keys of the lost partitions are restored, except for withheld and unfilled
   // ones.
   [[nodiscard]] Result<RestoredLosses> ReopenLostBuckets(bool has_withheld_keys,
                                                          const UnfilledKeys& unfilled) const;
   // Unless the keys are complete, these only say what is left to do.
-  [[nodiscard]] Status RebuildIndexes(bool are_keys_complete);
-  [[nodiscard]] Status ApplyAfterKeys(bool are_keys_complete);
+  [[nodiscard]] Status BeginRebuilds(bool are_keys_complete);
+  [[nodiscard]] Status ApplyAfterKeys(bool are_keys_complete, const nlohmann::ordered_json& also);
 
+  // What the cluster is to record, and the token at which it would let the restore begin.
+  const insight::RestoreRecord& record() const { return record_; }
+  uint64_t first_token() const { return first_token_; }
   const SettingsPlan& settings() const { return cluster_.plan(); }
   const TableRestore& tables() const { return *tables_; }
   const insight::LostBuckets& lost() const { return lost_; }
@@ -54,6 +60,10 @@ class RestorePlan {
   // For --bucket with --as: plans the properties of the copy in place of the original's.
   Status PlanBucketCopy(SettingsScope* scope);
   Status CheckCopyIsNotLost() const;
+  Status CheckExact() const;
+  insight::RestoreTargets Targets() const;
+  // Says what the restore does not cover, although the operator may expect it.
+  void SayLimits() const;
   // For --table with --as: refuses a target that has items, or notes what is at stake in it.
   Status CheckTableCopy(const wire::NodeStatus& status);
   std::string KeysOnly() const;
@@ -72,6 +82,9 @@ class RestorePlan {
   SettingValues backup_settings_;
   BucketSettings buckets_then_;
   std::vector<std::string> copy_losses_;
+  insight::RestoreRecord record_;
+  uint64_t first_token_ = 0;
+  bool continues_ = false;  // an earlier run has begun the same work
 };
 
 }  // namespace eddy::tools

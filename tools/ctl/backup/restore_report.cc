@@ -57,6 +57,7 @@ ExitCode RestoreReport::ChooseExitCode() const {
       source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 ||
       !completion_.losses.still_lost.empty() || !source_.time().left_out().empty() ||
       (flags_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
+      !completion_.record || !completion_.regions || completion_.unfinished ||
       !completion_.indexes || !plan_.tables().refused().empty()) {
     return ExitCode::kPartial;
   }
@@ -93,6 +94,14 @@ void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) 
   }
   if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
   if (flags_.at) object["left_out"] = source_.time().left_out();
+  object["expired_since"] = keys_.counts.expired_since;
+  if (flags_.options.overwrite && keys_.listed)
+    object[flags_.options.exact ? "removed" : "later"] = keys_.later.count(KeyOutcome::kNewer);
+  if (!keys_.listed) object["listing_error"] = keys_.listed.error().text;
+  if (!completion_.record) object["record_error"] = completion_.record.error().text;
+  if (!completion_.regions) object["regions_error"] = completion_.regions.error().text;
+  if (completion_.unfinished)
+    object["unfinished"] = insight::ToJson(std::vector{*completion_.unfinished}).front();
   if (token_) object["continue_from"] = *token_;
   if (!completion_.settings) object["settings_error"] = completion_.settings.error().text;
   if (!completion_.indexes) object["indexes_error"] = completion_.indexes.error().text;
@@ -131,10 +140,55 @@ void RestoreReport::PrintText(const Output& output, uint64_t ms) const {
   }
   PrintLosses(output);
   if (!completion_.indexes) output.Aside("Incomplete: " + completion_.indexes.error().text);
+  PrintLeftovers(output);
   for (const std::string& line : account_.Advice()) output.Aside(line);
   if (token_) {
     output.Aside(
         fmt::format("To continue: {}", source_.Again().With("--continue-from", *token_).Text()));
+  }
+}
+
+void RestoreReport::PrintLeftovers(const Output& output) const {
+  const RestoreOptions& options = flags_.options;
+  const uint64_t later = keys_.later.count(KeyOutcome::kNewer);
+  if (!keys_.listed && !Interrupted())
+    output.Aside("The keys that were created later could not all be listed: " +
+                 keys_.listed.error().text);
+  if (options.overwrite && !options.exact && (later > 0 || !keys_.listed)) {
+    if (later > 0)
+      output.Aside("Created later, and kept: " + keys_.later.Examples(KeyOutcome::kNewer));
+    output.Aside("Transactions that wrote such keys may now be split. To delete them too: " +
+                 source_.Again()
+                     .Without("--continue-from")
+                     .Without("--overwrite")
+                     .Without("--yes")
+                     .With("--exact")
+                     .Text());
+  }
+  if (const uint64_t expired = keys_.counts.expired_since; expired > 0 && !options.shift_expiry) {
+    output.Aside(
+        fmt::format("{} {} expired since that moment. To restore each with the time to live that "
+                    "it had then: {}",
+                    FormatCount(expired), expired == 1 ? "key has" : "keys have",
+                    (flags_.copies_bucket() ? OverwriteCommand() : source_.Again())
+                        .Without("--continue-from")
+                        .With("--shift-expiry")
+                        .Text()));
+  }
+  if (!completion_.regions) {
+    output.Aside(
+        fmt::format("Incomplete: {}, so writes may still cross between the regions. Restore again "
+                    "when 'eddyctl status' shows no lag.",
+                    completion_.regions.error().text));
+  }
+  if (!completion_.record)
+    output.Aside("The cluster has not recorded the end of this run: " +
+                 completion_.record.error().text);
+  if (const auto& left = completion_.unfinished) {
+    output.Aside(fmt::format("The restore is unfinished{}. To abandon it: {}",
+                             left->locked.empty() ? "" : ", and clients cannot use " + left->locked,
+                             left->AbandonCommand()));
+    if (!token_) output.Aside("To continue: " + left->continue_command);
   }
 }
 
@@ -185,11 +239,14 @@ std::string RestoreReport::SayCounts() const {
       "merged without a comparison because they could not be read");
   add(keys_.counts.newer, "kept because they are newer");
   add(keys_.counts.deleted, "deleted since the backup and not restored");
+  add(keys_.later.count(KeyOutcome::kNewer),
+      flags_.options.exact ? "deleted because the backup lacks them" : "created later and kept");
   add(keys_.counts.tombstones, "deleted in the backup");
   add(keys_.withheld, "withheld because of their regions");
   add(keys_.refused_items, "in tables that were not restored");
   add(keys_.counts.expired, "skipped because they had expired");
-  return text + fmt::format(", {} failed", FormatCount(keys_.counts.failed));
+  return fmt::format("{}{}, {} failed", keys_.complete ? "" : "stopped before the end: ", text,
+                     FormatCount(keys_.counts.failed));
 }
 
 }  // namespace eddy::tools

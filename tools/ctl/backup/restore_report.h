@@ -20,6 +20,9 @@ struct RestoreCompletion {
   RestoredLosses losses;
   Status indexes;
   Status settings;
+  Status record;   // whether the cluster has taken note of the end
+  Status regions;  // whether they have kept up with an exact restore
+  std::optional<insight::RestoreView> unfinished;  // the record that stays
 };
 
 class RestoreReport {
@@ -34,6 +37,7 @@ class RestoreReport {
   ExitCode ChooseExitCode() const;
   void PrintJson(const Output& output, ExitCode code, uint64_t ms) const;
   void PrintText(const Output& output, uint64_t ms) const;
+  void PrintLeftovers(const Output& output) const;
   void PrintLosses(const Output& output) const;
   CommandAgain OverwriteCommand() const;
   std::string SayCounts() const;

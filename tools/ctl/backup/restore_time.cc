@@ -9,7 +9,10 @@
 
 #include "base/figures.h"
 #include "base/ordered_bucket.h"
+#include "storage/key.h"
+#include "storage/log/log_row.h"
 #include "storage/rocks/rocks_engine.h"
+#include "storage/transaction_buckets.h"
 #include "tools/backup/rewound_nodes.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/command_again.h"
@@ -136,7 +139,39 @@ storage::RewindOptions RestoreTime::OptionsFor(uint64_t tick, Progress* progress
                 done += bytes;
                 progress->Update(done, std::nullopt, done >> 20);
                 return !Interrupted();
-              }};
+              },
+          .is_wanted = [this](std::string_view key) { return NeedsRow(key); }};
+}
+
+bool RestoreTime::NeedsRow(std::string_view key) const {
+  const std::string_view bucket = storage::BucketIn(key);
+  if (const auto ordered = OrderedBucket::Parse(bucket)) {
+    if (ordered->kind != OrderedBucket::Kind::kItems || ordered->id == OrderedBucket::kSystemId ||
+        flags_.copies_bucket())
+      return false;
+    if (flags_.table.empty())
+      return flags_.bucket.empty() || flags_.bucket == ListedParent(ordered->parent);
+    // Only the rewound settings tell the table's bucket for certain.
+    const BucketHistory* const known = chosen_.history ? chosen_.history->Find(bucket) : nullptr;
+    return known == nullptr || known->table.empty() || known->table == flags_.table;
+  }
+  if (target().is_all()) return true;
+  if (storage::IsLogKey(key)) return bucket == storage::NameOfLog(flags_.bucket).first;
+  // A transaction of any bucket may have locked the wanted keys.
+  return bucket == flags_.bucket || storage::HoldsTransactions(bucket);
+}
+
+std::optional<WallTime> RestoreTime::Moment() const {
+  if (flags_.at) return WallTime(std::chrono::seconds(*flags_.at));
+  return chosen_.id.empty() ? std::nullopt : std::optional(chosen_.created_at);
+}
+
+std::vector<std::string> RestoreTime::BucketsWithHistory() const {
+  std::vector<std::string> buckets;
+  for (const BucketHistory& each : history_.buckets) {
+    if (!IsOrderedBucket(each.bucket)) buckets.push_back(each.bucket);
+  }
+  return buckets;
 }
 
 Result<std::unique_ptr<storage::Engine>> RestoreTime::OpenAtBackup(const std::string& path) {
@@ -148,7 +183,8 @@ Result<std::unique_ptr<storage::Engine>> RestoreTime::OpenAtBackup(const std::st
 }
 
 bool RestoreTime::LeavesOut(std::string_view bucket) const {
-  if (!flags_.rewinds_all()) return false;
+  if (!flags_.rewinds_some()) return false;
+  if (!flags_.rewinds_all() && !IsOfBuiltInParent(bucket)) return true;
   const BucketHistory* const own = history_.Find(bucket);
   return own == nullptr || own->reach.value_or(UINT64_MAX) > tick_;
 }
@@ -162,6 +198,7 @@ void RestoreTime::KeepOnlyRewound(SettingValues* settings) {
   }
   std::vector<std::string> labels;
   for (const BucketHistory& each : history_.buckets) {
+    if (!flags_.rewinds_all() && !IsOfBuiltInParent(each.bucket)) continue;
     if (!LeavesOut(each.bucket)) {
       labels.push_back(each.Label());
     } else if (each.reach && (!IsOrderedBucket(each.bucket) || tables_then.contains(each.bucket))) {
@@ -175,7 +212,7 @@ void RestoreTime::KeepOnlyRewound(SettingValues* settings) {
 
 Result<std::vector<std::string>> RestoreTime::ChosenBuckets(const SettingValues& settings) const {
   std::vector<std::string> buckets;
-  if (flags_.rewinds_all()) {
+  if (flags_.rewinds_some()) {
     for (const BucketHistory& each : history_.buckets) {
       if (!LeavesOut(each.bucket)) buckets.push_back(each.bucket);
     }
@@ -238,7 +275,7 @@ Result<RestoreTime::Past> RestoreTime::OpenPast(const std::string& directory,
   output_.Aside(fmt::format("Restoring {} as it was at {} ({} ago), from backup {}.",
                             target().Label(), FormatUnixSecond(at_), FormatSeconds(age),
                             chosen_.id));
-  if (flags_.rewinds_all()) KeepOnlyRewound(&past.settings.values);
+  if (flags_.rewinds_some()) KeepOnlyRewound(&past.settings.values);
   if (!past.missing.empty()) {
     output_.Note(fmt::format("The backup lacks the history of {}; the other replicas suffice.",
                              Listed(past.missing)));

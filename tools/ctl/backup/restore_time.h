@@ -40,6 +40,10 @@ class RestoreTime {
   // no settings were stored then. kConflict if too few nodes reach the time.
   [[nodiscard]] Result<Past> OpenPast(const std::string& directory,
                                       const BucketSettings& configured);
+  // nullopt for copied directories.
+  std::optional<WallTime> Moment() const;
+  // With --at, those that the manifest names. LeavesOut treats all others like the empty name.
+  std::vector<std::string> BucketsWithHistory() const;
   // Whether --at skips this bucket, which the flags do not name, for lack of a history.
   bool LeavesOut(std::string_view bucket) const;
   // After OpenPast: the labels of those among them whose history begins later.
@@ -49,6 +53,8 @@ class RestoreTime {
   // Removes the tables that are left out, and says what is restored.
   void KeepOnlyRewound(SettingValues* settings);
   RewindTarget target() const { return {.bucket = flags_.bucket, .table = flags_.table}; }
+  // As storage::RewindOptions::is_wanted.
+  bool NeedsRow(std::string_view key) const;
   storage::RewindOptions OptionsFor(uint64_t tick, Progress* progress);
   Result<std::unique_ptr<storage::Engine>> MakeScratch();
   // The stored buckets that the flags choose.

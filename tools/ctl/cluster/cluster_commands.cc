@@ -18,6 +18,7 @@
 #include "server/insight/safety.h"
 #include "server/insight/upgrade.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
@@ -49,6 +50,7 @@ void AskProcesses(const GlobalOptions& global, ClusterView* view) {
     if (!answers[i]) continue;
     view->hints.push_back(insight::ReadHints(names[i], *answers[i]));
     insight::AddStreamsOfProcess(*answers[i], &view->streams);
+    insight::AddRestoresOfProcess(*answers[i], &view->restores);
   }
 }
 
@@ -109,6 +111,10 @@ void ShowCluster(const Output& output, const ClusterView& view,
   if (!recovery.empty()) output.Paragraph("recovery      " + recovery);
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   if (!view.streams.empty()) output.Paragraph("streams       " + insight::SayStreams(view.streams));
+  for (const insight::RestoreView& restore : view.restores) {
+    output.Paragraph("restore       " + restore.Say());
+    PrintRestoreCommands(output, restore);
+  }
   output.Line("");
   const std::set<std::string> releases = insight::ReleasesIn(view.members);
   const bool mixed = releases.size() > 1;

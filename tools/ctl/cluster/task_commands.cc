@@ -13,6 +13,7 @@
 
 #include "base/table.h"
 #include "server/insight/tasks.h"
+#include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
@@ -47,6 +48,13 @@ Result<TasksSeen> Look(const GlobalOptions& global, const wire::NodeStatus& stat
   }
   for (insight::LongTask& task : AskBackfills(global, status))
     seen.tasks.push_back(std::move(task));
+  for (const insight::RestoreView& restore : AskRestores(global, status)) {
+    seen.tasks.push_back({.kind = "restore",
+                          .done = restore.keys,
+                          .unit = "keys",
+                          .percent = restore.percent,
+                          .restore = restore});
+  }
   return seen;
 }
 
@@ -78,6 +86,7 @@ std::string StateOf(const insight::LongTask& task) {
         task.waits ? fmt::format("waiting for {} to build", task.for_node) : "building", task.index,
         task.table);
   }
+  if (task.restore) return task.restore->is_running ? "running" : "stopped";
   if (task.recurs) return "running (periodic)";
   return task.can_be_cancelled ? "running; can be cancelled" : "running";
 }
@@ -108,6 +117,11 @@ ExitCode List(const GlobalOptions& global) {
     } else {
       output.Line(seen.silent.empty() ? "no background tasks are running"
                                       : "no background tasks are running on the nodes that answer");
+    }
+    for (const insight::LongTask& task : seen.tasks) {
+      if (!task.restore) continue;
+      output.Paragraph(task.restore->Say());
+      PrintRestoreCommands(output, *task.restore);
     }
     for (const auto& [name, error] : seen.silent) output.Line(name + "  " + error);
   }
@@ -152,6 +166,12 @@ ExitCode WaitForTasks(const GlobalOptions& global, const std::vector<std::string
     const auto seen = Look(global, *status);
     if (!seen) return std::unexpected(seen.error());
     left = LeftOf(*seen, *names);
+    for (const insight::LongTask& task : seen->tasks) {
+      if (!task.restore || task.restore->is_running ||
+          std::ranges::count(left.tasks, task.kind) == 0)
+        continue;
+      return Fail(Code::kConflict, task.restore->Say() + ". " + task.restore->Advice());
+    }
     most = std::max(most, left.size());
     return HowFar{.done = most - left.size(), .total = most, .ended = left.size() == 0};
   });
@@ -178,6 +198,11 @@ ExitCode Cancel(const GlobalOptions& global, const std::string& word) {
   const std::vector<AskedMember> members = MembersOf(*status);
   const auto name = insight::ParseTaskName(word, NamesOf(members));
   if (!name) return output.Fail(name.error());
+  if (name->kind == "restore") {
+    return output.Fail(
+        {Code::kConflict,
+         "to end a restore and leave its data as it is, use 'eddyctl backup abandon'"});
+  }
   std::vector<AskedMember> asked;
   for (const AskedMember& member : members) {
     if (name->node.empty() || name->node == member.name) asked.push_back(member);
