@@ -297,21 +297,27 @@ void Turns::Glance(StoreVerb verb, std::vector<StoreResult>* results) {
   }
 }
 
+size_t& Turns::ScansUnderWay::Like(const ScanVerb& scan) {
+  if (scan.is_strict) return of_tables;
+  const bool lists = !scan.bucket.empty() || scan.summaries == ScanVerb::Summaries::kInstead;
+  return lists ? of_listings : of_background;
+}
+
 void Turns::Scan(StoreVerb verb, std::vector<StoreResult>* results) {
   if (std::optional<StoreResult> known = store_->PrepareScan(&verb)) {
     results->push_back(*std::move(known));
     return;
   }
-  const bool is_strict = std::get<ScanVerb>(verb.action).is_strict;
-  if (is_strict ? strict_scans_under_way_ >= limits_.strict_scans_waiting_max
-                : scans_under_way_ - strict_scans_under_way_ >= limits_.scans_waiting_max) {
+  const auto& scan = std::get<ScanVerb>(verb.action);
+  size_t& under_way = scans_.Like(scan);
+  if (under_way >=
+      (scan.is_strict ? limits_.strict_scans_waiting_max : limits_.scans_waiting_max)) {
     ++counters_.refused_busy;
     results->push_back(Refusal(
-        verb, Error{Code::kBusy, fmt::format("{} scans are under way already", scans_under_way_)}));
+        verb, Error{Code::kBusy, fmt::format("{} scans are under way already", under_way)}));
     return;
   }
-  ++scans_under_way_;
-  if (is_strict) ++strict_scans_under_way_;
+  ++under_way;
   reads_.push_back({.key = {}, .fetch = {}, .scan = std::move(verb)});
 }
 
@@ -319,8 +325,7 @@ std::vector<DiskRead> Turns::TakeReads() { return std::exchange(reads_, {}); }
 
 void Turns::Arrived(DiskRead read, std::vector<StoreResult>* results) {
   if (read.page) {
-    --scans_under_way_;
-    if (std::get<ScanVerb>(read.scan->action).is_strict) --strict_scans_under_way_;
+    --scans_.Like(std::get<ScanVerb>(read.scan->action));
     store_->FinishScan(*read.scan, &results->emplace_back(*std::move(read.page)));
     return;
   }

@@ -60,7 +60,7 @@ struct TurnLimits {
   // nothing was done.
   size_t reads_waiting_max = 16 * 1024;
   size_t writes_waiting_max = 256 * 1024;
-  size_t scans_waiting_max = 64;
+  size_t scans_waiting_max = 64;           // for clients' listings, and as many for background work
   size_t strict_scans_waiting_max = 4096;  // besides: those of tables, for which clients wait
   // What those hold that wait for a read, besides the largest, or, executed, for an engine that
   // takes nothing. One that takes it is given a turn with more in several writes.
@@ -127,8 +127,10 @@ class Turns {
 
   // No verb waits for anything.
   bool idle() const {
-    return waiting_count_ == 0 && scans_under_way_ == 0 && background_.empty() && !uncommitted_ &&
-           store_->waiting() == 0 && synced_glances_.empty();
+    return waiting_count_ == 0 &&
+           scans_.of_tables + scans_.of_listings + scans_.of_background == 0 &&
+           background_.empty() && !uncommitted_ && store_->waiting() == 0 &&
+           synced_glances_.empty();
   }
   // After Commit: the engine stalls, and the writes that wait for it fill half of their queue.
   bool is_behind() const { return uncommitted_bytes_ >= limits_.bytes_waiting_max / 2; }
@@ -208,8 +210,14 @@ class Turns {
   size_t waiting_count_ = 0;
   size_t waiting_bytes_ = 0;
   LargestWaiting largest_;
-  size_t scans_under_way_ = 0;
-  size_t strict_scans_under_way_ = 0;                          // of those
+  // Each kind has its own limit, so that clients cannot keep a repair from reading.
+  struct ScansUnderWay {
+    size_t& Like(const ScanVerb& scan);
+
+    size_t of_tables = 0;
+    size_t of_listings = 0;
+    size_t of_background = 0;
+  } scans_;
   std::vector<DiskRead> reads_;                                // not taken yet
   std::vector<StoreVerb> glances_;                             // that wait for the end of the turn
   std::deque<std::pair<uint64_t, StoreVerb>> synced_glances_;  // that wait for this commit's sync

@@ -19,6 +19,7 @@ size_t BytesOfPage(const std::vector<Row>& rows) {
 }  // namespace
 
 void SyncPage::Begin(OpContext& context) {
+  step_ = Step::kAsking;
   answer_by_ = context.now.monotonic + kAnswerMax;
   wire::SegmentRequest request = segment_.Request(id());
   request.records = mode_ != Mode::kDigests;
@@ -27,7 +28,7 @@ void SyncPage::Begin(OpContext& context) {
 
 Progress SyncPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::SegmentReply reply) {
   if (from != peer_ || step_ != Step::kAsking) return Progress::kUnderWay;
-  if (reply.error) return Progress::kFailed;
+  if (reply.error) return PauseOrFail(context, *reply.error);
   if (!segment_.IsPage(reply, syncing_.buckets())) {
     context.counters.Add(Count::kRefusedMalformed);
     return Progress::kFailed;
@@ -47,7 +48,8 @@ Progress SyncPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::Segm
 }
 
 Progress SyncPage::Compare(OpContext& context, storage::StoreResult ours) {
-  if (!ours.record || !syncing_.IsUnderWay(exchange_)) return Progress::kFailed;
+  if (!syncing_.IsUnderWay(exchange_)) return Progress::kFailed;
+  if (!ours.record) return PauseOrFail(context, ours.record.error());
   step_ = Step::kJoining;
   std::vector<wire::SegmentRow> theirs = std::move(theirs_.rows);
   read_bytes_ = std::max(BytesOfPage(ours.rows), BytesOfPage(theirs));
@@ -118,7 +120,16 @@ Progress SyncPage::OnPeerDown(OpContext&, PeerIndex down) {
   return step_ == Step::kAsking && down == peer_ ? Progress::kFailed : Progress::kUnderWay;
 }
 
+Progress SyncPage::PauseOrFail(const OpContext& context, const Error& error) {
+  step_ = Step::kPausing;
+  return pause_.Begin(error, context.now.monotonic) ? Progress::kUnderWay : Progress::kFailed;
+}
+
 Progress SyncPage::OnTick(OpContext& context) {
+  if (pause_.TakeEnd(context.now.monotonic)) {
+    if (!context.peers.Connected(peer_)) return Progress::kFailed;
+    Begin(context);
+  }
   if (step_ != Step::kAsking || context.now.monotonic < answer_by_) return Progress::kUnderWay;
   context.peers.LeftUnanswered(peer_);
   return Progress::kFailed;

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/upkeep/busy_pause.h"
 #include "node/upkeep/errand.h"
 #include "node/upkeep/segment.h"
 #include "node/upkeep/sync_row.h"
@@ -71,8 +72,9 @@ class SyncPage final : public Errand {
   static constexpr uint32_t kScanRows = 2 * wire::kSegmentRowsMax;
   static constexpr size_t kScanBytes = size_t{2} << 20;
 
-  enum class Step : uint8_t { kAsking, kScanning, kJoining };
+  enum class Step : uint8_t { kAsking, kScanning, kJoining, kPausing };
 
+  Progress PauseOrFail(const OpContext& context, const Error& error);
   Progress Compare(OpContext& context, storage::StoreResult ours);
   // A record that is larger than a page comes without it, and is left to a SyncRow.
   void TakeMissing(OpContext& context, wire::SegmentRow* row, Findings* findings);
@@ -83,6 +85,7 @@ class SyncPage final : public Errand {
   const Segment segment_;
   const Mode mode_;
   Step step_ = Step::kAsking;
+  BusyPause pause_;
   MonotonicTime answer_by_;
   wire::SegmentReply theirs_;
   size_t read_bytes_ = 0;  // by the replica that has read more

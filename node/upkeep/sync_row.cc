@@ -6,6 +6,7 @@
 namespace eddy::node {
 
 void SyncRow::Begin(OpContext& context) {
+  step_ = Step::kAsking;
   give_up_at_ = context.now.monotonic + kRowMax;
   if (row_.need == Need::kPush) return ReadOurs(context);
   context.Send(peer_,
@@ -15,7 +16,7 @@ void SyncRow::Begin(OpContext& context) {
 
 Progress SyncRow::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) {
   if (from != peer_ || step_ != Step::kAsking) return Progress::kUnderWay;
-  if (reply.error) return Progress::kFailed;
+  if (reply.error) return PauseOrFail(context, *reply.error);
   // It went while we asked.
   if (reply.record.empty()) return Progress::kDone;
   row_.theirs = storage::RecordDigest(reply.record);
@@ -38,7 +39,7 @@ void SyncRow::ReadOurs(OpContext& context) {
 }
 
 Progress SyncRow::OnStore(OpContext& context, storage::StoreResult result) {
-  if (!result.record) return Progress::kFailed;
+  if (!result.record) return PauseOrFail(context, result.record.error());
   if (step_ == Step::kJoining) {
     if (row_.need != Need::kBoth) return Progress::kDone;
     ReadOurs(context);
@@ -61,16 +62,25 @@ Progress SyncRow::OnStore(OpContext& context, storage::StoreResult result) {
   return Progress::kUnderWay;
 }
 
-Progress SyncRow::OnWriteReply(OpContext&, PeerIndex from, const wire::WriteReply& reply) {
+Progress SyncRow::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   if (from != peer_ || step_ != Step::kSending) return Progress::kUnderWay;
-  return reply.error ? Progress::kFailed : Progress::kDone;
+  return reply.error ? PauseOrFail(context, *reply.error) : Progress::kDone;
 }
 
 Progress SyncRow::OnPeerDown(OpContext&, PeerIndex down) {
   return AwaitsPeer() && down == peer_ ? Progress::kFailed : Progress::kUnderWay;
 }
 
+Progress SyncRow::PauseOrFail(const OpContext& context, const Error& error) {
+  step_ = Step::kPausing;
+  return pause_.Begin(error, context.now.monotonic) ? Progress::kUnderWay : Progress::kFailed;
+}
+
 Progress SyncRow::OnTick(OpContext& context) {
+  if (pause_.TakeEnd(context.now.monotonic)) {
+    if (!context.peers.Connected(peer_)) return Progress::kFailed;
+    Begin(context);
+  }
   if (!AwaitsPeer() || context.now.monotonic < give_up_at_) return Progress::kUnderWay;
   context.peers.LeftUnanswered(peer_);
   return Progress::kFailed;

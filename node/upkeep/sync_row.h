@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "node/upkeep/busy_pause.h"
 #include "node/upkeep/errand.h"
 
 namespace eddy::node {
@@ -43,9 +44,10 @@ class SyncRow final : public Errand {
   bool CarriesRecords() const override { return true; }
 
  private:
-  enum class Step : uint8_t { kAsking, kJoining, kReading, kSending };
+  enum class Step : uint8_t { kAsking, kJoining, kReading, kSending, kPausing };
   static constexpr Duration kRowMax = std::chrono::seconds(10);
 
+  Progress PauseOrFail(const OpContext& context, const Error& error);
   void ReadOurs(OpContext& context);
   bool AwaitsPeer() const { return step_ == Step::kAsking || step_ == Step::kSending; }
 
@@ -54,6 +56,7 @@ class SyncRow final : public Errand {
   const PeerIndex peer_;
   Difference row_;
   Step step_ = Step::kAsking;
+  BusyPause pause_;
   size_t pulled_bytes_ = 0;  // of the record that the peer sent
   MonotonicTime give_up_at_;
 };

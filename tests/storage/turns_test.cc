@@ -425,6 +425,16 @@ TEST_F(TurnsTest, RefuseScansBeyondThoseThatMayBeUnderWay) {
   EXPECT_TRUE(turns_->idle());
 }
 
+TEST_F(TurnsTest, KeepRoomForBackgroundScansBesideListings) {
+  Open({.scans_waiting_max = 1});
+  StoreOnDisk("k", "v");
+  const ScanVerb listing{.end = {}, .bucket = "b"};
+  Execute({{.id = 1, .key = "", .action = listing},
+           {.id = 2, .key = "", .action = listing},
+           {.id = 3, .key = "", .action = ScanVerb{}}});
+  EXPECT_EQ(Refused(Code::kBusy), std::vector<uint64_t>{2});
+}
+
 TEST_F(TurnsTest, HoldWritesBackWhileTheEngineStalls) {
   Open();
   engine_.stalled = true;
