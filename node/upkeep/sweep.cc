@@ -95,20 +95,12 @@ class ServedSweep final : public Sweep {
 void Sweep::Begin(OpContext& context, const Topology& topology, std::vector<Entry> entries,
                   bool removes, std::span<const PeerIndex> replicas) {
   entries_ = std::move(entries);
-  verbs_left_ = entries_.size();
+  removes_ = removes;
+  window_ = entries_.size();
   held_here_.assign(entries_.size(), 0);
   held_.assign(entries_.size(), 1);
   give_up_at_ = context.now.monotonic + kSweepMax;
-  for (const Entry& entry : entries_) {
-    // What is confirmed is synced, whatever the bucket says: a crash must not bring back what came
-    // before it.
-    context.effects.verbs.push_back(
-        {.id = id(),
-         .key = entry.key,
-         .durability = removes ? storage::Durability::kOs : storage::Durability::kSync,
-         .action = storage::RemoveVerb{
-             .digest = entry.digest, .dry_run = !removes, .is_garbage = removes}});
-  }
+  AskStore(context);
   ring::RegionMask asked = 0;
   for (const PeerIndex replica : replicas) {
     const ring::RegionId region = topology.RegionOf(replica);
@@ -124,11 +116,32 @@ void Sweep::Begin(OpContext& context, const Topology& topology, std::vector<Entr
   }
 }
 
-Progress Sweep::OnStore(OpContext& /*context*/, storage::StoreResult result) {
+void Sweep::AskStore(OpContext& context) {
+  was_refused_ = false;
+  for (asked_to_ = done_to_; asked_to_ < entries_.size() && verbs_left_ < window_; ++asked_to_) {
+    if (held_here_[asked_to_] == 1) continue;
+    const Entry& entry = entries_[asked_to_];
+    ++verbs_left_;
+    // What is confirmed is synced, whatever the bucket says: a crash must not bring back what came
+    // before it.
+    context.effects.verbs.push_back(
+        {.id = id(),
+         .key = entry.key,
+         .durability = removes_ ? storage::Durability::kOs : storage::Durability::kSync,
+         .action = storage::RemoveVerb{
+             .digest = entry.digest, .dry_run = !removes_, .is_garbage = removes_}});
+  }
+}
+
+Progress Sweep::OnStore(OpContext& context, storage::StoreResult result) {
   const auto entry =
       result.record ? std::ranges::find(entries_, *result.record, &Entry::key) : entries_.end();
   if (entry != entries_.end()) held_here_[static_cast<size_t>(entry - entries_.begin())] = 1;
-  return --verbs_left_ == 0 ? Take(kSelf, held_here_) : Progress::kUnderWay;
+  was_refused_ |= !result.record && result.record.error().code == Code::kBusy;
+  if (--verbs_left_ > 0 || was_refused_) return Progress::kUnderWay;
+  done_to_ = asked_to_;
+  AskStore(context);
+  return verbs_left_ == 0 ? Take(kSelf, held_here_) : Progress::kUnderWay;
 }
 
 Progress Sweep::OnSweepReply(OpContext& /*context*/, PeerIndex from,
@@ -141,7 +154,13 @@ Progress Sweep::OnPeerDown(OpContext& /*context*/, PeerIndex down) {
 }
 
 Progress Sweep::OnTick(OpContext& context) {
-  return context.now.monotonic >= give_up_at_ ? Progress::kFailed : Progress::kUnderWay;
+  if (context.now.monotonic >= give_up_at_) return Progress::kFailed;
+  // A tombstone that one busy replica kept would be copied back to the others, again and again.
+  if (was_refused_ && verbs_left_ == 0) {
+    window_ = std::max<size_t>(window_ / 4, 1);
+    AskStore(context);
+  }
+  return Progress::kUnderWay;
 }
 
 Progress Sweep::Take(PeerIndex replica, std::string_view held) {

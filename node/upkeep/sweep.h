@@ -36,10 +36,17 @@ class Sweep : public Errand {
   const std::string& held() const { return held_; }
 
  private:
+  // About the next `window_` entries that it has not confirmed.
+  void AskStore(OpContext& context);
   Progress Take(PeerIndex replica, std::string_view held);
 
   std::vector<Entry> entries_;
   std::vector<PeerIndex> awaited_;
+  bool removes_ = false;
+  size_t done_to_ = 0;  // the entries that the store has answered
+  size_t asked_to_ = 0;
+  size_t window_ = 0;
+  bool was_refused_ = false;  // some of those between the two, because the store was busy
   size_t verbs_left_ = 0;
   std::string held_here_;
   std::string held_;

@@ -123,6 +123,16 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
   }
 }
 
+TEST(PinnedSeeds, CatchUpWhileTheStoresAreBusy) {
+  for (const bool log : {true, false}) {
+    RunOptions options;
+    options.plan.seed = log ? 71100062 : 71700116;
+    options.plan.log = log;
+    options.plan.linearizable = !log;
+    EXPECT_EQ(RunWorld(options).violation, "") << options.plan.seed;
+  }
+}
+
 TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
   for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U}) {
     RunOptions options;
