@@ -24,6 +24,7 @@ inline constexpr std::string_view kItemCheckCommand = "EDDY.ITEMCHECK";
 // These are in model/types/commands/items.cc.
 inline constexpr std::string_view kTokenCommand = "EDDY.TOKEN";
 inline constexpr std::string_view kAddRowCommand = "EDDY.ROWADD";
+inline constexpr std::string_view kAddLastRowCommand = "EDDY.ROWLAST";
 inline constexpr std::string_view kRaiseRowCommand = "EDDY.ROWRAISE";
 
 struct ItemHeader {

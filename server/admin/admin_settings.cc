@@ -131,7 +131,8 @@ Result<SettingsChange> ReadChange(const Json& json) {
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
   if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_scripts &&
       !of_library && !of_regions && change.name != insight::kLeadersSetting &&
-      change.name != kUndoHoursName && !change.name.starts_with(Settings::kRecordPrefix)) {
+      change.name != insight::kUndoHoursSetting &&
+      !change.name.starts_with(Settings::kRecordPrefix)) {
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no setting '{}'; there are {}, {}NAME, {}NAME and {}", change.name,

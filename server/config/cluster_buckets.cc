@@ -142,6 +142,7 @@ Status ReadTables(const cluster::Settings& settings, node::BucketTable* buckets)
     const auto stream = insight::Stream::Decode(name, value.text);
     if (!stream) return std::unexpected(stream.error());
     if (stream->parent.empty()) buckets->UseBuiltInParent();
+    if (stream->is_draining()) newest_ids.emplace(stream->table_id, insight::Stream::kDrainingId);
     if (stream->id >= next || !newest_ids.emplace(stream->id, stream->id).second) {
       return Fail(Code::kInvalidArgument,
                   fmt::format("{} has an id that is taken, or not below table_ids", name));
@@ -170,7 +171,8 @@ Status ReadUndoHours(const cluster::Settings& settings, node::BucketTable* bucke
   const std::chrono::hours of_tables = buckets->undo_hours();
   const auto stored = HoursInSetting(settings, insight::kDefaultUndoHoursSetting, of_tables);
   if (!stored) return std::unexpected(stored.error());
-  const auto hours = HoursInSetting(settings, kUndoHoursName, std::max(*stored, of_tables));
+  const auto hours =
+      HoursInSetting(settings, insight::kUndoHoursSetting, std::max(*stored, of_tables));
   if (!hours) return std::unexpected(hours.error());
   buckets->SetUndoHours(*hours);
   return {};

@@ -34,7 +34,6 @@ namespace eddy::server {
 
 inline constexpr std::string_view kBucketDefaultsName = "bucket_defaults";
 inline constexpr std::string_view kBucketPrefixName = "bucket/";
-inline constexpr std::string_view kUndoHoursName = "undo_hours";
 
 inline std::string SettingOfBucket(std::string_view bucket) {
   return std::string(kBucketPrefixName).append(bucket);

@@ -16,6 +16,7 @@
 #include "server/dynamodb/requests/attribute_values.h"
 #include "server/dynamodb/requests/shape.h"
 #include "server/dynamodb/stream_operations.h"
+#include "server/dynamodb/table_recovery.h"
 #include "server/front.h"
 
 namespace eddy::dynamodb {
@@ -203,9 +204,7 @@ class Api::State {
     if (!identity) return std::unexpected(identity.error());
     if (row == kUnknownRow) {
       return Refusal(ErrorType::kUnknownOperation,
-                     fmt::format("The operation {} is left out of Eddy: docs/develop/tables.md "
-                                 "lists what it supports",
-                                 Quoted(request.Header(kTargetHeader))));
+                     SayOperationIsLeftOut(request.Header(kTargetHeader)));
     }
     if (const auto late = parts_.front->RefuseIfLate()) {
       return Refusal(ErrorType::kServiceUnavailable, late->text);

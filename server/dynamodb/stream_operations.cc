@@ -96,23 +96,30 @@ Task<Checked<StreamPosition>> PlaceOfNumber(const Call* call, StreamRef stream, 
         ErrorType::kValidation,
         fmt::format("Invalid SequenceNumber: {} is not a sequence number of this shard", number));
   }
-  const auto finding = call->service->stream_reader().First(stream, shard);
-  const Result<StreamPosition> first = co_await finding;
-  if (!first) co_return std::unexpected(call->ErrorOf(first.error()));
-  if (*position < *first) co_return RecordsAreTrimmed();
-  co_return is_after && position->index < StreamPosition::kIndexEnd ? position->Next() : *position;
+  const StreamPosition from =
+      is_after && position->index < StreamPosition::kIndexEnd ? position->Next() : *position;
+  const auto asking = call->service->stream_reader().IsTrimmed(stream, shard, from);
+  const Result<bool> is_trimmed = co_await asking;
+  if (!is_trimmed) co_return std::unexpected(call->ErrorOf(is_trimmed.error()));
+  if (*is_trimmed) co_return RecordsAreTrimmed();
+  co_return from;
 }
 
 Task<Result<server::ShardPage>> ReadShard(server::StreamReader* reader, StreamRef stream,
                                           ShardIterator iterator, uint32_t limit) {
-  if (!iterator.position) {
-    const auto finding = reader->First(stream, iterator.shard);
-    const Result<StreamPosition> first = co_await finding;
-    if (!first) co_return std::unexpected(first.error());
-    iterator.position = *first;
+  if (iterator.position) {
+    const auto reading = reader->Read(stream, iterator.shard, *iterator.position, limit);
+    co_return co_await reading;
   }
-  const auto reading = reader->Read(stream, iterator.shard, *iterator.position, limit);
-  co_return co_await reading;
+  const auto finding = reader->First(stream, iterator.shard);
+  const Result<StreamPosition> first = co_await finding;
+  if (!first) co_return std::unexpected(first.error());
+  const auto reading = reader->Read(stream, iterator.shard, *first, limit);
+  Result<server::ShardPage> page = co_await reading;
+  // A consumer at TRIM_HORIZON has missed nothing.
+  if (page && page->is_trimmed)
+    co_return Fail(Code::kUnavailable, "the oldest records have just expired; try again");
+  co_return page;
 }
 
 }  // namespace

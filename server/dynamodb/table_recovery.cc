@@ -1,6 +1,7 @@
 #include "server/dynamodb/table_recovery.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <string_view>
@@ -67,6 +68,13 @@ TableChange DecodeRecoveryChange(server::TableService* service, Json request) {
           "bucket: eddyctl bucket set {} point_in_time=false",
           ShellQuoted(parent));
     }
+    if (service->catalogue().HasFixedUndoHours() &&
+        std::chrono::days(days) > buckets.undo_hours()) {
+      validation->Refuse(
+          "RecoveryPeriodInDays is {}, but an operator has limited the cluster's history to {} "
+          "hours. Ask for a shorter period, or raise the limit: eddyctl settings set undo_hours={}",
+          days, buckets.undo_hours().count(), days * kHoursPerRecoveryDay);
+    }
     table->point_in_time = enables;
     Details details = Details::Decode(table->details);
     if (std::exchange(details.recovery_days, days) != days) table->details = details.Encode();
@@ -105,6 +113,28 @@ std::string SayHowToRestore(Json request) {
       ShellQuoted(source.empty() ? "SOURCE" : source),
       ShellQuoted(request["TargetTableName"].text()),
       time ? fmt::format(" --at={}", time.integer()) : "");
+}
+
+std::string SayOperationIsLeftOut(std::string_view target) {
+  constexpr auto kInstead = std::to_array<std::pair<std::string_view, std::string_view>>({
+      {".CreateBackup", "backup create DIR"},
+      {".ListBackups", "backup list DIR"},
+      {".DescribeBackup", "backup list DIR"},
+      {".DeleteBackup", "backup prune DIR --keep COUNT"},
+      {".RestoreTableFromBackup", "backup restore DIR --table SOURCE --as TARGET"},
+      {".ExportTableToPointInTime", "table export TABLE DIR"},
+      {".DescribeExport", "table export TABLE DIR"},
+      {".ListExports", "table export TABLE DIR"},
+      {".ImportTable", "table import TABLE DIR"},
+      {".DescribeImport", "table import TABLE DIR"},
+      {".ListImports", "table import TABLE DIR"},
+  });
+  std::string advice = "docs/develop/tables.md lists what it supports";
+  for (const auto& [operation, command] : kInstead) {
+    if (target.ends_with(operation))
+      advice = fmt::format("use 'eddyctl {}' instead; {}", command, advice);
+  }
+  return fmt::format("The operation {} is left out of Eddy: {}", Quoted(target), advice);
 }
 
 }  // namespace eddy::dynamodb

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "server/dynamodb/operations.h"
 #include "server/dynamodb/requests/table_requests.h"
@@ -11,7 +12,7 @@ namespace eddy::dynamodb {
 ApiError NoTableToRecover(const std::string& name);
 
 // Of UpdateContinuousBackups. A long period raises the default of undo_hours. If the operator has
-// set less, the description shows that: a refusal would make Terraform replace a new table.
+// set less, it is refused.
 TableChange DecodeRecoveryChange(server::TableService* service, Json request);
 
 // Asks all members for their windows, and names no times if too few of them have one.
@@ -19,5 +20,9 @@ server::Task<Answer> DescribeTableRecovery(server::TableService* service, std::s
 
 // The eddyctl commands that do what RestoreTableToPointInTime asks for.
 std::string SayHowToRestore(Json request);
+
+// The error text for an X-Amz-Target that Eddy lacks. It names the eddyctl command, if one does
+// that.
+std::string SayOperationIsLeftOut(std::string_view target);
 
 }  // namespace eddy::dynamodb

@@ -223,6 +223,7 @@ std::string Stream::Encode() const {
   json["keys"] = KeysJson(keys);
   json["created_ms"] = created_at.time_since_epoch().count();
   json["complete"] = is_complete;
+  if (table_deleted_at) json["table_deleted_ms"] = table_deleted_at->time_since_epoch().count();
   if (closed_at) json["closed_ms"] = closed_at->time_since_epoch().count();
   return json.dump(-1, ' ', false, TableJson::error_handler_t::replace);
 }
@@ -242,6 +243,7 @@ Result<Stream> Stream::Decode(std::string_view setting_name, std::string_view js
   stream.keys = reader.Keys(object);
   stream.created_at = time("created_ms");
   stream.is_complete = reader.Member(object, "complete", TableJson::value_t::boolean) == true;
+  if (object.contains("table_deleted_ms")) stream.table_deleted_at = time("table_deleted_ms");
   if (object.contains("closed_ms")) stream.closed_at = time("closed_ms");
   reader.Require(setting_name == stream.SettingName() && stream.table_id != 0 &&
                  stream.parent.size() <= OrderedBucket::kParentBytesMax);

@@ -108,6 +108,13 @@ struct Stream : TableStream {
   WallTime created_at = {};     // differs among the streams of all tables with one name
   bool is_complete = false;     // enabling has ended
   std::optional<WallTime> closed_at = {};
+  // Set if the table was deleted while the stream was open. Needs format 19.
+  std::optional<WallTime> table_deleted_at = {};
+
+  // The newest id of a deleted table whose items are kept. No client's write knows it.
+  static constexpr uint64_t kDrainingId = UINT64_MAX;
+  // Whether it keeps the items of its deleted table, because they may still hold events.
+  bool is_draining() const { return table_deleted_at && !closed_at; }
 
   // Of its batches (base/ordered_bucket.h).
   std::string Bucket() const;

@@ -11,6 +11,7 @@
 #include "base/ordered_bucket.h"
 #include "server/insight/table_definition.h"
 #include "server/insight/undo_default.h"
+#include "storage/identity.h"
 #include "storage/undo/undo_policy.h"
 
 namespace eddy::server {
@@ -52,7 +53,8 @@ void Catalogue::Follow(const cluster::Settings& settings) {
   std::map<std::string, TableRef, std::less<>> tables;
   std::map<std::string, uint64_t, std::less<>> versions;
   for (const auto& [setting, value] : settings.values()) {
-    if (setting == insight::kTableIdsSetting || setting == insight::kDefaultUndoHoursSetting) {
+    if (setting == insight::kTableIdsSetting || setting == insight::kDefaultUndoHoursSetting ||
+        setting == insight::kUndoHoursSetting) {
       versions.emplace(setting, value.version);
     }
     if (!setting.starts_with(insight::kTableSettingPrefix)) continue;
@@ -88,6 +90,20 @@ void Catalogue::FollowStreams(const cluster::Settings& settings,
       streams_.emplace(stream->id, std::make_shared<const insight::Stream>(*stream));
     }
   }
+  draining_.clear();
+  for (const auto& [id, stream] : streams_) {
+    if (!stream->is_draining()) continue;
+    insight::Table table{.name = stream->table,
+                         .id = stream->table_id,
+                         .parent = stream->parent,
+                         .keys = stream->keys,
+                         .newest_id = insight::Stream::kDrainingId};
+    draining_.emplace(stream->table_id, std::make_shared<const insight::Table>(std::move(table)));
+  }
+}
+
+bool Catalogue::HasFixedUndoHours() const {
+  return VersionOfSetting(insight::kUndoHoursSetting) != 0;
 }
 
 StreamRef Catalogue::FindStream(uint64_t id) const {
@@ -104,7 +120,15 @@ StreamRef Catalogue::LatestStreamOf(const insight::Table& table) const {
 
 TableRef Catalogue::TableOf(const insight::Stream& stream) const {
   TableRef table = Find(stream.table);
-  return table != nullptr && table->id == stream.table_id ? table : nullptr;
+  return table != nullptr && table->id == stream.table_id ? table : TableWithId(stream.table_id);
+}
+
+TableRef Catalogue::TableWithId(uint64_t id) const {
+  if (const auto deleted = draining_.find(id); deleted != draining_.end()) return deleted->second;
+  for (const auto& [name, table] : tables_) {
+    if (table->id == id) return table;
+  }
+  return nullptr;
 }
 
 insight::Stream::State Catalogue::StateOf(const insight::Stream& stream) const {
@@ -158,6 +182,26 @@ Status Catalogue::AddStream(insight::Table* table, bool is_new_table,
   }
   changes->push_back({.name = stream.SettingName(), .value = stream.Encode(), .seen = 0});
   return {};
+}
+
+void Catalogue::AddDeletion(const insight::Table& table,
+                            std::vector<cluster::SettingsChange>* changes) const {
+  const auto set = [&](const std::string& name, std::string value) {
+    changes->push_back({.name = name, .value = std::move(value), .seen = VersionOfSetting(name)});
+  };
+  const node::BucketTable& buckets = context_.host().buckets();
+  if (buckets.undo_hours() > storage::kUndoHoursDefault && buckets.KeepsHistory(table.Bucket())) {
+    set(std::string(insight::kDefaultUndoHoursSetting),
+        std::to_string(buckets.undo_hours().count()));
+  }
+  // A node of version 0.4 would drop the items at once.
+  if (context_.host().CommonFormat() < storage::kFormatOfFinishedUpgrades) return;
+  for (const auto& [id, stream] : streams_) {
+    if (stream->table_id != table.id || stream->closed_at) continue;
+    insight::Stream draining = *stream;
+    draining.table_deleted_at = context_.now().wall;
+    set(draining.SettingName(), draining.Encode());
+  }
 }
 
 TableRef Catalogue::Find(std::string_view name) const {
@@ -215,13 +259,7 @@ Result<std::vector<cluster::SettingsChange>> Catalogue::ChangesFor(const std::st
   if (after == before) return changes;
   changes.push_back({.name = SettingOfTable(name), .value = {}, .seen = VersionOf(name)});
   if (!after) {
-    const node::BucketTable& buckets = context_.host().buckets();
-    if (buckets.undo_hours() > storage::kUndoHoursDefault &&
-        buckets.KeepsHistory(before->Bucket())) {
-      changes.push_back({.name = std::string(insight::kDefaultUndoHoursSetting),
-                         .value = std::to_string(buckets.undo_hours().count()),
-                         .seen = VersionOfSetting(insight::kDefaultUndoHoursSetting)});
-    }
+    AddDeletion(*before, &changes);
     return changes;
   }
   if (after->parent.size() > OrderedBucket::kParentBytesMax) {

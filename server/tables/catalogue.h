@@ -47,14 +47,20 @@ class Catalogue {
   // Whether it is linearizable; otherwise it is a global table.
   bool IsLinearizable(const insight::Table& table) const;
 
+  // Whether an operator has set undo_hours, which tables then cannot raise.
+  bool HasFixedUndoHours() const;
+
   // By id, which is greater for newer ones: also the disabled ones, and those of deleted tables.
   const std::map<uint64_t, StreamRef>& streams() const { return streams_; }
   // Null: there is no such stream.
   StreamRef FindStream(uint64_t id) const;
   // The newest one that the table has or has had. Null: none is left.
   StreamRef LatestStreamOf(const insight::Table& table) const;
-  // Null: the stream's table has been deleted.
+  // The table from whose items the stream takes its events. While the stream is draining, that is a
+  // definition without indexes. Null: the items are gone.
   TableRef TableOf(const insight::Stream& stream) const;
+  // Likewise, by the id of the table.
+  TableRef TableWithId(uint64_t id) const;
   insight::Stream::State StateOf(const insight::Stream& stream) const;
   // Replaces the setting of a stream, or removes it with nullopt. kConflict: it is no longer `was`.
   Task<Status> ChangeStream(StreamRef was, std::optional<insight::Stream> wanted);
@@ -77,6 +83,9 @@ class Catalogue {
                                         const insight::Table& other) const;
   // Of the settings in which the table has last changed.
   uint64_t VersionOf(std::string_view name) const;
+  uint64_t VersionOf(const insight::Stream& stream) const {
+    return VersionOfSetting(stream.SettingName());
+  }
 
  private:
   // The changes to the settings that the edit comes to; none if it changes nothing.
@@ -85,6 +94,9 @@ class Catalogue {
   // Completes the table's new stream, and adds the changes that create it.
   [[nodiscard]] Status AddStream(insight::Table* table, bool is_new_table,
                                  std::vector<cluster::SettingsChange>* changes) const;
+  // Adds what has to outlast the table.
+  void AddDeletion(const insight::Table& table,
+                   std::vector<cluster::SettingsChange>* changes) const;
   void FollowStreams(const cluster::Settings& settings,
                      std::map<std::string, uint64_t, std::less<>>* versions);
   uint64_t VersionOfSetting(std::string_view setting) const;
@@ -95,6 +107,7 @@ class Catalogue {
   uint64_t version_ = 0;  // of the settings
   std::map<std::string, TableRef, std::less<>> tables_;
   std::map<uint64_t, StreamRef> streams_;
+  std::map<uint64_t, TableRef> draining_;                  // deleted tables, by id
   std::map<std::string, uint64_t, std::less<>> versions_;  // in which each setting last changed
   std::vector<std::string> authors_;  // of the changes in the history of the settings, oldest first
   uint64_t next_id_ = 1;

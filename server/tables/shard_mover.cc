@@ -46,8 +46,9 @@ void ShardMover::Wake() {
 }
 
 void ShardMover::Review() {
-  // Another node has stored the closing batch.
   const StreamRef current = catalogue_.FindStream(stream_->id);
+  if (current != nullptr) shard_.Follow(*current);
+  // Another node has stored the closing batch.
   if (current != nullptr && current->closed_at && !is_closed_) tenure_.reset();
   Wake();
   if (!tenure_ || context_.now().wall < expire_at_ || (expiry_ && !expiry_->done())) return;

@@ -1,5 +1,6 @@
 #include "server/tables/stream_closing.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -41,6 +42,17 @@ Task<bool> PassMovedRows(TableContext* context, const insight::Stream* stream, R
   co_return true;
 }
 
+// A member acknowledges writes until it learns that their table was deleted.
+Task<Status> AwaitLastWrites(TableContext* context, uint64_t settings_version) {
+  if (std::ranges::any_of(context->host().MembersWithoutSettings(settings_version),
+                          &TableHost::Member::is_reachable)) {
+    co_return Fail(Code::kUnavailable, "a member may not know yet that the table was deleted");
+  }
+  const Future<bool> pause = context->Pause(context->deadline());
+  co_await pause;
+  co_return Status();
+}
+
 Task<Status> CloseShard(TableContext* context, const insight::Stream* stream, uint32_t number) {
   StreamShard shard(context, *stream, number);
   const auto search = shard.FindLast();
@@ -64,7 +76,18 @@ Task<Status> CloseStream(TableContext* context, Catalogue* catalogue, StreamRef 
   const auto search = first_shard.FindLast();
   const Result<StreamShard::Numbered> last = co_await search;
   if (!last) co_return std::unexpected(last.error());
-  while (!last->batch.is_closing && !rest.empty() && catalogue->TableOf(*stream) != nullptr) {
+  // Unreadable items must not keep a deleted table on the disks for ever.
+  const WallTime gives_up_at =
+      stream->table_deleted_at ? *stream->table_deleted_at + stream->retention : WallTime::max();
+  if (stream->is_draining() && context->now().wall < gives_up_at) {
+    const Task<Status> waiting = AwaitLastWrites(context, catalogue->VersionOf(*stream));
+    const Status waited = co_await waiting;
+    if (!waited) co_return waited;
+  }
+  while (!last->batch.is_closing && !rest.empty() && catalogue->TableOf(*stream) != nullptr &&
+         context->now().wall < gives_up_at) {
+    if (catalogue->FindStream(stream->id) != stream)
+      co_return Fail(Code::kConflict, "the stream has changed");
     const MonotonicTime begun_at = context->now().monotonic;
     const Task<bool> passing = PassMovedRows(context, stream.get(), &rest);
     const bool has_passed = co_await passing;

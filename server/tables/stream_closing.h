@@ -3,7 +3,8 @@
 //   each row of the table has none of its events ─▶ each shard has a closing batch ─▶ it is closed
 //
 // The rows are read linearizably, so the stream gets every change that was answered before it was
-// disabled. An event that is decided later belongs to no stream, and is dropped. Loop thread only.
+// disabled. An event that is decided later belongs to no stream, and is dropped. A deleted table
+// keeps its rows until then, and refuses writes. Loop thread only.
 #pragma once
 
 #include "base/status.h"

@@ -63,6 +63,15 @@ Task<Result<tables::StreamPosition>> StreamReader::First(StreamRef stream, uint3
   co_return tables::StreamPosition{floor->first, 0};
 }
 
+Task<Result<bool>> StreamReader::IsTrimmed(StreamRef stream, uint32_t shard,
+                                           tables::StreamPosition from) {
+  StreamShard rows(&context_, *stream, shard);
+  const auto loading = rows.LoadFloor();
+  const Result<StreamShard::Floor> floor = co_await loading;
+  if (!floor) co_return Explain(*stream, floor.error());
+  co_return from < floor->expired_end;
+}
+
 Task<Result<tables::StreamPosition>> StreamReader::Latest(StreamRef stream, uint32_t shard) {
   StreamShard rows(&context_, *stream, shard);
   const auto search = rows.FindLast();
@@ -93,8 +102,11 @@ Task<Result<ShardPage>> StreamReader::Read(StreamRef stream, uint32_t shard,
   const auto loading = rows.LoadFloor();
   const Result<StreamShard::Floor> floor = co_await loading;
   if (!floor) co_return Explain(*stream, floor.error());
-  if (from.batch < floor->first) co_return ShardPage{.is_trimmed = true};
-  co_return std::move(filling.page);
+  if (from.batch >= floor->first) co_return std::move(filling.page);
+  if (from < floor->expired_end) co_return ShardPage{.is_trimmed = true};
+  // The consumer has had all records of the expired batches.
+  const auto reading = Read(stream, shard, {floor->first, 0}, limit);
+  co_return co_await reading;
 }
 
 }  // namespace eddy::server

@@ -19,7 +19,7 @@ struct ShardPage {
   std::vector<tables::StreamRecord> records = {};  // may be empty although more follow
   tables::StreamPosition next = {};                // from which to continue
   bool is_closed = false;                          // no record will ever follow these
-  bool is_trimmed = false;                         // the position has expired; nothing else is set
+  bool is_trimmed = false;  // the next record has expired; nothing else is set
 };
 
 class StreamReader {
@@ -29,6 +29,8 @@ class StreamReader {
 
   // The position before all records that have not expired.
   Task<Result<tables::StreamPosition>> First(StreamRef stream, uint32_t shard);
+  // Whether a record at or after this position has expired.
+  Task<Result<bool>> IsTrimmed(StreamRef stream, uint32_t shard, tables::StreamPosition from);
   // The position after all records that the shard has now. A write that was answered a moment ago
   // may still follow it. Of a closed shard this never changes.
   Task<Result<tables::StreamPosition>> Latest(StreamRef stream, uint32_t shard);

@@ -28,6 +28,11 @@ std::string BigEndianOf(uint64_t number) {
   return bytes;
 }
 
+std::string EncodeFloor(const StreamShard::Floor& floor) {
+  return BigEndianOf(floor.first) + BigEndianOf(floor.undeleted) +
+         BigEndianOf(floor.expired_end.batch) + BigEndianOf(floor.expired_end.index);
+}
+
 std::string PartitionKeyOfBatch(uint32_t shard, uint64_t number) {
   return static_cast<char>(shard) + BigEndianOf(number / kBatchesPerPartitionKey);
 }
@@ -80,6 +85,10 @@ bool StreamShard::IsTended() const {
 }
 
 Future<wire::ClientReply> StreamShard::Report(uint64_t reporter, const std::string& items) {
+  if (is_draining_) {
+    // A full disk refuses SET, but lets a new row be raised.
+    return Raise(std::string(kReportRows) + BigEndianOf(context_.random().Next()), items);
+  }
   // It expires, because each start of a node is another reporter.
   const std::string key = KeyOfRow(std::string(kReportRows) + BigEndianOf(reporter));
   return context_.Submit(EditRequest(bucket_, key, {"SET", items, "EX", "600"}));
@@ -93,10 +102,9 @@ Task<Result<std::string>> StreamShard::LoadRow(std::string key) {
   co_return std::move(reply.siblings.front().value);
 }
 
-Future<wire::ClientReply> StreamShard::Raise(std::string_view name, uint64_t first,
-                                             uint64_t second) {
-  return context_.Submit(RowCommand(bucket_, KeyOfRow(name), tables::kRaiseRowCommand,
-                                    BigEndianOf(first) + BigEndianOf(second)));
+Future<wire::ClientReply> StreamShard::Raise(std::string_view name, std::string value) {
+  return context_.Submit(
+      RowCommand(bucket_, KeyOfRow(name), tables::kRaiseRowCommand, std::move(value)));
 }
 
 Task<Result<StreamShard::Floor>> StreamShard::LoadFloor() {
@@ -105,7 +113,25 @@ Task<Result<StreamShard::Floor>> StreamShard::LoadFloor() {
   if (!row) co_return std::unexpected(row.error());
   if (row->empty()) co_return Floor();
   ByteReader reader(*row);
-  co_return Floor{reader.BigEndian64(), reader.BigEndian64()};
+  Floor floor{reader.BigEndian64(), reader.BigEndian64()};
+  floor.expired_end.batch = floor.first;
+  if (!reader.AtEnd())
+    floor.expired_end = {reader.BigEndian64(), static_cast<uint32_t>(reader.BigEndian64())};
+  co_return floor;
+}
+
+Task<Result<StreamShard::Floor>> StreamShard::FloorAfter(Floor floor, Numbered expired) {
+  const uint64_t former_first = floor.first;
+  floor.first = std::max(floor.first, expired.number + 1);
+  while (expired.batch.count == 0 && expired.number > former_first) {
+    const auto loading = Load(--expired.number);
+    Result<std::optional<tables::StreamBatch>> batch = co_await loading;
+    if (!batch) co_return std::unexpected(batch.error());
+    if (!*batch) co_return Fail(Code::kConflict, "another node has raised the floor");
+    expired.batch = **std::move(batch);
+  }
+  if (expired.batch.count > 0) floor.expired_end = {expired.number, expired.batch.count};
+  co_return floor;
 }
 
 Task<Result<std::optional<tables::StreamBatch>>> StreamShard::Load(uint64_t number) {
@@ -118,8 +144,9 @@ Task<Result<std::optional<tables::StreamBatch>>> StreamShard::Load(uint64_t numb
 }
 
 Task<Status> StreamShard::Append(uint64_t number, std::string encoded) {
-  const auto sent = context_.Submit(
-      RowCommand(bucket_, KeyOfBatch(number), tables::kAddRowCommand, std::move(encoded)));
+  const auto sent = context_.Submit(RowCommand(
+      bucket_, KeyOfBatch(number),
+      is_draining_ ? tables::kAddLastRowCommand : tables::kAddRowCommand, std::move(encoded)));
   const wire::ClientReply reply = co_await sent;
   if (reply.error) co_return std::unexpected(*reply.error);
   if (types::ReplyReader(reply.result).Next().value_or(types::ReplyValue()).text != "OK") {
@@ -133,7 +160,7 @@ Task<Status> StreamShard::Append(uint64_t number, std::string encoded) {
     co_await deleting;
     co_return Fail(Code::kConflict, "the batch's number has expired");
   }
-  if (number % kBatchesPerHint == 0) (void)Raise(kHintRow, number, 0);
+  if (number % kBatchesPerHint == 0) (void)Raise(kHintRow, BigEndianOf(number) + BigEndianOf(0));
   co_return Status();
 }
 
@@ -202,15 +229,19 @@ Task<Result<StreamShard::Numbered>> StreamShard::Expire(WallTime cutoff, uint64_
   const auto search = Search(floor->first, std::min(last, floor->undeleted + kBatchesMax), cutoff);
   const Result<Numbered> expired = co_await search;
   if (!expired) co_return expired;
-  const uint64_t first = std::max(floor->first, expired->number + 1);
+  const auto finding = FloorAfter(*floor, *expired);
+  Result<Floor> next = co_await finding;
+  if (!next) co_return std::unexpected(next.error());
+  const uint64_t first = next->first;
   if (first > floor->undeleted) {
-    const auto raising = Raise(kFloorRow, first, floor->undeleted);
+    const auto raising = Raise(kFloorRow, EncodeFloor(*next));
     const wire::ClientReply raised = co_await raising;
     if (raised.error) co_return std::unexpected(*raised.error);
     const Task<Status> deleting = Delete(floor->undeleted, first);
     const Status deleted = co_await deleting;
     if (!deleted) co_return std::unexpected(deleted.error());
-    const auto noting = Raise(kFloorRow, first, first);
+    next->undeleted = first;
+    const auto noting = Raise(kFloorRow, EncodeFloor(*next));
     co_await noting;
   }
   const auto reading = Load(first);

@@ -1,7 +1,8 @@
 // The rows of one shard in its stream's bucket (docs/internals/decisions/table-streams.md):
 //
 //   batches   numbered from 1 without gaps, 256 to a partition key, so that they spread
-//   floor     the first batch that has not expired, and the first that may not have been deleted
+//   floor     the first batch that has not expired, the first that may not have been deleted, and
+//             the position after the last expired record, which version 0.4 leaves out
 //   hint      the number of some recent batch, from which the search for the last one begins
 //   reports   one for each node, with the items in which it has seen events
 //
@@ -27,6 +28,7 @@ class StreamShard {
   struct Floor {
     uint64_t first = 1;
     uint64_t undeleted = 1;
+    tables::StreamPosition expired_end = {};  // no record from here on has expired
   };
   struct Numbered {
     uint64_t number = 0;  // 0: there is none
@@ -34,7 +36,13 @@ class StreamShard {
   };
 
   StreamShard(TableContext* context, const insight::Stream& stream, uint32_t shard)
-      : context_(*context), bucket_(stream.Bucket()), shard_(shard) {}
+      : context_(*context),
+        bucket_(stream.Bucket()),
+        shard_(shard),
+        is_draining_(stream.is_draining()) {}
+
+  // Takes a newer setting of the stream. The rows of a draining one may use the reserve of a disk.
+  void Follow(const insight::Stream& stream) { is_draining_ = stream.is_draining(); }
 
   // `item`: its key.
   static uint32_t ShardOf(const insight::Stream& stream, std::string_view item);
@@ -66,7 +74,9 @@ class StreamShard {
   std::string KeyOfRow(std::string_view name) const;
   // Empty: there is none.
   Task<Result<std::string>> LoadRow(std::string key);
-  Future<wire::ClientReply> Raise(std::string_view name, uint64_t first, uint64_t second);
+  Future<wire::ClientReply> Raise(std::string_view name, std::string value);
+  // The floor that follows `floor` when the batches up to `expired` go.
+  Task<Result<Floor>> FloorAfter(Floor floor, Numbered expired);
   // The last of the batches from `from` on and before `end` that were made by `cutoff`.
   Task<Result<Numbered>> Search(uint64_t from, uint64_t end, WallTime cutoff);
   Task<Status> Delete(uint64_t from, uint64_t end);
@@ -74,6 +84,7 @@ class StreamShard {
   TableContext& context_;
   const std::string bucket_;
   const uint32_t shard_;
+  bool is_draining_;
 };
 
 }  // namespace eddy::server

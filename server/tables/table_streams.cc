@@ -145,6 +145,7 @@ Task<bool> TableStreams::Send(StreamRef stream, uint32_t shard, ItemQueue* items
       mover->Wake();
       break;
     }
+    if (const StreamRef current = catalogue_.FindStream(stream->id)) rows.Follow(*current);
     const auto sent = rows.Report(*reporter_, items->PopReport());
     co_await sent;
   }
@@ -155,11 +156,8 @@ void TableStreams::DropEvents(uint64_t stream_id, std::string_view bucket, const
   constexpr size_t kDropsMax = 64;
   const bool is_unknown_yet = stream_id >= context_.host().buckets().dropped_tables().next_id;
   if (is_unknown_yet || drops_.size() >= kDropsMax) return;
-  const uint64_t table_id = OrderedBucket::Parse(bucket)->id;
-  for (const auto& [name, table] : catalogue_.tables()) {
-    if (table->id != table_id) continue;
+  if (const TableRef table = catalogue_.TableWithId(OrderedBucket::Parse(bucket)->id)) {
     drops_.push_back(SubmitDrop(&context_, TrimRequest(*table, item.key, stream_id, 0)));
-    return;
   }
 }
 

@@ -12,6 +12,7 @@
 // status is "reused" if an earlier transaction has committed with the same invocation.
 //
 //   EDDY.ROWADD value     stores it unless the key exists; the error is "taken"
+//   EDDY.ROWLAST value    the same, also on a full disk; needs format 19
 //   EDDY.ROWRAISE value   stores it if it is greater than the key's, by its bytes
 //
 // keep the rows of a stream's shards (server/tables/stream_shard.h).
@@ -107,6 +108,8 @@ std::span<const Command> ItemCommands() {
       step(tables::kAddRowCommand, 2, kStore, RunAddRow),
       // Likewise, it has to let batches expire.
       step(tables::kRaiseRowCommand, 2, kWrite, RunRaiseRow),
+      // And a deleted table frees its space only when its stream has ended.
+      step(tables::kAddLastRowCommand, 2, kWrite, RunAddRow),
   });
   return kCommands;
 }

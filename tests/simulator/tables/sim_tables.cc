@@ -15,8 +15,9 @@ void SetTablesOf(const cluster::Settings& settings, PlantedBug bug, node::Bucket
   std::map<uint64_t, uint64_t> newest_ids;
   for (const auto& [name, value] : settings.values()) {
     if (name.starts_with(insight::kStreamSettingPrefix)) {
-      const uint64_t id = insight::Stream::Decode(name, value.text).value().id;
-      newest_ids.emplace(id, id);
+      const insight::Stream stream = insight::Stream::Decode(name, value.text).value();
+      newest_ids.emplace(stream.id, stream.id);
+      if (stream.is_draining()) newest_ids.emplace(stream.table_id, insight::Stream::kDrainingId);
     }
     if (!name.starts_with(insight::kTableSettingPrefix)) continue;
     const insight::Table table =

@@ -325,6 +325,65 @@ TEST(StreamRaces, AStreamIsClosedAfterItsLastEvent) {
   EXPECT_EQ(RecordsAfterDisabling(PlantedBug::kCloseWithoutScan), StreamWriters());
 }
 
+// The mover cannot read the item until long after its table was deleted.
+StreamWriters RecordsAfterDeletion(PlantedBug bug, std::chrono::seconds retention) {
+  StreamRace race(bug);
+  race.Enable(retention);
+  race.table.Drop([](NodeIndex, NodeIndex, const wire::PeerMessage& message) {
+    const auto* const read = std::get_if<wire::ReadRequest>(&message);
+    return read != nullptr && !IsStreamBucket(storage::BucketIn(read->key));
+  });
+  race.Put(race.leader, 2);
+  const server::TableRef former = race.table.Definition(race.other);
+  race.table.Change(race.other, [](std::optional<insight::Table>* table) {
+    table->reset();
+    return Status();
+  });
+  EXPECT_FALSE(
+      race.table.At(race.leader).buckets().CheckTable(former->Bucket(), former->newest_id));
+  race.table.RunFor(StreamRace::kSettlingTime);
+  race.table.Drop({});
+  race.Await(insight::Stream::State::kDisabled);
+  EXPECT_TRUE(race.table.At(race.other).buckets().dropped_tables().Contains(former->id));
+  return race.Writers(race.other);
+}
+
+TEST(StreamRaces, ADeletedTableKeepsItsItemsUntilTheirEventsHaveMovedOrExpired) {
+  EXPECT_EQ(RecordsAfterDeletion(PlantedBug::kNone, std::chrono::hours(1)), StreamWriters{2});
+  EXPECT_EQ(RecordsAfterDeletion(PlantedBug::kCloseWithoutScan, std::chrono::hours(1)),
+            StreamWriters());
+  EXPECT_EQ(RecordsAfterDeletion(PlantedBug::kNone, std::chrono::seconds(14)), StreamWriters());
+}
+
+TEST(StreamRaces, OnlyAConsumerThatHasMissedARecordFindsItTrimmed) {
+  constexpr std::chrono::seconds kRetention{10};
+  StreamRace race;
+  race.Enable(kRetention);
+  race.Put(race.other, 2);
+  race.table.RunFor(std::chrono::seconds(1));
+  const server::ShardPage seen = race.ReadAll(race.other);
+  const tables::StreamPosition last = seen.records.at(0).position;
+  // Long enough for the empty batch behind the record to expire too, once another follows it.
+  race.table.RunFor(4 * kRetention);
+  race.Put(race.other, 3);
+  const auto read = [&](tables::StreamPosition from) {
+    return race.table
+        .Call<server::ShardPage>(race.other,
+                                 [&](server::TableService* service) {
+                                   return service->stream_reader().Read(race.stream, 0, from, 10);
+                                 })
+        .value();
+  };
+  for (int second = 1; second < kRetention.count(); ++second) {
+    race.table.RunFor(std::chrono::seconds(1));
+    EXPECT_TRUE(read(last).is_trimmed);
+    EXPECT_EQ(read(last.Next()).records.size(), 1U);
+    EXPECT_EQ(read(seen.next).records.size(), 1U);
+  }
+  race.table.RunFor(2 * kRetention);
+  EXPECT_TRUE(read(seen.next).is_trimmed);
+}
+
 TEST(StreamRaces, TheStreamOfADeletedTableIsClosedAndStaysReadableUntilItExpires) {
   StreamRace race;
   race.Enable(std::chrono::seconds(60));

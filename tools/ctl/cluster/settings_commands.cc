@@ -149,6 +149,13 @@ ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions&
     losses.push_back(
         fmt::format("History older than {} h is deleted from the nodes.", hours.dump()));
   }
+  for (const auto& [setting, shown] : settings->at("values").items()) {
+    const Json::json_pointer days("/value/details/recovery_days");
+    if (!shown.contains(days) || shown.at(days).get<uint64_t>() * 24 <= hours.get<uint64_t>())
+      continue;
+    losses.push_back(fmt::format("Table {} no longer gets its RecoveryPeriodInDays of {}.",
+                                 setting.substr(setting.find('/') + 1), shown.at(days).dump()));
+  }
   if (Status ok = WarnOfLosses(output, options.yes, losses); !ok) return output.Fail(ok.error());
   const auto version = ChangeSetting(global, name, seen, hours);
   if (!version) return output.Fail(version.error());
