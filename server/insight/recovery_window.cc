@@ -33,6 +33,7 @@ class MemberTenures {
       for (const Json& change : note.at("changes")) {
         Read(change.get<std::string>(), ReportedTime(note.at("at_ms")));
       }
+      changed_at_ = std::max(changed_at_, ReportedTime(note.at("at_ms")));
     }
     // It is still leaving, or the change was cancelled.
     for (const MemberUndo& each : facts.members) left_.erase(each.member.name);
@@ -49,6 +50,8 @@ class MemberTenures {
     return {name, joined, since <= joined + kJoinDelayMax ? joined : since};
   }
   const std::vector<UndoGap>& former() const { return former_; }
+  // The present layouts say nothing about earlier times.
+  WallTime changed_at() const { return changed_at_; }
 
  private:
   void Read(const std::string& change, WallTime at) {
@@ -72,6 +75,7 @@ class MemberTenures {
   std::map<std::string, WallTime> joined_;
   std::map<std::string, WallTime> left_;
   std::vector<UndoGap> former_;
+  WallTime changed_at_;
 };
 
 struct BucketUndo {
@@ -106,12 +110,17 @@ UndoByBucket CollectUndo(const std::vector<MemberUndo>& members) {
   return buckets;
 }
 
-WallTime StartOfWindow(const RecoveryFacts& facts, const MemberTenures& tenures,
-                       const UndoByBucket::value_type& bucket,
-                       const std::set<std::string>& leaving) {
-  const auto table = OrderedBucket::Parse(bucket.first);
-  const BucketClass* const rules =
-      FindClass(facts.rules, table ? std::string(ListedParent(table->parent)) : bucket.first);
+const BucketClass* ClassOfStoredBucket(const BucketRules& rules, const std::string& bucket) {
+  const auto table = OrderedBucket::Parse(bucket);
+  return FindClass(rules, table ? std::string(ListedParent(table->parent)) : bucket);
+}
+
+// Holds under every layout that the members may have had.
+WallTime StartByMachines(const RecoveryFacts& facts, const MemberTenures& tenures,
+                         const UndoByBucket::value_type& bucket,
+                         const std::set<std::string>& leaving, const std::vector<UndoGap>& former) {
+  const bool table = IsOrderedBucket(bucket.first);
+  const BucketClass* const rules = ClassOfStoredBucket(facts.rules, bucket.first);
   const std::map<std::string, WallTime>& since = bucket.second.since;
   WallTime start = WallTime::max();
   if (rules == nullptr) return start;
@@ -119,7 +128,7 @@ WallTime StartOfWindow(const RecoveryFacts& facts, const MemberTenures& tenures,
   for (const ReplicaGroup& group : rules->groups[facts.rules.reading]) {
     for (const ReplicaGroup::Share& share : group.shares) {
       // The regions of former members are not recorded, so they count in each.
-      std::vector<UndoGap> gaps = tenures.former();
+      std::vector<UndoGap> gaps = former;
       std::set<std::string_view> machines;
       // The rules no longer say where a dropped bucket was stored.
       bool is_stored = bucket.second.state != "dropped";
@@ -142,6 +151,56 @@ WallTime StartOfWindow(const RecoveryFacts& facts, const MemberTenures& tenures,
   }
   return start;
 }
+
+class WindowStarts {
+ public:
+  explicit WindowStarts(const RecoveryFacts& facts) : facts_(facts), tenures_(facts) {}
+
+  WallTime Of(const UndoByBucket::value_type& bucket, const std::set<std::string>& leaving) {
+    return std::min(StartByMachines(facts_, tenures_, bucket, leaving, tenures_.former()),
+                    ByPartitions(bucket, leaving));
+  }
+  // If no former member had taken its history along.
+  WallTime WithoutDepartures(const UndoByBucket::value_type& bucket) const {
+    return StartByMachines(facts_, tenures_, bucket, {}, {});
+  }
+  std::set<std::string> DepartedSince(WallTime time) const {
+    std::set<std::string> names;
+    for (const UndoGap& gap : tenures_.former()) {
+      if (gap.until >= time) names.insert(gap.member);
+    }
+    return names;
+  }
+
+ private:
+  WallTime ByPartitions(const UndoByBucket::value_type& bucket,
+                        const std::set<std::string>& leaving) {
+    const BucketClass* const rules = ClassOfStoredBucket(facts_.rules, bucket.first);
+    if (rules == nullptr) return WallTime::max();
+    const bool is_table = IsOrderedBucket(bucket.first);
+    std::vector<ring::PartitionCoverage>& layouts =
+        coverages_[{rules - facts_.rules.classes.data(), is_table}];
+    if (layouts.empty()) layouts = CoverageOfClass(facts_.rules, *rules, is_table);
+    const auto since_ms = [&](const ring::Member& member) -> std::optional<uint64_t> {
+      const auto own = bucket.second.since.find(member.name);
+      if (own == bucket.second.since.end() || own->second == WallTime::max() ||
+          leaving.contains(member.name))
+        return std::nullopt;
+      return static_cast<uint64_t>(own->second.time_since_epoch().count());
+    };
+    WallTime start = tenures_.changed_at();
+    for (const ring::PartitionCoverage& layout : layouts) {
+      const std::optional<uint64_t> ms = layout.EarliestTick(since_ms);
+      start = std::max(start, ms ? WallTime(std::chrono::milliseconds(*ms)) : WallTime::max());
+    }
+    return start;
+  }
+
+  const RecoveryFacts& facts_;
+  const MemberTenures tenures_;
+  // By the number of the class, and whether it is for tables.
+  std::map<std::pair<ptrdiff_t, bool>, std::vector<ring::PartitionCoverage>> coverages_;
+};
 
 std::string SayRecoveryWindow(WallTime start, WallTime now) {
   if (start == WallTime::max()) return "none, because too many nodes are down or lack the history";
@@ -174,13 +233,34 @@ WallTime EndOfGaps(const std::vector<UndoGap>& gaps, size_t quorum) {
   return end;
 }
 
+std::vector<ring::PartitionCoverage> CoverageOfClass(const BucketRules& rules,
+                                                     const BucketClass& buckets, bool of_tables) {
+  // Without a log, the records of a linearizable bucket's transactions may be in any partition.
+  const bool is_spread = of_tables || (buckets.linearizable && !buckets.has_log);
+  std::vector<ring::PartitionCoverage> layouts;
+  for (size_t i = 0; i < rules.layouts.size(); ++i) {
+    ring::PartitionCoverage& coverage = layouts.emplace_back(&rules.layouts[i]);
+    for (const ReplicaGroup& group : buckets.groups[i]) {
+      ring::PartitionCoverage::Shares shares;
+      for (const ReplicaGroup::Share& share : group.shares) shares[share.region] = share.replicas;
+      coverage.Require(shares, is_spread ? std::nullopt : buckets.partition, [&](size_t machines) {
+        const QuorumRule& quorum = group.quorums[machines - 1];
+        return of_tables || buckets.linearizable ? machines / 2 + 1 : std::max(quorum.w, quorum.pw);
+      });
+    }
+  }
+  return layouts;
+}
+
 Json DescribeRecovery(const RecoveryFacts& facts) {
-  const MemberTenures tenures(facts);
+  WindowStarts starts(facts);
+  std::set<std::string> departed;
+  WallTime departed_start = WallTime::min();
   Json buckets = Json::array();
   WallTime latest_start = WallTime::min();
   bool leaving_shortens = false;
   for (const auto& bucket : CollectUndo(facts.members)) {
-    const WallTime start = StartOfWindow(facts, tenures, bucket, {});
+    const WallTime start = starts.Of(bucket, {});
     const bool has_window = start != WallTime::max();
     if (!has_window && bucket.second.state != "on") continue;
     latest_start = std::max(latest_start, start);
@@ -188,8 +268,12 @@ Json DescribeRecovery(const RecoveryFacts& facts) {
     constexpr std::chrono::seconds kStartsApartMax{2};
     leaving_shortens =
         leaving_shortens ||
-        (!facts.leaving.empty() &&
-         StartOfWindow(facts, tenures, bucket, facts.leaving) - kStartsApartMax > start);
+        (!facts.leaving.empty() && starts.Of(bucket, facts.leaving) - kStartsApartMax > start);
+    if (const WallTime whole = starts.WithoutDepartures(bucket);
+        has_window && start - kStartsApartMax > whole) {
+      departed.merge(starts.DepartedSince(whole));
+      departed_start = std::max(departed_start, start);
+    }
     buckets.push_back({{"name", bucket.second.name},
                        {"bucket_base64", EncodeBase64(bucket.first, Base64::kStandard)},
                        {"state", bucket.second.state},
@@ -209,12 +293,18 @@ Json DescribeRecovery(const RecoveryFacts& facts) {
     text = fmt::format("{}window: {}; {} on disk", buckets.size() > 1 ? "shortest " : "",
                        SayRecoveryWindow(latest_start, facts.now), FormatBytes(bytes));
     if (!shortened.empty()) text += "; shortened by a full disk on " + Listed(shortened);
+    if (!departed.empty())
+      text += "; earlier history has left with " + Listed({departed.begin(), departed.end()});
   }
-  return {{"text", text},
-          {"bytes", bytes},
-          {"shortened_on", shortened},
-          {"leaving_shortens", leaving_shortens},
-          {"buckets", std::move(buckets)}};
+  Json answer = {{"text", text},
+                 {"bytes", bytes},
+                 {"shortened_on", shortened},
+                 {"leaving_shortens", leaving_shortens},
+                 {"buckets", std::move(buckets)}};
+  if (!departed.empty())
+    answer["departed"] = {{"members", departed},
+                          {"since_ms", departed_start.time_since_epoch().count()}};
+  return answer;
 }
 
 }  // namespace eddy::insight

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/time.h"
+#include "ring/coverage.h"
 #include "server/insight/bucket_rules.h"
 #include "wire/hello.h"
 
@@ -25,6 +26,11 @@ struct UndoGap {
 
 // From when on fewer than `quorum` machines have a gap at once; WallTime::max(): never.
 WallTime EndOfGaps(const std::vector<UndoGap>& gaps, size_t quorum);
+
+// For each live layout of `rules`, which must outlive the result. Tables take the regions of these
+// buckets, but neither their w nor their single partition.
+std::vector<ring::PartitionCoverage> CoverageOfClass(const BucketRules& rules,
+                                                     const BucketClass& buckets, bool of_tables);
 
 struct MemberUndo {
   wire::MemberStatus member;
