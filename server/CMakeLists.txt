@@ -83,7 +83,7 @@ eddy_library(eddy_server
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc
           quorum_view.cc
           monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
-          monitor/log_buffer.cc monitor/stream_metrics.cc
+          admin/admin_backups.cc monitor/last_backup.cc monitor/log_buffer.cc monitor/stream_metrics.cc
           admin/admin.cc admin/admin_changes.cc admin/leader_checks.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_sync.cc admin/settings_waits.cc
           admin/database_use.cc admin/table_checks.cc process_tables.cc

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/ordered_bucket.h"
 #include "node/program.h"
+#include "server/admin/admin_backups.h"
 #include "server/admin/admin_calls.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
@@ -105,6 +106,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"clients_max", process.clients_max},
       {"store_refuses", health.refuses_writes ? Json(health.refuses_writes->text) : Json()},
       {"store_stalled", health.stalled},
+      {"backups", ShowLastBackup(process, Json()).value_or(Json())},
       {"hints_for", std::move(hints)},
       {"eventual_queues", EventualQueues(process)},
       {"tombstone_tables", std::move(tombstone_tables)},

@@ -29,6 +29,7 @@
 namespace eddy::server {
 
 class Authority;
+class LastBackup;
 class RequestHistory;
 class SpaceReclaimer;
 class TableService;
@@ -61,6 +62,7 @@ struct ProcessSubject {
   // Only for a change of the bucket redis (server/admin/database_use.h).
   std::set<std::string> unwritten_databases = {};
   storage::UndoLog* undo = nullptr;
+  LastBackup* last_backup = nullptr;
 };
 
 // As people call it; its id where no layout knows it any more.

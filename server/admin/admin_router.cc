@@ -161,8 +161,10 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .reclaimer = parts_.monitor.reclaimer(),
                       .tables = &parts_.tables,
                       .unwritten_databases = std::move(unwritten_databases),
-                      .undo = &shard.undo()},
+                      .undo = &shard.undo(),
+                      .last_backup = &parts_.monitor.last_backup()},
                      request);
+  parts_.monitor.last_backup().WriteOn(&backup_thread_, now.wall);
   if (!reply.error && WantsToWait(request)) {
     return settings_waits_.Add(std::move(reply), std::move(answered));
   }
@@ -209,7 +211,34 @@ void AdminRouter::RunOnBackup(wire::AdminRequest request, Front::Answered answer
       });
 }
 
+void AdminRouter::AskMemberOfBackups() {
+  constexpr std::chrono::seconds kAskEvery{10};
+  if (stopping_ || rounds_.full() || context_.monotonic() < ask_of_backups_at_) return;
+  std::vector<ChangeTail::Member> others = Followed();
+  std::erase_if(others, [this](const ChangeTail::Member& each) {
+    return !each.reachable || each.id == parts_.cluster.id();
+  });
+  if (others.empty()) return;
+  ask_of_backups_at_ = context_.monotonic() + kAskEvery;
+  std::vector<wire::MemberStatus> asked(1);
+  asked.front().id = others[random_.Below(others.size())].id;
+  const wire::AdminRequest question{.id = {}, .call = "backup.last", .arguments = {}};
+  rounds_.Begin(std::move(asked), {question}, context_.clock.Read(),
+                std::bind_front(&AdminRouter::AskMember, this),
+                [this](const std::vector<MemberAnswers>& answers) {
+                  const Result<wire::AdminReply>& reply = answers.front().said.front();
+                  if (!reply) return;
+                  const auto view = insight::BackupView::FromJson(
+                      nlohmann::ordered_json::parse(reply->result, nullptr, false));
+                  if (view)
+                    parts_.monitor.last_backup().Note(view->record, context_.clock.Read().wall);
+                });
+}
+
 void AdminRouter::CheckBackup() {
+  AskMemberOfBackups();
+  parts_.monitor.last_backup().WriteOn(&backup_thread_, context_.clock.Read().wall);
+  parts_.monitor.NoteCheckpoint(backups_.holds());
   if (!backups_.holds() || checking_backup_) return;
   const auto dropped = std::make_shared<bool>(false);
   checking_backup_ = backup_thread_.Begin(

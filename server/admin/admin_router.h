@@ -72,7 +72,8 @@ class AdminRouter final : private ChangeHost {
   void Tick(Now now);
   // A change feed waits for the next tick.
   bool wants_tick() const { return change_desk_.has_news() || change_hub_.busy(); }
-  // Drops a backup that nobody fetches, or that pins files on a full disk.
+  // Drops a backup that nobody fetches, or that pins files on a full disk. Keeps the record of
+  // backups current. About once a second.
   void CheckBackup();
   // Ends the thread for backups. The loop must run once more after it.
   void Close() { backup_thread_.Close(); }
@@ -103,6 +104,8 @@ class AdminRouter final : private ChangeHost {
                     std::set<std::string> unwritten_databases = {});
   void RunOnRows(wire::AdminRequest request, Front::Answered answered);
   void RunOnBackup(wire::AdminRequest request, Front::Answered answered);
+  // For the reports that this node has missed, because it was down or has joined later.
+  void AskMemberOfBackups();
 
   const ProcessContext context_;
   const Parts parts_;
@@ -119,6 +122,7 @@ class AdminRouter final : private ChangeHost {
   BackupKeeper backups_;  // used on backup_thread_ only
   Inspector backup_thread_;
   bool checking_backup_ = false;
+  MonotonicTime ask_of_backups_at_;
 };
 
 }  // namespace eddy::server

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/admin/admin_backups.h"
 #include "server/admin/admin_buckets.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_compact.h"
@@ -59,6 +60,8 @@ constexpr std::array kTable = {
               "returns the hash of a file of the checkpoint",
               {{{"id"}, {"file"}}},
               Reveals::kAnyKey},
+    AdminCall{"backup.last", ShowLastBackup, kLooks,
+              "shows the cluster's last good backup, verification and failed round"},
     AdminCall{"backup.pause",
               PauseForBackup,
               kChangesIt,
@@ -70,6 +73,11 @@ constexpr std::array kTable = {
               "returns part of a file of the checkpoint",
               {{{"id"}, {"file"}, {"offset", ArgumentKind::kNumber}}},
               Reveals::kAnyKey},
+    AdminCall{"backup.record",
+              RecordBackup,
+              kChangesIt,
+              "adds to what backup.last shows",
+              {{{"record", ArgumentKind::kOther}}}},
     AdminCall{
         "backup.release", &BackupKeeper::Release, kChangesIt, "deletes the checkpoint", {{{"id"}}}},
     AdminCall{"backup.show", &BackupKeeper::Show, kLooks, "describes the current checkpoint"},

@@ -122,6 +122,11 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
         insight::AddRestoresOfProcess(*processes.back(), &view.restores);
     }
   }
+  std::vector<Json> shown;
+  for (const std::optional<Json>& process : processes) shown.push_back(process.value_or(Json()));
+  view.backups = insight::BackupView::OfProcesses(shown);
+  if (view.backups && BucketNamingOf(arguments) == BucketNaming::kHidden)
+    view.backups->HideDetails();
   const insight::ClusterVerdict verdict =
       insight::JudgeCluster(view.layout, view.members, RulesOfSubject(subject, arguments));
   const insight::Safety& safety = verdict.safety;
@@ -142,11 +147,34 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
   return said;
 }
 
+// The questions from `first` on are undo.show and cluster.history.
+AdminAnswer RecoveryIn(const ClusterSubject& subject, const Json& arguments,
+                       const std::vector<MemberAnswers>& answers, size_t first) {
+  auto rules = RulesOfSubject(subject, Json::object());
+  if (!rules) {
+    return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
+  }
+  insight::RecoveryFacts facts;
+  facts.rules = *std::move(rules);
+  for (const Json& name : arguments.value("leaving", Json::array())) {
+    facts.leaving.insert(name.get<std::string>());
+  }
+  for (const MemberAnswers& member : answers) {
+    facts.members.push_back({member.member, KnownJson(member, first)});
+    if (member.member.id != subject.status.node) continue;
+    if (const auto history = JsonOf(member, first + 1)) facts.changes = history->at("made");
+  }
+  if (!answers.empty()) facts.now = answers.front().asked;
+  Json described = insight::DescribeRecovery(facts);
+  if (BucketNamingOf(arguments) == BucketNaming::kHidden) described.erase("buckets");
+  return described;
+}
+
 // ---- cluster.doctor
 
 Questions DoctorQuestions(const ClusterSubject&, const Json& arguments) {
-  auto questions =
-      WithoutArguments({kStatusQuestion, "process.show", "config.show", "cluster.show"});
+  auto questions = WithoutArguments({kStatusQuestion, "process.show", "config.show", "cluster.show",
+                                     "undo.show", "cluster.history"});
   if (arguments.value("hot_keys", Json()) != false) questions.push_back({.call = "keys.top"});
   return questions;
 }
@@ -160,7 +188,7 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json& arguments,
                             .config = KnownJson(member, 2),
                             .cluster = KnownJson(member, 3),
                             .clock = {},
-                            .keys = member.said.size() > 4 ? KnownJson(member, 4) : std::nullopt};
+                            .keys = member.said.size() > 6 ? KnownJson(member, 6) : std::nullopt};
     const auto since_epoch = [](WallTime time) {
       return std::chrono::duration_cast<milliseconds>(time.time_since_epoch());
     };
@@ -171,7 +199,8 @@ AdminAnswer FindingsOfAll(const ClusterSubject& subject, const Json& arguments,
     nodes.push_back(std::move(node));
   }
   return insight::ToJson(
-      insight::Diagnose(nodes, FullVersion(), RulesOfSubject(subject, arguments)));
+      insight::Diagnose(nodes, FullVersion(), RulesOfSubject(subject, arguments),
+                        RecoveryIn(subject, arguments, answers, 4).value_or(Json())));
 }
 
 // ---- cluster.events
@@ -239,24 +268,7 @@ Questions RecoveryQuestions(const ClusterSubject&, const Json& arguments) {
 
 AdminAnswer RecoveryOfAll(const ClusterSubject& subject, const Json& arguments,
                           const std::vector<MemberAnswers>& answers) {
-  auto rules = RulesOfSubject(subject, Json::object());
-  if (!rules) {
-    return Fail(Code::kUnavailable, "this node is not a member of a cluster: ask one that is");
-  }
-  insight::RecoveryFacts facts;
-  facts.rules = *std::move(rules);
-  for (const Json& name : arguments.value("leaving", Json::array())) {
-    facts.leaving.insert(name.get<std::string>());
-  }
-  for (const MemberAnswers& member : answers) {
-    facts.members.push_back({member.member, KnownJson(member, 0)});
-    if (member.member.id != subject.status.node) continue;
-    if (const auto history = JsonOf(member, 1)) facts.changes = history->at("made");
-  }
-  if (!answers.empty()) facts.now = answers.front().asked;
-  Json described = insight::DescribeRecovery(facts);
-  if (BucketNamingOf(arguments) == BucketNaming::kHidden) described.erase("buckets");
-  return described;
+  return RecoveryIn(subject, arguments, answers, 0);
 }
 
 // ---- cluster.repair

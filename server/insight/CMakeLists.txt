@@ -6,5 +6,5 @@ eddy_library(eddy_insight
           bucket_names.cc region_risks.cc regions.cc restores.cc safe_stop.cc upgrade.cc
           bucket_health.cc bucket_rules.cc cluster_verdict.cc liveness.cc lost_buckets.cc missing_trees.cc table_definition.cc
           doctor/doctor.cc doctor/doctor_access.cc doctor/doctor_config.cc doctor/doctor_data.cc doctor/doctor_keys.cc doctor/doctor_limits.cc doctor/doctor_outages.cc
-          doctor/doctor_machines.cc doctor/doctor_members.cc doctor/doctor_network.cc doctor/doctor_regions.cc
+          backup_record.cc doctor/doctor_backups.cc doctor/doctor_machines.cc doctor/doctor_members.cc doctor/doctor_network.cc doctor/doctor_regions.cc
   LINKS eddy_base eddy_items eddy_lattice eddy_types eddy_ring eddy_wire fmt::fmt nlohmann_json::nlohmann_json)

@@ -141,6 +141,7 @@ Json ToJson(const ClusterView& view, const ClusterVerdict& verdict) {
           {"failures_tolerated", health.failures_tolerated},
           {"safety", SafetyObject(view, verdict.safety)},
           {"buckets", ToJson(verdict.buckets)},
+          {"backups", view.backups ? view.backups->ToJson() : Json()},
           {"partitions", view.layout.partition_count()},
           {"partitions_impaired", health.partitions_impaired},
           {"layout_version", view.layout.version()},

@@ -2,6 +2,7 @@
 // 'eddyctl status --json' prints, and what a node answers to cluster.status. Pure functions.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "ring/layout.h"
+#include "server/insight/backup_record.h"
 #include "server/insight/cluster_verdict.h"
 #include "server/insight/health.h"
 #include "server/insight/restores.h"
@@ -32,6 +34,7 @@ struct ClusterView {
   bool hints_refused = false;  // the user may not ask, so `hints` says nothing
   StreamsHealth streams = {};  // likewise of those members that say so
   std::vector<RestoreView> restores = {};
+  std::optional<BackupView> backups = {};
 };
 
 // For whom a node keeps hints, by its answer to process.show.

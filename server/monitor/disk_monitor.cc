@@ -12,11 +12,12 @@
 
 namespace eddy::server {
 
-std::optional<uint64_t> FreeDiskPercent(const std::string& directory) {
+std::optional<DiskFigures> UsableDiskOf(const std::string& directory) {
   struct statvfs disk{};
   if (::statvfs(directory.c_str(), &disk) != 0 || disk.f_blocks == 0) return std::nullopt;
   const uint64_t used = disk.f_blocks - disk.f_bfree;
-  return disk.f_bavail * 100 / std::max<uint64_t>(used + disk.f_bavail, 1);
+  return DiskFigures{.bytes = std::max<uint64_t>((used + disk.f_bavail) * disk.f_frsize, 1),
+                     .bytes_free = disk.f_bavail * disk.f_frsize};
 }
 
 void DiskMonitor::NoteFreeSpace(uint64_t percent, bool exhausted) {

@@ -12,13 +12,14 @@
 #include "base/time.h"
 #include "server/monitor/lost_records.h"
 #include "server/monitor/node_events.h"
+#include "server/monitor/process_figures.h"
 #include "server/process_context.h"
 #include "storage/engine.h"
 
 namespace eddy::server {
 
-// As `df` computes it: of the space that this user may use. nullopt if the system does not say.
-std::optional<uint64_t> FreeDiskPercent(const std::string& directory);
+// As `df` computes it: only the space that this user may use. nullopt if the system does not say.
+std::optional<DiskFigures> UsableDiskOf(const std::string& directory);
 
 class DiskMonitor {
  public:

@@ -284,6 +284,16 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_lost_buckets",
      "Buckets with data that was lost with all its replicas, until it is restored or the loss is "
      "accepted."},
+    {"now_backup_timestamp_seconds",
+     "Unix time at which the cluster's last good backup began; 0 if there is none."},
+    {"now_backup_age_seconds",
+     "Age of the last good backup: the loss of all nodes would cost the writes of this long. 0 if "
+     "there is none."},
+    {"now_backup_verified_timestamp_seconds",
+     "Unix time of the last verification of a backup; 0 if there was none."},
+    {"now_backup_overdue", "1 if the last good backup is much older than its schedule allows."},
+    {"now_backup_damaged", "1 if the last verification has found a backup damaged."},
+    {"now_backup_failing", "1 if the last round of 'eddyctl backup run' has reported an error."},
     {"now_damaged_ranges",
      "Hash slots for which this node serves no reads until it has repaired corrupt data."},
 });

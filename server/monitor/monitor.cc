@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/bucket_rules.h"
 #include "server/detached_call.h"
@@ -103,6 +104,7 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
       started_at_(start.at),
       events_(context),
       disk_(context, &events_, start.reopened ? std::optional(start.at) : std::nullopt),
+      last_backup_(context.config.engine == EngineKind::kMemory ? "" : context.config.data_dir),
       undo_keeper_(&parts.shard.undo(), &parts.engine, context.loop),
       readiness_(&context.log),
       refusals_(&context.limited_log) {
@@ -166,12 +168,22 @@ void Monitor::Sample(MonotonicTime now) {
 void Monitor::ReclaimSpace(MonotonicTime now) {
   const uint64_t scarce_percent = context_.config.disk_reserve_percent + UndoKeeper::kMarginPercent;
   const bool was_shortened = parts_.shard.undo().IsShortened();
+  const uint64_t wanted_bytes =
+      space_.bytes * (context_.config.disk_reserve_percent + DiskMonitor::kResumePercent) / 100;
+  const auto cores = std::ranges::count_if(
+      parts_.shard.node().layout().members(), [this](const ring::Member& member) {
+        return ring::MachineOf(member.name) == ring::MachineOf(context_.config.name);
+      });
   undo_keeper_.Tick(
       now, {.doubts_time =
                 parts_.cluster.clock().is_uncertain() || now - started_at_ < kClocksComparedAfter,
             .lacks_space = disk_.out_of_space() || disk_.free_percent() < scarce_percent,
             .refuses_writes = disk_.out_of_space(),
-            .compacts = parts_.compactor != nullptr && parts_.compactor->Progress().running});
+            .compacts = parts_.compactor != nullptr && parts_.compactor->Progress().running,
+            .holds_checkpoint = holds_checkpoint_,
+            .disk_bytes = space_.bytes,
+            .missing_bytes = wanted_bytes - std::min(wanted_bytes, space_.bytes_free),
+            .cores = std::max<uint64_t>(static_cast<uint64_t>(cores), 1)});
   if (!was_shortened && parts_.shard.undo().IsShortened()) {
     context_.log.Log(
         LogLevel::kWarning,
@@ -221,10 +233,11 @@ void Monitor::Tick(MonotonicTime now) {
 
 void Monitor::MeasureDisk() {
   if (context_.config.engine == EngineKind::kMemory) return;
-  const auto percent = FreeDiskPercent(context_.config.data_dir);
-  if (!percent) return;
-  const bool injected = parts_.faults != nullptr && parts_.faults->machine().disk_full;
-  disk_.NoteFreeSpace(injected ? 0 : *percent,
+  const auto space = UsableDiskOf(context_.config.data_dir);
+  if (!space) return;
+  space_ = *space;
+  if (parts_.faults != nullptr && parts_.faults->machine().disk_full) space_.bytes_free = 0;
+  disk_.NoteFreeSpace(space_.bytes_free * 100 / space_.bytes,
                       parts_.compactor != nullptr && parts_.compactor->NeedsRemainingSpace());
 }
 
@@ -370,6 +383,8 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_undo_bytes", parts_.engine.UndoBytes());
   add("now_undo_window_seconds", WholeSecondsOf(std::max(window, Duration::zero())));
   add("now_undo_shortened", undo.IsShortened() ? 1 : 0);
+  for (wire::Counter& gauge : last_backup_.Gauges(context_.clock.Read().wall))
+    counters.push_back(std::move(gauge));
   add("now_damaged_ranges", shard.node().damaged_ranges());
   return counters;
 }

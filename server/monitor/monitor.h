@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "server/insight/bucket_rules.h"
 #include "server/monitor/disk_monitor.h"
+#include "server/monitor/last_backup.h"
 #include "server/monitor/monitored_parts.h"
 #include "server/monitor/node_events.h"
 #include "server/monitor/readiness_log.h"
@@ -61,6 +62,8 @@ class Monitor {
   const NodeEvents& events() const { return events_; }
   DiskMonitor& disk() { return disk_; }
   const DiskMonitor& disk() const { return disk_; }
+  LastBackup& last_backup() { return last_backup_; }
+  void NoteCheckpoint(bool is_held) { holds_checkpoint_ = is_held; }
   // Null for the engine in memory.
   SpaceReclaimer* reclaimer() { return reclaimer_ ? &*reclaimer_ : nullptr; }
   const RequestHistory& request_history() const { return request_history_; }
@@ -81,6 +84,9 @@ class Monitor {
 
   NodeEvents events_;
   DiskMonitor disk_;
+  DiskFigures space_;
+  bool holds_checkpoint_ = false;  // of a backup
+  LastBackup last_backup_;
   UndoKeeper undo_keeper_;
   std::optional<SpaceReclaimer> reclaimer_;
   ReadinessLog readiness_;

@@ -172,6 +172,7 @@ BackupKeeper::Answer BackupKeeper::Begin(const BackupCall& call) {
       (void)Remove();
       return std::unexpected(made.error());
     }
+    std::erase_if(digests_, [&](const auto& each) { return !held.files.contains(each.first); });
     held_ = std::move(held);
     holds_ = true;
   }
@@ -221,7 +222,14 @@ Result<std::string> BackupKeeper::AskFile(const Json& arguments, MonotonicTime n
 BackupKeeper::Answer BackupKeeper::Digest(const BackupCall& call) {
   const auto file = AskFile(call.arguments, call.now);
   if (!file) return std::unexpected(file.error());
-  const File opened(DirectoryOf(held_->id) + "/" + *file);
+  const std::string path = DirectoryOf(held_->id) + "/" + *file;
+  std::error_code ignored;
+  const fs::file_time_type modified = fs::last_write_time(path, ignored);
+  if (const auto known = digests_.find(*file);
+      known != digests_.end() && known->second.modified == modified) {
+    return Json{{"xxh3", known->second.xxh3}};
+  }
+  const File opened(path);
   StreamHash hash;
   std::string bytes;
   for (uint64_t offset = 0;; offset += bytes.size()) {
@@ -230,7 +238,10 @@ BackupKeeper::Answer BackupKeeper::Digest(const BackupCall& call) {
     if (bytes.size() < wire::kAdminDataBytesMax) break;
   }
   const eddy::Digest digest = hash.digest();
-  return Json{{"xxh3", IdToHex(digest.high, digest.low)}};
+  const std::string xxh3 = IdToHex(digest.high, digest.low);
+  if (file->ends_with(".sst"))
+    digests_[*file] = {.xxh3 = xxh3, .modified = modified, .backup = held_->id};
+  return Json{{"xxh3", xxh3}};
 }
 
 BackupKeeper::Answer BackupKeeper::Read(const BackupCall& call) {
@@ -238,6 +249,10 @@ BackupKeeper::Answer BackupKeeper::Read(const BackupCall& call) {
   if (!file) return std::unexpected(file.error());
   const auto offset = NumberWithin(call.arguments, "offset", 0, held_->files.at(*file));
   if (!offset) return std::unexpected(offset.error());
+  // If the file has become corrupt since, the old digest would fail every backup that fetches it.
+  if (const auto known = digests_.find(*file);
+      known != digests_.end() && known->second.backup != held_->id)
+    digests_.erase(known);
   const File opened(DirectoryOf(held_->id) + "/" + *file);
   if (Status read = opened.Read(offset->value_or(0), call.data); !read) {
     return std::unexpected(read.error());

@@ -23,6 +23,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <optional>
@@ -92,6 +93,12 @@ class BackupKeeper {
     uint64_t bytes = 0;
   };
 
+  struct KnownDigest {
+    std::string xxh3;
+    std::filesystem::file_time_type modified;
+    std::string backup;  // for which the file was read
+  };
+
   // The held one, if the arguments name it; kConflict, saying what has become of it, if not.
   [[nodiscard]] Status Ask(const nlohmann::ordered_json& arguments, MonotonicTime now);
   // Likewise one of its files.
@@ -105,6 +112,8 @@ class BackupKeeper {
   const Make make_;
 
   std::optional<Held> held_;
+  // Of the last checkpoint's tables, by name, so that a backup reads only the new ones.
+  std::map<std::string, KnownDigest> digests_;
   std::string dropped_;  // why the last one is not held any more
   std::atomic<bool> holds_ = false;
 };

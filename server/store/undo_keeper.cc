@@ -16,6 +16,15 @@ constexpr Duration kExactRemovalEvery = std::chrono::hours(1);
 
 }  // namespace
 
+bool UndoKeeper::FreesUsefulSpace(uint64_t history_bytes, const Situation& situation) {
+  const uint64_t freed = history_bytes * situation.cores;
+  if (situation.holds_checkpoint || freed < situation.missing_bytes) return false;
+  const bool is_short = situation.missing_bytes > 0;
+  if (situation.refuses_writes && is_short) return true;
+  // Less would only put off a refusal for a moment, or not satisfy an engine that has run out.
+  return (situation.refuses_writes || is_short) && freed >= situation.disk_bytes / 100;
+}
+
 void UndoKeeper::Tick(MonotonicTime now, const Situation& situation) {
   log_.Expire(now, situation.doubts_time);
   if (!situation.lacks_space || engine_.UndoBytes() < kUndoBytesWorthFreeing) {
@@ -24,7 +33,10 @@ void UndoKeeper::Tick(MonotonicTime now, const Situation& situation) {
     if (!short_since_) short_since_ = now;
     const Duration wait =
         situation.compacts && !situation.refuses_writes ? kCompactionWaitMax : kCompactionWaitMin;
-    if (now - *short_since_ >= wait && removed_ == log_.state().floor) log_.Shorten();
+    if (now - *short_since_ >= wait && removed_ == log_.state().floor &&
+        FreesUsefulSpace(engine_.UndoBytes(), situation)) {
+      log_.Shorten();
+    }
   }
   RemoveFiles(now);
   EraseImages();

@@ -17,7 +17,7 @@ namespace eddy::server {
 
 class UndoKeeper {
  public:
-  // Pages go when the free space is this close to the reserve, so that writes need not be refused.
+  // The node compacts when the free space is this close to the reserve, to save its pages.
   static constexpr uint64_t kMarginPercent = 2;
 
   struct Situation {
@@ -25,7 +25,15 @@ class UndoKeeper {
     bool lacks_space = false;  // within the margin
     bool refuses_writes = false;
     bool compacts = false;
+    bool holds_checkpoint = false;  // which keeps the files of dropped pages on the disk
+    uint64_t disk_bytes = 0;
+    uint64_t missing_bytes = 0;  // of the free space at which writes resume
+    uint64_t cores = 1;          // the members on this disk, whose histories are about equal
   };
+
+  // Whether giving up a history of this size would let the node take writes again, or for much
+  // longer.
+  static bool FreesUsefulSpace(uint64_t history_bytes, const Situation& situation);
 
   // The arguments outlive it.
   UndoKeeper(storage::UndoLog* log, storage::Engine* engine, uv_loop_t* loop)

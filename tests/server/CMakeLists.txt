@@ -11,7 +11,7 @@ eddy_test(server_test IN server_test
           call_relay_test.cc large_reads_test.cc resolver_test.cc socket_batch_test.cc
           memory_governor_test.cc
           http_reader_test.cc expiry_timers_test.cc held_events_test.cc route_policy_test.cc
-          table_streams_test.cc
+          table_streams_test.cc undo_keeper_test.cc
   LINKS eddy_server)
 add_subdirectory(auth)
 add_subdirectory(dynamodb)

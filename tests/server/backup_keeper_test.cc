@@ -95,6 +95,20 @@ TEST_F(BackupKeeperTest, GivesItsFilesInPiecesThatMakeThemWhole) {
   EXPECT_THAT(gone.text, HasSubstr("it was released"));
 }
 
+TEST_F(BackupKeeperTest, HashesAnUnchangedTableOnlyOnceUnlessItIsFetchedAgain) {
+  const auto modified = fs::last_write_time(directory_.path());
+  const auto digest_in = [&](const std::string& id) {
+    Ask("backup.begin", {{"id", id}, {"supersede", true}});
+    fs::last_write_time(directory_ / ("backup/" + id + "/000007.sst"), modified);
+    return Ask("backup.digest", {{"id", id}, {"file", "000007.sst"}});
+  };
+  const Json first = digest_in("b1");
+  large_.front() = 'z';
+  EXPECT_EQ(digest_in("b2"), first);
+  Ask("backup.read", {{"id", "b2"}, {"file", "000007.sst"}});
+  EXPECT_NE(digest_in("b3"), first);
+}
+
 TEST_F(BackupKeeperTest, ReadsNothingButItsOwnFiles) {
   std::ofstream(directory_ / "secret") << "s";
   Ask("backup.begin", {{"id", "b1"}});

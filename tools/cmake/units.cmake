@@ -37,6 +37,7 @@ eddy_unit(og
   "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector|undo_keeper))[.]cc"
   "^server/dynamodb/(table_|requests/(table_|request_shapes))"
   "^tests/simulator/eddy_sim[.]cc"
+  "^tools/backup/(backup_(creation|members|reports|service)|background_verifier|store/aws_[a-z]+)[.]cc"
   "^tools/(chaos|ctl|tables)/")
 # Code that a Redis GET or SET does not run.
 eddy_unit(o1
@@ -49,7 +50,7 @@ eddy_unit(o1
   "^server/(json_input|key_lister|key_watch|process_tables|quorum_view|timer_recovery)[.]cc"
   "^server/store/cache_limits[.]cc"
   "^server/tables/(backfill|catalogue|table_walk)[.]cc"
-  "^server/monitor/(readiness_log|request_history)[.]cc"
+  "^server/monitor/(last_backup|readiness_log|request_history)[.]cc"
   "^server/resp/(resp_revocation|resp_secrets|pubsub/resp_monitors|commands/(resp_connection|sentinel_names))[.]cc"
   "^server/changes/change_(hub|question)[.]cc"
   "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|lost_records|metrics|monitor|node_events|node_metrics|space_reclaimer)[.]cc"

@@ -36,6 +36,7 @@ function showSafety(status) {
     ['Anti-entropy', status.sentences.proven],
     ['Hints', status.sentences.hints],
     ...(status.sentences.lag ? [['Region lag', 'From ' + status.sentences.lag]] : []),
+    ...(status.backups ? [['Backup', status.backups.text]] : []),
     ...(seen.recovery?.text ? [['Recovery', seen.recovery.text]] : []),
     ['Corruption', damaged.length ? damaged.map((node) => `${plural(damageOf(node), 'partition')} on ${node.name}`).join(', ') : 'none'],
   ];

@@ -13,6 +13,7 @@
 
 #include "server/insight/doctor/diagnosis.h"
 #include "server/insight/doctor/doctor_access.h"
+#include "server/insight/doctor/doctor_backups.h"
 #include "server/insight/doctor/doctor_config.h"
 #include "server/insight/doctor/doctor_data.h"
 #include "server/insight/doctor/doctor_keys.h"
@@ -88,7 +89,7 @@ void TakeProcess(Json process, milliseconds asked, milliseconds answered, NodeFa
 }
 
 std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version,
-                              const std::optional<BucketRules>& rules) {
+                              const std::optional<BucketRules>& rules, const Json& recovery) {
   Diagnosis diagnosis(nodes);
   diagnosis.Subject("nodes", "", [&](std::string& good) {
     ExamineNodes(&diagnosis, rules, good);
@@ -102,6 +103,7 @@ std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_v
     ExamineDisks(&diagnosis, good);
     ExamineUndoSpace(&diagnosis);
   });
+  ExamineBackups(&diagnosis, recovery);
   diagnosis.Subject("files", "open-file limits are high enough",
                     [&](std::string& good) { ExamineFiles(&diagnosis, good); });
   diagnosis.Subject("versions", "not checked: no node reported its version",

@@ -51,8 +51,10 @@ struct Finding {
 };
 
 // In the order of the subjects; each subject has at least one. `version`: eddyctl's own.
+// `recovery`: the answer to cluster.recovery, if it is known.
 std::vector<Finding> Diagnose(const std::vector<NodeFacts>& nodes, std::string_view version,
-                              const std::optional<BucketRules>& rules = std::nullopt);
+                              const std::optional<BucketRules>& rules = std::nullopt,
+                              const nlohmann::ordered_json& recovery = nullptr);
 
 // `problems`, `warnings`, and `findings` with weight, subject, text, advice and commands.
 nlohmann::ordered_json ToJson(const std::vector<Finding>& findings);

@@ -44,6 +44,9 @@ void AskProcesses(const GlobalOptions& global, ClusterView* view) {
     names.push_back(member.member.name);
   }
   const auto answers = AskEachJson(global, addresses, "process.show", Json::object());
+  std::vector<Json> processes;
+  for (const auto& answer : answers) processes.push_back(answer.value_or(Json()));
+  view->backups = insight::BackupView::OfProcesses(processes);
   // Everything else is shown without a login, so that health checks need none.
   view->hints_refused = RefusalAmong(answers).has_value();
   for (size_t i = 0; i < answers.size() && !view->hints_refused; ++i) {
@@ -108,6 +111,7 @@ void ShowCluster(const Output& output, const ClusterView& view,
     for (const Json& text : texts)
       output.Paragraph(fmt::format("{:<14}{}", kind, text.get<std::string>()));
   }
+  if (view.backups) output.Paragraph("backup        " + view.backups->Say());
   if (!recovery.empty()) output.Paragraph("recovery      " + recovery);
   if (table_count > 0) output.Line(fmt::format("tables        {}", table_count));
   if (!view.streams.empty()) output.Paragraph("streams       " + insight::SayStreams(view.streams));
@@ -159,16 +163,6 @@ bool HasCutLink(const std::vector<insight::NodeView>& members) {
       });
 }
 
-// An empty object if no member keeps history, or the user may not ask.
-Json RecoveryOf(const GlobalOptions& global, const ClusterView& view) {
-  const auto keeps_history = [](const insight::NodeView& member) {
-    return insight::CounterOf(member, "now_undo_window_seconds").value_or(0) > 0 ||
-           insight::CounterOf(member, "now_undo_shortened").value_or(0) > 0;
-  };
-  if (std::ranges::none_of(view.members, keeps_history)) return Json::object();
-  return AskRecovery(global, view.first).value_or(Json::object());
-}
-
 // The lists `staged` and `waiting`, unless they are empty or the user may not ask.
 Json UnfinishedChangesOf(const GlobalOptions& global, const ClusterView& view) {
   Json changes = Json::object();
@@ -192,7 +186,7 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   const size_t table_count = output.quiet() && !output.json()
                                  ? 0
                                  : AskTables(global, view->first).value_or(TablesByName()).size();
-  const Json recovery = RecoveryOf(global, *view);
+  const Json recovery = AskRecoveryIfKept(global, view->first, view->members);
   if (output.json()) {
     Json shown = insight::ToJson(*view, verdict);
     shown.update(UnfinishedChangesOf(global, *view));

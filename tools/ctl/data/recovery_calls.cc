@@ -1,11 +1,13 @@
 #include "tools/ctl/data/recovery_calls.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include <nlohmann/json.hpp>
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "server/insight/liveness.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/session.h"
@@ -18,6 +20,17 @@ Result<nlohmann::ordered_json> AskRecovery(const GlobalOptions& global,
   auto arguments = nlohmann::ordered_json::object();
   arguments["leaving"] = leaving;
   return AskJson(global, AddressOfSelf(status), "cluster.recovery", arguments);
+}
+
+nlohmann::ordered_json AskRecoveryIfKept(const GlobalOptions& global,
+                                         const wire::NodeStatus& status,
+                                         const std::vector<insight::NodeView>& members) {
+  const auto keeps_history = [](const insight::NodeView& member) {
+    return insight::CounterOf(member, "now_undo_window_seconds").value_or(0) > 0 ||
+           insight::CounterOf(member, "now_undo_shortened").value_or(0) > 0;
+  };
+  if (std::ranges::none_of(members, keeps_history)) return nlohmann::ordered_json::object();
+  return AskRecovery(global, status).value_or(nlohmann::ordered_json::object());
 }
 
 ExitCode ListRecoveryWindows(const GlobalOptions& global) {

@@ -7,6 +7,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
+#include "server/insight/health.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 
@@ -16,6 +17,11 @@ namespace eddy::tools {
 [[nodiscard]] Result<nlohmann::ordered_json> AskRecovery(
     const GlobalOptions& global, const wire::NodeStatus& status,
     const std::vector<std::string>& leaving = {});
+
+// An empty object if no member keeps history, or the user may not ask.
+nlohmann::ordered_json AskRecoveryIfKept(const GlobalOptions& global,
+                                         const wire::NodeStatus& status,
+                                         const std::vector<insight::NodeView>& members);
 
 // bucket list --recovery.
 ExitCode ListRecoveryWindows(const GlobalOptions& global);

@@ -14,6 +14,7 @@
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/bucket_rule_calls.h"
+#include "tools/ctl/data/recovery_calls.h"
 #include "tools/ctl/session.h"
 #include "tools/tables/table_settings.h"
 
@@ -87,7 +88,8 @@ ExitCode Doctor(const GlobalOptions& global) {
   std::vector<insight::NodeView> views;
   for (const insight::NodeFacts& node : *nodes) views.push_back(node.view);
   std::vector<insight::Finding> findings;
-  findings = insight::Diagnose(*nodes, FullVersion(), AskBucketRules(global, *status, views));
+  findings = insight::Diagnose(*nodes, FullVersion(), AskBucketRules(global, *status, views),
+                               AskRecoveryIfKept(global, *status, views));
   for (insight::Finding& finding : DiagnoseBackfills(AskBackfills(global, *status))) {
     findings.push_back(std::move(finding));
   }
