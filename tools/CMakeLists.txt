@@ -42,7 +42,9 @@ eddy_library(eddy_tools
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc
           backup/store/directory_store.cc backup/store/encryption.cc backup/store/s3_client.cc backup/store/s3_config.cc
-          backup/store/s3_signature.cc
+          backup/background_verifier.cc backup/backup_coverage.cc backup/backup_creation.cc backup/backup_members.cc
+          backup/backup_reports.cc backup/backup_service.cc backup/backup_verification.cc
+          backup/store/aws_login.cc backup/store/aws_profile.cc backup/store/s3_signature.cc
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
           backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/restore_lease.cc backup/value_summary.cc
           backup/record_queue.cc backup/restored_item.cc

@@ -78,7 +78,7 @@ std::optional<std::string> FindProgram(const std::string& name) {
     const std::string_view directory = left.substr(0, left.find(':'));
     left.remove_prefix(std::min(left.size(), directory.size() + 1));
     std::string file = fmt::format("{}/{}", directory, name);
-    if (!directory.empty() && access(file.c_str(), X_OK) == 0) return file;
+    if (!directory.empty() && ::access(file.c_str(), X_OK) == 0) return file;
   }
   return std::nullopt;
 }
@@ -97,7 +97,8 @@ Result<Ended> RunToEnd(const std::vector<std::string>& words, const RunOptions& 
   if (pid == 0) {
     if (options.max) setpgid(0, 0);
     const int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    if (in < 0 || dup2(in, 0) < 0 || dup2(ends[1], 1) < 0 || dup2(ends[1], 2) < 0) _exit(127);
+    if (in < 0 || dup2(in, 0) < 0 || dup2(ends[1], 1) < 0) _exit(127);
+    if (!options.keeps_stderr && dup2(ends[1], 2) < 0) _exit(127);
     arguments.Exec();
     _exit(127);
   }

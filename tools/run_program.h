@@ -36,6 +36,7 @@ struct RunOptions {
   Variables environment;  // as `given` of ExecArguments
   // When it has not ended by then it is killed, and all that it has started in its process group.
   std::optional<std::chrono::milliseconds> max;
+  bool keeps_stderr = false;  // it goes where ours does, and not into Ended::out
 };
 
 struct Ended {

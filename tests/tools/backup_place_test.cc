@@ -280,6 +280,15 @@ TEST(StoreLease, ExcludesTheOtherKindUntilItIsReleased) {
   EXPECT_FALSE(StoreLease(store.get(), LeaseKind::kCreate, WallTimeNow).Acquire());
 }
 
+TEST(StoreLease, OneThatItsHolderHasLeftBehindDoesNotBlockIt) {
+  TempDir directory;
+  const auto store = OpenDirectoryStore(directory.path());
+  StoreLease left(store.get(), LeaseKind::kPrune, WallTimeNow, "service");
+  ASSERT_TRUE(left.Acquire());
+  EXPECT_FALSE(StoreLease(store.get(), LeaseKind::kCreate, WallTimeNow, "other").Acquire());
+  EXPECT_TRUE(StoreLease(store.get(), LeaseKind::kCreate, WallTimeNow, "service").Acquire());
+}
+
 TEST(StoreLease, ExpiresByTheStoresClock) {
   TempDir directory;
   const auto store = OpenDirectoryStore(directory.path());

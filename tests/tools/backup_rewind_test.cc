@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,6 +15,7 @@
 
 #include "base/random.h"
 #include "ring/coverage.h"
+#include "ring/planner.h"
 #include "storage/identity.h"
 #include "storage/log/log_row.h"
 #include "storage/memory_engine.h"
@@ -21,6 +23,8 @@
 #include "storage/rocks/rocks_old_checkpoint.h"
 #include "storage/undo/rewound_engine.h"
 #include "tests/storage/temp_dir.h"
+#include "tools/backup/backup_coverage.h"
+#include "tools/backup/backup_place.h"
 #include "tools/backup/covered_times.h"
 #include "tools/backup/history_summary.h"
 #include "tools/backup/rewound_nodes.h"
@@ -115,6 +119,29 @@ TEST(RewindCoverage, CountsMachinesInEachRegionOfTheBucket) {
   EXPECT_FALSE(ring::EarliestCoveredTick(members, two));
 }
 
+TEST(RewindCoverage, CountsTheReplicasOfEachPartition) {
+  ring::PlanRequest request;
+  for (uint64_t i = 0; i < 6; ++i) {
+    ring::Member& member = request.members.emplace_back();
+    member.id = {.high = 1, .low = i};
+    member.name = "n" + std::to_string(i);
+    member.zone = "z" + std::to_string(i % 3);
+    member.weight = 100;
+  }
+  const ring::Layout layout = ring::PlanLayout(request).value().layout;
+  BucketSettings::Own own;
+  const auto suffice = [&](const std::vector<uint64_t>& numbers) {
+    std::set<NodeId> nodes;
+    for (const uint64_t number : numbers) nodes.insert({.high = 1, .low = number});
+    return HoldAllWrites(nodes, layout, BucketSettings(own));
+  };
+  EXPECT_TRUE(suffice({0, 1, 3, 4}));
+  EXPECT_FALSE(suffice({0, 1, 3}));
+  own["cache"]["w"] = "1";
+  EXPECT_FALSE(suffice({0, 1, 2, 3, 4}));
+  EXPECT_TRUE(suffice({0, 1, 2, 3, 4, 5}));
+}
+
 // Three nodes, whose histories of `carts` begin at the ticks 10, 20 and 30.
 RewoundNodes ThreeNodesAt(uint64_t tick) {
   std::vector<ring::Member> members(3);
@@ -174,6 +201,31 @@ TEST(CoveredTimes, ChooseTheEarliestBackupOrTheNearestTime) {
   EXPECT_EQ(NearestCoveredTime(backups, carts, 340), 300U);
   EXPECT_EQ(NearestCoveredTime(backups, carts, 360), 400U);
   EXPECT_FALSE(NearestCoveredTime(backups, {.table = "carts"}, 100));
+}
+
+TEST(Thinning, KeepsRecentHourlyAndDailyBackupsAndEveryCoveredTime) {
+  constexpr uint64_t kHour = 3600;
+  constexpr uint64_t kReplacedAt = 60 * kHour + kHour / 2;
+  BackupList list;
+  for (uint64_t now = kHour; now <= 73 * kHour; now += kHour / 4) {
+    FoundBackup& backup =
+        list.backups.emplace_back(BackupCovering(now > kReplacedAt ? kReplacedAt : 100, now));
+    backup.manifest->created_at = WallTime(std::chrono::seconds(now));
+    backup.path = backup.manifest->id = BackupIdAt(backup.manifest->created_at);
+    backup.cluster_id = now <= kHour + kHour / 4 ? "lost" : "ours";
+    if (now == 48 * kHour) backup.manifest->without.emplace_back("n3");
+    list = PlanPrune(list, {.keep = 2,
+                            .progress = {},
+                            .periods = {.hours = 3, .days = 2},
+                            .thinning = Thinning{.newest_id = backup.path, .covered_from = 0}})
+               .value()
+               .kept;
+  }
+  std::vector<std::string> times;
+  times.reserve(list.backups.size());
+  for (const FoundBackup& backup : list.backups) times.push_back(backup.path.substr(7, 6));
+  EXPECT_THAT(times, ::testing::ElementsAre("1T0100", "1T0115", "3T0015", "3T1230", "3T2300",
+                                            "4T0000", "4T0045", "4T0100"));
 }
 
 TEST(CoveredTimes, ChooseABackupThatCoversATableThatWasCreatedAgain) {

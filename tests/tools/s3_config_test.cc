@@ -1,11 +1,14 @@
 // What an s3:// URL and the AWS_* variables mean. Nothing is sent.
 #include "tools/backup/store/s3_config.h"
 
+#include <fstream>
 #include <map>
 #include <string>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "tests/storage/temp_dir.h"
 
 namespace eddy::tools {
 namespace {
@@ -35,6 +38,42 @@ TEST(S3Config, PrefersTheOptionThenTheS3VariableThenTheGeneralOne) {
   EXPECT_EQ(S3ConfigWith("s3://b", variables)->bucket_url, "https://s3:9000/b");
   EXPECT_EQ(S3ConfigWith("s3://b", variables, "http://option/path")->bucket_url,
             "http://option/path/b");
+}
+
+TEST(S3Config, ReadsProfilesAndRefusesThoseThatLeadToNoCredentials) {
+  const TempDir directory;
+  std::ofstream(directory / "config") << R"([profile  vault]
+# region = wrong
+s3 =
+  addressing_style = virtual
+Region=eu-test-1
+services = own
+role_arn = outer
+source_profile = keys
+[services own]
+s3 =
+  endpoint_url = https://store.invalid
+[profile keys]
+credential_process = get-keys --for=eddy
+[profile loop]
+role_arn = role
+source_profile = loop
+[profile sso]
+sso_session = company
+)";
+  AwsVariables variables = {{"AWS_CONFIG_FILE", directory / "config"}, {"AWS_PROFILE", "vault"}};
+  const EnvironmentLookup environment = [&](const char* name) { return variables[name]; };
+  const S3Config config = MakeS3Config("s3://b", "", environment).value();
+  EXPECT_EQ(config.bucket_url, "https://b.store.invalid");
+  EXPECT_EQ(config.region, "eu-test-1");
+  EXPECT_EQ(config.sts_url, "");
+  const AwsLogin login = AwsProfile::Load("", environment).value().Login(environment).value();
+  EXPECT_EQ(login.process, "get-keys --for=eddy");
+  EXPECT_EQ(login.roles.at(0).arn, "outer");
+  for (const char* name : {"loop", "sso", "missing"}) {
+    EXPECT_THAT(MakeS3Config("s3://b", "", environment, name).error().text,
+                testing::HasSubstr(name));
+  }
 }
 
 TEST(S3Config, NormalisesSlashesInThePrefix) {

@@ -8,6 +8,7 @@
 
 #include "base/status.h"
 #include "client/address.h"
+#include "ring/layout.h"
 #include "tools/backup/backup_history.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/ctl/command.h"
@@ -20,14 +21,17 @@ struct BackupCut {
   bool supersede = false;
   std::vector<wire::MemberStatus> members;
   std::vector<wire::MemberStatus> left_out;
+  std::vector<ring::Layout> layouts = {};  // the live ones, if they are known
+  Duration patience = {};                  // for a node that writes its memory to disk
 
   std::vector<client::Address> Addresses() const;
 };
 
 // Afterwards backup.begin with the same id lists those checkpoints. nullopt: a member is too old,
-// and none was taken. An error names its node, and the caller must release the backup.
+// and none was taken. After an error, the caller must release the backup.
 [[nodiscard]] Result<std::optional<BackupHistory>> TakeCheckpoints(const GlobalOptions& global,
                                                                    const BackupCut& cut,
-                                                                   const BucketSettings& settings);
+                                                                   const BucketSettings& settings,
+                                                                   std::string* failed_node);
 
 }  // namespace eddy::tools

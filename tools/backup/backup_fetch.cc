@@ -113,6 +113,7 @@ Status BackupFetch::TakeDigest(size_t index, const std::string& result) {
     return Nonsense();
   }
   file.xxh3 = theirs;
+  if (options_.damaged.contains(file.name)) return {};
   const auto reused = sink_->Reuse(file);
   if (!reused) return SinkFailed(reused.error());
   if (!*reused) return {};

@@ -8,6 +8,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,7 +36,8 @@ class BackupSink {
 struct BackupFetchOptions {
   std::string id;  // of the backup
   bool supersede = false;
-  size_t window = 8;  // calls under way
+  size_t window = 8;                   // calls under way
+  std::set<std::string> damaged = {};  // files whose stored copies must not be reused
 };
 
 class BackupFetch {

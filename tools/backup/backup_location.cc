@@ -17,6 +17,7 @@
 #include "tools/backup/repository_place.h"
 #include "tools/backup/store/directory_store.h"
 #include "tools/backup/store/s3_store.h"
+#include "tools/backup/typed_time.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/migrate/url.h"
 
@@ -72,10 +73,22 @@ Result<std::unique_ptr<BackupPlace>> OpenS3Place(const BackupLocation& location,
                             "than Amazon's",
                             Quoted(WithoutPassword(url))));
   }
-  auto config = MakeS3Config(url, location.s3_endpoint, VariableOrEmpty);
+  auto config = MakeS3Config(url, location.s3_endpoint, VariableOrEmpty, location.s3_profile);
   if (!config) return std::unexpected(config.error());
   config->stall_timeout = location.s3_timeout;
-  config->reads_deleted = location.s3_deleted;
+  config->reads_deleted = location.s3_deleted || location.s3_as_of;
+  if (location.s3_as_of) config->as_of = WallTime(std::chrono::seconds(*location.s3_as_of));
+  std::string sse = location.s3_sse;
+  if (const std::string& key = location.s3_sse_kms_key_id; !key.empty()) {
+    if (sse == "AES256" || std::ranges::any_of(key, [](char c) { return c <= ' '; })) {
+      return Fail(
+          Code::kInvalidArgument,
+          "--s3-sse-kms-key-id takes the id, alias or ARN of a key, and needs --s3-sse aws:kms");
+    }
+    if (sse.empty()) sse = "aws:kms";
+    config->upload_headers["x-amz-server-side-encryption-aws-kms-key-id"] = key;
+  }
+  if (!sse.empty()) config->upload_headers["x-amz-server-side-encryption"] = sse;
   return OpenRepositoryPlace(OpenS3Store(std::move(*config), Interrupted), std::move(options));
 }
 
@@ -100,6 +113,8 @@ std::string BackupLocation::Words() const {
   std::string words = ShellQuoted(path);
   if (!s3_endpoint.empty()) words += " --s3-endpoint " + ShellQuoted(s3_endpoint);
   if (!key_file.empty()) words += " --key-file " + ShellQuoted(key_file);
+  if (!s3_profile.empty()) words += " --s3-profile " + ShellQuoted(s3_profile);
+  if (s3_as_of) words += " --s3-as-of " + FormatUnixSecond(*s3_as_of);
   if (s3_deleted) words += " --s3-deleted";
   return words;
 }
@@ -120,9 +135,12 @@ void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* loc
       .Value("FILE")
       .Check(not_empty);
   verb.Take("--s3-endpoint", &location->s3_endpoint,
-            "S3 server [$AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL, or Amazon's]. Credentials come "
-            "from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+            "S3 server [$AWS_ENDPOINT_URL_S3, $AWS_ENDPOINT_URL, the profile's, or Amazon's]")
       .Value("URL")
+      .Check(not_empty);
+  verb.Take("--s3-profile", &location->s3_profile,
+            "Profile in ~/.aws [the credentials in the AWS_* variables, $AWS_PROFILE, or default]")
+      .Value("NAME")
       .Check(not_empty);
   verb.Read(
           "--s3-timeout",
@@ -138,7 +156,26 @@ void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* loc
       .Value("TIME");
 }
 
+void AddUploadOptions(Verb verb, BackupLocation* location) {
+  verb.Take("--s3-sse", &location->s3_sse,
+            "Ask S3 for server-side encryption of new objects: AES256, aws:kms or aws:kms:dsse")
+      .OneOf({"AES256", "aws:kms", "aws:kms:dsse"})
+      .Value("KIND");
+  verb.Take("--s3-sse-kms-key-id", &location->s3_sse_kms_key_id,
+            "KMS key for that; implies aws:kms")
+      .Value("KEY");
+}
+
 void AddDeletedObjectsOption(Verb verb, BackupLocation* location) {
+  const auto read_time = [location](const std::string& text) -> Status {
+    const auto second = ParseTypedTime(text, WallTimeNow());
+    if (!second) return std::unexpected(second.error());
+    location->s3_as_of = *second;
+    return {};
+  };
+  verb.Read("--s3-as-of", read_time,
+            "Use the versions that S3's objects had at this time, before they were overwritten")
+      .Value("TIME");
   verb.Flag("--s3-deleted", &location->s3_deleted,
             "Also use deleted objects that S3's Object Lock or versioning has kept");
 }
@@ -151,8 +188,10 @@ void AddWorkDirectoryOption(Verb verb, BackupLocation* location) {
 }
 
 Result<std::unique_ptr<BackupPlace>> OpenBackupPlace(const BackupLocation& location) {
-  RepositoryOptions options{
-      .key = std::nullopt, .work_directory = location.WorkDirectory(), .now = WallTimeNow};
+  RepositoryOptions options{.key = std::nullopt,
+                            .work_directory = location.WorkDirectory(),
+                            .now = WallTimeNow,
+                            .lease_holder = location.lease_holder};
   if (!location.key_file.empty()) {
     auto key = ReadBackupKey(location.key_file);
     if (!key) return std::unexpected(key.error());
@@ -161,9 +200,10 @@ Result<std::unique_ptr<BackupPlace>> OpenBackupPlace(const BackupLocation& locat
   std::string path = location.path;
   options.only_id = TakeBackupId(&path);
   if (LooksLikeUrl(path)) return OpenS3Place(location, path, std::move(options));
-  if (!location.s3_endpoint.empty()) {
+  if (!location.s3_endpoint.empty() || !location.s3_sse.empty() ||
+      !location.s3_sse_kms_key_id.empty()) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("--s3-endpoint needs a URL, but {} is a local path: write "
+                fmt::format("--s3-endpoint and --s3-sse need a URL, but {} is a local path: write "
                             "s3://BUCKET/PREFIX",
                             Quoted(path)));
   }

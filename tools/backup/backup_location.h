@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/status.h"
@@ -16,8 +17,13 @@ struct BackupLocation {
   std::string key_file;
   std::string s3_endpoint;
   std::chrono::seconds s3_timeout{30};
+  std::string s3_profile;
+  std::string s3_sse;
+  std::string s3_sse_kms_key_id;
   bool s3_deleted = false;
-  std::string work_directory;  // empty: $TMPDIR or /var/tmp
+  std::optional<uint64_t> s3_as_of;  // a Unix second
+  std::string lease_holder;          // as for StoreLease
+  std::string work_directory;        // empty: $TMPDIR or /var/tmp
 
   // The words that name the same place in another command, quoted for a shell.
   std::string Words() const;
@@ -26,6 +32,8 @@ struct BackupLocation {
 
 // Adds the argument DIR, described by `about`, and the options for S3 and encryption.
 void AddLocationOptions(Verb verb, const std::string& about, BackupLocation* location);
+// For commands that write to the place.
+void AddUploadOptions(Verb verb, BackupLocation* location);
 // For commands that change nothing in the place.
 void AddDeletedObjectsOption(Verb verb, BackupLocation* location);
 // For commands that read the files of a backup.

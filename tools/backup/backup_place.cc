@@ -4,8 +4,10 @@
 #include <chrono>
 #include <ctime>
 #include <filesystem>
+#include <map>
 #include <ranges>
 #include <set>
+#include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -27,6 +29,52 @@ std::string AdviceToSetAside(const FoundBackup& backup) {
   return fmt::format(
       "make a new backup with --full and verify it, then move {} elsewhere and try again",
       backup.path);
+}
+
+// `backups` are oldest first.
+void KeepOneOfEachPeriod(const std::vector<const BackupManifest*>& backups,
+                         std::chrono::hours length, size_t count, std::set<std::string>* ids) {
+  std::map<int64_t, const BackupManifest*> chosen;
+  for (const BackupManifest* const backup : backups) {
+    const BackupManifest*& first = chosen[backup->created_at.time_since_epoch() / length];
+    if (first == nullptr || (backup->complete() && !first->complete())) first = backup;
+  }
+  for (auto period = chosen.rbegin(); period != chosen.rend() && count > 0; ++period, --count)
+    ids->insert(period->second->id);
+}
+
+// Those that stay although they are not among the newest.
+std::set<std::string> IdsOfOlderKept(const std::vector<FoundBackup>& backups,
+                                     const PruneOptions& options) {
+  std::set<std::string> ids;
+  std::string own_cluster;
+  if (options.thinning) {
+    ids.insert(options.thinning->pinned_ids.begin(), options.thinning->pinned_ids.end());
+    ids.insert(options.thinning->newest_id);
+    for (const FoundBackup& backup : backups) {
+      if (IdInPath(backup.path) == options.thinning->newest_id) own_cluster = backup.cluster_id;
+    }
+  }
+  std::vector<const BackupManifest*> candidates;
+  for (const FoundBackup& backup : backups) {
+    if (!backup.manifest || backup.cluster_id == options.forget) continue;
+    if (options.thinning && backup.cluster_id != own_cluster) {
+      ids.insert(backup.manifest->id);
+    } else {
+      candidates.push_back(&*backup.manifest);
+    }
+  }
+  KeepOneOfEachPeriod(candidates, std::chrono::hours(1), options.periods.hours, &ids);
+  KeepOneOfEachPeriod(candidates, std::chrono::days(1), options.periods.days, &ids);
+  return ids;
+}
+
+// Such as the last backup before nodes were replaced. The removed ones are newest first.
+void KeepSoleCoverage(uint64_t covered_from, PrunePlan* plan) {
+  for (FoundBackup& backup : std::exchange(plan->removed.backups, {})) {
+    const bool is_needed = CoversMore(backup, plan->kept.backups, covered_from);
+    (is_needed ? plan->kept : plan->removed).backups.push_back(std::move(backup));
+  }
 }
 
 }  // namespace
@@ -72,6 +120,7 @@ std::vector<FoundBackup> LastBackupsOfOtherClusters(const BackupList& list,
 Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options) {
   std::vector<FoundBackup> backups = list.backups;
   std::erase_if(backups, [](const FoundBackup& each) { return !IsBackupId(IdInPath(each.path)); });
+  const std::set<std::string> older_kept = IdsOfOlderKept(backups, options);
   PrunePlan plan;
   std::set<std::string> seen;
   std::set<std::string> seen_complete;
@@ -84,7 +133,8 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
     const bool is_recent = newer++ < options.keep;
     if (!backup.manifest) {
       const Error& error = backup.manifest.error();
-      if (error.code == Code::kWrongCluster) {
+      // A newer or an archived manifest is intact, and may need any object.
+      if (error.code == Code::kWrongCluster || error.code == Code::kConflict) {
         return Fail(error.code, "nothing was removed: " + error.text);
       }
       if (is_recent) {
@@ -99,10 +149,12 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
     const std::string& cluster = backup.cluster_id;
     bool is_last = seen.insert(cluster).second;
     if (backup.manifest->complete() && seen_complete.insert(cluster).second) is_last = true;
-    (is_recent || is_last ? plan.kept : plan.removed).backups.push_back(backup);
-    if (is_last && !is_recent) plan.spared.push_back(backup);
+    const bool is_wanted = is_recent || older_kept.contains(backup.manifest->id);
+    (is_wanted || is_last ? plan.kept : plan.removed).backups.push_back(backup);
+    if (is_last && !is_wanted) plan.spared.push_back(backup);
   }
-  std::ranges::reverse(plan.kept.backups);
+  if (options.thinning) KeepSoleCoverage(options.thinning->covered_from, &plan);
+  std::ranges::sort(plan.kept.backups, {}, &FoundBackup::path);
   const std::string newest = backups.empty() ? "" : IdInPath(backups.back().path);
   for (const std::string& partial : list.partials) {
     const std::string id = IdInPath(partial);

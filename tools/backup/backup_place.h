@@ -37,6 +37,8 @@ class BackupWriter {
  public:
   virtual ~BackupWriter() = default;
 
+  // Before SinkFor: local files of finished backups are reused without being read.
+  virtual void TrustStoredFiles() = 0;
   [[nodiscard]] virtual Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) = 0;
   // Where RocksDB can open the node's files once they have arrived, if anywhere.
   virtual std::optional<std::string> DirectoryOf(const std::string& node) const = 0;
@@ -66,12 +68,34 @@ class LocalBackup {
   virtual void Unload(const BackupNode& node) = 0;
 };
 
+// Counts only periods that have a backup, so that a long outage expires nothing.
+struct KeptPeriods {
+  size_t hours = 0;
+  size_t days = 0;
+};
+
+// What `backup run` adds to the rules of pruning.
+struct Thinning {
+  // The backup that it has just made. Those of other clusters all stay, and only this one must be
+  // whole.
+  std::string newest_id;
+  std::vector<std::string> pinned_ids = {};
+  uint64_t covered_from = UINT64_MAX;  // no point in time after this Unix second is given up
+};
+
 struct PruneOptions {
   size_t keep = 1;  // at least 1
   bool dry_run = false;
   std::string forget = {};  // the id of a cluster whose backups are all removed
   // Hears how many of how many steps are done; false ends the pruning with kUnavailable.
   std::function<bool(uint64_t done, uint64_t total)> progress;
+  KeptPeriods periods = {};
+  std::optional<Thinning> thinning = {};
+
+  // Whether nothing may be removed if this kept backup lacks a file.
+  bool NeedsWhole(const BackupManifest& backup) const {
+    return !thinning || thinning->newest_id == backup.id;
+  }
 };
 
 struct PruneReport {
@@ -122,7 +146,8 @@ struct PrunePlan {
 
   PruneReport Report() const;
 };
-// Keeps the newest `keep` backups, the newest backup of each cluster, and the newest complete one
+// Keeps the newest `keep` backups, the first complete one (or else the first) of each kept period,
+// the newest backup of each cluster, and the newest complete one
 // of each cluster. Also keeps interrupted backups that are newer than all others, because the next
 // `create` reuses their files. Backups that were renamed are in neither part. kCorruption if one of
 // the newest has an unreadable manifest, and kWrongCluster if any has a newer format.

@@ -89,6 +89,7 @@ class Channel {
   }
   Error Named(Error error) const {
     if (source_.fetch->sink_failed()) return error;
+    source_.has_failed = true;
     return {error.code, fmt::format("node {}: {}", source_.name, error.text)};
   }
 

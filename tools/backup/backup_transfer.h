@@ -23,6 +23,7 @@ struct BackupSource {
   std::unique_ptr<BackupFetch> fetch;
   // As the node says, once it was reached.
   std::string software = {};
+  bool has_failed = false;  // the node, rather than the destination
 };
 
 // `rate`: bytes a second of all together; 0: as fast as can be. `progress` is called often; an

@@ -143,16 +143,21 @@ const FoundBackup* ChooseBackupAt(std::span<const FoundBackup> backups, const Re
     return whole;
   }
   const FoundBackup* possible = nullptr;
+  const FoundBackup* best = nullptr;
+  size_t most = 0;
   for (const FoundBackup& backup : backups) {
     const BackupHistory* const history = HistoryOfBackup(backup);
     if (history == nullptr || second > history->until()) continue;
     const uint64_t tick = history->TickEndedBy(second);
+    size_t covered = 0;
     for (const BucketHistory* each : HistoriesOfTarget(history, target)) {
-      if (each->since.value_or(UINT64_MAX) <= tick) return &backup;
+      if (each->since.value_or(UINT64_MAX) <= tick) ++covered;
       if (possible == nullptr && each->reach.value_or(UINT64_MAX) <= tick) possible = &backup;
     }
+    if (covered > most) best = &backup;
+    most = std::max(most, covered);
   }
-  return possible;
+  return best != nullptr ? best : possible;
 }
 
 std::optional<uint64_t> NearestCoveredTime(std::span<const FoundBackup> backups,
@@ -208,6 +213,19 @@ nlohmann::ordered_json CoverageObject(const BackupManifest& manifest) {
                     {"deletes", std::move(deletes)}});
   }
   return list;
+}
+
+bool CoversMore(const FoundBackup& backup, std::span<const FoundBackup> others, uint64_t from) {
+  const BackupHistory* const history = HistoryOfBackup(backup);
+  if (history == nullptr || history->until() < from) return false;
+  return std::ranges::any_of(history->buckets, [&](const BucketHistory& each) {
+    if (!each.since) return false;
+    const uint64_t first = std::max(from, history->EndOf(*each.since));
+    return std::ranges::none_of(PeriodsOfBucket(others, backup.cluster_id, each.bucket),
+                                [&](const auto& period) {
+                                  return period.first <= first && period.second >= history->until();
+                                });
+  });
 }
 
 std::vector<std::string> DescribeLostCoverage(const BackupList& removed,

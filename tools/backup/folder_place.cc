@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <system_error>
 #include <utility>
 
@@ -47,17 +48,22 @@ uint64_t BytesOnlyIn(const std::vector<std::string>& directories) {
   return bytes;
 }
 
+using DigestsByPath = std::map<std::filesystem::path, Digest>;
+
 class FolderSink final : public BackupSink {
  public:
-  FolderSink(std::string directory, std::vector<std::string> earlier)
-      : directory_(std::move(directory)), earlier_(std::move(earlier)) {}
+  FolderSink(std::string directory, std::vector<std::string> earlier, DigestsByPath trusted = {})
+      : directory_(std::move(directory)),
+        earlier_(std::move(earlier)),
+        trusted_(std::move(trusted)) {}
 
   bool NeedsChecksum(const BackupFile& file) const override { return EarlierOf(file).has_value(); }
 
   Result<bool> Reuse(const BackupFile& file) override {
     const auto path = EarlierOf(file);
     if (!path) return false;
-    const auto digest = HashFile(*path, nullptr);
+    const Result<Digest> digest =
+        trusted_.contains(*path) ? trusted_.at(*path) : HashFile(*path, nullptr);
     if (!digest || *digest != file.xxh3) return false;
     const Status linked = LinkFile(*path, directory_ + "/" + file.name);
     if (!linked) return std::unexpected(linked.error());
@@ -94,21 +100,37 @@ class FolderSink final : public BackupSink {
 
   const std::string directory_;
   const std::vector<std::string> earlier_;
+  const DigestsByPath trusted_;
 };
 
 class FolderWriter final : public BackupWriter {
  public:
-  FolderWriter(std::string path, std::vector<std::string> earlier)
+  FolderWriter(std::string path, BackupList earlier)
       : path_(std::move(path)), partial_(path_ + kPartialSuffix), earlier_(std::move(earlier)) {}
+
+  void TrustStoredFiles() override { trusts_ = true; }
 
   Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) override {
     const std::string directory = partial_ + "/" + node;
     if (Status made = MakePrivateDirectories(directory); !made)
       return std::unexpected(made.error());
+    // The newest backup that has this node, then what failed attempts have fetched.
     std::vector<std::string> earlier;
-    for (const std::string& backup : earlier_)
-      earlier.push_back(std::filesystem::path(backup) / node);
-    return MakeFolderSink(directory, std::move(earlier));
+    DigestsByPath trusted;
+    for (const FoundBackup& backup : std::views::reverse(earlier_.backups)) {
+      if (!backup.manifest) continue;
+      const auto stored = std::ranges::find(backup.manifest->nodes, node, &BackupNode::name);
+      if (stored == backup.manifest->nodes.end()) continue;
+      const std::filesystem::path files = std::filesystem::path(backup.path) / node;
+      earlier.push_back(files);
+      for (const BackupFile& file : stored->files) {
+        if (trusts_) trusted[files / file.name] = file.xxh3;
+      }
+      break;
+    }
+    for (const std::string& partial : std::views::reverse(earlier_.partials))
+      earlier.push_back(std::filesystem::path(partial) / node);
+    return std::make_unique<FolderSink>(directory, std::move(earlier), std::move(trusted));
   }
 
   std::optional<std::string> DirectoryOf(const std::string& node) const override {
@@ -135,7 +157,8 @@ class FolderWriter final : public BackupWriter {
  private:
   const std::string path_;
   const std::string partial_;
-  const std::vector<std::string> earlier_;
+  const BackupList earlier_;
+  bool trusts_ = false;
 };
 
 class BackupInFolder final : public LocalBackup {
@@ -182,15 +205,7 @@ class FolderPlace final : public BackupPlace {
 
   Result<std::unique_ptr<BackupWriter>> Begin(const std::string& id,
                                               const std::optional<BackupList>& earlier) override {
-    // The newest whole backup, then what failed attempts have fetched.
-    std::vector<std::string> paths;
-    if (earlier) {
-      for (const FoundBackup& backup : earlier->backups) {
-        if (backup.manifest) paths = {backup.path};
-      }
-      paths.insert(paths.end(), earlier->partials.rbegin(), earlier->partials.rend());
-    }
-    return std::make_unique<FolderWriter>(PathOf(id), std::move(paths));
+    return std::make_unique<FolderWriter>(PathOf(id), earlier.value_or(BackupList()));
   }
 
   Status RemovePartials(const std::vector<std::string>& partials) override {
@@ -210,6 +225,7 @@ class FolderPlace final : public BackupPlace {
     const auto plan = PlanPrune(*list, options);
     if (!plan) return std::unexpected(plan.error());
     for (const FoundBackup& backup : plan->kept.backups) {
+      if (!options.NeedsWhole(*backup.manifest)) continue;
       if (Status whole = HasAllFiles(backup); !whole) return std::unexpected(whole.error());
     }
     PruneReport report = plan->Report();

@@ -12,6 +12,7 @@
 #include "base/ordered_bucket.h"
 #include "ring/coverage.h"
 #include "ring/machine.h"
+#include "tools/backup/backup_coverage.h"
 
 namespace eddy::tools {
 
@@ -72,7 +73,8 @@ std::vector<BucketHistory::Deletes> LargestDeletes(const BucketHistory& bucket, 
 
 BucketHistory SummarizeBucket(const std::string& name, const std::vector<ShownHistory>& members,
                               const std::vector<BackupHistory>& histories,
-                              const BucketSettings& settings) {
+                              const BucketSettings& settings,
+                              std::span<const ring::Layout> layouts) {
   BucketHistory sum{.bucket = name};
   std::vector<ring::MemberHistory> reaches;
   std::map<std::string, bool> has_window;  // by region, of those in the backup
@@ -98,6 +100,20 @@ BucketHistory SummarizeBucket(const std::string& name, const std::vector<ShownHi
     return settings.WriteQuorum(name, replicas);
   };
   sum.since = ring::EarliestCoveredTick(reaches, quorum_of);
+  const auto since_of = [&](const ring::Member& member) -> std::optional<uint64_t> {
+    const auto found = std::ranges::find(members, member.id, &ShownHistory::id);
+    return found == members.end() ? std::nullopt
+                                  : reaches[static_cast<size_t>(found - members.begin())].since;
+  };
+  if (sum.since != sum.reach && !layouts.empty()) {
+    uint64_t by_partition = 0;
+    for (const ring::Layout& layout : layouts) {
+      by_partition = std::max(by_partition, CoverageOfBuckets(layout, settings, {&name, 1})
+                                                .EarliestTick(since_of)
+                                                .value_or(UINT64_MAX));
+    }
+    if (by_partition < sum.since.value_or(UINT64_MAX)) sum.since = by_partition;
+  }
   sum.deletes = LargestDeletes(sum, copies);
   return sum;
 }
@@ -105,7 +121,8 @@ BucketHistory SummarizeBucket(const std::string& name, const std::vector<ShownHi
 }  // namespace
 
 Result<BackupHistory> SummarizeHistory(uint64_t tick, const std::vector<ShownHistory>& members,
-                                       const BucketSettings& settings) {
+                                       const BucketSettings& settings,
+                                       std::span<const ring::Layout> layouts) {
   BackupHistory sum{.tick = tick};
   std::vector<BackupHistory> histories;
   std::set<std::string> names;
@@ -126,7 +143,7 @@ Result<BackupHistory> SummarizeHistory(uint64_t tick, const std::vector<ShownHis
   for (const std::string& name : names) {
     const auto ordered = OrderedBucket::Parse(name);
     if (ordered && ordered->id == OrderedBucket::kSystemId) continue;
-    sum.buckets.push_back(SummarizeBucket(name, members, histories, settings));
+    sum.buckets.push_back(SummarizeBucket(name, members, histories, settings, layouts));
   }
   return sum;
 }

@@ -75,7 +75,8 @@ Result<Result<BackupDocuments>> Repository::ReadDocuments(const StoredObject& ob
   });
   if (read)
     return Result<Documents>(std::in_place, DecodeDocuments(object.name, std::move(stored)));
-  if (read.error().code != Code::kCorruption) return std::unexpected(read.error());
+  if (read.error().code != Code::kCorruption && read.error().code != Code::kConflict)
+    return std::unexpected(read.error());
   return Result<Documents>(std::in_place, std::unexpected(read.error()));
 }
 
@@ -141,6 +142,14 @@ bool Repository::Has(const ObjectIndex& index, const std::string& node,
                      const BackupFile& file) const {
   const auto found = index.find(NameOf(node, file));
   return found != index.end() && found->second.bytes == StoredBytes(file.bytes);
+}
+
+Result<bool> Repository::IsArchived(const StoredObject& object) {
+  if (object.tier != StoredObject::Tier::kUnknown || object.bytes == 0)
+    return object.tier == StoredObject::Tier::kArchived;
+  const auto byte = store_->Read(object.name, 0, 1);
+  if (!byte && byte.error().code != Code::kConflict) return std::unexpected(byte.error());
+  return !byte.has_value();
 }
 
 Result<std::unique_ptr<ObjectWriter>> Repository::WriteFile(const std::string& node,

@@ -42,7 +42,8 @@ class Repository {
   // Manifests and the marks of interrupted backups, oldest first.
   [[nodiscard]] Result<std::vector<StoredObject>> ListManifests();
   // kInvalidArgument if the object is encrypted and there is no key, or the reverse; kDenied for
-  // another key; kWrongCluster for a newer format; kCorruption. The outer error is the store's.
+  // another key; kWrongCluster for a newer format; kConflict if it is archived; kCorruption.
+  // The outer error is the store's.
   [[nodiscard]] Result<Result<BackupDocuments>> ReadDocuments(const StoredObject& object);
   [[nodiscard]] Status WriteDocuments(const std::string& name, const BackupDocuments& documents);
 
@@ -50,6 +51,8 @@ class Repository {
   std::string NameOf(const std::string& node, const BackupFile& file) const;
   // Whether the file's object is there with the right size.
   bool Has(const ObjectIndex& index, const std::string& node, const BackupFile& file) const;
+  // Reads a byte of the object if its listing does not tell.
+  [[nodiscard]] Result<bool> IsArchived(const StoredObject& object);
   [[nodiscard]] Result<std::unique_ptr<ObjectWriter>> WriteFile(const std::string& node,
                                                                 const BackupFile& file);
   // Passes the file to `take` piece by piece. kCorruption if the pieces were not all of the file.

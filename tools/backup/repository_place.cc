@@ -38,22 +38,31 @@ std::optional<std::string> FirstMissingObject(const Repository& repository,
 class RepositorySink final : public BackupSink {
  public:
   RepositorySink(Repository* repository, const ObjectIndex* reusable, std::string node,
-                 std::string* warning)
+                 std::string* warning, bool trusts)
       : repository_(*repository),
         reusable_(*reusable),
         node_(std::move(node)),
-        warning_(*warning) {}
+        warning_(*warning),
+        trusts_(trusts) {}
 
   // The checksum is a part of the object's name.
   bool NeedsChecksum(const BackupFile&) const override { return true; }
 
   Result<bool> Reuse(const BackupFile& file) override {
     if (!repository_.Has(reusable_, node_, file)) return false;
+    const auto is_archived = repository_.IsArchived(reusable_.at(repository_.NameOf(node_, file)));
+    if (!is_archived) return std::unexpected(is_archived.error());
+    if (*is_archived) {
+      warning_ =
+          "files were uploaded again, because the store has archived them. Earlier backups that "
+          "need archived objects cannot be read: exclude this prefix from the lifecycle rule";
+      return false;
+    }
     const auto renewal = repository_.store().RenewRetention(repository_.NameOf(node_, file));
     if (!renewal) return std::unexpected(renewal.error());
     if (warning_.empty()) warning_ = renewal->warning;
     if (renewal->needs_upload) return false;
-    if (!repository_.store().local()) return true;
+    if (trusts_ || !repository_.store().local()) return true;
     return repository_.ReadFile(node_, file, [](std::string_view) { return Status(); }).has_value();
   }
 
@@ -66,6 +75,7 @@ class RepositorySink final : public BackupSink {
   const ObjectIndex& reusable_;
   const std::string node_;
   std::string& warning_;
+  const bool trusts_;
 };
 
 class RepositoryWriter final : public BackupWriter {
@@ -74,8 +84,10 @@ class RepositoryWriter final : public BackupWriter {
       : repository_(*repository), lease_(*lease), reusable_(std::move(reusable)) {}
 
   Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) override {
-    return std::make_unique<RepositorySink>(&repository_, &reusable_, node, &warning_);
+    return std::make_unique<RepositorySink>(&repository_, &reusable_, node, &warning_, trusts_);
   }
+
+  void TrustStoredFiles() override { trusts_ = true; }
 
   std::string warning() const override { return warning_; }
 
@@ -89,12 +101,15 @@ class RepositoryWriter final : public BackupWriter {
 
   Status Commit(const BackupManifest& manifest, BackupDocuments documents) override {
     if (Status held = lease_.Acquire(); !held) return held;
-    const auto index = repository_.ListFiles();
+    auto index = repository_.ListFiles();
     if (!index) return std::unexpected(index.error());
+    std::erase_if(
+        *index, [](const auto& each) { return each.second.tier == StoredObject::Tier::kArchived; });
     if (const auto missing = FirstMissingObject(repository_, *index, manifest)) {
-      return Fail(Code::kConflict,
-                  fmt::format("{} was deleted while the backup was running: run it again",
-                              repository_.store().PathOf(*missing)));
+      return Fail(
+          Code::kConflict,
+          fmt::format("{} was deleted or archived while the backup was running: run it again",
+                      repository_.store().PathOf(*missing)));
     }
     documents[kManifestName] = EncodeManifest(manifest);
     const std::string name = kManifestsFolder + manifest.id;
@@ -109,6 +124,7 @@ class RepositoryWriter final : public BackupWriter {
   StoreLease& lease_;
   const ObjectIndex reusable_;
   std::string warning_;
+  bool trusts_ = false;
 };
 
 class RepositoryPlace final : public BackupPlace {
@@ -140,7 +156,9 @@ class RepositoryPlace final : public BackupPlace {
 
   Status LockForCreate() override {
     if (Status whole = RequireWholeRepository(); !whole) return whole;
-    return lease_.emplace(&repository_.store(), LeaseKind::kCreate, options_.now).Acquire();
+    return lease_
+        .emplace(&repository_.store(), LeaseKind::kCreate, options_.now, options_.lease_holder)
+        .Acquire();
   }
 
   Result<std::unique_ptr<BackupWriter>> Begin(const std::string& id,
@@ -160,7 +178,7 @@ class RepositoryPlace final : public BackupPlace {
   }
 
   Result<PruneReport> Prune(const PruneOptions& options) override {
-    StoreLease lease(&repository_.store(), LeaseKind::kPrune, options_.now);
+    StoreLease lease(&repository_.store(), LeaseKind::kPrune, options_.now, options_.lease_holder);
     Status ready = RequireWholeRepository();
     if (!ready) return std::unexpected(ready.error());
     auto manifests = repository_.ListManifests();
@@ -176,7 +194,7 @@ class RepositoryPlace final : public BackupPlace {
     const auto plan = PlanPrune(*list, options);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
-    const auto garbage = FindGarbage(plan->kept, *manifests);
+    const auto garbage = FindGarbage(plan->kept, *manifests, options);
     if (!garbage) return std::unexpected(garbage.error());
 
     // Manifests go first, so that no listed backup ever lacks an object.
@@ -248,10 +266,12 @@ class RepositoryPlace final : public BackupPlace {
 
   // The objects that no kept backup uses, except those that the next backup may continue with.
   Result<ObjectIndex> FindGarbage(const BackupList& kept,
-                                  const std::vector<StoredObject>& manifests) {
+                                  const std::vector<StoredObject>& manifests,
+                                  const PruneOptions& options) {
     auto garbage = repository_.ListFiles();
     if (!garbage) return garbage;
     for (const FoundBackup& backup : kept.backups) {
+      if (!options.NeedsWhole(*backup.manifest)) continue;
       if (const auto missing = FirstMissingObject(repository_, *garbage, *backup.manifest)) {
         return KeptBackupIsDamaged(backup, repository_.store().PathOf(*missing));
       }

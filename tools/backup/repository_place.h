@@ -21,6 +21,7 @@ struct RepositoryOptions {
   std::function<WallTime()> now;
   // Not empty if the operator has named one backup instead of the repository.
   std::string only_id = {};
+  std::string lease_holder = {};  // as for StoreLease
 };
 
 std::unique_ptr<BackupPlace> OpenRepositoryPlace(std::unique_ptr<ObjectStore> store,

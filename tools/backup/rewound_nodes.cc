@@ -7,6 +7,7 @@
 #include "ring/machine.h"
 #include "storage/identity.h"
 #include "storage/record_codec.h"
+#include "tools/backup/backup_coverage.h"
 
 namespace eddy::tools {
 
@@ -69,6 +70,16 @@ std::vector<std::vector<ring::Member>> RewoundNodes::MembersIn(const std::string
 
 uint64_t RewoundNodes::EarliestUnder(const std::string& layouts, Buckets buckets,
                                      const BucketSettings& properties) const {
+  if (const auto history = ring::LayoutHistory::Decode(layouts)) {
+    const auto since_of = [&](const ring::Member& member) { return Since(member.id, buckets); };
+    uint64_t earliest = 0;
+    for (const ring::Layout& layout : history->live()) {
+      earliest = std::max(earliest, CoverageOfBuckets(layout, properties, buckets)
+                                        .EarliestTick(since_of)
+                                        .value_or(UINT64_MAX));
+    }
+    return earliest;
+  }
   const auto quorum_of = [&](const std::string& region, size_t machines) {
     size_t least = 0;
     for (const std::string& bucket : buckets) {
@@ -78,19 +89,14 @@ uint64_t RewoundNodes::EarliestUnder(const std::string& layouts, Buckets buckets
     }
     return least;
   };
-  uint64_t earliest = 0;
-  for (const std::vector<ring::Member>& members : MembersIn(layouts)) {
-    std::vector<ring::MemberHistory> histories;
-    histories.reserve(members.size());
-    for (const ring::Member& member : members) {
-      histories.push_back({.machine = std::string(ring::MachineOf(member.name)),
-                           .region = member.region,
-                           .since = Since(member.id, buckets)});
-    }
-    earliest =
-        std::max(earliest, ring::EarliestCoveredTick(histories, quorum_of).value_or(UINT64_MAX));
+  std::vector<ring::MemberHistory> histories;
+  histories.reserve(members_.size());
+  for (const ring::Member& member : members_) {
+    histories.push_back({.machine = std::string(ring::MachineOf(member.name)),
+                         .region = member.region,
+                         .since = Since(member.id, buckets)});
   }
-  return earliest;
+  return ring::EarliestCoveredTick(histories, quorum_of).value_or(UINT64_MAX);
 }
 
 std::optional<uint64_t> RewoundNodes::FirstCoveredTick(Buckets buckets,

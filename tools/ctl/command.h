@@ -38,6 +38,8 @@ struct GlobalOptions {
   // --ca, --cert, --tls-name and --password-file as they were given, for the eddyctl processes
   // that this one runs.
   std::vector<std::string> credential_words;
+  // They read those files again, for a command that outlasts a certificate or a password.
+  std::vector<std::function<Status(GlobalOptions*)>> credential_reloads;
 };
 
 // Declares an option that takes a duration (tools/text.h) and hands it over.

@@ -80,11 +80,15 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
       .FromEnvironment("EDDY_USER")
       .Value("NAME (env EDDY_USER)");
   const auto files = std::make_shared<tls::Files>();
-  const auto load = [options, files]() -> Status {
+  const auto reload = [files](GlobalOptions* into) -> Status {
     auto context = tls::Context::Load(*files, tls::Trust::kServer);
     if (!context) return std::unexpected(context.error());
-    options->tls = *std::move(context);
+    into->tls = *std::move(context);
     return {};
+  };
+  const auto load = [options, reload] {
+    if (!options->tls) options->credential_reloads.emplace_back(reload);
+    return reload(options);
   };
   program
       .Read(
@@ -125,6 +129,8 @@ void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* qu
           [options](const std::string& file) {
             options->credential_words.insert(options->credential_words.end(),
                                              {"--password-file", file});
+            options->credential_reloads.emplace_back(
+                [file](GlobalOptions* into) { return ReadPassword(file, &into->password); });
             return ReadPassword(file, &options->password);
           },
           "Read the password from the first line of this file instead of EDDY_PASSWORD")

@@ -20,9 +20,13 @@
 namespace eddy::tools {
 
 struct StoredObject {
+  // An archived object can be read only for some days after an operator has asked for it.
+  enum class Tier : uint8_t { kReadable, kArchived, kUnknown };
+
   std::string name;
   uint64_t bytes = 0;
   WallTime modified = {};  // by the store's clock
+  Tier tier = Tier::kReadable;
 };
 
 // An object that is being written. Destroying it before Commit discards what was appended.
@@ -50,7 +54,8 @@ class ObjectStore {
 
   // Every object below `folder`, which ends with a slash, sorted by name.
   [[nodiscard]] virtual Result<std::vector<StoredObject>> List(const std::string& folder) = 0;
-  // Exactly `bytes` bytes, at least one. kCorruption when the object is missing or shorter.
+  // Exactly `bytes` bytes, at least one. kCorruption when the object is missing or shorter;
+  // kConflict when it is archived.
   [[nodiscard]] virtual Result<std::string> Read(const std::string& name, uint64_t offset,
                                                  size_t bytes) = 0;
   // `bytes` is the size that the object will have.

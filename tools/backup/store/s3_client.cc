@@ -53,16 +53,24 @@ std::string ContentMd5(std::string_view body) {
 
 using CurlHeaders = std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)>;
 
-CurlHeaders S3HeadersOf(const S3Config& config, const S3Request& request, std::string_view url) {
-  std::vector<std::string> lines =
-      SignS3Request(config, request.method, url, request.body, std::chrono::system_clock::now());
+CurlHeaders S3HeadersOf(const S3Config& config, const AwsCredentials& credentials,
+                        const S3Request& request, std::string_view url) {
+  std::vector<std::string> lines;
+  if (!credentials.access_key.empty()) {
+    lines = SignS3Request(
+        config, credentials, request.method, url, request.body,
+        request.creates_object ? config.upload_headers : std::map<std::string, std::string>(),
+        std::chrono::system_clock::now());
+  }
   if (!request.range.empty()) lines.push_back("range: bytes=" + request.range);
   if (request.method == "PUT") {
     lines.emplace_back("content-type: application/octet-stream");
     const std::string md5 = ContentMd5(request.body);
     if (!md5.empty()) lines.push_back("content-md5: " + md5);
   }
-  if (request.method == "POST") lines.emplace_back("content-type: application/xml");
+  // STS takes a form, which is the default of libcurl.
+  if (request.method == "POST" && config.service == "s3")
+    lines.emplace_back("content-type: application/xml");
   curl_slist* list = nullptr;
   for (const std::string& line : lines) list = curl_slist_append(list, line.c_str());
   return {list, &curl_slist_free_all};
@@ -102,6 +110,9 @@ struct S3Client::Attempt {
   bool succeeded() const {
     return transport == CURLE_OK && response.status / 100 == 2 && response.error.empty();
   }
+  bool refuses_credentials() const {
+    return response.status == 401 || response.status == 403 || response.error.contains("Token");
+  }
   bool store_is_full() const {
     return response.status == 507 || response.error.contains("Quota") ||
            response.error.contains("StorageFull");
@@ -111,24 +122,45 @@ struct S3Client::Attempt {
     if (response.status / 100 == 2 && request.method != "POST") return;
     pugi::xml_document document;
     document.load_buffer(response.body.data(), response.body.size());
-    const pugi::xml_node error = document.child("Error");
+    pugi::xml_node error = document.child("Error");
+    if (!error) error = document.child("ErrorResponse").child("Error");
     response.error = std::string_view(error.child_value("Code")).substr(0, kS3ErrorTextMax);
     message = std::string_view(error.child_value("Message")).substr(0, kS3ErrorTextMax);
     if (bucket_region.empty()) bucket_region = error.child_value("Region");
   }
 };
 
-S3Client::S3Client(S3Config config, std::function<bool()> cancelled)
+S3Client::S3Client(S3Config config, std::function<bool()> cancelled, LogIn log_in)
     : config_(std::move(config)),
       cancelled_(std::move(cancelled)),
+      log_in_(std::move(log_in)),
       curl_(curl_easy_init(), [](void* curl) { curl_easy_cleanup(curl); }) {
   CHECK(curl_ != nullptr);
 }
 
 S3Client::~S3Client() = default;
 
+Status S3Client::RenewCredentials() {
+  using SystemClock = std::chrono::system_clock;
+  constexpr SystemClock::duration kRenewBefore = std::chrono::minutes(5);
+  auto renewed = log_in_();
+  const SystemClock::time_point now = SystemClock::now();
+  if (!renewed && credentials_.expires_at.value_or(now) <= now)
+    return std::unexpected(renewed.error());
+  if (renewed) credentials_ = *std::move(renewed);
+  const SystemClock::time_point end =
+      credentials_.expires_at.value_or(SystemClock::time_point::max());
+  renew_at_ = end - std::min(kRenewBefore, (end - now) / 2);
+  return {};
+}
+
 Result<S3Response> S3Client::Send(const S3Request& request) {
+  bool was_refused = false;
   for (int attempts = 1; request.cleanup || !cancelled_(); ++attempts) {
+    if (std::chrono::system_clock::now() >= renew_at_) {
+      if (const Status renewed = RenewCredentials(); !renewed)
+        return std::unexpected(renewed.error());
+    }
     Attempt attempt = Perform(request);
     answered_ = answered_ || attempt.response.status != 0;
     if (attempt.succeeded() ||
@@ -136,6 +168,10 @@ Result<S3Response> S3Client::Send(const S3Request& request) {
       return std::move(attempt.response);
     }
     if (attempt.transport == CURLE_ABORTED_BY_CALLBACK) break;
+    if (attempt.refuses_credentials() && !std::exchange(was_refused, true)) {
+      const AwsCredentials refused = credentials_;
+      if (RenewCredentials() && credentials_ != refused) continue;
+    }
     if (request.cleanup || attempts >= AttemptsFor(attempt) ||
         (request.optional && attempts >= kS3FewAttempts)) {
       return std::unexpected(Explain(request, attempt, attempts));
@@ -149,7 +185,7 @@ S3Client::Attempt S3Client::Perform(const S3Request& request) {
   CURL* const curl = curl_.get();
   Attempt attempt;
   const std::string url = CanonicalS3Url(config_, request);
-  const CurlHeaders headers = S3HeadersOf(config_, request, url);
+  const CurlHeaders headers = S3HeadersOf(config_, credentials_, request, url);
   S3Download download{.body = &attempt.response.body, .bytes_max = request.response_bytes_max};
   std::array<char, CURL_ERROR_SIZE> message = {};
   const auto stall_seconds = static_cast<long>(config_.stall_timeout.count());
@@ -279,10 +315,18 @@ Error S3Client::Explain(const S3Request& request, const Attempt& last, int attem
     return failed(Code::kInvalidArgument, "create the bucket, or check its name and the endpoint");
   }
   if (error == "RequestTimeTooSkewed") return failed(Code::kDenied, "set this machine's clock");
-  if (status == 401 || status == 403 || error.contains("Token")) {
+  if (config_.service != "s3" && status / 100 == 4 && status != 429)
     return failed(Code::kDenied,
-                  "check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and the "
-                  "bucket's policy");
+                  "check the role's trust policy, and the token or the source profile");
+  if (error.starts_with("KMS.")) return failed(Code::kDenied, "check the KMS key and its policy");
+  if (last.refuses_credentials()) {
+    return failed(
+        Code::kDenied,
+        fmt::format("check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or the "
+                    "profile or role, and the bucket's policy{}",
+                    request.creates_object && config_.upload_headers.empty()
+                        ? ", which may require --s3-sse"
+                        : ""));
   }
   if (AttemptsFor(last) > 1 || status >= 500) return failed(Code::kUnavailable, "try again later");
   return failed(Code::kIo, "check the S3 endpoint and AWS_REGION");

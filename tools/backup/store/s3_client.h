@@ -1,12 +1,14 @@
-// Sends signed requests to one S3 bucket over a connection that it reuses, and repeats those that
-// fail for a temporary reason. Every request that we send is safe to repeat. Redirects are not
-// followed. Blocks; one thread.
+// Sends signed requests to one S3 bucket, or to STS, over a connection that it reuses, and repeats
+// those that fail for a temporary reason. Every request that we send is safe to repeat. Redirects
+// are not followed. Blocks; one thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +31,7 @@ struct S3Request {
   bool cleanup = false;
   // The caller can do without the answer, so it gets only a few attempts.
   bool optional = false;
+  bool creates_object = false;  // it gets S3Config::upload_headers
 };
 
 struct S3Response {
@@ -40,8 +43,12 @@ struct S3Response {
 
 class S3Client {
  public:
+  // Called for the first request, before the credentials expire, and when the server refuses them.
+  // Without an access key, requests are not signed.
+  using LogIn = std::function<Result<AwsCredentials>()>;
+
   // A request ends with kUnavailable soon after `cancelled` returns true.
-  S3Client(S3Config config, std::function<bool()> cancelled);
+  S3Client(S3Config config, std::function<bool()> cancelled, LogIn log_in);
   ~S3Client();
   S3Client(const S3Client&) = delete;
   S3Client& operator=(const S3Client&) = delete;
@@ -56,6 +63,8 @@ class S3Client {
  private:
   struct Attempt;
 
+  // Keeps the old ones if that fails and they are still valid.
+  Status RenewCredentials();
   Attempt Perform(const S3Request& request);
   // How many attempts a request gets if they fail like this one.
   int AttemptsFor(const Attempt& attempt) const;
@@ -64,7 +73,10 @@ class S3Client {
 
   const S3Config config_;
   const std::function<bool()> cancelled_;
+  const LogIn log_in_;
   const std::unique_ptr<void, void (*)(void*)> curl_;
+  AwsCredentials credentials_;
+  std::chrono::system_clock::time_point renew_at_;
   bool answered_ = false;  // the server has sent a response before
   bool has_seen_versions_ = false;
 };

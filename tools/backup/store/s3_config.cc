@@ -58,7 +58,10 @@ Status TakeS3Url(std::string_view url, S3Config* config) {
   return {};
 }
 
-Result<std::string> BucketUrlAt(std::string endpoint, const std::string& bucket) {
+// Removes slashes from its end.
+Status CheckAwsEndpoint(std::string* url) {
+  std::string& endpoint = *url;
+  if (endpoint.empty()) return {};
   endpoint.erase(endpoint.find_last_not_of('/') + 1);
   const std::string_view scheme = SchemeOf(endpoint);
   if ((scheme != "http" && scheme != "https") || !IsVisibleAscii(endpoint) ||
@@ -68,33 +71,36 @@ Result<std::string> BucketUrlAt(std::string endpoint, const std::string& bucket)
                             "http://HOST[:PORT]",
                             Quoted(WithoutPassword(endpoint))));
   }
-  return endpoint + "/" + bucket;
+  return {};
 }
 
-std::string AmazonBucketUrl(const std::string& region, const std::string& bucket) {
-  const std::string host =
-      fmt::format("s3.{}.amazonaws.com{}", region, region.starts_with("cn-") ? ".cn" : "");
+std::string AmazonHost(std::string_view service, const std::string& region) {
+  return fmt::format("{}.{}.amazonaws.com{}", service, region,
+                     region.starts_with("cn-") ? ".cn" : "");
+}
+
+Status TakeS3Endpoints(std::string endpoint, const AwsProfile& profile, S3Config* config) {
+  const auto configured = [&](const char* variable, const std::string& service) {
+    const std::string url = FirstVariable(config->environment, {variable, "AWS_ENDPOINT_URL"});
+    return url.empty() ? profile.EndpointOf(service) : url;
+  };
+  if (endpoint.empty()) endpoint = configured("AWS_ENDPOINT_URL_S3", "s3");
+  config->sts_url = configured("AWS_ENDPOINT_URL_STS", "sts");
+  Status valid = CheckAwsEndpoint(&endpoint);
+  if (valid) valid = CheckAwsEndpoint(&config->sts_url);
+  if (!valid) return valid;
+  // A token that is meant for another server must not go to Amazon.
+  if (config->sts_url.empty() && (endpoint.empty() || endpoint.contains(".amazonaws.com")))
+    config->sts_url = "https://" + AmazonHost("sts", config->region);
+  const std::string& bucket = config->bucket;
+  const std::string style = profile.Get("s3.addressing_style");
   // Amazon's wildcard certificate covers one DNS label.
   const bool is_label =
       bucket.find_first_of("._~") == std::string::npos && LowerCase(bucket) == bucket;
-  return is_label ? fmt::format("https://{}.{}", bucket, host)
-                  : fmt::format("https://{}/{}", host, bucket);
-}
-
-Status TakeS3Credentials(const EnvironmentLookup& environment, S3Config* config) {
-  config->access_key = environment("AWS_ACCESS_KEY_ID");
-  config->secret_key = environment("AWS_SECRET_ACCESS_KEY");
-  config->session_token = environment("AWS_SESSION_TOKEN");
-  if (config->access_key.empty() || config->secret_key.empty()) {
-    return Fail(Code::kInvalidArgument,
-                "there are no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
-  }
-  // Both are sent in headers.
-  if (!IsVisibleAscii(config->access_key) || !IsVisibleAscii(config->session_token)) {
-    return Fail(Code::kInvalidArgument,
-                "AWS_ACCESS_KEY_ID or AWS_SESSION_TOKEN contains a space, a line break or a "
-                "character that is not ASCII: remove it");
-  }
+  const bool is_in_host = style == "virtual" || (style != "path" && endpoint.empty() && is_label);
+  if (endpoint.empty()) endpoint = "https://" + AmazonHost("s3", config->region);
+  config->bucket_url = is_in_host ? endpoint.insert(endpoint.find("://") + 3, bucket + ".")
+                                  : endpoint + "/" + bucket;
   return {};
 }
 
@@ -114,27 +120,29 @@ Status TakeS3Attempts(const std::string& text, S3Config* config) {
 }  // namespace
 
 Result<S3Config> MakeS3Config(std::string_view url, std::string endpoint,
-                              const EnvironmentLookup& environment) {
+                              const EnvironmentLookup& environment,
+                              const std::string& profile_name) {
   S3Config config;
+  config.profile = profile_name;
+  config.environment = environment;
   Status taken = TakeS3Url(url, &config);
-  if (taken) taken = TakeS3Credentials(environment, &config);
   if (taken) taken = TakeS3Attempts(environment("AWS_MAX_ATTEMPTS"), &config);
   if (!taken) return std::unexpected(taken.error());
+  const auto profile = AwsProfile::Load(profile_name, environment);
+  if (!profile) return std::unexpected(profile.error());
+  if (const auto login = profile->Login(environment); !login) return std::unexpected(login.error());
   config.ca_bundle = environment("AWS_CA_BUNDLE");
+  if (config.ca_bundle.empty()) config.ca_bundle = profile->Get("ca_bundle");
   config.region = FirstVariable(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
+  if (config.region.empty()) config.region = profile->Get("region");
   if (config.region.empty()) config.region = "us-east-1";
   if (!IsUrlWord(config.region)) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} is not a region: set AWS_REGION to a name such as eu-west-1",
                             Quoted(config.region)));
   }
-  if (endpoint.empty()) {
-    endpoint = FirstVariable(environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
-  }
-  auto bucket_url = endpoint.empty() ? AmazonBucketUrl(config.region, config.bucket)
-                                     : BucketUrlAt(std::move(endpoint), config.bucket);
-  if (!bucket_url) return std::unexpected(bucket_url.error());
-  config.bucket_url = std::move(*bucket_url);
+  if (taken = TakeS3Endpoints(std::move(endpoint), *profile, &config); !taken)
+    return std::unexpected(taken.error());
   return config;
 }
 

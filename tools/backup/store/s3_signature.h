@@ -13,9 +13,11 @@ namespace eddy::tools {
 
 // The header lines that authenticate the request, "host" included. Requires a URL with a path, in
 // the canonical form: escaped, with sorted parameters and "=" after every name. The request must
-// have no other header that begins with "x-amz-".
-std::vector<std::string> SignS3Request(const S3Config& config, std::string_view method,
-                                       std::string_view url, std::string_view body,
+// have no other header that begins with "x-amz-" than `more_headers`, which are among the lines.
+std::vector<std::string> SignS3Request(const S3Config& config, const AwsCredentials& credentials,
+                                       std::string_view method, std::string_view url,
+                                       std::string_view body,
+                                       const std::map<std::string, std::string>& more_headers,
                                        std::chrono::system_clock::time_point now);
 
 }  // namespace eddy::tools

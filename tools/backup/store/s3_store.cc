@@ -12,6 +12,8 @@
 #include <fmt/format.h>
 #include <pugixml.hpp>
 
+#include "base/text.h"
+#include "tools/backup/store/aws_login.h"
 #include "tools/backup/store/s3_client.h"
 #include "tools/backup/store/s3_object_lock.h"
 
@@ -47,6 +49,14 @@ std::optional<WallTime> ParseS3Time(const char* text) {
   std::tm fields = {};
   if (::strptime(text, "%Y-%m-%dT%H:%M:%S", &fields) == nullptr) return std::nullopt;
   return WallTime(std::chrono::seconds(::timegm(&fields)));
+}
+
+StoredObject::Tier TierOfStorageClass(const std::string& name) {
+  if (name == "glacier" || name.contains("archive")) return StoredObject::Tier::kArchived;
+  const bool is_readable =
+      name.empty() || name == "standard" || name.ends_with("_ia") || name == "glacier_ir";
+  // INTELLIGENT_TIERING, for one, may have archived the object.
+  return is_readable ? StoredObject::Tier::kReadable : StoredObject::Tier::kUnknown;
 }
 
 S3Request AbortUploadRequest(const std::string& key, const std::string& upload_id) {
@@ -92,7 +102,8 @@ class S3ObjectWriter final : public ObjectWriter {
 
   Status Commit() override {
     if (upload_id_.empty()) {
-      return WithoutResponse(client_.Send({.method = "PUT", .key = key_, .body = part_}));
+      return WithoutResponse(
+          client_.Send({.method = "PUT", .key = key_, .body = part_, .creates_object = true}));
     }
     Status done = SendPart();
     if (done) done = CompleteUpload();
@@ -104,7 +115,9 @@ class S3ObjectWriter final : public ObjectWriter {
   Status BeginUpload() {
     pugi::xml_document document;
     const auto result = ParseS3Response(
-        client_.config(), client_.Send({.method = "POST", .key = key_, .query = {{"uploads", ""}}}),
+        client_.config(),
+        client_.Send(
+            {.method = "POST", .key = key_, .query = {{"uploads", ""}}, .creates_object = true}),
         "InitiateMultipartUploadResult", &document);
     if (!result) return std::unexpected(result.error());
     upload_id_ = result->child_value("UploadId");
@@ -169,8 +182,9 @@ class S3ObjectWriter final : public ObjectWriter {
 
 class S3Store final : public ObjectStore {
  public:
-  S3Store(S3Config config, std::function<bool()> cancelled)
-      : client_(std::move(config), std::move(cancelled)) {}
+  S3Store(S3Config config, const std::function<bool()>& cancelled)
+      : client_(std::move(config), cancelled,
+                [this, cancelled] { return LogInToAws(client_.config(), cancelled); }) {}
 
   std::string PathOf(const std::string& name) const override {
     return fmt::format("s3://{}/{}", client_.config().bucket, KeyOf(name));
@@ -188,11 +202,15 @@ class S3Store final : public ObjectStore {
           return NotAnS3Response(client_.config(), "listing");
         }
         const std::string name(key.substr(client_.config().prefix.size()));
+        if (*modified > client_.config().as_of) continue;
         // The versions of a key are listed from the newest.
         if (!objects.empty() && objects.back().name == name) continue;
         if (by_version) versions_[name] = entry.child_value("VersionId");
         objects.push_back(
-            {.name = name, .bytes = entry.child("Size").text().as_ullong(), .modified = *modified});
+            {.name = name,
+             .bytes = entry.child("Size").text().as_ullong(),
+             .modified = *modified,
+             .tier = TierOfStorageClass(LowerCase(entry.child_value("StorageClass")))});
       }
       return {};
     };
@@ -213,11 +231,17 @@ class S3Store final : public ObjectStore {
     S3Request request{.method = "GET",
                       .key = KeyOf(name),
                       .range = fmt::format("{}-{}", offset, offset + bytes - 1),
-                      .expected_errors = {"NoSuchKey", "InvalidRange"}};
+                      .expected_errors = {"NoSuchKey", "InvalidRange", "InvalidObjectState"}};
     if (versions_.contains(name)) request.query["versionId"] = versions_.at(name);
     request.response_bytes_max += bytes;
     auto response = client_.Send(request);
     if (!response) return std::unexpected(response.error());
+    if (response->error == "InvalidObjectState") {
+      return Fail(Code::kConflict,
+                  PathOf(name) +
+                      " is archived: use a newer backup, or retrieve the objects with 'aws s3api "
+                      "restore-object'. Exclude this prefix from the lifecycle rule");
+    }
     if (response->error == "NoSuchKey")
       return Fail(Code::kCorruption, PathOf(name) + " is missing");
     if (!response->error.empty() || response->body.size() < bytes) {
@@ -293,8 +317,8 @@ class S3Store final : public ObjectStore {
 
 }  // namespace
 
-std::unique_ptr<ObjectStore> OpenS3Store(S3Config config, std::function<bool()> cancelled) {
-  return std::make_unique<S3Store>(std::move(config), std::move(cancelled));
+std::unique_ptr<ObjectStore> OpenS3Store(S3Config config, const std::function<bool()>& cancelled) {
+  return std::make_unique<S3Store>(std::move(config), cancelled);
 }
 
 }  // namespace eddy::tools

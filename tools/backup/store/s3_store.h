@@ -11,6 +11,6 @@
 namespace eddy::tools {
 
 // Sends nothing yet. A call ends with kUnavailable soon after `cancelled` returns true.
-std::unique_ptr<ObjectStore> OpenS3Store(S3Config config, std::function<bool()> cancelled);
+std::unique_ptr<ObjectStore> OpenS3Store(S3Config config, const std::function<bool()>& cancelled);
 
 }  // namespace eddy::tools

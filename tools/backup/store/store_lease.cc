@@ -47,12 +47,13 @@ bool LeaseHolderIsDead(std::string_view holder) {
 
 }  // namespace
 
-StoreLease::StoreLease(ObjectStore* store, LeaseKind kind, std::function<WallTime()> now)
+StoreLease::StoreLease(ObjectStore* store, LeaseKind kind, std::function<WallTime()> now,
+                       const std::string& holder)
     : store_(*store),
       kind_(kind),
       now_(std::move(now)),
       name_(fmt::format("{}{}.{}.{}", LeasePrefix(kind), ProcessSpaceId(), ::getpid(),
-                        RandomHex(4))) {}
+                        holder.empty() ? RandomHex(4) : holder)) {}
 
 StoreLease::~StoreLease() {
   if (written_) store_.TryRemove(name_);
@@ -102,8 +103,8 @@ Status StoreLease::CheckOthers() {
     if (!lease.name.starts_with(others)) continue;
     const auto left =
         std::chrono::duration_cast<std::chrono::seconds>(lease.modified + kExpiresAfter - now);
-    if (left.count() <= 0 ||
-        LeaseHolderIsDead(std::string_view(lease.name).substr(others.size()))) {
+    const std::string holder = lease.name.substr(others.size());
+    if (left.count() <= 0 || LeasePrefix(kind_) + holder == name_ || LeaseHolderIsDead(holder)) {
       store_.TryRemove(lease.name);
       continue;
     }

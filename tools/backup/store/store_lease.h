@@ -28,7 +28,10 @@ class StoreLease {
   static constexpr std::chrono::minutes kExpiresAfter{10};
 
   // Holds nothing before Acquire. `now` must keep counting while the machine is suspended.
-  StoreLease(ObjectStore* store, LeaseKind kind, std::function<WallTime()> now);
+  // A process that takes one lease after another names the same `holder` for all, so that one which
+  // an outage has left behind does not block the next.
+  StoreLease(ObjectStore* store, LeaseKind kind, std::function<WallTime()> now,
+             const std::string& holder = {});
   ~StoreLease();
   StoreLease(const StoreLease&) = delete;
   StoreLease& operator=(const StoreLease&) = delete;

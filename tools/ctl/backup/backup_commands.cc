@@ -1,11 +1,10 @@
-// backup create, list, verify, prune and keygen.
+// backup create, run, list, verify, prune and keygen.
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
-#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,37 +17,30 @@
 
 #include "base/figures.h"
 #include "base/table.h"
-#include "base/version.h"
 #include "storage/rocks/durable_file.h"
 #include "tools/backup/backup_check.h"
-#include "tools/backup/backup_cut.h"
+#include "tools/backup/backup_creation.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_location.h"
 #include "tools/backup/backup_manifest.h"
-#include "tools/backup/backup_pause.h"
 #include "tools/backup/backup_place.h"
+#include "tools/backup/backup_reports.h"
+#include "tools/backup/backup_service.h"
 #include "tools/backup/backup_transfer.h"
+#include "tools/backup/backup_verification.h"
 #include "tools/backup/covered_times.h"
 #include "tools/backup/store/encryption.h"
-#include "tools/ctl/admin_json.h"
-#include "tools/ctl/cluster/settings_calls.h"
-#include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
-#include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
-#include "tools/ctl/session.h"
 
 namespace eddy::tools {
 
 namespace {
 
-namespace fs = std::filesystem;
 using Clock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
-
-constexpr uint64_t kMiB = uint64_t{1} << 20;
 
 bool ShowsProgress(const Output& output) {
   return output.err_is_terminal() && !output.quiet() && !output.json();
@@ -72,346 +64,93 @@ ExitCode ExitCodeAfterInterrupt(const Error& error) {
 
 // ---- create
 
-struct CreateRun {
-  BackupLocation location;
-  std::vector<std::string> without;
-  uint64_t rate_mib = 0;
-  bool supersede = false;
-  bool unverified = false;
-  bool full = false;
-};
+ExitCode ReportCreation(const Output& output, const BackupCreation& creation,
+                        const BackupLocation& location, Clock::time_point began) {
+  const BackupManifest& manifest = creation.manifest();
+  const std::vector<BackupSource>& sources = creation.sources();
+  const std::vector<BackupFlaw>& flaws = creation.flaws();
+  const auto rows = manifest.rows();
+  const auto ms =
+      std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began).count();
+  const uint64_t fetched = creation.fetched_bytes();
+  if (output.json()) {
+    Json nodes = Json::array();
+    for (size_t i = 0; i < sources.size(); ++i) {
+      const BackupFetch& fetch = *sources[i].fetch;
+      nodes.push_back({{"name", sources[i].name},
+                       {"files", fetch.files().size()},
+                       {"bytes", fetch.bytes_total()},
+                       {"fetched_bytes", fetch.bytes_fetched()},
+                       {"kept_files", fetch.files_kept()},
+                       {"kept_bytes", fetch.bytes_kept()},
+                       {"rows", RowsObject(manifest.nodes[i].rows)}});
+    }
+    output.Json({{"id", manifest.id},
+                 {"path", creation.path()},
+                 {"cluster", manifest.cluster},
+                 {"bytes", manifest.bytes()},
+                 {"fetched_bytes", fetched},
+                 {"nodes", std::move(nodes)},
+                 {"without", manifest.without},
+                 {"has_all_writes", creation.HasAllWrites()},
+                 {"flaws", FlawsObject(flaws)},
+                 {"elapsed_ms", ms}});
+  } else {
+    output.Line(fmt::format(
+        "{}: {} of cluster {}, {}, {} of it fetched{}", creation.path(),
+        Plural(manifest.nodes.size(), "node"), manifest.cluster, FormatBytes(manifest.bytes()),
+        FormatBytes(fetched),
+        rows ? fmt::format("; {} rows, every checksum {}", FormatCount(rows->records + rows->hints),
+                           flaws.empty() ? "right" : "right except those below")
+             : output.Typed("; the rows were not read: eddyctl backup "
+                            "verify ") +
+                   location.Words() + " does"));
+    for (const BackupFlaw& flaw : flaws) {
+      output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
+    }
+    if (!flaws.empty()) {
+      output.Aside(
+          "The corruption is on the node itself; the backup also holds the other replicas' "
+          "copies. Check eddyctl status, and make another backup after the node has repaired the "
+          "records.");
+    }
+  }
+  return flaws.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
+}
 
-// The making of one backup: what is known of it, and where it goes.
-class Creation {
- public:
-  Creation(const GlobalOptions& global, const CreateRun& run) : global_(global), run_(run) {}
-
-  ExitCode Run() {
-    if (Status asked = AskCluster(); !asked) return global_.output.Fail(asked.error());
-    CatchInterrupt();
-    if (Status begun = Begin(); !begun) {
-      return global_.output.FailOutsideCluster(begun.error(),
-                                               ExitCodeAfterInterrupt(begun.error()));
-    }
-    Status made = Fetch();
-    if (made && is_history_denied_) {
-      global_.output.Aside(
-          "WARNING: this backup covers no earlier points in time: allow its user the admin calls "
-          "undo.save and undo.show.");
-    } else if (made && LacksWantedHistory()) {
-      global_.output.Aside(
-          "WARNING: this backup covers no earlier points in time, although a bucket or table has "
-          "point_in_time, because a node keeps no history. Follow the advice of 'eddyctl doctor', "
-          "and make another backup.");
-    }
-    if (made && !paused_) {
-      global_.output.Aside(
-          "WARNING: transactions that ran during the backup may be in it only in part: " +
-          paused_.error().text);
-    }
-    if (made) made = ReadRows();
-    if (made) made = Finish();
-    if (made) return Report();
-    const ExitCode code = ExitCodeAfterInterrupt(made.error());
-    const std::vector<std::string> details = {
+ExitCode RunCreate(const GlobalOptions& global, CreationOptions options) {
+  const Output& output = global.output;
+  const Clock::time_point began = Clock::now();
+  options.shows_progress = ShowsProgress(output);
+  BackupCreation creation(global, options);
+  if (Status asked = creation.AskCluster(); !asked) return output.Fail(asked.error());
+  CatchInterrupt();
+  const Status made = creation.Make();
+  if (made) return ReportCreation(output, creation, options.location, began);
+  const ExitCode code = ExitCodeAfterInterrupt(made.error());
+  std::vector<std::string> details;
+  if (creation.has_begun()) {
+    details.push_back(
         fmt::format("The backup is incomplete, and is listed as {}{}. The next `backup create` "
                     "reuses the files stored so far.",
-                    path_, kPartialSuffix)};
-    return node_failed_ ? global_.output.Fail(made.error(), code, details)
-                        : global_.output.FailOutsideCluster(made.error(), code, details);
+                    creation.path(), kPartialSuffix));
   }
+  return creation.node_failed() ? output.Fail(made.error(), code, details)
+                                : output.FailOutsideCluster(made.error(), code, details);
+}
 
- private:
-  bool LacksWantedHistory() const {
-    if (manifest_.history) return false;
-    const auto keeps_history = [this](const auto& bucket) {
-      return buckets_.TextOf(bucket.first, "point_in_time") == "true";
-    };
-    // Only the settings show tables, but a backup user may not be allowed to read them.
-    return std::ranges::any_of(buckets_.OwnProperties(), keeps_history) ||
-           AnyKeepsHistory(AskSettings(global_).value_or(Json::object()));
-  }
-
-  Status AskCluster() {
-    auto place = OpenBackupPlace(run_.location);
-    if (!place) return std::unexpected(place.error());
-    place_ = std::move(*place);
-    const auto status = AskStatus(global_);
-    if (!status) return std::unexpected(status.error());
-    if (CheckForLostKeys(global_, *status, "").value_or(true)) {
-      manifest_.without.emplace_back(kLostReplicas);
-    }
-    auto terms = AskTerms(global_);
-    if (!terms) return std::unexpected(terms.error());
-    buckets_ = std::move(terms->buckets);
-    manifest_.software = "eddyctl " + std::string(FullVersion());
-    manifest_.cluster = status->cluster;
-    manifest_.identity = AskClusterIdentity(global_, *status);
-    manifest_.layout_version = status->layout_version;
-    manifest_.partitions = status->partitions;
-    return ChooseNodes(*status);
-  }
-
-  Status Begin() {
-    if (Status locked = place_->LockForCreate(); !locked) return locked;
-    const auto list = place_->List();
-    if (!list) return std::unexpected(list.error());
-    for (const FoundBackup& backup : list->backups) {
-      if (!backup.manifest || backup.manifest->cluster == manifest_.cluster) continue;
-      return Fail(Code::kWrongCluster,
-                  fmt::format("{} holds backups of cluster {}, but this is cluster {}: use a "
-                              "separate directory for each cluster",
-                              run_.location.path, backup.manifest->cluster, manifest_.cluster));
-    }
-    earlier_ = *list;
-    ChooseId(*list);
-    auto writer = place_->Begin(manifest_.id, run_.full ? std::nullopt : std::optional(*list));
-    if (!writer) return std::unexpected(writer.error());
-    writer_ = std::move(*writer);
-    return MakeSources();
-  }
-
-  void ChooseId(const BackupList& list) {
-    for (manifest_.created_at = WallTimeNow();;
-         manifest_.created_at += std::chrono::milliseconds(1)) {
-      manifest_.id = BackupIdAt(manifest_.created_at);
-      path_ = place_->PathOf(manifest_.id);
-      const bool taken = std::ranges::count(list.backups, path_, &FoundBackup::path) > 0 ||
-                         std::ranges::count(list.partials, path_ + kPartialSuffix) > 0;
-      if (!taken) return;
-    }
-  }
-
-  Status ChooseNodes(const wire::NodeStatus& status) {
-    members_ = MembersByName(status);
-    for (const wire::MemberStatus& member : members_) {
-      if (std::ranges::count(run_.without, member.name) > 0) left_out_.push_back(member);
-    }
-    for (const std::string& name : run_.without) {
-      const size_t left = std::erase_if(
-          members_, [&](const wire::MemberStatus& member) { return member.name == name; });
-      if (left == 0) {
-        return Fail(
-            Code::kInvalidArgument,
-            fmt::format("there is no member {} to skip: eddyctl members lists them", Quoted(name)));
-      }
-      manifest_.without.push_back(name);
-    }
-    if (members_.empty()) {
-      return Fail(Code::kInvalidArgument, "no node is left to back up");
-    }
-    is_rebalancing_ = status.layout_newest != status.layout_version ||
-                      std::ranges::any_of(members_, [](const wire::MemberStatus& member) {
-                        return member.standing != wire::Standing::kMember;
-                      });
-    return {};
-  }
-
-  Status MakeSources() {
-    for (const wire::MemberStatus& member : members_) {
-      if (!IsBackupName(member.name)) {
-        return Fail(Code::kUnsupported,
-                    fmt::format("the name of node {} cannot be used as a directory name: skip the "
-                                "node with --without, or rename it",
-                                Quoted(member.name)));
-      }
-      auto sink = writer_->SinkFor(member.name);
-      if (!sink) return std::unexpected(sink.error());
-      BackupFetchOptions options{.id = manifest_.id, .supersede = run_.supersede};
-      sources_.push_back(
-          {.name = member.name,
-           .id = member.id,
-           .address = AddressOf(member),
-           .fetch = std::make_unique<BackupFetch>(std::move(options), std::move(*sink))});
-    }
-    return {};
-  }
-
-  Status Cut() {
-    const BackupCut cut{.id = manifest_.id,
-                        .supersede = run_.supersede,
-                        .members = members_,
-                        .left_out = left_out_};
-    auto history = TakeCheckpoints(global_, cut, buckets_);
-    // The rules of a backup user may list only the calls of an earlier version.
-    is_history_denied_ = !history && history.error().code == Code::kDenied;
-    if (!history && !is_history_denied_) return std::unexpected(history.error());
-    if (history) manifest_.history = std::move(*history);
-    if (manifest_.history) {
-      for (const BackupSource& source : sources_) source.fetch->RequireExisting();
-      return {};
-    }
-    if (is_rebalancing_) {
-      global_.output.Note(
-          "The cluster is rebalancing, so the backup may miss keys of buckets with n = 1. Make "
-          "another backup after `eddyctl cluster wait` returns.");
-    }
-    paused_ = TakeCheckpointsInPause(global_, cut);
-    return {};
-  }
-
-  Status Fetch() {
-    Progress progress("MiB", ShowsProgress(global_.output));
-    Status alive;
-    const auto report = [&]() -> Status {
-      uint64_t done = 0;
-      uint64_t total = 0;
-      for (const BackupSource& source : sources_) {
-        done += source.fetch->bytes_fetched() + source.fetch->bytes_kept();
-        total += source.fetch->bytes_total();
-      }
-      progress.Update(done, total, done / kMiB);
-      if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
-      return alive = writer_->KeepAlive();
-    };
-    Status fetched = Cut();
-    if (fetched) fetched = TransferBackup(global_, run_.rate_mib * kMiB, report, &sources_);
-    progress.Hide();
-    ReleaseBackup(global_, manifest_.id, sources_);
-    const bool place_failed = !alive || std::ranges::any_of(sources_, [](const auto& source) {
-      return source.fetch->sink_failed();
-    });
-    node_failed_ = !fetched && !place_failed;
-    if (node_failed_ && fetched.error().code == Code::kUnavailable && !Interrupted()) {
-      // A node with a full disk runs, but refuses with the same code.
-      if (fetched.error().text.contains("free some disk space")) {
-        return Fail(fetched.error().code,
-                    fetched.error().text +
-                        ", or lower disk_reserve_percent in [storage] and reload the node; then "
-                        "try again");
-      }
-      return Fail(fetched.error().code,
-                  fetched.error().text +
-                      "; start the node and try again, or skip it with --without (data that only "
-                      "this node holds will be missing)");
-    }
-    return fetched;
-  }
-
-  Status ReadRows() {
-    Progress progress("MiB checked", ShowsProgress(global_.output));
-    uint64_t done = 0;
-    for (BackupSource& source : sources_) {
-      BackupNode node{.name = source.name,
-                      .id = source.id,
-                      .software = source.software,
-                      .rows = std::nullopt,
-                      .files = source.fetch->files()};
-      const auto directory = writer_->DirectoryOf(source.name);
-      if (directory && !run_.unverified) {
-        auto checked = CheckRows(*directory, manifest_.cluster, node, [&](uint64_t bytes) {
-          done += bytes;
-          progress.Update(done, std::nullopt, done / kMiB);
-          return !Interrupted();
-        });
-        if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
-        if (!checked) {
-          return Fail(checked.error().code,
-                      fmt::format("node {}: {}; the files fetched from it are unreadable: skip it "
-                                  "with --without {}",
-                                  source.name, checked.error().text, source.name));
-        }
-        node.rows = checked->rows;
-        flaws_.insert(flaws_.end(), checked->flaws.begin(), checked->flaws.end());
-      }
-      manifest_.nodes.push_back(std::move(node));
-    }
-    return {};
-  }
-
-  // From here on it is a backup.
-  Status Finish() {
-    Status committed = writer_->Commit(manifest_, {{kBucketsFileName, buckets_.Encode()}});
-    if (!committed) return committed;
-    if (!writer_->warning().empty()) global_.output.Aside("WARNING: " + writer_->warning());
-    if (Status removed = place_->RemovePartials(earlier_.partials); !removed) {
-      global_.output.Note(removed.error().text);
-    }
-    return {};
-  }
-
-  // On the first backup of a cluster that has replaced another.
-  void WarnOfEarlierCluster() const {
-    if (earlier_.backups.empty()) return;
-    const FoundBackup& last = earlier_.backups.back();
-    if (!last.manifest || last.manifest->IsOfSameCluster(manifest_)) return;
-    global_.output.Aside(fmt::format(
-        "WARNING: the previous backup is of another cluster named {} (id {}). "
-        "If this cluster has lost that data, restore it: eddyctl backup restore {} --backup {}",
-        manifest_.cluster, last.cluster_id, run_.location.Words(), last.manifest->id));
-  }
-
-  ExitCode Report() {
-    const Output& output = global_.output;
-    WarnOfEarlierCluster();
-    const auto rows = manifest_.rows();
-    const auto ms =
-        std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began_).count();
-    uint64_t fetched = 0;
-    for (const BackupSource& source : sources_) fetched += source.fetch->bytes_fetched();
-    if (output.json()) {
-      Json nodes = Json::array();
-      for (size_t i = 0; i < sources_.size(); ++i) {
-        const BackupFetch& fetch = *sources_[i].fetch;
-        nodes.push_back({{"name", sources_[i].name},
-                         {"files", fetch.files().size()},
-                         {"bytes", fetch.bytes_total()},
-                         {"fetched_bytes", fetch.bytes_fetched()},
-                         {"kept_files", fetch.files_kept()},
-                         {"kept_bytes", fetch.bytes_kept()},
-                         {"rows", RowsObject(manifest_.nodes[i].rows)}});
-      }
-      output.Json({{"id", manifest_.id},
-                   {"path", path_},
-                   {"cluster", manifest_.cluster},
-                   {"bytes", manifest_.bytes()},
-                   {"fetched_bytes", fetched},
-                   {"nodes", std::move(nodes)},
-                   {"without", manifest_.without},
-                   {"flaws", FlawsObject(flaws_)},
-                   {"elapsed_ms", ms}});
-    } else {
-      output.Line(
-          fmt::format("{}: {} of cluster {}, {}, {} of it fetched{}", path_,
-                      Plural(manifest_.nodes.size(), "node"), manifest_.cluster,
-                      FormatBytes(manifest_.bytes()), FormatBytes(fetched),
-                      rows ? fmt::format("; {} rows, every checksum {}",
-                                         FormatCount(rows->records + rows->hints),
-                                         flaws_.empty() ? "right" : "right except those below")
-                           : output.Typed("; the rows were not read: eddyctl backup "
-                                          "verify ") +
-                                 run_.location.Words() + " does"));
-      for (const BackupFlaw& flaw : flaws_) {
-        output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
-      }
-      if (!flaws_.empty()) {
-        output.Aside(
-            "The corruption is on the node itself; the backup also holds the other replicas' "
-            "copies. Check eddyctl status, and make another backup after the node has repaired the "
-            "records.");
-      }
-    }
-    return flaws_.empty() ? ExitCode::kOk : ExitCode::kUnhealthy;
-  }
-
-  const GlobalOptions& global_;
-  const CreateRun& run_;
-  const Clock::time_point began_ = Clock::now();
-  std::unique_ptr<BackupPlace> place_;
-  std::unique_ptr<BackupWriter> writer_;
-  BackupManifest manifest_;
-  BucketSettings buckets_;
-  std::vector<wire::MemberStatus> members_;
-  std::vector<wire::MemberStatus> left_out_;
-  bool is_rebalancing_ = false;
-  bool is_history_denied_ = false;
-  Status paused_;  // an error if transactions had to be paused, and could not be
-  BackupList earlier_;
-  bool node_failed_ = false;  // rather than the place
-  std::string path_;
-  std::vector<BackupSource> sources_;
-  std::vector<BackupFlaw> flaws_;
-};
+// Those that `create` and `run` share.
+void AddCreationOptions(Verb verb, const std::string& about, CreationOptions* options) {
+  AddLocationOptions(verb, about, &options->location);
+  AddUploadOptions(verb, &options->location);
+  verb.Take("--without", &options->without,
+            "Skip this node, even if the others lack some acknowledged writes")
+      .List()
+      .Value("NAME");
+  verb.Take("--rate", &options->rate_mib,
+            "Limit the transfer to this many MiB a second, for all nodes together")
+      .Value("MIB");
+}
 
 // ---- list
 
@@ -494,60 +233,6 @@ struct VerifyRun {
   bool all = false;
 };
 
-template <class Value>
-Status Check(const Result<Value>& result) {
-  if (result) return {};
-  return std::unexpected(result.error());
-}
-
-// What is wrong with one backup. An error if it could not be read to its end.
-Result<std::vector<BackupFlaw>> Verify(BackupPlace* place, const FoundBackup& backup,
-                                       Progress* progress) {
-  const BackupManifest& manifest = *backup.manifest;
-  const auto opened = place->Open(backup);
-  if (!opened) return std::unexpected(opened.error());
-  LocalBackup& local = **opened;
-  uint64_t done = 0;
-  uint64_t total = manifest.bytes();
-  const auto read = [&](uint64_t bytes) {
-    done += bytes;
-    progress->Update(done, std::max(done, total), done / kMiB);
-    return !Interrupted();
-  };
-  std::vector<BackupFlaw> flaws;
-  for (const BackupNode& node : manifest.nodes) {
-    const auto loaded = local.Load({node}, read);
-    if (Interrupted()) break;
-    if (!loaded) return std::unexpected(loaded.error());
-    flaws.insert(flaws.end(), loaded->begin(), loaded->end());
-    // Errors about the rows of a damaged copy would name files that the operator does not have.
-    const bool readable = loaded->empty() || !local.is_copy();
-    const auto checked =
-        readable ? CheckRows(local.directory() + "/" + node.name, manifest.cluster, node, read)
-                 : CheckedRows();
-    local.Unload(node);
-    if (!readable) continue;
-    if (!checked) {
-      flaws.push_back({node.name, checked.error().text});
-      continue;
-    }
-    flaws.insert(flaws.end(), checked->flaws.begin(), checked->flaws.end());
-    if (node.rows && checked->flaws.empty() && checked->rows != *node.rows) {
-      flaws.push_back({node.name, fmt::format("has {} records instead of {}", checked->rows.records,
-                                              node.rows->records)});
-    }
-  }
-  if (Interrupted()) return Fail(Code::kUnavailable, "interrupted: not everything was read");
-  // An old one has none.
-  const std::string buckets = local.directory() + "/" + kBucketsFileName;
-  if (std::error_code ignored; fs::exists(buckets, ignored)) {
-    const auto text = ReadWholeFile(buckets, kManifestBytesMax);
-    const Status sound = text ? Check(BucketSettings::Decode(*text)) : Check(text);
-    if (!sound) flaws.push_back({kBucketsFileName, sound.error().text});
-  }
-  return flaws;
-}
-
 ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
   const Output& output = global.output;
   const auto place = OpenBackupPlace(run.location);
@@ -555,6 +240,12 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
   auto list = (*place)->List();
   if (!list) return output.FailOutsideCluster(list.error());
   std::vector<FoundBackup>& backups = list->backups;
+  // The cluster's record is about its newest backup, and a path to one backup does not show which
+  // that is.
+  const bool is_whole_place = !backups.empty() &&
+                              !run.location.path.starts_with(backups.back().path) &&
+                              !run.location.s3_as_of;
+  const std::string newest = is_whole_place ? backups.back().path : "";
   if (!run.all || backups.empty()) {
     auto found = ChooseBackup(run.location, *list, run.id);
     if (!found) return output.FailOutsideCluster(found.error());
@@ -567,13 +258,16 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
     std::vector<BackupFlaw> flaws;
     if (backup.manifest) {
       Progress progress("MiB", ShowsProgress(output));
-      auto verified = Verify(place->get(), backup, &progress);
+      auto verified = VerifyBackup(place->get(), backup, &progress);
       progress.Hide();
       if (!verified) {
         return output.FailOutsideCluster(verified.error(),
                                          ExitCodeAfterInterrupt(verified.error()));
       }
       flaws = std::move(*verified);
+      if (backup.path == newest)
+        ReportToCluster(global, {.verified = VerificationOf(run.location, *backup.manifest, flaws)},
+                        &*backup.manifest);
     } else {
       flaws.push_back({backup.path, backup.manifest.error().text});
     }
@@ -606,6 +300,7 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
 struct PruneRun {
   BackupLocation location;
   size_t keep = 0;
+  KeptPeriods periods;
   bool dry_run = false;
   std::string forget;
   bool yes = false;
@@ -646,10 +341,12 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   const auto report = (*place)->Prune({.keep = run.keep,
                                        .dry_run = run.dry_run,
                                        .forget = run.forget,
-                                       .progress = [&](uint64_t done, uint64_t total) {
-                                         progress.Update(done, total, done);
-                                         return !Interrupted();
-                                       }});
+                                       .progress =
+                                           [&](uint64_t done, uint64_t total) {
+                                             progress.Update(done, total, done);
+                                             return !Interrupted();
+                                           },
+                                       .periods = run.periods});
   progress.Hide();
   if (!report) {
     return output.FailOutsideCluster(report.error(), ExitCodeAfterInterrupt(report.error()));
@@ -681,6 +378,16 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   return found_none ? ExitCode::kNotFound : ExitCode::kOk;
 }
 
+void AddKeptPeriodOptions(Verb verb, KeptPeriods* periods) {
+  verb.Take("--keep-hourly", &periods->hours,
+            fmt::format("Also keep one backup of each of the last COUNT hours that have any [{}]",
+                        periods->hours))
+      .Value("COUNT");
+  verb.Take("--keep-daily", &periods->days,
+            fmt::format("Likewise for days, in UTC [{}]", periods->days))
+      .Value("COUNT");
+}
+
 void AddPruneCommand(Verb backup) {
   const Verb prune = backup.Add(
       "prune",
@@ -691,6 +398,8 @@ void AddPruneCommand(Verb backup) {
       .Required()
       .Within(1, 1'000'000)
       .Value("COUNT");
+  AddKeptPeriodOptions(prune, &run->periods);
+  AddUploadOptions(prune, &run->location);
   prune.Flag("--dry-run", &run->dry_run, "Show what would be removed, and remove nothing");
   prune
       .Take("--forget", &run->forget,
@@ -698,6 +407,27 @@ void AddPruneCommand(Verb backup) {
       .Value("CLUSTER_ID");
   prune.Flag("--yes", &run->yes, "With --forget, do not ask for confirmation");
   prune.Does([run](const GlobalOptions& global) { return RunPrune(global, *run); });
+}
+
+// ---- run
+
+void AddBackupRunCommand(Verb backup) {
+  const Verb run = backup.Add(
+      "run", "Make a backup every five minutes, thin out old ones and verify, until it is stopped");
+  const auto options = std::make_shared<BackupServiceOptions>();
+  AddCreationOptions(run, "Backup directory or s3://BUCKET/PREFIX", &options->creation);
+  AddWorkDirectoryOption(run, &options->creation.location);
+  AddDurationOption(run, "--every", "Time from the start of one backup to the next [5m]",
+                    [options](std::chrono::milliseconds time) { options->every = time; });
+  AddDurationOption(run, "--verify-every",
+                    "Time between verifications, each of which reads a whole backup [24h]",
+                    [options](std::chrono::milliseconds time) { options->verify_every = time; });
+  run.Take("--keep", &options->keep,
+           fmt::format("Number of recent backups to keep [{}]", options->keep))
+      .Within(1, 1'000'000)
+      .Value("COUNT");
+  AddKeptPeriodOptions(run, &options->periods);
+  run.Does([options](const GlobalOptions& global) { return RunBackupService(global, *options); });
 }
 
 // ---- keygen
@@ -741,23 +471,18 @@ void AddBackupCommands(Verb app) {
 
   const Verb create = backup.Add(
       "create", "Copy every node's data to a directory or to S3 while the nodes keep running");
-  const auto creation = std::make_shared<CreateRun>();
-  AddLocationOptions(create,
+  const auto creation = std::make_shared<CreationOptions>();
+  AddCreationOptions(create,
                      "Backup directory or s3://BUCKET/PREFIX; if it already holds a backup, only "
                      "new files are fetched",
-                     &creation->location);
-  create.Take("--without", &creation->without, "Skip this node").List().Value("NAME");
-  create
-      .Take("--rate", &creation->rate_mib,
-            "Limit the transfer to this many MiB a second, for all nodes together")
-      .Value("MIB");
+                     creation.get());
   create.Flag("--supersede", &creation->supersede,
               "Cancel any other backup of these nodes that is in progress");
   create.Flag("--unverified", &creation->unverified,
               "Do not verify the copied records; run backup verify later");
   create.Flag("--full", &creation->full, "Fetch every file again instead of reusing stored ones");
-  create.Does(
-      [creation](const GlobalOptions& global) { return Creation(global, *creation).Run(); });
+  create.Does([creation](const GlobalOptions& global) { return RunCreate(global, *creation); });
+  AddBackupRunCommand(backup);
 
   const Verb list =
       backup.Add("list", "List the backups in a directory or on S3, and the times that they cover");

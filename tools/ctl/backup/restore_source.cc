@@ -18,6 +18,7 @@
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/wal/rocks_log_check.h"
 #include "tools/backup/backup_check.h"
+#include "tools/backup/backup_coverage.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/cluster_terms.h"
@@ -44,6 +45,31 @@ Status RestoreSource::Find() {
   place_ = std::move(*place);
   const auto list = place_->List();
   if (!list) return std::unexpected(list.error());
+  candidates_ = *list;
+  return TakeChosen();
+}
+
+bool RestoreSource::FindAnother(const std::string& why) {
+  // Each attempt may download a whole backup.
+  constexpr size_t kRuledOutMax = 3;
+  if (!flags_.at || !flags_.id.empty() || Interrupted() || ++ruled_out_ > kRuledOutMax)
+    return false;
+  std::vector<FoundBackup>& backups = candidates_.backups;
+  std::erase_if(backups, [this](const FoundBackup& each) { return each.path == path_; });
+  const RewindTarget target{.bucket = flags_.bucket, .table = flags_.table};
+  std::erase_if(backups, [&](const FoundBackup& each) {
+    return NearestCoveredTime({&each, 1}, target, *flags_.at) != flags_.at;
+  });
+  if (backups.empty()) return false;
+  // Neighbours share most of their files, so the last attempt takes the newest.
+  if (ruled_out_ == kRuledOutMax) backups.erase(backups.begin(), backups.end() - 1);
+  output_.Aside(fmt::format("Trying another backup, because {} cannot be used: {}", path_, why));
+  directories_.clear();
+  return TakeChosen().has_value();
+}
+
+Status RestoreSource::TakeChosen() {
+  const BackupList* const list = &candidates_;
   auto found = time_.Choose(*list);
   if (!found) {
     // The files of a backup that is damaged or was interrupted are no copies.
@@ -131,6 +157,8 @@ std::optional<ExitCode> RestoreSource::Verify() {
   });
   progress.Hide();
   if (Interrupted()) return FailInterruptedRestore(output_);
+  if (!loaded && loaded.error().code == Code::kConflict && FindAnother(loaded.error().text))
+    return Verify();
   if (!loaded) return output_.FailOutsideCluster(loaded.error());
   const std::vector<BackupFlaw>& flaws = *loaded;
   if (flaws.empty()) return std::nullopt;
@@ -138,6 +166,7 @@ std::optional<ExitCode> RestoreSource::Verify() {
     output_.Aside(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
   }
   if (flags_.despite_damage) return std::nullopt;
+  if (FindAnother("it is damaged")) return Verify();
   return output_.Fail(
       {Code::kCorruption,
        fmt::format("nothing was restored: {} is damaged ({}: {}). Use another backup, or pass "
@@ -151,6 +180,9 @@ Status RestoreSource::ReadSettings(const std::string& name, storage::Engine* eng
   auto stored = identity ? DecodeSettingsRow(identity->settings)
                          : Result<StoredSettings>(std::unexpected(identity.error()));
   if (stored) {
+    auto layouts = ring::LayoutHistory::Decode(identity->layouts);
+    if (layouts && (!layouts_ || layouts->newest().version() > layouts_->newest().version()))
+      layouts_ = *std::move(layouts);
     if (stored->version > stored_.version) stored_ = *std::move(stored);
     return {};
   }
@@ -294,6 +326,13 @@ bool RestoreSource::IsOf(const GlobalOptions& global, const wire::NodeStatus& st
 bool RestoreSource::LacksMachines(const BucketSettings& buckets) const {
   // Open has refused a time for which too many are.
   if (flags_.at) return false;
+  if (layouts_ && !missing_.empty()) {
+    std::set<NodeId> present;
+    for (const CopiedDirectory& node : directories_) present.insert(node.node);
+    return !std::ranges::all_of(layouts_->live(), [&](const ring::Layout& layout) {
+      return HoldAllWrites(present, layout, buckets);
+    });
+  }
   std::set<std::string_view> machines;
   for (const std::string& name : missing_) machines.insert(ring::MachineOf(name));
   const size_t missing = machines.size();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "ring/layout_history.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/copied_directories.h"
@@ -31,6 +32,9 @@ class RestoreSource {
   // Fetches and checks the files. Returns an exit code if the restore must end.
   std::optional<ExitCode> Verify();
   [[nodiscard]] Status Open();
+  // With --at alone: after `why` has ruled out the chosen backup, finds the next one that covers
+  // the time. Verify and Open must then be repeated.
+  bool FindAnother(const std::string& why);
 
   // The one reader, moved to the first record at or after `token`.
   BackupReader& ReadFrom(uint64_t token);
@@ -60,6 +64,7 @@ class RestoreSource {
   bool is_damaged() const { return reader_->flaw_count() > 0 || damaged_parts_ > 0; }
 
  private:
+  Status TakeChosen();
   Status TakeCopies(const CopiedCluster& copies);
   // Keeps the newest.
   Status ReadSettings(const std::string& name, storage::Engine* engine);
@@ -80,6 +85,9 @@ class RestoreSource {
   std::vector<std::string> missing_;
   std::vector<FoundBackup> others_;  // the last of each other cluster, unless --backup chose
   StoredSettings stored_;
+  std::optional<ring::LayoutHistory> layouts_;  // the newest that a node has stored
+  BackupList candidates_;                       // those that have not been ruled out
+  size_t ruled_out_ = 0;
   std::string last_before_loss_;
   uint64_t damaged_parts_ = 0;  // logs and directories
   std::optional<BackupReader> reader_;
