@@ -222,8 +222,9 @@ class BackupService {
   }
 
   void WaitUntil(Steady::time_point end) {
-    constexpr Span kStep{100};
-    for (; !Interrupted(); std::this_thread::sleep_until(std::min(end, Steady::now() + kStep))) {
+    constexpr Span kCheckEvery{100};
+    for (; !Interrupted();
+         std::this_thread::sleep_until(std::min(end, Steady::now() + kCheckEvery))) {
       if (auto outcome = verifier_.TakeOutcome()) NoteVerification(*std::move(outcome));
       if (Steady::now() >= end) return;
     }
