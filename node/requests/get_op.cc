@@ -453,7 +453,7 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
   for (size_t newer = 1; newer < placement.write_sets.size(); ++newer) {
     const Placement::WriteSet& set = placement.write_sets[newer];
     // Who reads one replica by either list promises nothing to whoever reads next.
-    if (set.r == 1 && coordination_.quorum.r == 1) continue;
+    if (set.r == 1 && coordination_.quorum.r == 1 && !coordination_.one_order) continue;
     const auto suffice = [&](PlaceMask places) {
       return CountPlaces(places) >= std::min<int>(set.r, CountPlaces(set.places)) &&
              placement.MachinesOf(places) >= set.machines.r;

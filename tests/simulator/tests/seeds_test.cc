@@ -134,7 +134,7 @@ TEST(PinnedSeeds, CatchUpWhileTheStoresAreBusy) {
 }
 
 TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
-  for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U}) {
+  for (const uint64_t seed : {62U, 166U, 5126U, 10365U, 10500U, 10586U, 10907U, 11049U, 13383U}) {
     RunOptions options;
     options.plan.seed = seed;
     options.plan.has_operator = true;
