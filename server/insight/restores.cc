@@ -16,10 +16,10 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 std::string ListFirstOf(std::vector<std::string> names) {
-  constexpr size_t kNamedMax = 5;
-  if (const size_t count = names.size(); count > kNamedMax) {
-    names.resize(kNamedMax);
-    names.push_back(fmt::format("{} more", FormatCount(count - kNamedMax)));
+  constexpr size_t kTargetsNamedMax = 5;
+  if (const size_t count = names.size(); count > kTargetsNamedMax) {
+    names.resize(kTargetsNamedMax);
+    names.push_back(fmt::format("{} more", FormatCount(count - kTargetsNamedMax)));
   }
   return names.empty() ? "" : Listed(names);
 }
