@@ -3,6 +3,7 @@
 import base64
 import http.client
 import json
+import random
 import socket
 import time
 from typing import NamedTuple
@@ -12,8 +13,8 @@ from bench_etcd import CLIENT_PORT
 from bench_servers import HTTP_PORT, RESP_PORT
 from bench_tables import api_request, http_request
 
-SPREAD, LOGGED, TABLE, ETCD = "spread bucket", "logged database", "table", "etcd"
-PORTS = {SPREAD: RESP_PORT, LOGGED: RESP_PORT, TABLE: HTTP_PORT, ETCD: CLIENT_PORT}
+SPREAD, COUNTERS, LOGGED, TABLE, ETCD = "spread bucket", "spread INCR", "logged database", "table", "etcd"
+PORTS = {SPREAD: RESP_PORT, COUNTERS: RESP_PORT, LOGGED: RESP_PORT, TABLE: HTTP_PORT, ETCD: CLIENT_PORT}
 TABLE_NAME = "failover"
 KEYS = 30
 TIMEOUT_SECONDS = 10
@@ -66,6 +67,8 @@ def write(connection: Connection, workload: str, host: str, history: History) ->
     key, value = f"key{number % KEYS}", f"{host}-{number}"
     if workload == SPREAD:
         connection.redis("SET", key, value)
+    elif workload == COUNTERS:
+        connection.redis("INCR", f"count-{key}")
     elif workload == TABLE:
         connection.http(api_request("PutItem", TableName=TABLE_NAME, Item={"pk": {"S": key}, "sk": {"S": "-"}, "text": {"S": value}}))
     elif workload == ETCD:
@@ -78,7 +81,7 @@ def write(connection: Connection, workload: str, host: str, history: History) ->
         history.popped.add(connection.redis("LPOP", "jobs"))
 
 
-def run_client(workload: str, host: str, until: float) -> History:
+def run_client(workload: str, host: str, until: float, rate_max: int | None) -> History:
     history = History([], set(), set())
     connection = None
     while (began := time.monotonic()) < until:
@@ -89,6 +92,8 @@ def run_client(workload: str, host: str, until: float) -> History:
             connection = None
             time.sleep(PAUSE_AFTER_ERROR_SECONDS)
         history.requests.append(Request(began, time.monotonic(), connection is not None))
+        if rate_max:
+            time.sleep(max(0.0, began + random.uniform(0.5, 1.5) / rate_max - time.monotonic()))
     return history
 
 

@@ -247,6 +247,7 @@ def parse_options(arguments):
                         help="of each phase: before, while and after a node is slow; before the death, until the node is started "
                              "again, until the fourth joins, and after that; or of a lasting fault [15]")
     parser.add_argument("--rate", type=positive, default=2000, help="requests a second through each protocol [%(default)s]")
+    parser.add_argument("--client-rate", type=positive, help="with --cases: requests a second of each client, at most [no limit]")
     parser.add_argument("--connections", type=positive, default=12, help="for each protocol [%(default)s]")
     parser.add_argument("--keys", type=positive, help="[100000]")
     parser.add_argument("--value-bytes", type=positive, default=1000, help="[%(default)s]")

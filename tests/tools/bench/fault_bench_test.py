@@ -43,8 +43,8 @@ class Fault(unittest.TestCase):
         done = subprocess.run(command, capture_output=True, text=True, timeout=250)
         self.assertEqual(done.returncode, 0, done.stderr)
         rows = json.loads(done.stdout)["rows"]
-        self.assertEqual([row["workload"] for row in rows], ["spread bucket", "logged database", "table"])
-        self.assertGreater(rows[1]["elections"], 0, "the fault has hit the leader")
+        self.assertEqual([row["workload"] for row in rows], ["spread bucket", "spread INCR", "logged database", "table"])
+        self.assertGreater(rows[2]["elections"], 0, "the fault has hit the leader")
 
 
 if __name__ == "__main__":
