@@ -11,6 +11,26 @@
 
 namespace eddy::node {
 
+namespace {
+
+// Messages still arrive, but no answer in time. The penalty shows that this lasts.
+bool AnswersTooLate(const Leadership& leadership, PeerIndex peer, Duration deadline) {
+  const std::optional<NodeHealth::Peer> measured = leadership.TimesOf(peer);
+  const auto is_slow = [&](PeerIndex end) {
+    return leadership.ReportOf(end)->candidacy.penalty >= wire::Penalty::kSlow;
+  };
+  return measured && measured->round_trip >= deadline && (is_slow(kSelf) || is_slow(peer));
+}
+
+}  // namespace
+
+bool Node::IsOverdue(NodeId member) const {
+  const auto peer = core_->peers.Find(member);
+  return peer &&
+         (core_->hangs.IsOverdue(*peer) ||
+          AnswersTooLate(core_->router.leadership(), *peer, core_->options().deadline_default));
+}
+
 void Node::Core::UpdateStanding() {
   Leadership::Standing standing{.fitness = no_room ? wire::Fitness::kFull : wire::Fitness::kFit,
                                 .layout = reading_};
@@ -91,12 +111,18 @@ void Node::Core::FindLeaderless(MonotonicTime now) {
   if (now < find_leaderless_at_ && leaderless_since_.empty()) return;
   find_leaderless_at_ = now + kPeriod;
   const auto before = std::exchange(leaderless_since_, {});
-  if (!started_ || router.leadership().is_intact()) return;
+  const auto is_too_late = [&](PeerIndex peer) {
+    return AnswersTooLate(router.leadership(), peer, options_.deadline_default);
+  };
+  if (!started_ ||
+      (router.leadership().is_intact() && std::ranges::none_of(topology.others(), is_too_late)))
+    return;
   for (const auto& [name, bucket] : buckets.named()) {
     if (!bucket.log) continue;
     const auto placed = PlaceNow({.bucket = name});
     const auto leader = placed ? router.leadership().ElectedOf(placed->placement) : std::nullopt;
-    if (leader && router.leadership().ReportOf(*leader) != nullptr) continue;
+    if (leader && router.leadership().ReportOf(*leader) != nullptr && !is_too_late(*leader))
+      continue;
     const auto known = before.find(name);
     leaderless_since_.emplace(name, known != before.end() ? known->second : now);
   }

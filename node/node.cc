@@ -223,11 +223,6 @@ std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
 
 bool Node::LacksLeader(std::string_view database) const { return core_->LacksLeader(database); }
 
-bool Node::IsOverdue(NodeId member) const {
-  const auto peer = core_->peers.Find(member);
-  return peer && core_->hangs.IsOverdue(*peer);
-}
-
 LinkVerdict Node::JudgeLink(MonotonicTime now, const LinkUse& use) {
   const auto peer = core_->peers.Find(use.peer);
   if (!peer) return {.peer = use.peer};

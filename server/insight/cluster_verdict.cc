@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -208,6 +209,39 @@ void RefineHealth(const std::vector<NodeView>& views, bool has_new_margin,
   health.headline = fmt::format("{}: {}. {}", word, health.state, fmt::join(sentences, " "));
 }
 
+bool ServesAllBuckets(const BucketRules& rules, const std::set<NodeId>& group,
+                      std::vector<NodeView> views) {
+  for (NodeView& view : views) {
+    if (!group.contains(view.member.id)) view.status = Fail(Code::kUnavailable, "out of reach");
+  }
+  return std::ranges::all_of(rules.classes, [&](const BucketClass& buckets) {
+    return std::ranges::none_of(ServiceOf(rules, buckets, views), &PartitionService::is_impaired);
+  });
+}
+
+// The verdict is that of the worst side of a partition, so this names the sides.
+void NameAffectedNodes(const BucketRules& rules, const std::vector<NodeView>& views,
+                       Health* health) {
+  if (health->verdict != Verdict::kImpaired || SpansRegions(views)) return;
+  std::map<std::set<NodeId>, bool> serves;
+  std::vector<std::string> affected;
+  bool is_any_spared = false;
+  for (const NodeView& view : views) {
+    if (!view.ready()) continue;
+    const auto [group, is_new] = serves.try_emplace(ReachedBy(view, views));
+    if (is_new) group->second = ServesAllBuckets(rules, group->first, views);
+    if (group->second && CounterOf(view, "now_leaderless_databases").value_or(0) == 0) {
+      is_any_spared = true;
+    } else {
+      affected.push_back(view.member.name);
+    }
+  }
+  if (!is_any_spared || affected.empty()) return;
+  health->headline +=
+      fmt::format(" This affects only the clients of {}: the other ready nodes serve all buckets.",
+                  Listed(affected));
+}
+
 void AdviseOnBuckets(ClusterVerdict* verdict) {
   Health& health = verdict->health;
   if (!HasStandardBuckets(verdict->buckets)) health.partitions_impaired = 0;
@@ -319,6 +353,7 @@ ClusterVerdict JudgeCluster(const ring::Layout& layout, const std::vector<NodeVi
   const uint32_t margin = verdict.health.failures_tolerated;
   RefineSafety(views, rules->layouts.size() > 1, &verdict);
   RefineHealth(views, verdict.health.failures_tolerated != margin, &verdict);
+  NameAffectedNodes(*rules, views, &verdict.health);
   AdviseOnBuckets(&verdict);
   AdviseOnRegions(*rules, views, &verdict);
   return verdict;

@@ -328,7 +328,7 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
         "and writes of their keys can fail.",
         health.state, health.partitions_impaired, layout.partition_count(), majority, replicas,
         cut ? " within reach of some node" : "");
-  } else if (cut && !leaderless.empty()) {
+  } else if ((cut || !slow.empty()) && !leaderless.empty()) {
     health.verdict = Verdict::kImpaired;
     health.headline = fmt::format("NOT SAFE: {}. {}, so its commands fail there.", health.state,
                                   NodesThat(leaderless, "cut off from the leader of a database"));

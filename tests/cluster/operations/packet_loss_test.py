@@ -46,7 +46,7 @@ def lose_packets_of_leader():
         shell(LOSS)
 
         def has_moved():
-            with n1.resp(harness.STANDALONE) as client, contextlib.suppress(harness.RespError):
+            with n1.resp(harness.STANDALONE) as client, contextlib.suppress(harness.RespError, ConnectionError):
                 client.ask("INCR", "count")
                 if client.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0] != lossy.address.encode():
                     return json.loads(n1.ctl("leader", "list", "--json").stdout)["penalties"].get(lossy.name) == "slow"

@@ -13,13 +13,13 @@ def reply_of(node, *words):
     with node.resp(STANDALONE) as client:
         try:
             return client.ask(*words)
-        except RespError as error:
+        except (RespError, ConnectionError) as error:
             return str(error)
 
 
 def master_of(cluster, asked):
     named = reply_of(asked, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
-    return next((node for node in cluster.nodes if node.address.encode() == named[0]), None)
+    return next((node for node in cluster.nodes if [node.address.encode()] == named[:1]), None)
 
 
 class SickNodeTest(unittest.TestCase):
@@ -54,12 +54,25 @@ class SickNodeTest(unittest.TestCase):
             wait_until(lambda: "CLUSTERDOWN" in str(reply_of(apart, "PING")), "PING to fail", SECONDS)
             self.assertEqual(reply_of(apart, "ROLE")[0], b"slave")
             self.assertIsNone(master_of(cluster, apart))
-            wait_until(lambda: b"n2 is cut off from the leader" in third.ctl("status").stdout, "status to say so", SECONDS)
-            self.assertEqual(reply_of(third, "PING"), b"PONG")
+            wait_until(lambda: b"cut off from the leader" in third.ctl("status").stdout, "status to say so", SECONDS)
+            wait_until(lambda: reply_of(third, "PING") == b"PONG", "the third node to pass", SECONDS)
 
             apart.admin("fault.set", rules=[])
             wait_until(lambda: reply_of(apart, "PING") == b"PONG", "PING to succeed", SECONDS)
             self.assertEqual(reply_of(apart, "INCR", "other"), 1)
+
+    def test_health_checks_and_status_name_a_node_whose_requests_fail(self):
+        with Cluster(3, FLAGS, environment={"EDDY_BOOTSTRAP_DATABASES": "linearizable"}) as cluster:
+            sick, healthy, _ = cluster.nodes
+            for fault, symptom in (({"delay_ms": 2500}, b"n1 is much slower"), ({"drop": True}, b"refuse reads and writes")):
+                sick.admin("fault.set", rules=[{"peer": peer, "way": "in", **fault} for peer in ("n2", "n3")])
+
+                def is_named(symptom=symptom):
+                    status = healthy.ctl("status").stdout
+                    return symptom in status and b"only the clients of n1:" in status
+
+                wait_until(is_named, "status to name the node", SECONDS, every=1)
+                wait_until(lambda: "CLUSTERDOWN" in str(reply_of(sick, "PING")), "PING to fail", SECONDS)
 
 
 if __name__ == "__main__":
