@@ -149,12 +149,14 @@ std::string BackupView::Say() const {
       !record.verified ? "never verified"
                        : fmt::format("{} {} ago", IsDamaged() ? "found DAMAGED" : "last verified",
                                      FormatSeconds(AgeSeconds(*record.verified)));
+  // Two nodes that are only cut off can form a sloppy quorum.
+  const bool may_cost_more = IsDamaged() || made.without.size() > 1;
   return fmt::format(
       "{0}the last good backup is {1} old{2}; {3}; losing all nodes now would cost {4}the writes "
       "of the last {1}{5}",
       IsOverdue() ? "OVERDUE: " : "", FormatSeconds(AgeSeconds(made)),
       made.without.empty() ? "" : ", without " + Listed(made.without), verification,
-      IsDamaged() ? "at least " : "", failure);
+      may_cost_more ? "at least " : "", failure);
 }
 
 }  // namespace eddy::insight

@@ -203,6 +203,20 @@ TEST(CoveredTimes, ChooseTheEarliestBackupOrTheNearestTime) {
   EXPECT_FALSE(NearestCoveredTime(backups, {.table = "carts"}, 100));
 }
 
+TEST(Thinning, KeepsTheLastBackupBeforeALossAndStopsAtAReadError) {
+  BackupList list;
+  for (int second = 0; second < 4; ++second) {
+    FoundBackup& backup = list.backups.emplace_back(BackupCovering(100, 200));
+    backup.path = backup.manifest->id = BackupIdAt(WallTime(std::chrono::seconds(second)));
+    backup.cluster_id = "ours";
+    backup.manifest->without.emplace_back(second < 2 ? "n1" : "the lost replicas");
+  }
+  EXPECT_THAT(PlanPrune(list, {}).value().Report().kept,
+              ::testing::ElementsAre(list.backups[1].path, list.backups[3].path));
+  list.backups[0].manifest = Fail(Code::kIo, "stale file handle");
+  EXPECT_FALSE(PlanPrune(list, {}).has_value());
+}
+
 TEST(Thinning, KeepsRecentHourlyAndDailyBackupsAndEveryCoveredTime) {
   constexpr uint64_t kHour = 3600;
   constexpr uint64_t kReplacedAt = 60 * kHour + kHour / 2;

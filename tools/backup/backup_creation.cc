@@ -10,6 +10,7 @@
 
 #include "base/figures.h"
 #include "base/version.h"
+#include "ring/machine.h"
 #include "server/insight/liveness.h"
 #include "tools/backup/backup_cut.h"
 #include "tools/backup/backup_pause.h"
@@ -65,8 +66,14 @@ Status BackupCreation::ChooseMembers(const wire::NodeStatus& status) {
   const std::vector<insight::NodeView> views = AskMemberViews(patient, status);
   members_ = std::make_unique<BackupMembers>(views, AskBucketRules(global_, status, views));
   for (const std::string& name : options_.without) {
+    bool is_known = false;
+    for (const insight::NodeView& view : views) {
+      if (view.member.name != name && ring::MachineOf(view.member.name) != name) continue;
+      is_known = true;
+      members_->LeaveOut(view.member.name);
+    }
     // A service goes on when the member has been removed.
-    if (members_->LeaveOut(name) || options_.every_seconds > 0) continue;
+    if (is_known || options_.every_seconds > 0) continue;
     return Fail(
         Code::kInvalidArgument,
         fmt::format("there is no member {} to skip: eddyctl members lists them", Quoted(name)));
@@ -78,7 +85,7 @@ Status BackupCreation::ChooseMembers(const wire::NodeStatus& status) {
   Status enough;
   for (const insight::NodeView& view : views) {
     const std::string& name = view.member.name;
-    if (std::ranges::count(options_.without, name) > 0) continue;
+    if (std::ranges::count(members_->left_out(), name, &wire::MemberStatus::name) > 0) continue;
     if (IsRefusal(view.status)) return std::unexpected(view.status.error());
     is_rebalancing_ = is_rebalancing_ || view.member.standing != wire::Standing::kMember;
     std::string why;
@@ -312,6 +319,10 @@ void BackupCreation::WarnOfGaps() const {
   if (const Status covered = members_->CheckCoverage(); !covered) {
     global_.output.Aside(fmt::format(
         "WARNING: {}, so this one does not count as the last good backup.", covered.error().text));
+  } else if (members_->left_out().size() > 1) {
+    global_.output.Aside(
+        "WARNING: if the missing nodes are cut off and still serve clients, this backup lacks the "
+        "writes that they accept with sloppy quorums.");
   }
   if (is_history_denied_) {
     global_.output.Aside(

@@ -50,7 +50,9 @@ class BackupCreation {
   // In the rows that were read.
   const std::vector<BackupFlaw>& flaws() const { return flaws_; }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
-  bool HasAllWrites() const { return members_->CheckCoverage().has_value(); }
+  bool HasAllWrites() const {
+    return !FollowsLoss(manifest_) && members_->CheckCoverage().has_value();
+  }
 
  private:
   Status ChooseMembers(const wire::NodeStatus& status);

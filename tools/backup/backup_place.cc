@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "tools/backup/covered_times.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
 
 namespace eddy::tools {
 
@@ -96,6 +97,10 @@ bool IsBackupId(std::string_view name) {
   });
 }
 
+bool FollowsLoss(const BackupManifest& backup) {
+  return std::ranges::count(backup.without, kLostReplicas) > 0;
+}
+
 PruneReport PrunePlan::Report() const {
   PruneReport report;
   for (const FoundBackup& backup : kept.backups) report.kept.push_back(backup.path);
@@ -124,6 +129,7 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
   PrunePlan plan;
   std::set<std::string> seen;
   std::set<std::string> seen_complete;
+  std::set<std::string> seen_before_loss;
   size_t newer = 0;
   for (const FoundBackup& backup : std::views::reverse(backups)) {
     if (backup.manifest && backup.cluster_id == options.forget) {
@@ -133,8 +139,9 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
     const bool is_recent = newer++ < options.keep;
     if (!backup.manifest) {
       const Error& error = backup.manifest.error();
-      // A newer or an archived manifest is intact, and may need any object.
-      if (error.code == Code::kWrongCluster || error.code == Code::kConflict) {
+      // A manifest that is newer, archived or on a failing mount may be intact, and need any object.
+      if (error.code == Code::kWrongCluster || error.code == Code::kConflict ||
+          error.code == Code::kIo) {
         return Fail(error.code, "nothing was removed: " + error.text);
       }
       if (is_recent) {
@@ -149,6 +156,7 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
     const std::string& cluster = backup.cluster_id;
     bool is_last = seen.insert(cluster).second;
     if (backup.manifest->complete() && seen_complete.insert(cluster).second) is_last = true;
+    if (!FollowsLoss(*backup.manifest) && seen_before_loss.insert(cluster).second) is_last = true;
     const bool is_wanted = is_recent || older_kept.contains(backup.manifest->id);
     (is_wanted || is_last ? plan.kept : plan.removed).backups.push_back(backup);
     if (is_last && !is_wanted) plan.spared.push_back(backup);
@@ -158,7 +166,8 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
   const std::string newest = backups.empty() ? "" : IdInPath(backups.back().path);
   for (const std::string& partial : list.partials) {
     const std::string id = IdInPath(partial);
-    if (IsBackupId(id)) (id > newest ? plan.kept : plan.removed).partials.push_back(partial);
+    const bool is_reused = id > newest && !options.thinning;
+    if (IsBackupId(id)) (is_reused ? plan.kept : plan.removed).partials.push_back(partial);
   }
   return plan;
 }

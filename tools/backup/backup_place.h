@@ -76,7 +76,7 @@ struct KeptPeriods {
 
 // What `backup run` adds to the rules of pruning.
 struct Thinning {
-  // The backup that it has just made. Those of other clusters all stay, and only this one must be
+  // The cluster's newest backup. Those of other clusters all stay, and only this one must be
   // whole.
   std::string newest_id;
   std::vector<std::string> pinned_ids = {};
@@ -131,6 +131,8 @@ class BackupPlace {
   // (kConflict), or if a backup that would stay has a damaged manifest or lacks a file
   // (kCorruption). If it is interrupted, every backup that is still listed is whole.
   [[nodiscard]] virtual Result<PruneReport> Prune(const PruneOptions& options) = 0;
+  // Keeps thinning away from the backup for as long as this object lives, if the place allows that.
+  virtual void Hold(const FoundBackup& backup) = 0;
 };
 
 WallTime WallTimeNow();
@@ -138,6 +140,8 @@ WallTime WallTimeNow();
 std::string BackupIdAt(WallTime time);
 // Whether `name` has that form.
 bool IsBackupId(std::string_view name);
+// Whether the cluster lacked the keys of lost replicas when it was backed up.
+bool FollowsLoss(const BackupManifest& backup);
 
 struct PrunePlan {
   BackupList kept;
@@ -147,10 +151,10 @@ struct PrunePlan {
   PruneReport Report() const;
 };
 // Keeps the newest `keep` backups, the first complete one (or else the first) of each kept period,
-// the newest backup of each cluster, and the newest complete one
-// of each cluster. Also keeps interrupted backups that are newer than all others, because the next
-// `create` reuses their files. Backups that were renamed are in neither part. kCorruption if one of
-// the newest has an unreadable manifest, and kWrongCluster if any has a newer format.
+// and of each cluster the newest backup, the newest complete one and the newest before a loss.
+// Except when thinning, it keeps interrupted backups that are newer than all others, because the
+// next `create` reuses their files. Backups that were renamed are in neither part. kCorruption if
+// one of the newest has an unreadable manifest, and kWrongCluster if any has a newer format.
 [[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options);
 // The newest readable backup of each cluster but this one, newest first.
 std::vector<FoundBackup> LastBackupsOfOtherClusters(const BackupList& list,

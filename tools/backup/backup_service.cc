@@ -80,16 +80,42 @@ class BackupService {
     const auto list = (*place)->List();
     // The first backup creates a directory, and repeats any other error of that kind.
     if (!list && list.error().code != Code::kInvalidArgument) return std::unexpected(list.error());
-    if (list && !list->backups.empty() && list->backups.back().manifest) {
-      if (const auto wait = WaitBehind(*list->backups.back().manifest, *status, is_first))
-        return *wait;
-    }
+    const std::vector<FoundBackup> earlier = list.value_or(BackupList()).backups;
+    const BackupManifest* const newest =
+        !earlier.empty() && earlier.back().manifest ? &*earlier.back().manifest : nullptr;
+    if (const auto wait = newest != nullptr ? WaitBehind(*newest, *status, is_first) : std::nullopt)
+      return *wait;
     const auto made = Create();
-    if (!made) return std::unexpected(made.error());
+    PinForRestores(earlier, *status);
+    if (!made) {
+      // The destination may be full of what failed rounds have left.
+      if (made.error().code == Code::kIo && newest != nullptr && newest->id == last_id_)
+        Thin(place->get(), *newest, *status);
+      return std::unexpected(made.error());
+    }
     verifier_.Offer(*made);
-    // A restore that continues needs the backup with which it began.
-    if (!IsRestoring(*status)) Thin(place->get(), *made->manifest, *status);
+    if (newest != nullptr && newest->id > last_id_) {
+      NoteFailure(
+          "a restore would not choose the new backup",
+          {Code::kUnavailable,
+           fmt::format(
+               "{} is dated in the future: correct this machine's clock, or delete that backup",
+               earlier.back().path)});
+    }
+    Thin(place->get(), *made->manifest, *status);
     return options_.every;
+  }
+
+  // A restore that continues needs the backup with which it began. Later ones are thinned, because
+  // the restore may have been forgotten.
+  void PinForRestores(const std::vector<FoundBackup>& backups, const wire::NodeStatus& status) {
+    const std::optional<size_t> restores = CountRestores(status);
+    if (std::exchange(restores_, restores) == restores) return;
+    restore_pins_.clear();
+    if (restores == 0U) return;
+    for (const FoundBackup& backup : backups) {
+      if (backup.manifest) restore_pins_.push_back(backup.manifest->id);
+    }
   }
 
   // Through the given nodes, which may be a new cluster by now, or else through the last members.
@@ -128,8 +154,11 @@ class BackupService {
         .value_or(Fields::object());
   }
 
-  bool IsRestoring(const wire::NodeStatus& status) const {
-    return !Ask(status, "process.show").value("restores", Fields()).empty();
+  // The unfinished ones; nullopt: the node does not say.
+  std::optional<size_t> CountRestores(const wire::NodeStatus& status) const {
+    const Fields process = Ask(status, "process.show");
+    if (process.empty()) return std::nullopt;
+    return process.value("restores", Fields()).size();
   }
 
   bool IsEmpty(const wire::NodeStatus& status) const {
@@ -147,12 +176,13 @@ class BackupService {
     own.identity = AskClusterIdentity(*cluster_, status);
     for (const wire::MemberStatus& member : status.members) own.nodes.emplace_back().id = member.id;
     if (!newest.IsOfSameCluster(own)) {
+      last_id_.clear();
       // A restore takes the newest backup, which must remain that of the lost cluster.
-      if (!IsRestoring(status) && !IsEmpty(status)) return std::nullopt;
+      if (CountRestores(status).value_or(0) == 0 && !IsEmpty(status)) return std::nullopt;
       Log("waiting",
-          fmt::format("waiting until this new cluster has data. To restore backup {} of the "
-                      "earlier one: eddyctl backup restore {}",
-                      newest.id, location().Words()),
+          fmt::format("waiting until this new cluster has data. To restore the "
+                      "earlier one: eddyctl backup restore {} --backup {}",
+                      location().Words(), newest.id),
           {{"id", newest.id}});
       return std::min(options_.every, kRetryMax);
     }
@@ -191,6 +221,11 @@ class BackupService {
          {"has_all_writes", creation.HasAllWrites()},
          {"elapsed_ms", ms}});
     ReportVerification();
+    if (!creation.HasAllWrites()) {
+      NoteFailure("the new backup does not count as a good one",
+                  {Code::kUnavailable, fmt::format("without {}, it may lack acknowledged writes",
+                                                   Listed(manifest.without))});
+    }
     return FoundBackup{.path = creation.path(), .manifest = manifest};
   }
 
@@ -199,13 +234,15 @@ class BackupService {
     constexpr std::chrono::minutes kExpirySlack{1};
     constexpr int64_t kUndoHoursMax = 840;
     const std::chrono::hours window(Ask(status, "undo.show").value("undo_hours", kUndoHoursMax));
+    std::vector<std::string> pinned = verifier_.PinnedIds();
+    pinned.insert(pinned.end(), restore_pins_.begin(), restore_pins_.end());
     const auto report = place->Prune(
         {.keep = options_.keep,
          .progress = [](uint64_t /*done*/, uint64_t /*total*/) { return !Interrupted(); },
          .periods = options_.periods,
          .thinning =
              Thinning{.newest_id = newest.id,
-                      .pinned_ids = verifier_.PinnedIds(),
+                      .pinned_ids = std::move(pinned),
                       .covered_from = UnixSecondOf(WallTimeNow() - window + kExpirySlack)}});
     if (!report) {
       NoteFailure("old backups were not removed", report.error());
@@ -247,9 +284,12 @@ class BackupService {
       return;
     }
     options_.creation.damaged = *std::move(outcome.flaws);
+    // Files are named NODE/FILE, and rows NODE: KEY.
+    const bool is_of_file = event.error.find('/') < event.error.find(':');
     Log("damaged",
-        fmt::format("backup {} is damaged ({}); the next round fetches the damaged files again",
-                    backup.id, event.error),
+        fmt::format("backup {} is damaged ({}); {}", backup.id, event.error,
+                    is_of_file ? "the next round fetches the damaged files again"
+                               : "the damage is on that node: run eddyctl doctor"),
         {{"id", backup.id}});
   }
 
@@ -297,7 +337,9 @@ class BackupService {
   BackgroundVerifier verifier_;
   std::unique_ptr<GlobalOptions> cluster_;  // with which it was last reached; null: never
   std::vector<std::string> member_addresses_;
-  std::string last_id_;  // of the newest backup that was made or seen
+  std::string last_id_;                 // of the newest backup that was made or seen
+  std::optional<size_t> restores_ = 0;  // as last counted
+  std::vector<std::string> restore_pins_;
   std::optional<Error> verification_error_;
   std::optional<std::pair<insight::BackupEvent, BackupManifest>> unreported_;  // a verification
 };

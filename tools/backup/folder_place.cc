@@ -1,10 +1,14 @@
 #include "tools/backup/folder_place.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <list>
 #include <map>
 #include <optional>
 #include <ranges>
@@ -14,6 +18,7 @@
 #include <fmt/format.h>
 
 #include "storage/rocks/durable_file.h"
+#include "tools/descriptor.h"
 
 namespace eddy::tools {
 
@@ -222,7 +227,7 @@ class FolderPlace final : public BackupPlace {
     if (!lock) return std::unexpected(lock.error());
     const auto list = List();
     if (!list) return std::unexpected(list.error());
-    const auto plan = PlanPrune(*list, options);
+    const auto plan = PlanPrune(*list, WithHolds(options, *list));
     if (!plan) return std::unexpected(plan.error());
     for (const FoundBackup& backup : plan->kept.backups) {
       if (!options.NeedsWhole(*backup.manifest)) continue;
@@ -241,7 +246,26 @@ class FolderPlace final : public BackupPlace {
     return report;
   }
 
+  void Hold(const FoundBackup& backup) override {
+    (void)::flock(holds_.emplace_back(OpenForHold(backup)).get(), LOCK_SH);
+  }
+
  private:
+  static int OpenForHold(const FoundBackup& backup) {
+    return ::open(backup.path.c_str(), O_RDONLY | O_CLOEXEC);
+  }
+
+  static PruneOptions WithHolds(PruneOptions options, const BackupList& list) {
+    if (!options.thinning) return options;
+    for (const FoundBackup& backup : list.backups) {
+      const Descriptor directory(OpenForHold(backup));
+      if (backup.manifest && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 &&
+          errno == EWOULDBLOCK)
+        options.thinning->pinned_ids.push_back(backup.manifest->id);
+    }
+    return options;
+  }
+
   static Status HasAllFiles(const FoundBackup& backup) {
     for (const BackupNode& node : backup.manifest->nodes) {
       for (const BackupFile& file : node.files) {
@@ -263,6 +287,7 @@ class FolderPlace final : public BackupPlace {
 
   const std::string directory_;
   std::optional<FolderLock> lock_;
+  std::list<Descriptor> holds_;
 };
 
 }  // namespace

@@ -1,7 +1,9 @@
 #include "tools/backup/repository_place.h"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -9,11 +11,15 @@
 
 #include "tools/backup/repository.h"
 #include "tools/backup/repository_copy.h"
+#include "tools/backup/store/encryption.h"
 #include "tools/backup/store/store_lease.h"
 
 namespace eddy::tools {
 
 namespace {
+
+// Followed by ID-RANDOM.
+constexpr std::string_view kHoldPrefix = "leases/restore.";
 
 std::string ManifestObjectAt(const std::string& path) {
   return kManifestsFolder + std::filesystem::path(path).filename().string();
@@ -131,6 +137,11 @@ class RepositoryPlace final : public BackupPlace {
  public:
   RepositoryPlace(std::unique_ptr<ObjectStore> store, RepositoryOptions options)
       : options_(std::move(options)), repository_(std::move(store), options_.key) {}
+  ~RepositoryPlace() override {
+    for (const std::string& name : holds_) repository_.store().TryRemove(name);
+  }
+  RepositoryPlace(const RepositoryPlace&) = delete;
+  RepositoryPlace& operator=(const RepositoryPlace&) = delete;
 
   Result<BackupList> List() override {
     const auto objects = repository_.ListManifests();
@@ -191,7 +202,9 @@ class RepositoryPlace final : public BackupPlace {
     if (!manifests) return std::unexpected(manifests.error());
     const auto list = ListOf(*manifests);
     if (!list) return std::unexpected(list.error());
-    const auto plan = PlanPrune(*list, options);
+    const auto with_holds = WithHolds(options);
+    if (!with_holds) return std::unexpected(with_holds.error());
+    const auto plan = PlanPrune(*list, *with_holds);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
     const auto garbage = FindGarbage(plan->kept, *manifests, options);
@@ -214,7 +227,29 @@ class RepositoryPlace final : public BackupPlace {
     return report;
   }
 
+  void Hold(const FoundBackup& backup) override {
+    std::string name = fmt::format("{}{}-{}", kHoldPrefix, backup.manifest->id, RandomHex(4));
+    const auto writer = repository_.store().Write(name, 0);
+    if (writer && (*writer)->Commit()) holds_.push_back(std::move(name));
+  }
+
  private:
+  Result<PruneOptions> WithHolds(PruneOptions options) {
+    // Long enough to need no renewal: the hold of a killed restore only keeps one backup more.
+    constexpr std::chrono::days kHoldExpiresAfter{2};
+    if (!options.thinning) return options;
+    const auto leases = repository_.store().List("leases/");
+    if (!leases) return std::unexpected(leases.error());
+    for (const StoredObject& lease : *leases) {
+      if (!lease.name.starts_with(kHoldPrefix)) continue;
+      const std::string rest = lease.name.substr(kHoldPrefix.size());
+      options.thinning->pinned_ids.push_back(rest.substr(0, rest.rfind('-')));
+      if (lease.modified + kHoldExpiresAfter < options_.now())
+        repository_.store().TryRemove(lease.name);
+    }
+    return options;
+  }
+
   Status RequireWholeRepository() const {
     if (options_.only_id.empty()) return {};
     return Fail(Code::kInvalidArgument,
@@ -305,6 +340,7 @@ class RepositoryPlace final : public BackupPlace {
   const RepositoryOptions options_;
   Repository repository_;
   std::optional<StoreLease> lease_;
+  std::vector<std::string> holds_;
 };
 
 }  // namespace

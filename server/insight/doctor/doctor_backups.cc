@@ -13,9 +13,9 @@ namespace {
 void ExamineBackupRecord(Diagnosis* diagnosis, const BackupView& view) {
   const BackupRecord& record = view.record;
   if (record.made && view.IsOverdue()) {
-    diagnosis->Warning(
-        view.Say(), {"read the log of the service that makes the backups, or start one with '{}'",
-                     Command("eddyctl backup run {}", record.made->destination)});
+    diagnosis->Warning(view.Say(),
+                       {"read the log of the service that backs up to {}, or start it again",
+                        record.made->destination});
   }
   if (record.failed && view.IsFailing()) {
     diagnosis->Warning(
@@ -27,7 +27,7 @@ void ExamineBackupRecord(Diagnosis* diagnosis, const BackupView& view) {
     const std::string& place = record.verified->destination;
     diagnosis->Warning(fmt::format("backup {} in {} is damaged: {}", record.verified->id, place,
                                    record.verified->error),
-                       {"check that storage, then run '{}' and '{}'",
+                       {"check that storage and that node's disk, then run '{}' and '{}'",
                         Command("eddyctl backup create {} --full", place),
                         Command("eddyctl backup verify {}", place)});
   }

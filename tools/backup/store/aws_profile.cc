@@ -52,6 +52,7 @@ Result<AwsProfile> AwsProfile::Load(const std::string& name, const EnvironmentLo
   AwsProfile profile;
   profile.is_explicit_ = !name.empty();
   profile.name_ = name.empty() ? environment("AWS_PROFILE") : name;
+  if (profile.name_.empty()) profile.name_ = environment("AWS_DEFAULT_PROFILE");
   if (profile.name_.empty()) profile.name_ = "default";
   const std::string config = AwsFilePath(environment, "AWS_CONFIG_FILE", "~/.aws/config");
   const std::string credentials =
@@ -80,7 +81,7 @@ void AwsProfile::ReadSections(const std::string& path, bool is_config) {
       parent.clear();
       continue;
     }
-    const size_t equals = line.find('=');
+    const size_t equals = line.find_first_of("=:");
     if (equals == std::string::npos || line.starts_with('#') || line.starts_with(';')) continue;
     const std::string setting = LowerCase(TrimIniText(line.substr(0, equals)));
     const std::string value = TrimIniText(line.substr(equals + 1));

@@ -127,11 +127,11 @@ class RestoreWork {
     if (Status possible = CompleteOptions(); !possible) return output_.Fail(possible.error());
     CatchInterrupt();
     if (const auto ended = source_.Verify()) return ended;
-    Status opened = source_.Open();
+    Status opened = source_.Open(global_, status_);
     while (!opened && opened.error().code == Code::kConflict &&
            source_.FindAnother("it lacks the history of that time")) {
       if (const auto ended = source_.Verify()) return ended;
-      opened = source_.Open();
+      opened = source_.Open(global_, status_);
     }
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!opened) return output_.Fail(opened.error());

@@ -1,6 +1,7 @@
 #include "tools/ctl/backup/restore_source.h"
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <set>
 #include <string_view>
@@ -82,6 +83,7 @@ Status RestoreSource::TakeChosen() {
     const bool none = copies.error().code == Code::kInvalidArgument;
     return std::unexpected(none ? found.error() : copies.error());
   }
+  place_->Hold(*found);
   auto local = place_->Open(*found);
   if (!local) return std::unexpected(local.error());
   local_ = std::move(*local);
@@ -94,7 +96,7 @@ Status RestoreSource::TakeChosen() {
   if (std::erase(missing_, kLostReplicas) > 0) {
     for (const FoundBackup& other : list->backups) {
       if (other.manifest && other.cluster_id == found->cluster_id &&
-          other.manifest->id < manifest_->id && other.manifest->complete()) {
+          other.manifest->id < manifest_->id && !FollowsLoss(*other.manifest)) {
         last_before_loss_ = other.manifest->id;
       }
     }
@@ -227,17 +229,18 @@ Result<std::vector<BackupReader::Directory>> RestoreSource::OpenPast() {
   return std::move(past->directories);
 }
 
-Status RestoreSource::Open() {
+Status RestoreSource::Open(const GlobalOptions& global, const wire::NodeStatus& target) {
   auto directories = flags_.at ? OpenPast() : OpenAtBackup();
   if (!directories) return std::unexpected(directories.error());
   auto reader = BackupReader::Open(std::move(*directories), storage::FirstKeyOf(0));
   if (!reader) return std::unexpected(reader.error());
   reader_.emplace(std::move(*reader));
-  return CheckOtherClusters();
+  return CheckOtherClusters(global, target);
 }
 
 // A cluster that has come back empty goes on making backups, so the newest is not always meant.
-Status RestoreSource::CheckOtherClusters() {
+Status RestoreSource::CheckOtherClusters(const GlobalOptions& global,
+                                         const wire::NodeStatus& target) {
   if (others_.empty()) return {};
   const BackupManifest& other = *others_.front().manifest;
   const std::string advice =
@@ -248,6 +251,15 @@ Status RestoreSource::CheckOtherClusters() {
   if (is_empty) {
     return Fail(Code::kConflict,
                 fmt::format("nothing was restored: the newest backup, {}, has no keys, and {}",
+                            manifest_->id, advice));
+  }
+  // Applications write to a new cluster before anybody restores it.
+  const bool may_be_new = manifest_->created_at - other.created_at < std::chrono::days(1) ||
+                          manifest_->bytes() < other.bytes() / 2;
+  if (may_be_new && !flags_.continue_from && IsOf(global, target)) {
+    return Fail(Code::kConflict,
+                fmt::format("nothing was restored: the newest backup is of this new cluster itself "
+                            "(to restore it, pass --backup {}), and {}",
                             manifest_->id, advice));
   }
   output_.Aside(fmt::format("This restores the newest backup, {}, but {}", manifest_->id, advice));

@@ -31,7 +31,7 @@ class RestoreSource {
   [[nodiscard]] Status Find();
   // Fetches and checks the files. Returns an exit code if the restore must end.
   std::optional<ExitCode> Verify();
-  [[nodiscard]] Status Open();
+  [[nodiscard]] Status Open(const GlobalOptions& global, const wire::NodeStatus& target);
   // With --at alone: after `why` has ruled out the chosen backup, finds the next one that covers
   // the time. Verify and Open must then be repeated.
   bool FindAnother(const std::string& why);
@@ -70,7 +70,7 @@ class RestoreSource {
   Status ReadSettings(const std::string& name, storage::Engine* engine);
   Result<std::vector<BackupReader::Directory>> OpenAtBackup();
   Result<std::vector<BackupReader::Directory>> OpenPast();
-  Status CheckOtherClusters();
+  Status CheckOtherClusters(const GlobalOptions& global, const wire::NodeStatus& target);
 
   const Output& output_;
   const RestoreFlags& flags_;
