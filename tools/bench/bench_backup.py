@@ -1,7 +1,10 @@
 """How fast import, backup and restore are, and how their time and memory grow with the data.
 
 For each size, JSON lines are imported into three nodes, a backup is made of those, and it is restored into three empty nodes. The
-table shows what each run of eddyctl took. Time should grow no faster than the data, and the peak memory of eddyctl should level off."""
+table shows what each run of eddyctl took. Time should grow no faster than the data, and the peak memory of eddyctl should level off.
+
+A second table shows what the rounds of `eddyctl backup run` cost at the largest size: idle, and with a client that reads and
+overwrites random keys."""
 
 import argparse
 import base64
@@ -13,6 +16,7 @@ import tempfile
 import time
 from typing import TypedDict
 
+import bench_backup_rounds
 import bench_history
 from bench_console import check_programs, count, fail, folder_of, list_of, parser_of, positive, say, show, show_json
 from bench_servers import Eddy
@@ -68,6 +72,8 @@ def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --backup", __doc__)
     parser.add_argument("--keys", type=list_of(positive), help="the sizes to compare [50000,500000]")
     parser.add_argument("--value-bytes", type=positive, default=1024, help="[1024]")
+    parser.add_argument("--only-run", action="store_true", help="measure only the rounds of backup run")
+    parser.add_argument("--every", type=positive, metavar="SECONDS", help="the time between those rounds [20]")
     parser.add_argument("--history", action="store_true", help="measure what point_in_time costs instead")
     parser.add_argument("--other", metavar="DIR", help="with --history: the programs of another build, to compare with the property off")
     parser.add_argument("--rounds", type=positive, help="with --history: how many clusters measure SET [3]")
@@ -77,10 +83,14 @@ def main(arguments: list[str]) -> None:
         bench_history.report(options)
         return
     sizes = options.keys or ([5_000, 50_000] if options.quick else [50_000, 500_000])
-    rows = sorted((row for keys in sizes for row in measure(options, keys)), key=lambda row: row["operation"])
+    rows = [] if options.only_run else sorted((row for keys in sizes for row in measure(options, keys)), key=lambda row: row["operation"])
+    rounds = bench_backup_rounds.measure(options, max(sizes))
     if options.json:
-        show_json({"rows": rows})
+        show_json({"rows": rows, "run": rounds})
         return
-    show(["operation", "keys", "seconds", "keys/s", "MB/s", "peak MiB"],
-         [[row["operation"], count(row["keys"]), f"{row['seconds']:.2f}", count(row["keys_per_s"]), f"{row['mb_per_s']:.1f}",
-           str(row["peak_mib"])] for row in rows])
+    if rows:
+        show(["operation", "keys", "seconds", "keys/s", "MB/s", "peak MiB"],
+             [[row["operation"], count(row["keys"]), f"{row['seconds']:.2f}", count(row["keys_per_s"]), f"{row['mb_per_s']:.1f}",
+               str(row["peak_mib"])] for row in rows])
+        print()
+    show(["backup run", ""], [[name.replace("_", " "), str(figure)] for name, figure in rounds.items()])
