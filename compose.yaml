@@ -138,7 +138,30 @@ services:
       disable: true
     volumes:
       - backups:/backups
+      - backup-key:/backup-key
       - reports:/reports
+
+  # Continuous backups, with `--profile backup`. To encrypt them, run `eddyctl backup keygen /backup-key/key` in the
+  # service above, and set BACKUP_OPTIONS="--key-file /backup-key/key".
+  backup:
+    <<: *node
+    profiles: [backup]
+    restart: unless-stopped
+    entrypoint: [tini, --, eddyctl]
+    command: backup run ${BACKUP_DESTINATION:-/backups} ${BACKUP_OPTIONS:-}
+    environment:
+      EDDY_NODE: node1,node2,node3
+      TMPDIR: /var/lib/eddy
+      AWS_ACCESS_KEY_ID:
+      AWS_SECRET_ACCESS_KEY:
+      AWS_SESSION_TOKEN:
+      AWS_REGION:
+      AWS_ENDPOINT_URL:
+    healthcheck:
+      disable: true
+    volumes:
+      - backups:/backups
+      - backup-key:/backup-key:ro
 
 volumes:
   node1:
@@ -146,4 +169,5 @@ volumes:
   node3:
   node4:
   backups:
+  backup-key:
   reports:

@@ -13,7 +13,7 @@ RUN apt-get update \
  && apt-get clean \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --system --uid 7400 --user-group --no-create-home --shell /usr/sbin/nologin eddy \
- && install -d -o eddy -g eddy /var/lib/eddy /var/lib/eddy/data /etc/eddy/ca /etc/eddy/secrets /backups /reports
+ && install -d -o eddy -g eddy /var/lib/eddy /var/lib/eddy/data /etc/eddy/ca /etc/eddy/secrets /backups /backup-key /reports
 # Others reach a node by its name. It listens on all IPv4 and IPv6 addresses, because a container may get another one.
 ENV EDDY_NODE_DATA_DIR=/var/lib/eddy/data \
     EDDY_LISTENERS_LISTEN=::

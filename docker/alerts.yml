@@ -146,6 +146,38 @@ groups:
           summary: "{{ $labels.instance }} has shortened its recovery window for lack of disk space"
           description: "Free disk space and make a backup. Then enlarge the disk, or lower undo_hours."
 
+      - alert: EddyBackupOverdue
+        expr: min(eddy_backup_age_seconds and eddy_backup_overdue > 0) and min(eddy_backup_overdue and eddy_backup_timestamp_seconds > 0) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The last good backup is {{ $value | humanizeDuration }} old"
+          description: "Losing all nodes would cost the writes of that time. Run eddyctl doctor, and check that eddyctl backup run is running."
+
+      - alert: EddyBackupFails
+        expr: min(avg_over_time(eddy_backup_failing[10m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backups cannot be made, thinned out or verified"
+          description: "eddyctl doctor shows the last error."
+
+      - alert: EddyBackupDamaged
+        expr: max(eddy_backup_damaged) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last verification has found a damaged backup"
+          description: "eddyctl doctor names the file. Check the backup storage, and verify the older backups."
+
+      - alert: EddyBackupUnverified
+        expr: max(eddy_backup_timestamp_seconds) - max(eddy_backup_verified_timestamp_seconds) > 7 * 86400
+        for: 12h
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup of the last week was verified"
+          description: "Run eddyctl backup verify, or use eddyctl backup run, which verifies daily."
+
       - alert: EddyDiskRots
         expr: eddy_damaged_ranges > 0
         for: 1m

@@ -205,6 +205,31 @@ services:
       disable: true
     volumes:
       - cluster-backups:/backups
+      - cluster-backup-key:/backup-key
+
+  # Continuous backups, with `--profile backup`. To encrypt them, run `eddyctl backup keygen /backup-key/key` in the
+  # service above, and set BACKUP_OPTIONS="--key-file /backup-key/key".
+  backup:
+    <<: *image
+    profiles: [backup]
+    restart: unless-stopped
+    entrypoint: [tini, --, eddyctl]
+    command: backup run ${BACKUP_DESTINATION:-/backups} ${BACKUP_OPTIONS:-}
+    environment:
+      EDDY_NODE: n1,n2,n3,n4,n5
+      EDDY_USER: ${EDDY_USER:-}
+      EDDY_PASSWORD: ${EDDY_PASSWORD:-}
+      TMPDIR: /var/lib/eddy
+      AWS_ACCESS_KEY_ID:
+      AWS_SECRET_ACCESS_KEY:
+      AWS_SESSION_TOKEN:
+      AWS_REGION:
+      AWS_ENDPOINT_URL:
+    healthcheck:
+      disable: true
+    volumes:
+      - cluster-backups:/backups
+      - cluster-backup-key:/backup-key:ro
 
   # These two have no login, so PUBLISH does not apply to them.
   prometheus:
@@ -241,3 +266,4 @@ volumes:
   n4:
   n5:
   cluster-backups:
+  cluster-backup-key:

@@ -103,7 +103,7 @@ services:
   user:
     entrypoint: ["true"]
 
-  eddyctl:
+  eddyctl: &logs-in
     volumes:
       - secrets:/etc/eddy/secrets:ro
     environment:
@@ -117,6 +117,10 @@ services:
       - EDDY_PASSWORD="$${EDDY_PASSWORD:-$$(cat /etc/eddy/secrets/password)}" exec eddyctl "$$@"
       - eddyctl
     command: [help]
+
+  backup:
+    <<: [*reads-secrets, *logs-in]
+    command: backup run ${BACKUP_DESTINATION:-/backups} ${BACKUP_OPTIONS:-}
 
   # It can read ca.crt, but not the keys or the password, which belong to another user.
   prometheus:

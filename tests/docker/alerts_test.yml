@@ -338,3 +338,51 @@ tests:
         exp_alerts: [{exp_labels: {severity: warning, table: "orders"},
                       exp_annotations: {summary: "The stream of table orders is 5m 0s behind",
                                         description: "Its changes wait in their items, which refuse writes once they hold 1 MiB of them. Run eddyctl doctor."}}]
+
+  - name: backups have stopped, which the new node n2 does not know yet
+    interval: 5m
+    input_series:
+      - {series: 'eddy_backup_age_seconds{instance="n1"}', values: "1800x160"}
+      - {series: 'eddy_backup_overdue{instance="n1"}', values: "1x160"}
+      - {series: 'eddy_backup_timestamp_seconds{instance="n1"}', values: "1000000x160"}
+      - {series: 'eddy_backup_verified_timestamp_seconds{instance="n1"}', values: "0x160"}
+      - {series: 'eddy_backup_failing{instance="n1"}', values: "1x160"}
+      - {series: 'eddy_backup_damaged{instance="n1"}', values: "1x160"}
+      - {series: 'eddy_backup_age_seconds{instance="n2"}', values: "0x160"}
+      - {series: 'eddy_backup_overdue{instance="n2"}', values: "0x160"}
+      - {series: 'eddy_backup_timestamp_seconds{instance="n2"}', values: "0x160"}
+    alert_rule_test:
+      - eval_time: 13h
+        alertname: EddyBackupOverdue
+        exp_alerts: [{exp_labels: {severity: critical},
+                      exp_annotations: {summary: "The last good backup is 30m 0s old",
+                                        description: "Losing all nodes would cost the writes of that time. Run eddyctl doctor, and check that eddyctl backup run is running."}}]
+      - eval_time: 13h
+        alertname: EddyBackupFails
+        exp_alerts: [{exp_labels: {severity: warning},
+                      exp_annotations: {summary: "Backups cannot be made, thinned out or verified",
+                                        description: "eddyctl doctor shows the last error."}}]
+      - eval_time: 13h
+        alertname: EddyBackupDamaged
+        exp_alerts: [{exp_labels: {severity: warning},
+                      exp_annotations: {summary: "The last verification has found a damaged backup",
+                                        description: "eddyctl doctor names the file. Check the backup storage, and verify the older backups."}}]
+      - eval_time: 13h
+        alertname: EddyBackupUnverified
+        exp_alerts: [{exp_labels: {severity: warning},
+                      exp_annotations: {summary: "No backup of the last week was verified",
+                                        description: "Run eddyctl backup verify, or use eddyctl backup run, which verifies daily."}}]
+
+  - name: n2 is cut off, and has missed the last backups
+    interval: 5m
+    input_series:
+      - {series: 'eddy_backup_age_seconds{instance="n1"}', values: "60x160"}
+      - {series: 'eddy_backup_overdue{instance="n1"}', values: "0x160"}
+      - {series: 'eddy_backup_timestamp_seconds{instance="n1"}', values: "9000x160"}
+      - {series: 'eddy_backup_age_seconds{instance="n2"}', values: "8060x160"}
+      - {series: 'eddy_backup_overdue{instance="n2"}', values: "1x160"}
+      - {series: 'eddy_backup_timestamp_seconds{instance="n2"}', values: "1000x160"}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EddyBackupOverdue
+        exp_alerts: []

@@ -49,9 +49,9 @@ class ComposeFilesTest(unittest.TestCase):
         image = (ROOT / "docker/Dockerfile").read_text(encoding="utf-8")
         # A new volume gets the owner of the image's directory, and belongs to root if the image has none.
         owned = set(re.search(r"install -d -o eddy -g eddy (.*)", image)[1].split())
-        for path in FILES:
-            with self.subTest(path):
-                service = services(path)["eddyctl"]
+        for path, name in [*((path, "eddyctl") for path in FILES), *((path, "backup") for path in FILES[:2])]:
+            with self.subTest(path, service=name):
+                service = services(path)[name]
                 mounted = {volume.split(":")[1] for volume in service.get("volumes", ())} | set(re.findall(r"(?m)^VOLUME (.*)", image))
                 self.assertLessEqual(mounted, owned)
                 self.assertIn(service["environment"].get("TMPDIR"), mounted)

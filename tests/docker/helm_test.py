@@ -56,7 +56,7 @@ class HelmTest(unittest.TestCase):
         return self.get("apis/apps/v1", "statefulsets", "eddy")["spec"]["template"]
 
     def backup_template(self):
-        return self.get("apis/batch/v1", "cronjobs", "eddy-backup")["spec"]["jobTemplate"]["spec"]["template"]
+        return self.get("apis/apps/v1", "deployments", "eddy-backup")["spec"]["template"]
 
     def upgrade_hooks(self, values):
         return json.loads(self.helm("upgrade", values, "--dry-run=server", "-o", "json")).get("hooks", [])
@@ -149,6 +149,8 @@ class HelmTest(unittest.TestCase):
         job = self.api.call("/apis/batch/v1/namespaces/%s/jobs?dryRun=All&fieldValidation=Strict" % self.namespace,
                             yaml.safe_load(hook["manifest"]))
         self.admit(job["spec"]["template"])
+        self.helm("upgrade", values + ",replicas=5,backup.schedule=@daily,backup.keySecret=key")
+        self.admit(self.get("apis/batch/v1", "cronjobs", "eddy-backup")["spec"]["jobTemplate"]["spec"]["template"])
 
     def test_other_operators_get_their_objects_and_wrong_values_are_named(self):
         rendered = self.helm("template", "serviceMonitor.enabled=true,tls.issuerRef.name=company,auth.existingSecret=mine")
@@ -195,7 +197,9 @@ class HelmTest(unittest.TestCase):
         self.stop_pod(3)
         self.wait_until_safe(3)
         self.assertEqual(self.execute(1, "eddyctl", "get", "cart").stdout, "apples")
-        self.assertIn("3 nodes of cluster eddy", self.docker_run("backup", self.backup_template(), "--rm"))
+        self.addCleanup(run, "docker", "rm", "-f", "-v", NETWORK + "backup")
+        self.docker_run("backup", self.backup_template(), "-d")
+        harness.wait_until(lambda: "last verified" in self.execute(0, "eddyctl", "status").stdout, "a verified backup", 120)
 
 
 if __name__ == "__main__":

@@ -42,6 +42,7 @@ class PackageTest(unittest.TestCase):
         self.assertEqual([line for line in listed if line.split()[1] != "root/root"], [])
         names = {line.split()[5] for line in listed}
         for name in ("./usr/bin/eddyd", "./usr/bin/eddyctl", "./usr/lib/systemd/system/eddyd.service",
+                     "./usr/lib/systemd/system/eddy-backup.service",
                      "./etc/eddy/eddy.toml", "./usr/share/man/man1/eddyctl.1.gz", "./usr/share/man/man8/eddyd.8.gz",
                      "./usr/share/bash-completion/completions/eddyctl", "./usr/share/zsh/vendor-completions/_eddyctl",
                      "./usr/share/fish/vendor_completions.d/eddyctl.fish", "./usr/share/doc/eddy/copyright",

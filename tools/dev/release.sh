@@ -43,7 +43,7 @@ release_archive() {
   mkdir "$tree/share"
   cp -r README.md CHANGELOG.md LICENSE compose.yaml docs tools/packaging/archive/cluster "$made/RELEASE" "$tree/"
   cp tools/dev/cluster.sh "$tree/libexec/"
-  cp tools/packaging/{eddy.toml,eddyd.service} docker/{alerts.yml,grafana.json} "$tree/share/"
+  cp tools/packaging/{eddy.toml,eddyd.service,eddy-backup.service} docker/{alerts.yml,grafana.json} "$tree/share/"
   tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
     gzip -n >"$made/$name.tar.gz"
 }

@@ -65,5 +65,16 @@ backup:
   existingClaim: ""
   # A Secret with environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   envSecret: ""
-  schedule: "17 2 * * *"
+  # A service account that the platform gives a web identity for S3, instead of stored credentials.
+  serviceAccountName: ""
+  # A Secret whose entry `key` is a file of `eddyctl backup keygen`. It encrypts the backups.
+  keySecret: ""
+  every: 5m
+  # How many daily backups stay, besides the recent and hourly ones.
   keep: 7
+  # More flags of `eddyctl backup run`, such as [--s3-sse, "aws:kms"].
+  extraArgs: []
+  # Except in an unencrypted directory, a verification needs ephemeral storage for one node's data.
+  resources: {}
+  # A cron schedule, such as "17 2 * * *", replaces the continuous backups with a job that keeps the last `keep`.
+  schedule: ""

@@ -1,52 +1,90 @@
+{{- define "eddy.backupPod" -}}
+{{- with .Values.backup -}}
+metadata:
+  labels:
+    {{- include "eddy.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: backup
+spec:
+  {{- include "eddy.pod" $ | nindent 2 }}
+  restartPolicy: {{ if .schedule }}Never{{ else }}Always{{ end }}
+  {{- with .serviceAccountName }}
+  serviceAccountName: {{ . | quote }}
+  {{- end }}
+  containers:
+    - name: backup
+      {{- include "eddy.container" $ | nindent 6 }}
+      resources: {{ .resources | default dict | toJson }}
+      env:
+        - {name: EDDY_NODE, value: {{ include "eddy.serviceHost" $ }}}
+        {{- include "eddy.loginEnv" $ | nindent 8 }}
+      {{- with .envSecret }}
+      envFrom:
+        - secretRef: {name: {{ . | quote }}}
+      {{- end }}
+      {{- $place := list .destination }}
+      {{- if .keySecret }}
+      {{- $place = concat $place (list "--key-file" "/backup-key/key") }}
+      {{- end }}
+      {{- if .schedule }}
+      {{- $script := printf `eddyctl backup create "$@"; eddyctl backup verify "$@"; eddyctl backup prune "$@" --keep %d` (int .keep) }}
+      command: {{ concat (list "sh" "-ec" $script "sh") $place | toJson }}
+      {{- else }}
+      {{- $flags := concat (list "--every" (.every | default "5m") "--keep-daily" (int .keep)) (.extraArgs | default list) }}
+      command: {{ concat (list "tini" "--" "eddyctl" "backup" "run") $place $flags | toStrings | toJson }}
+      {{- end }}
+      volumeMounts:
+        - {name: tls, mountPath: /etc/eddy/tls, readOnly: true}
+        - {name: scratch, mountPath: /var/tmp}
+        {{- if .existingClaim }}
+        - {name: backups, mountPath: /backups}
+        {{- end }}
+        {{- if .keySecret }}
+        - {name: backup-key, mountPath: /backup-key, readOnly: true}
+        {{- end }}
+  volumes:
+    {{- include "eddy.caVolume" $ | nindent 4 }}
+    - {name: scratch, emptyDir: {}}
+    {{- with .existingClaim }}
+    - name: backups
+      persistentVolumeClaim: {claimName: {{ . | quote }}}
+    {{- end }}
+    {{- with .keySecret }}
+    - name: backup-key
+      secret: {secretName: {{ . | quote }}}
+    {{- end }}
+{{- end -}}
+{{- end -}}
+
 {{- with .Values.backup }}
 {{- if .destination }}
 {{- if not (or (hasPrefix "s3://" .destination) (and .existingClaim (hasPrefix "/backups" .destination))) }}
 {{- fail "backup.destination must be s3://BUCKET/PREFIX, or a directory under /backups with backup.existingClaim" }}
 {{- end }}
-apiVersion: batch/v1
-kind: CronJob
+{{- if and .schedule .extraArgs }}
+{{- fail "backup.extraArgs is for continuous backups: unset backup.schedule" }}
+{{- end }}
+apiVersion: {{ if .schedule }}batch/v1{{ else }}apps/v1{{ end }}
+kind: {{ if .schedule }}CronJob{{ else }}Deployment{{ end }}
 metadata:
   name: {{ include "eddy.name" $ }}-backup
   labels: {{- include "eddy.labels" $ | nindent 4 }}
 spec:
+  {{- if .schedule }}
   schedule: {{ .schedule | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
       backoffLimit: 2
-      template:
-        metadata:
-          labels: {{- include "eddy.labels" $ | nindent 12 }}
-        spec:
-          {{- include "eddy.pod" $ | nindent 10 }}
-          restartPolicy: Never
-          containers:
-            - name: backup
-              {{- include "eddy.container" $ | nindent 14 }}
-              env:
-                - {name: DESTINATION, value: {{ .destination | quote }}}
-                - {name: EDDY_NODE, value: {{ include "eddy.serviceHost" $ }}}
-                {{- include "eddy.loginEnv" $ | nindent 16 }}
-              {{- with .envSecret }}
-              envFrom:
-                - secretRef: {name: {{ . | quote }}}
-              {{- end }}
-              command:
-                - sh
-                - -ec
-                - eddyctl backup create "$DESTINATION"; eddyctl backup prune "$DESTINATION" --keep {{ int .keep }}
-              volumeMounts:
-                - {name: tls, mountPath: /etc/eddy/tls, readOnly: true}
-                - {name: scratch, mountPath: /var/tmp}
-                {{- if .existingClaim }}
-                - {name: backups, mountPath: /backups}
-                {{- end }}
-          volumes:
-            {{- include "eddy.caVolume" $ | nindent 12 }}
-            - {name: scratch, emptyDir: {}}
-            {{- with .existingClaim }}
-            - name: backups
-              persistentVolumeClaim: {claimName: {{ . | quote }}}
-            {{- end }}
+      template: {{- include "eddy.backupPod" $ | nindent 8 }}
+  {{- else }}
+  replicas: 1
+  # Most volumes can be attached to only one machine.
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      {{- include "eddy.labels" $ | nindent 6 }}
+      app.kubernetes.io/component: backup
+  template: {{- include "eddy.backupPod" $ | nindent 4 }}
+  {{- end }}
 {{- end }}
 {{- end }}
