@@ -20,6 +20,7 @@ COMMANDS = {
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
                                                            "user key remove, table import, table export",
+    "runs unattended, and removes only the backups that its retention flags leave out": "backup run",
     "writes only its own test keys": "bench",
     "needs a node that was started for tests, or starts its own": "faults set, chaos, demo",
     "harmless": "get, keys, watch, status, health, ring, members, cluster plan, cluster clear, cluster wait, region list, transfers, "
@@ -46,7 +47,8 @@ ADMIN_CALLS = {
     "changes no stored data, and is refused by a node that holds the vote": "region.promote",
     "needs a node that was started for tests": "fault.set",
     "deletes history only with purge, which undo.show previews": "compact.start",
-    "harmless": "backup.pause, cluster.clear, cluster.stage, log.level, repair.start, tasks.cancel, undo.save, upgrade.hold",
+    "harmless": "backup.pause, backup.record, cluster.clear, "
+                "cluster.stage, log.level, repair.start, tasks.cancel, undo.save, upgrade.hold",
 }
 
 

@@ -1,4 +1,5 @@
 eddy_python_test(backup_clusters_test SCRIPT backup_clusters_test.py)
+eddy_python_test(backup_run_test SCRIPT backup_run_test.py COST 30)
 eddy_python_test(backup_s3_test SCRIPT backup_s3_test.py COST 20)
 eddy_python_test(backup_test SCRIPT backup_test.py COST 15 QUICK)
 eddy_python_test(lost_nodes_test SCRIPT lost_nodes_test.py)
@@ -13,6 +14,7 @@ eddy_python_test(restore_model_long_test SCRIPT restore_model_test.py COST 60 TI
 eddy_python_test(restore_test SCRIPT restore_test.py COST 30)
 eddy_python_test(round_trip_test SCRIPT round_trip_test.py COST 25)
 
+eddy_python_test(backup_run_long_test SCRIPT backup_run_test.py ARGS MissingNodesTest COST 40 LONG)
 eddy_python_test(backup_s3_server_test SCRIPT backup_s3_server_test.py COST 40 LONG)
 eddy_python_test(backup_slow_store_test SCRIPT backup_slow_store_test.py COST 40 LONG)
 eddy_python_test(migrate_versions_test SCRIPT migrate_versions_test.py TIMEOUT 900 COST 60 LONG)

@@ -9,6 +9,7 @@ import unittest
 
 import harness
 import s3_mock
+from backup_service import BackupService
 from s3_backup_case import S3BackupCase
 
 WEED = shutil.which("weed", path=os.environ.get("EDDY_SEAWEEDFS_BIN"))
@@ -51,6 +52,17 @@ class BackupS3ServerTest(S3BackupCase):
 
     def test_encrypted_backups_are_made_pruned_and_restored(self):
         self.check_life_cycle(*self.new_key(), place="s3://%s/encrypted" % s3_mock.BUCKET)
+
+    def test_the_service_logs_in_with_a_profile_and_thins_out_its_backups(self):
+        with open(os.path.join(self.folder, "credentials"), "w", encoding="utf-8") as file:
+            file.write(f"[vault]\naws_access_key_id = {s3_mock.ACCESS_KEY}\naws_secret_access_key = {s3_mock.SECRET_KEY}\n")
+        place = "s3://%s/service" % s3_mock.BUCKET
+        variables = {"AWS_ENDPOINT_URL": self.endpoint, "AWS_PROFILE": "vault", "AWS_SHARED_CREDENTIALS_FILE": file.name}
+        with BackupService(self.node, place, "--keep", "1", "--s3-sse", "AES256", variables=variables) as service:
+            service.wait_for("verified", since=0)
+            service.wait_for("pruned")
+            self.assertEqual(service.events("failed"), [])
+        self.backup("verify", "--all", place=place)
 
     def test_listings_of_several_pages_are_followed(self):
         place = "s3://%s/paged" % s3_mock.BUCKET

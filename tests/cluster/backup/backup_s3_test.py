@@ -1,7 +1,9 @@
 """Backups on S3 and encrypted backups, against a mock that throttles, fails, stalls and fills up."""
 
 import collections
+import json
 import os
+import pathlib
 import shutil
 import signal
 import ssl
@@ -66,6 +68,71 @@ class BackupS3Test(S3BackupCase):
             self.s3.delete(name)
         self.backup("list", code=harness.NOT_FOUND)
         self.backup("restore", "--s3-deleted")
+        self.backup("list", "--s3-as-of", "2026-01-01T00:00:00Z")
+        self.backup("list", "--s3-as-of", "2025-12-31T23:59:59Z", code=harness.NOT_FOUND)
+
+    def write(self, name, text):
+        path = pathlib.Path(self.folder, name)
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(text, encoding="utf-8")
+        return str(path)
+
+    def test_profiles_give_keys_processes_and_roles(self):
+        keys = {"Version": 1, "AccessKeyId": s3_mock.ACCESS_KEY, "SecretAccessKey": s3_mock.SECRET_KEY, "SessionToken": s3_mock.TOKEN}
+        calls, printed = self.write("calls", ""), self.write("keys", json.dumps(keys))
+        self.write(".aws/credentials", "[default]\naws_access_key_id={AccessKeyId}\naws_secret_access_key = {SecretAccessKey}\n"
+                                       "aws_session_token = {SessionToken}\n".format(**keys))
+        self.write(".aws/config", f"""
+            [profile process]
+            credential_process = sh -c 'echo a warning >&2; echo >>{calls}; cat {printed}'
+            [profile broken]
+            credential_process = sh -c 'cat {printed}; exit 3'
+            [profile role]
+            role_arn = arn:aws:iam::1:role/backup
+            source_profile = process
+            external_id = eddy""")
+        home = {"HOME": self.folder, "AWS_ACCESS_KEY_ID": ""}
+        self.backup("create", **home)
+        self.backup("list", "--s3-profile", "role", HOME=self.folder, AWS_SECRET_ACCESS_KEY="wrong")
+        self.assertEqual([(each["Action"], each["ExternalId"]) for each in self.s3.roles], [("AssumeRole", "eddy")])
+        self.fails(harness.NOT_DONE, "exited with code 3", "list", AWS_PROFILE="broken", **home)
+        for expiration, expected_calls in (("2099-01-01T00:00:00+00:00", 1), ("2020-01-01T00:00:00.123456Z", 2)):
+            self.write("keys", json.dumps(keys | {"Expiration": expiration}))
+            self.write("calls", "")
+            self.backup("list", AWS_PROFILE="process", **home)
+            self.assertEqual(os.path.getsize(calls), expected_calls)
+
+    def test_a_web_identity_is_renewed_in_the_middle_of_an_upload(self):
+        def expire(request):
+            if request.query.get("partNumber") == "1" and len(self.s3.roles) == 1:
+                self.s3.tokens.clear()
+                self.write("token", "second")
+
+        self.s3.fault = expire
+        identity = {"AWS_ACCESS_KEY_ID": "", "AWS_ROLE_ARN": "role", "AWS_WEB_IDENTITY_TOKEN_FILE": self.write("token", "fir+st\n")}
+        self.backup("create", **identity)
+        self.assertEqual([each["WebIdentityToken"] for each in self.s3.roles], ["fir+st", "second"])
+        self.s3.fault = lambda request: (400, b"<ErrorResponse>%s</ErrorResponse>" % error(400, "InvalidIdentityToken")[1])
+        self.assertIn("trust policy", self.fails(harness.REFUSED, "InvalidIdentityToken", "list", **identity))
+
+    def test_a_policy_that_demands_server_side_encryption_is_met(self):
+        def policy(request):
+            creates = (request.method, tuple(request.query)) in (("PUT", ()), ("POST", ("uploads",)))
+            sent = [request.headers.get("x-amz-server-side-encryption" + name) for name in ("", "-aws-kms-key-id")]
+            return None if sent == (["aws:kms", "alias/eddy"] if creates else [None, None]) else error(403, "AccessDenied")
+
+        self.s3.fault = policy
+        self.fails(harness.REFUSED, "--s3-sse", "create")
+        for command in (["create"], ["prune", "--keep", "1"]):
+            self.backup(*command, "--s3-sse-kms-key-id", "alias/eddy")
+
+    def test_a_new_backup_rests_on_no_archived_object(self):
+        self.backup("create")
+        for storage_class, folder in (("INTELLIGENT_TIERING", "objects"), ("DEEP_ARCHIVE", "objects"), ("GLACIER", "manifests")):
+            self.s3.classes = dict.fromkeys(self.names(folder), storage_class)
+            self.fails(harness.REFUSED, "is archived", "verify")
+            self.backup("create")
+            self.backup("verify")
 
     def test_encrypted_backups_on_s3_need_their_key(self):
         key, other = self.new_key(), self.new_key("other")

@@ -16,6 +16,7 @@ import harness
 
 KEYS = 3000
 INTERRUPTED = 130
+NO_NODE = harness.reserve_network() + ".1"
 
 
 def ctl(*words, seconds=120, stdin=b""):
@@ -57,7 +58,7 @@ class BackupTest(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.folder)
 
     def backup(self, verb, *words, node=None, code=harness.OK, **kwargs):
-        where = ("--node", node.address) if node else ()
+        where = ("--node", node.address if node else NO_NODE)
         ended = ctl("backup", verb, *where, "--json", self.folder, *words, **kwargs)
         self.assertEqual(ended.returncode, code, ended)
         return json.loads(ended.stdout)
@@ -229,7 +230,8 @@ class BackupTest(unittest.TestCase):
             self.assertEqual((listed["backups"], len(listed["partial"])), ([], 1))
             self.backup("restore", node=n1, code=harness.USAGE)
 
-            # A node that goes away in the middle: the same, and it says which.
+            # A node that goes away in the middle, and may have the only copy of a write: the same, and it says which.
+            self.assertEqual(n1.ctl("bucket", "create", "hasty", "w=1").returncode, harness.OK)
             slow = subprocess.Popen([harness.EDDYCTL, "backup", "create", self.folder, "--node", n1.address,
                                      "--rate", "2"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
             try:
@@ -254,7 +256,8 @@ class BackupTest(unittest.TestCase):
             listed = self.backup("list")
             self.assertEqual((len(listed["backups"]), listed["partial"]), (1, []))
             partly = self.backup("create", "--without", "n2", node=n1)
-            self.assertEqual(partly["without"], ["n2"])
+            self.assertEqual((partly["without"], partly["has_all_writes"]), (["n2"], False))
+            self.assertEqual(n1.admin("backup.last")["made"]["id"], made["id"])
             self.backup("create", "--without", "nobody", node=n1, code=harness.USAGE)
 
     @unittest.skipUnless(harness.may_mount(), "no mount namespaces here")

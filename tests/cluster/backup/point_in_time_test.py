@@ -239,7 +239,7 @@ class ProcedureTest(PastCase):
         self.assertEqual([client.ask("DBSIZE") for client in (bank, queue, cart)], [0, 0, 0])
         enqueue(queue, -1)
 
-        self.backup("create", "--without", "n3")
+        self.assertEqual(self.backup("create")["without"], ["n3"])
         flush = min(each["at"] for each in self.listed("redis:0")["deletes"] if each["everything"])
         self.assertIn(f"{flush}  deleted keys: all", self.ctl("backup", "list", self.backups))
         moment = second_of(flush) - PRECISION_SECONDS

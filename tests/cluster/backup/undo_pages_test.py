@@ -2,9 +2,10 @@
 
 import os
 import pathlib
+import shutil
 import unittest
 
-from harness import OK, Cluster, wait_until
+from harness import OK, Cluster, may_mount, wait_until
 
 FAULTS = ("--enable-fault-injection",)
 
@@ -54,15 +55,41 @@ class UndoPagesTest(unittest.TestCase):
         files = [path for path in pathlib.Path(node.directory).rglob("*") if path.is_file()]
         self.assertEqual([path for path in files if secret in path.read_bytes()], [])
 
-    def test_a_full_disk_shortens_the_window(self):
-        (node,) = self.start(1)
-        ask(node, "SET", "key", os.urandom(2 << 20))
+    def save_history(self, node, mib):
+        for number in range(mib):
+            ask(node, "SET", number, os.urandom(1 << 20))
         pass_tick(node)
-        ask(node, "DEL", "key")
-        wait_until(lambda: node.admin("undo.show")["bytes"] > 2 << 20, "the page")
+        ask(node, "DEL", *range(mib))
+        self.ctl(node, "compact")
+        wait_until(lambda: node.admin("undo.show")["bytes"] > mib << 20, "the pages")
+
+    def test_a_full_disk_keeps_a_history_that_would_not_free_enough(self):
+        (node,) = self.start(1)
+        self.save_history(node, 2)
         node.admin("fault.set", rules=[], disk_full=True)
-        wait_until(lambda: node.admin("undo.show")["bytes"] < 1 << 20, "the pages to go")
-        self.assertEqual(node.counter("now_undo_shortened"), 1)
+        wait_until(lambda: "refuses writes other than deletes" in node.log(), "the full disk")
+        for _ in range(5):
+            pass_tick(node)
+        self.assertEqual(node.counter("now_undo_shortened"), 0)
+
+    @unittest.skipUnless(may_mount(), "no mount namespaces here")
+    def test_a_full_disk_shortens_the_window_if_writes_then_resume(self):
+        (node,) = self.enterContext(Cluster(1, start=False, environment={"EDDY_STORAGE_DISK_RESERVE_PERCENT": "50"})).nodes
+        os.makedirs(node.directory)
+        node.wrapper = ("unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=400m tmpfs "$0" && exec "$@"', node.directory)
+        node.restart()
+        self.ctl(node, "bucket", "create", "redis:1", "point_in_time=true")
+        self.save_history(node, 16)
+        disk = f"/proc/{node.process.pid}/root{node.directory}"
+        with open(f"{disk}/other", "ab", buffering=0) as other:
+            def is_shortened():
+                if node.counter("now_undo_shortened"):
+                    return True
+                other.write(bytes(max(0, shutil.disk_usage(disk).free - (198 << 20))))
+                return False
+
+            wait_until(is_shortened, "the pages to go", every=0.3)
+        wait_until(lambda: node.admin("undo.show")["bytes"] < 16 << 20, "their files to go")
 
     def test_a_tick_spreads_with_the_messages(self):
         first, second = self.start(2)

@@ -52,7 +52,8 @@ class OperatorTest(unittest.TestCase):
         self.assertIn("any 2 nodes, or any 2 zones of 3 for data that is verified in sync", lines[3])
         self.assertTrue(lines[4].startswith("repair        every partition was verified in sync"), lines)
         self.assertEqual(lines[5], "hints         none")
-        self.assertTrue(lines[7].endswith(" partitions, " + self.ask_json("status")["nodes"][0]["software"]), lines)
+        self.assertTrue(lines[6].startswith("backup        no backup is known"), lines)
+        self.assertTrue(lines[8].endswith(" partitions, " + self.ask_json("status")["nodes"][0]["software"]), lines)
         self.assertNotIn("\033", "".join(lines))
 
         self.n3.kill()
@@ -86,7 +87,7 @@ class OperatorTest(unittest.TestCase):
         found = self.ask_json("doctor")
         self.assertEqual({finding["subject"] for finding in found["findings"]},
                          {"nodes", "network", "replicas", "layout", "clocks", "disk", "files", "versions",
-                          "configuration", "speed", "keys", "clusters", "access", "buckets"})
+                          "configuration", "speed", "keys", "clusters", "access", "buckets", "backups"})
         other = os.path.join(self.cluster.folder, "other.toml")
         with open(other, "w", encoding="utf-8") as file:
             file.write("[background]\nanti_entropy_seconds = 1\n[bucket_defaults]\nn = 5\n")

@@ -1,4 +1,4 @@
-"""A small S3 server on loopback that checks signatures, lists three keys a page, and injects the faults that a test asks for."""
+"""A small S3 and STS server on loopback that checks signatures, lists three keys a page, and injects faults."""
 
 import base64
 import calendar
@@ -32,6 +32,7 @@ class Request:
     key: str
     query: dict[str, str]
     body: bytes
+    headers: dict[str, str]
 
 
 def error(status: int, code: str, extra: str = "") -> Response:
@@ -60,6 +61,9 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.endpoint = "%s://127.0.0.1:%d" % ("https" if tls else "http", self.server_port)
         self.objects: dict[str, bytes] = {}
         self.modified: dict[str, float] = {}
+        self.classes: dict[str, str] = {}  # the storage classes of archived objects
+        self.tokens = {TOKEN}  # the session tokens that have not expired
+        self.roles: list[dict[str, str]] = []  # the requests to STS
         self.lock_days = 0  # the default retention of Object Lock
         self.locked_until: dict[str, float] = {}
         self.deleted: dict[str, bytes] = {}  # locked objects behind delete markers
@@ -79,6 +83,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
 
     def store(self, key: str, data: bytes) -> None:
         self.objects[key], self.modified[key] = data, time.time()
+        self.classes.pop(key, None)
         self.locked_until[key] = time.time() + self.lock_days * 86400
 
     def delete(self, key: str) -> None:
@@ -103,7 +108,19 @@ class S3Mock(http.server.ThreadingHTTPServer):
             for key, data in sorted((self.deleted | self.objects).items()) if key.startswith(request.query["prefix"])
             for version in ("last", "earlier")))
 
+    def assume_role(self, request: Request) -> Response:
+        form = dict(urllib.parse.parse_qsl(request.body.decode()))
+        self.roles.append(form)
+        token = uuid.uuid4().hex
+        self.tokens.add(token)
+        expiration = time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(time.time() + 3600))
+        return document(f"{form['Action']}Response", (
+            f"<{form['Action']}Result><Credentials><AccessKeyId>{ACCESS_KEY}</AccessKeyId><SecretAccessKey>{SECRET_KEY}</SecretAccessKey>"
+            f"<SessionToken>{token}</SessionToken><Expiration>{expiration}</Expiration></Credentials></{form['Action']}Result>"))
+
     def run(self, request: Request, byte_range: str) -> Response:
+        if request.method == "POST" and not request.key:
+            return self.assume_role(request)
         if "object-lock" in request.query or "retention" in request.query:
             return self.object_lock(request)
         if "versions" in request.query:
@@ -125,6 +142,8 @@ class S3Mock(http.server.ThreadingHTTPServer):
         objects = self.deleted | self.objects if request.query.get("versionId") == "last" else self.objects
         if request.key not in objects:
             return error(404, "NoSuchKey")
+        if request.key in self.classes:
+            return error(403, "InvalidObjectState")
         first, last = map(int, byte_range.removeprefix("bytes=").split("-"))
         data = objects[request.key][first:last + 1]
         return (206, data) if data else error(416, "InvalidRange")
@@ -133,8 +152,9 @@ class S3Mock(http.server.ThreadingHTTPServer):
         after = request.query.get("continuation-token", "")
         keys = sorted(key for key in self.objects if key.startswith(request.query["prefix"]) and key > after)
         content = "".join(
-            "<Contents><Key>%s</Key><LastModified>%s</LastModified><Size>%d</Size></Contents>"
-            % (escape(key), time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(self.modified[key])), len(self.objects[key]))
+            "<Contents><Key>%s</Key><LastModified>%s</LastModified><Size>%d</Size><StorageClass>%s</StorageClass></Contents>"
+            % (escape(key), time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(self.modified[key])), len(self.objects[key]),
+               self.classes.get(key, "STANDARD"))
             for key in keys[:PAGE_KEYS])
         if len(keys) > PAGE_KEYS:
             content += f"<IsTruncated>true</IsTruncated><NextContinuationToken>{escape(keys[PAGE_KEYS - 1])}</NextContinuationToken>"
@@ -177,12 +197,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def refusal(self, request: Request, path: str) -> Optional[Response]:
         """Signature Version 4, computed from the decoded request as Amazon does."""
+        service = "sts" if path == "/" else "s3"
+        if service == "sts" and b"WebIdentityToken=" in request.body:
+            return None
         found = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(\w+)/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
                              self.headers.get("authorization", ""))
-        if not found or found[1] != ACCESS_KEY or self.headers["x-amz-security-token"] != TOKEN:
+        if not found or found[1] != ACCESS_KEY:
             return error(403, "InvalidAccessKeyId")
+        if self.headers["x-amz-security-token"] not in self.server.tokens:
+            return error(400, "ExpiredToken")
         scope, signed = found[2], found[3].split(";")
-        if scope.split("/")[1:] != [REGION, "s3", "aws4_request"]:
+        if scope.split("/")[1:] != [REGION, service, "aws4_request"]:
             return error(400, "AuthorizationHeaderMalformed", f"<Region>{REGION}</Region>")
         payload = hashlib.sha256(request.body).hexdigest()
         if self.headers["x-amz-content-sha256"] != payload:
@@ -200,13 +225,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         text = "\n".join(["AWS4-HMAC-SHA256", self.headers["x-amz-date"], scope, hashlib.sha256(canonical.encode()).hexdigest()])
         if not required <= set(signed) or hmac.digest(key, text.encode(), "sha256").hex() != found[4]:
             return error(403, "SignatureDoesNotMatch")
-        return None if path.split("/")[1] == BUCKET else error(404, "NoSuchBucket")
+        return None if service == "sts" or path.split("/")[1] == BUCKET else error(404, "NoSuchBucket")
 
     def serve(self) -> None:
         url = urllib.parse.urlsplit(self.path)
         path = urllib.parse.unquote(url.path)
-        request = Request(self.command, path.split("/", 2)[2], dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True)),
-                          self.rfile.read(int(self.headers.get("content-length", 0))))
+        request = Request(self.command, path.split("/", 2)[-1], dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True)),
+                          self.rfile.read(int(self.headers.get("content-length", 0))), dict(self.headers))
         fault = self.refusal(request, path) or self.server.fault(request)
         self.close_connection = isinstance(fault, str)
         if fault == STALL:

@@ -211,6 +211,18 @@ class ApiTest(StreamsCase):
         self.assertEqual(list(map(change_in, Consumer(self.streams, second).wait_for_end())), [("MODIFY", {"id": "a", "n": 2}, None)])
         self.assertCountEqual([stream["StreamArn"] for stream in self.streams.list_streams(TableName=name)["Streams"]], [first, second])
 
+    def test_the_stream_of_a_deleted_table_gets_every_write_and_ends_on_full_disks(self):
+        name, arn = self.table(**shards(2))
+        self.db.batch_write_item(RequestItems={name: [{"PutRequest": {"Item": typed({"id": str(key)})}} for key in range(25)]})
+        self.addCleanup(harness.wait_until, lambda: all(node.counter("now_out_of_room") == 0 for node in self.cluster.nodes), "space")
+        for node in self.cluster.nodes:
+            self.addCleanup(node.admin, "fault.set", rules=[])
+            node.admin("fault.set", rules=[], disk_full=True)
+        harness.wait_until(lambda: all(node.counter("now_out_of_room") for node in self.cluster.nodes), "full disks")
+        self.db.delete_item(TableName=name, Key=typed({"id": "0"}))
+        self.db.delete_table(TableName=name)
+        self.assertEqual(len(Consumer(self.streams, arn).wait_for_end()), 26)
+
     def test_expired_records_are_reported_as_trimmed(self):
         def has_expired():
             self.put(name, id="a", n=next(NUMBERS))

@@ -344,6 +344,12 @@ class TablesTest(TablesCase):
         update(True, RecoveryPeriodInDays=35)
         self.db.delete_table(TableName=name)
         self.assertEqual(self.node.admin("undo.show")["undo_hours"], 35 * 24)
+        name = self.table("id")
+        self.assertEqual(update(True, name, RecoveryPeriodInDays=7)[0], 200)
+        self.assertIn(b"no longer gets its RecoveryPeriodInDays of 7", self.node.ctl("settings", "set", "undo_hours=72").stderr)
+        self.assertIn("settings set undo_hours=96", str(update(True, name, RecoveryPeriodInDays=4)))
+        self.assertEqual(update(True, name, RecoveryPeriodInDays=3)[0], 200)
+        self.assertIn("eddyctl backup create", str(error_of(self.db.create_backup, TableName=name, BackupName="nightly")))
 
     def test_a_missing_item_has_nothing_to_remove_and_fails_not_contains(self):
         item = {"TableName": self.table("id"), "Key": typed({"id": "a"})}
