@@ -139,7 +139,7 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
     const bool is_recent = newer++ < options.keep;
     if (!backup.manifest) {
       const Error& error = backup.manifest.error();
-      // A manifest that is newer, archived or on a failing mount may be intact, and need any object.
+      // A manifest that is newer, archived or on a failing mount may be intact and in use.
       if (error.code == Code::kWrongCluster || error.code == Code::kConflict ||
           error.code == Code::kIo) {
         return Fail(error.code, "nothing was removed: " + error.text);
