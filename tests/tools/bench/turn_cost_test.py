@@ -8,7 +8,7 @@ import unittest
 
 TURNS = os.path.join(os.environ["EDDY_BIN"], "eddy-turns")
 # Two hundredths more than they cost; whoever makes them cheaper lowers these.
-PUT_MAX, GET_MAX = 7.75, 6.65
+PUT_MAX, GET_MAX = 7.6, 6.65
 
 
 def instructions(kind, count):
