@@ -194,8 +194,8 @@ class MissingNodesTest(RunCase):
 
     @unittest.skipUnless(harness.LONG, "in the long tier")
     def test_without_skips_all_cores_of_a_machine(self):
-        n1, _ = self.enterContext(Cluster(2, ("--cores", "2"))).nodes
-        wait_until(lambda: len(json.loads(n1.ctl("status", "--json").stdout)["nodes"]) == 4, "all cores", harness.READY_SECONDS)
+        n1 = self.enterContext(Cluster(3, ("--cores", "2"))).nodes[0]
+        wait_until(lambda: len(json.loads(n1.ctl("status", "--json").stdout)["nodes"]) == 6, "all cores", harness.READY_SECONDS)
         done(n1.ctl("cluster", "wait"))
         self.assertEqual(self.backup(n1, "create", "--without", "n2")["without"], ["n2", "n2.core2"])
 
