@@ -37,11 +37,17 @@ Result<Cancellation> PlanCancellation(const AdminSubject& subject) {
   if (Status ok = CheckRegionsOfLayout(newest, *reversal, subject.node.buckets()); !ok) {
     return std::unexpected(ok.error());
   }
+  // It hands its records to all their replicas first, and has a vote until then.
+  const char* const leaves =
+      MemberFaults::Of(subject.cluster, subject.node, {}).down.empty()
+          ? " leaves"
+          : " leaves once the members that are down are back or removed (keep it running until "
+            "then, because it counts for the majority)";
   Cancellation cancellation;
   for (const ring::Member& member : reversal->members()) {
     const ring::Member& now = *newest.Find(member.id);
     if (member.leaving != now.leaving) {
-      cancellation.effects.push_back(member.name + (member.leaving ? " leaves" : " stays"));
+      cancellation.effects.push_back(member.name + (member.leaving ? leaves : " stays"));
     } else if (member != now) {
       cancellation.effects.push_back(
           fmt::format("{} gets weight {} and zone '{}'", member.name, member.weight, member.zone));

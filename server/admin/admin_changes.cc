@@ -56,7 +56,10 @@ Result<ring::Member> FindAsker(const cluster::Cluster& cluster, const std::strin
   }
   const auto& members = cluster.layouts()->newest().members();
   if (std::ranges::find(members, name, &ring::Member::name) != members.end()) {
-    return Bad(fmt::format("{} is a member already: only a node that is waiting can join", name));
+    return Bad(fmt::format(
+        "{} is a member already: only a node that is waiting can join or replace another. To keep "
+        "it in place of a lost node, remove that one with 'eddyctl cluster leave NODE --force'",
+        name));
   }
   return Bad(
       fmt::format("no node named '{}' has asked to join: start it with seeds of this cluster, and "
@@ -389,6 +392,29 @@ Status CheckRegionsAfter(const AdminSubject& subject, const std::vector<LayoutCh
   return CheckRegionsOfLayout(before, plan->layout, subject.node.buckets());
 }
 
+// Forcing out a node that answers is mostly a wrong name. Such an order waits for the member that
+// is down, so the corrected command would set it off.
+Status CheckOrder(const AdminSubject& subject, const std::vector<LayoutChange>& changes) {
+  const ring::Layout& newest = subject.cluster.layouts()->newest();
+  const bool removes_lost = std::ranges::any_of(changes, [&](const LayoutChange& change) {
+    return change.is_forced() && !subject.node.Reachable(change.id);
+  });
+  for (const std::string& line : subject.cluster.waiting().Describe(newest)) {
+    const auto is_mistaken = [&](const ring::Member& member) {
+      const LayoutChange removal{.kind = Kind::kRemove, .id = member.id, .member = {}};
+      return subject.node.Reachable(member.id) && !member.leaving &&
+             line.starts_with(Describe(newest, removal) + ":");
+    };
+    if (!removes_lost || std::ranges::none_of(newest.members(), is_mistaken)) continue;
+    return Fail(Code::kConflict,
+                fmt::format("nothing was changed: this would also start the forced removal of a "
+                            "node that still answers ({}). Withdraw that with 'eddyctl cluster "
+                            "cancel', and repeat this command",
+                            line));
+  }
+  return CheckRegionsAfter(subject, changes);
+}
+
 Json AnswerToOrder(const AdminSubject& subject, size_t count) {
   const std::vector<LayoutChange>& orders = subject.cluster.orders();
   const auto waiting = ChangeJudge(subject.cluster, subject.node, orders).Judge(orders).waiting;
@@ -504,7 +530,7 @@ AdminAnswer CommitCluster(const AdminSubject& subject, const Json& arguments) {
                         : std::nullopt;
   if (!plan) return Bad("digest must be that of the plan to be committed, 32 hexadecimal digits");
   const size_t staged = subject.cluster.StagedWith({}).size();
-  if (Status ok = CheckRegionsAfter(subject, subject.cluster.StagedWith({})); !ok)
+  if (Status ok = CheckOrder(subject, subject.cluster.StagedWith({})); !ok)
     return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Commit(subject.now, *plan, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
@@ -585,7 +611,7 @@ AdminAnswer FoundCluster(const AdminSubject& subject, const Json& /*none*/) {
 AdminAnswer OrderCluster(const AdminSubject& subject, const Json& arguments) {
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
-  if (Status ok = CheckRegionsAfter(subject, *changes); !ok) return std::unexpected(ok.error());
+  if (Status ok = CheckOrder(subject, *changes); !ok) return std::unexpected(ok.error());
   if (Status ok = subject.cluster.Order(*changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
   return AnswerToOrder(subject, changes->size());

@@ -73,6 +73,21 @@ class IncidentTest(unittest.TestCase):
             self.ctl("cluster cancel --yes")
             self.assertIn("it was withdrawn", waited.result())
 
+    def test_correcting_a_wrong_name_does_not_start_the_wrong_removal(self):
+        self.kill(self.n3)
+        self.ctl("cluster leave n2 --force --yes")
+        wait_until(lambda: self.shown("waiting"), "the change to wait")
+        self.assertIn("eddyctl cluster cancel", self.ctl("cluster leave n3 --force --yes", code=REFUSED))
+        self.ctl("cluster cancel --yes")
+        self.ctl("cluster leave n3 --force --yes --wait")
+        self.assertEqual({each["name"] for each in self.shown("members")}, {"n1", "n2"})
+
+    def test_a_node_that_has_left_closes_its_subscribers(self):
+        with self.n3.resp() as subscriber:
+            subscriber.ask("SUBSCRIBE", "news")
+            self.ctl("cluster leave n3 --yes --wait")
+            self.assertEqual(subscriber.file.read(), b"")
+
     def test_a_change_in_progress_is_cancelled_beside_a_dead_member(self):
         self.kill(self.n3)
         for line in ("cluster set-weight n2 300 --yes", "bucket set redis n=4 --yes"):
