@@ -64,7 +64,7 @@ std::string RespErrorText(const wire::ClientReply& reply, bool starting) {
 
 bool RespIsTemporary(const Error& error) {
   if (error.code == Code::kUnknownOutcome) return true;
-  if (error.reason == Reason::kDiskFull || error.reason == Reason::kOverLimit) return false;
+  if (error.reason == Reason::kOverLimit) return false;
   return error.code == Code::kBusy || error.code == Code::kTimeout ||
          error.code == Code::kUnavailable || error.code == Code::kIo ||
          error.code == Code::kCorruption;

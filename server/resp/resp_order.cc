@@ -20,6 +20,7 @@ constexpr size_t kBatchedReadBytesMax = 4096;
 bool FailsEveryPart(const Error& error, size_t parts) {
   const bool may_be_of_part =
       error.code == Code::kBusy || error.code == Code::kIo || error.code == Code::kCorruption;
+  if (error.reason == Reason::kDiskFull) return false;
   return RespIsTemporary(error) && (!may_be_of_part || parts == 1);
 }
 

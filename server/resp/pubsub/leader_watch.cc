@@ -1,5 +1,6 @@
 #include "server/resp/pubsub/leader_watch.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 
@@ -10,6 +11,18 @@
 #include "server/resp/resp_error.h"
 
 namespace eddy::server {
+
+namespace {
+
+bool HasLeftCluster(Front* front) {
+  if (!front->WhyNotReady()) return false;
+  const wire::NodeStatus status = front->Status();
+  const auto self = std::ranges::find(status.members, status.node, &wire::MemberStatus::id);
+  return self == status.members.end() ? !status.members.empty()
+                                      : self->standing == wire::Standing::kRemoved;
+}
+
+}  // namespace
 
 uint32_t LeaderWatch::DatabasesOf(const RespClient& client) const {
   // On the other ports, messages need no majority.
@@ -38,6 +51,9 @@ void LeaderWatch::Tick(Front* front) {
 }
 
 void LeaderWatch::Review(Front* front) {
+  // No member sends it messages, on any port.
+  if (HasLeftCluster(front))
+    clients_.CloseIf([this](const RespClient& client) { return clients_.IsSubscriber(client); });
   uint32_t watched = 0;
   tracked_ = 0;
   for (const auto& [id, client] : clients_.clients()) {
@@ -73,7 +89,8 @@ void LeaderWatch::Read(Front* front, uint32_t database) {
   front->Submit(std::move(read), [this, front, database, tracks](const wire::ClientReply& reply) {
     Database& ended = databases_[database];
     ended.is_read = false;
-    ended.has_failed = reply.error && RespIsTemporary(*reply.error);
+    ended.has_failed =
+        reply.error && RespIsTemporary(*reply.error) && reply.error->reason != Reason::kDiskFull;
     ended.retry_at = front->now().monotonic + kPeriod / 4;
     if (!ended.has_failed) ended.unanswered_since.reset();
     if (tracks && !reply.error) clients_.tracking().FollowLog(database, true);

@@ -112,6 +112,7 @@ class StreamsTest(unittest.TestCase):
             for connection in (theirs, *ours):
                 self.addCleanup(connection.close)
                 reply(connection, ("SELECT", "2"))
+            reply(ours[0], ("DEL", *KEYS))
             asked = []
             for number in range(commands):
                 if number == commands // 2:

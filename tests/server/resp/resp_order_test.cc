@@ -104,9 +104,13 @@ TEST_F(RespOrderTest, ATransactionBehindAFailureGetsErrorsAndClosesIfItLacksItsE
   EXPECT_TRUE(connection_.closed());
 }
 
-TEST_F(RespOrderTest, AFullDiskAndAScriptsOwnErrorStopNothing) {
+TEST_F(RespOrderTest, AFullDiskStopsThePipelineBecauseClientsRepeatItsError) {
   front_.AnswerNext({.error = Error{Code::kUnavailable, "full", Reason::kDiskFull}});
-  EXPECT_THAT(Send("SET a 1\r\nSELECT 1\r\nDEL a\r\n"), testing::EndsWith(":0\r\n"));
+  EXPECT_THAT(Send("SET a 1\r\nSELECT 1\r\nDEL a\r\n"), testing::HasSubstr("+OK\r\n-TRYAGAIN"));
+  EXPECT_EQ(Send("DEL a\r\n"), ":0\r\n");
+}
+
+TEST_F(RespOrderTest, AScriptsOwnErrorStopsNothing) {
   EXPECT_THAT(Send("EVAL \"return {err='TRYAGAIN x'}\" 0\r\nSELECT 2\r\nDEL a\r\n"),
               testing::EndsWith(":0\r\n"));
 }
