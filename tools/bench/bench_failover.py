@@ -106,6 +106,7 @@ class EddyUnderTest(Eddy):
         super().__init__(with_faults, folder, "sync", settings=settings)
 
     def start(self, k: int, *flags: str) -> Any:
+        assert isinstance(self.group, Cluster)
         node = self.group.nodes[k - 1]
         if self.case == "log-stalls":
             path = os.path.join(self.folder, f"log{k}.pipe")
@@ -130,6 +131,7 @@ class EddyUnderTest(Eddy):
 
     def penalised(self, nodes: list[int]) -> set[str]:
         # The wrapper gives eddyctl the nodes' view of names.
+        assert isinstance(self.group, Cluster)
         node = self.group.nodes[nodes[0] - 1]
         wrapper = node.wrapper if self.case == "no-dns" else ()
         command = [*wrapper, os.path.join(self.bin, "eddyctl"), "leader", "list", "--json", "--node", node.address]
