@@ -63,7 +63,7 @@ void ExamineBackups(Diagnosis* diagnosis, const nlohmann::ordered_json& recovery
   const std::string good =
       view.record.made
           ? view.Say()
-          : fmt::format("note: {}. To make backups: eddyctl backup run DIR", view.Say());
+          : fmt::format("note: {}. The command 'backup run' makes backups", view.Say());
   diagnosis->Subject("backups", good, [&](std::string& /*good*/) {
     ExamineBackupRecord(diagnosis, view);
     ExamineDepartedHistory(diagnosis, view.record, recovery);
