@@ -31,6 +31,13 @@ Duration WithoutLoopStalls(Duration stalled, const wire::StallTimes& peer) {
   return std::max(stalled - 2 * peer.loop, Duration{});
 }
 
+// Under a constant delay, no round trip is shorter than the stalls. Under heavy loss, hardly any is
+// quick by a fixed measure.
+bool IsShorterThanStalls(Duration round_trip, const StallWindow& stalls) {
+  return round_trip > Duration{} &&
+         round_trip * static_cast<Duration::rep>(stalls.count()) < stalls.Total() * 2 / 3;
+}
+
 int CountLinkRound(int rounds, bool holds) {
   return holds ? std::min(rounds + 1, kLinkRoundsToConfirm) : 0;
 }
@@ -44,6 +51,7 @@ void LinkMonitor::NoteNotice(MonotonicTime now, PeerIndex peer, const wire::Node
   Link& link = links_[peer];
   link.times = times;
   link.heard_at = now;
+  link.was_quick |= IsShorterThanStalls(round_trip, link.stalls);
   if (round_trip >= Patience()) Watch(now, &link);
   if (round_trip < kLinkStallMin / 2) {
     link.slow_since.reset();
@@ -69,7 +77,8 @@ void LinkMonitor::NotePong(MonotonicTime now, PeerIndex peer) {
   if (found == links_.end() || !found->second.ping) return;
   Link& link = found->second;
   EndWait(now, &link);
-  link.was_quick |= now - link.ping->sent_at < Patience() / 2;
+  const Duration round_trip = now - link.ping->sent_at;
+  link.was_quick |= round_trip < Patience() / 2 || IsShorterThanStalls(round_trip, link.stalls);
   link.ping.reset();
   link.ping_at = now + kLinkPingPause;
 }
