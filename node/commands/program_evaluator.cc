@@ -164,6 +164,11 @@ void ProgramEvaluator::AllowGuesses(Run& run, types::Overlay* overlay, Guesses* 
     guesses->bytes += record.size();
     guesses->keys.push_back({std::string(key), storage::RecordDigest(record)});
     guesses->suffice &= !storage::HasChunks(record);
+    // OpenRecords refuses a locked key.
+    if (const RestoreLocks& locks = node_.buckets.restore_locks(); !locks.empty()) {
+      guesses->suffice &=
+          locks.CheckKeys(run.coordination().bucket, {std::string(key)}).has_value();
+    }
     return storage::DecodeRecord(record).value_or(lattice::Record());
   });
   if (!read_local_ || run.coordination().one_order) return;

@@ -235,6 +235,11 @@ void Transactions::Advance(OpContext& context, TransactionOp& transaction) {
 void Transactions::RunProgram(OpContext& context, TransactionOp& transaction) {
   types::Overlay::Records records;
   for (const TransactionOp::Key& key : transaction.keys()) {
+    // The client's node has checked only the keys that a script declares.
+    if (const RestoreLocks& locks = node_.buckets.restore_locks();
+        !locks.empty() && !locks.CheckKeys(transaction.coordination().bucket, {key.name})) {
+      return transaction.Refuse(KeyIsBeingRestored());
+    }
     auto record = storage::DecodeRecord(key.record);
     if (!record) return transaction.Refuse(record.error());
     if (KeyTrial* const trial = transaction.TrialOf(key.name)) trial->Rewind();
