@@ -25,6 +25,7 @@
 #include "server/insight/recovery_window.h"
 #include "server/insight/regions.h"
 #include "server/insight/repair.h"
+#include "server/insight/restore_verdict.h"
 #include "server/insight/safety.h"
 #include "server/insight/tasks.h"
 #include "server/insight/transfers.h"
@@ -127,8 +128,9 @@ AdminAnswer StatusOfAll(const ClusterSubject& subject, const Json& arguments,
   view.backups = insight::BackupView::OfProcesses(shown);
   if (view.backups && BucketNamingOf(arguments) == BucketNaming::kHidden)
     view.backups->HideDetails();
-  const insight::ClusterVerdict verdict =
+  insight::ClusterVerdict verdict =
       insight::JudgeCluster(view.layout, view.members, RulesOfSubject(subject, arguments));
+  insight::JudgeRestores(view.restores, &verdict.health);
   const insight::Safety& safety = verdict.safety;
   Json said = insight::ToJson(view, verdict);
   said["said_by"] = subject.status.name;

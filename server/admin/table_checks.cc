@@ -60,6 +60,22 @@ Status CheckBuiltInParent(const ProcessSubject& process, const cluster::Settings
   return process.buckets.Find(kBuiltInParent).n_before ? process.cluster.MayMoveData() : Status();
 }
 
+// The restore would continue in another table of that name, as if that had its earlier items.
+Status CheckRestoredTablesStay(const cluster::Settings& before, const cluster::Settings& next) {
+  for (const insight::RestoreRecord& restore : RestoresOf(next)) {
+    for (const std::string& table : restore.targets.tables) {
+      const std::string name = std::string(insight::kTableSettingPrefix) + table;
+      if (!restore.LocksTable(table) || before.Find(name) == nullptr || next.Find(name) != nullptr)
+        continue;
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("table {} is being restored from a backup: wait for that, or end it "
+                              "with 'eddyctl backup abandon {}'",
+                              table, restore.id));
+    }
+  }
+  return {};
+}
+
 // Requires that the table names a stream.
 Status CheckStreamOf(const insight::Table& table, const cluster::Settings& next,
                      const node::BucketTable& buckets) {
@@ -107,6 +123,7 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
   if (PlacesTables(buckets) && process.buckets.uses_built_in_parent()) {
     unused->erase(std::string(kBuiltInParent));
   }
+  if (Status ok = CheckRestoredTablesStay(process.cluster.settings(), next); !ok) return ok;
   if (Status ok = CheckStreams(next, unused); !ok) return ok;
   size_t count = 0;
   for (const auto& [name, value] : next.values()) {

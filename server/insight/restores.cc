@@ -87,7 +87,18 @@ bool CompletesRestore(const RestoreRecord& next, const RestoreRecord& earlier, W
   if (next.mode < earlier.mode) return false;
   if (next.id == earlier.id) return true;
   if (!next.targets.Includes(earlier.targets)) return false;
-  return next.is_exact() || (!earlier.has_locks() && !earlier.IsRunningAt(now));
+  if (earlier.has_locks()) return next.is_exact();
+  return next.mode >= RestoreRecord::Mode::kOverwrite || !earlier.IsRunningAt(now);
+}
+
+// `is_recorded`: an earlier run of `next` has been admitted, perhaps beside `other`.
+bool IsInWayOfRestore(const RestoreRecord& next, bool is_recorded, const RestoreRecord& other,
+                      WallTime now) {
+  if (!next.targets.Overlaps(other.targets)) return false;
+  if (next.is_exact() || other.is_exact()) return true;
+  if (other.has_locks() && (!is_recorded || other.id == next.id)) return true;
+  return std::min(next.mode, other.mode) == RestoreRecord::Mode::kOverwrite &&
+         other.IsRunningAt(now);
 }
 
 }  // namespace
@@ -163,6 +174,7 @@ Status AdmitRestore(RestoreRecord* restore, WallTime now, Restores* restores) {
   RestoreRecord next = *restore;
   // What it locks must become whole, so only a record can prove that keys are done.
   uint64_t done = next.has_locks() ? 0 : UINT64_MAX;
+  const bool is_recorded = std::ranges::count(*restores, next.id, &RestoreRecord::id) > 0;
   Restores others;
   for (const RestoreRecord& earlier : *restores) {
     if (CompletesRestore(next, earlier, now)) {
@@ -172,7 +184,7 @@ Status AdmitRestore(RestoreRecord* restore, WallTime now, Restores* restores) {
       next.new_tables.insert(earlier.new_tables.begin(), earlier.new_tables.end());
       if (!next.is_exact())
         next.held_keys.insert(earlier.held_keys.begin(), earlier.held_keys.end());
-    } else if (next.targets.Overlaps(earlier.targets) && (next.is_exact() || earlier.has_locks())) {
+    } else if (IsInWayOfRestore(next, is_recorded, earlier, now)) {
       const RestoreView view = RestoreView::Of(earlier, now);
       return Fail(Code::kConflict,
                   fmt::format("nothing was restored: {}. {}", view.Say(), view.Advice()));

@@ -279,6 +279,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"now_common_format", "Newest disk format that the members may write."},
     {"now_newest_format", "Newest disk format that this node reads."},
     {"now_upgrade_held", "1 while an upgrade waits for 'eddyctl upgrade finish'."},
+    {"now_unfinished_restores", "Restores that are running, or have stopped before their end."},
     {"now_requests_before_restore",
      "Requests that an exact restore waits for, because they began before it."},
     {"now_lost_buckets",

@@ -9,6 +9,7 @@
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/bucket_rules.h"
+#include "server/config/cluster_buckets.h"
 #include "server/detached_call.h"
 #include "server/memory/allocator.h"
 #include "server/monitor/node_metrics.h"
@@ -374,6 +375,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_newest_format", storage::kFormatVersion);
   add("now_upgrade_held", parts_.cluster.IsUpgradeHeld() ? 1 : 0);
   add("now_lost_buckets", shard.node().buckets().CountLost());
+  add("now_unfinished_restores", RestoresOf(parts_.cluster.settings()).size());
   add("now_requests_before_restore", shard.RequestsBeforeRestore());
   const storage::UndoLog& undo = shard.undo();
   const storage::HistoryClock& history = undo.state().clock;

@@ -14,7 +14,7 @@ async function lookAtSettings() {
   for (const each of settings.made ?? []) for (const change of each.changes) made.set(change.name, each);
   const shown = (value) => (value !== null && typeof value === 'object' ?
     h('ul', {class: 'pairs'}, Object.entries(value).map(([name, of]) => h('li', {}, name, ' ', h('b', {}, typeof of === 'string' ? of : JSON.stringify(of))))) : String(value));
-  const shownValues = Object.entries(settings.values).filter(([name]) => !isInternalSetting(name) && name !== 'lost_buckets' && !name.startsWith('table/'));
+  const shownValues = Object.entries(settings.values).filter(([name]) => !isInternalSetting(name) && name !== 'lost_buckets' && !/^(table|record)\//.test(name));
   render($('settings-all'), settings.values, () => [
     shownValues.length === 0 ? h('p', {}, 'All buckets use the default settings, and no users are defined.') : h('div', {class: 'wide'}, h('table', {class: 'settings'}, h('thead', {}, h('tr', {}, ['Applies to', 'Settings', 'Last changed'].map((name) => h('th', {scope: 'col'}, name)))),
       h('tbody', {}, shownValues.map(([name, {value}]) => h('tr', {},

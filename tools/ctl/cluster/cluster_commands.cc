@@ -15,6 +15,7 @@
 #include "server/insight/leaders.h"
 #include "server/insight/liveness.h"
 #include "server/insight/regions.h"
+#include "server/insight/restore_verdict.h"
 #include "server/insight/safety.h"
 #include "server/insight/upgrade.h"
 #include "tools/ctl/admin_json.h"
@@ -180,8 +181,9 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto view = Look(global);
   if (!view) return output.Fail(view.error());
-  const insight::ClusterVerdict verdict = insight::JudgeCluster(
+  insight::ClusterVerdict verdict = insight::JudgeCluster(
       view->layout, view->members, AskBucketRules(global, view->first, view->members));
+  insight::JudgeRestores(view->restores, &verdict.health);
   const insight::Health& health = verdict.health;
   const size_t table_count = output.quiet() && !output.json()
                                  ? 0
@@ -205,7 +207,10 @@ ExitCode ShowStatus(const GlobalOptions& global) {
   }
   const bool healthy = std::ranges::all_of(view->members, &insight::NodeView::ready) &&
                        health.partitions_impaired == 0 && !HasCutLink(view->members);
-  return healthy ? ExitCode::kOk : ExitCode::kUnhealthy;
+  const bool is_locked = std::ranges::any_of(view->restores, [](const insight::RestoreView& each) {
+    return !each.is_running && !each.locked.empty();
+  });
+  return healthy && !is_locked ? ExitCode::kOk : ExitCode::kUnhealthy;
 }
 
 // Of the one node that was named: what a container's health check asks.
