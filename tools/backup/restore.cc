@@ -61,6 +61,10 @@ Error WrittenDuringRestore() {
           "again with --overwrite"};
 }
 
+Error BucketIsClosed() {
+  return {Code::kInvalidArgument, "its bucket is closed: set closed=false first"};
+}
+
 Error RestoreWasCutShort() {
   return {Code::kTimeout,
           "an unfinished restore of the key cannot be continued: restore again in two minutes, "
@@ -673,7 +677,7 @@ void Restore::Clear(const WorkPointer& work) {
   if (work->is_cleared) return Refuse(work, WrittenDuringRestore());
   // It would take the delete, and refuse the value.
   if (options_.buckets_now.Closed(work->bucket)) {
-    return Refuse(work, {Code::kInvalidArgument, "its bucket is closed: set closed=false first"});
+    return Refuse(work, BucketIsClosed());
   }
   // So would a full disk.
   const auto probe = std::make_shared<Work>();
@@ -900,6 +904,12 @@ void Restore::Close(const WorkPointer& work, uint64_t bytes) {
       !work->is_expired && work->has_elements) {
     work->error = Error{Code::kUnavailable,
                         "the key has changed while it was being restored: continue the restore"};
+  }
+  // Otherwise it would fail when all targets are locked.
+  if (is_last && options_.exact && options_.dry_run && !work->error && work->outcome &&
+      work->outcome != KeyOutcome::kEqual && !work->WasEqual() && !work->rules.is_item &&
+      options_.buckets_now.Closed(work->bucket)) {
+    work->error = BucketIsClosed();
   }
   --work->open;
   --records_under_way_;

@@ -58,7 +58,7 @@ class ExactRestoreTest(unittest.TestCase):
         wait_until(lambda: int(self.clients[1].ask("TIME")[0]) >= now + seconds, "the node to use the new time")
 
     def assert_refused(self, number, *command):
-        with self.assertRaisesRegex(RespError, "TRYAGAIN.*is being restored"):
+        with self.assertRaisesRegex(RespError, "TRYAGAIN.*is being restored", msg=f"database {number}"):
             self.clients[number].ask(*command)
 
     def create_table(self, name, items):
@@ -99,7 +99,10 @@ class ExactRestoreTest(unittest.TestCase):
         for command in ("status", "doctor", "tasks"):
             said = " ".join(self.node.ctl(command).stdout.decode().split())
             self.assertRegex(said, f"has stopped unfinished.*--continue-from.*backup abandon {restore['id']}")
-        for words in (("tasks", "wait"), ("backup", "restore", self.backups)):
+        self.assertEqual(self.node.ctl("status").returncode, harness.UNHEALTHY)
+        self.assertEqual((self.node.admin("cluster.status")["verdict"], self.node.counter("now_unfinished_restores")), ("impaired", 1))
+        self.back_up()  # of half of the work
+        for words in (("tasks", "wait"), ("backup", "restore", self.backups), ("backup", "restore", self.backups, "--exact", "--yes")):
             self.assertEqual(self.node.ctl(*words).returncode, harness.REFUSED)
         self.ctl(*shlex.split(restore["continue"].replace("--rate 2", ""))[1:])
         self.assertEqual((redis.ask("LLEN", "jobs"), self.restores()), (JOBS, []))
@@ -133,11 +136,21 @@ class ExactRestoreTest(unittest.TestCase):
         self.back_up()
         with self.slow_restore("--table", "orders", "--as", "copy", "--timeout", "2s") as process:
             wait_until(lambda: "copy" in self.ctl("table", "list"), "the table")
+            with self.assertRaisesRegex(AssertionError, "is being restored"):
+                self.node.dynamodb("DeleteTable", {"TableName": "copy"})
             words = shlex.split(self.restores()[0]["abandon"])[1:]
             self.assertIn(b"deletes table copy", self.node.ctl(*words).stderr)
             self.ctl(*words, "--yes")
             self.assertEqual(process.wait(60), harness.PARTIAL)
         self.assertEqual((self.node.dynamodb("ListTables", {})["TableNames"], self.restores()), (["orders"], []))
+
+    def test_a_closed_bucket_that_differs_is_refused_before_anything_is_locked(self):
+        self.ask_all("SET", "key", "old")
+        self.back_up()
+        self.ask_all("SET", "key", "new")
+        self.ctl("bucket", "set", "redis:3", "closed=true")
+        self.assertIn(b"closed=false", self.node.ctl("backup", "restore", self.backups, "--exact", "--yes").stderr)
+        self.assertEqual(self.ask_all("GET", "key"), [b"new"] * 3)
 
     def test_a_huge_collection_is_compared_by_its_content(self):
         redis = self.clients[1]
@@ -193,6 +206,22 @@ class ExactRestoreTest(unittest.TestCase):
         self.assertEqual(json.loads(done(ended))["settings_restored"], [])
         self.assertIn(b"only database 0", ended.stderr)
         self.assertEqual(self.node.get("key", "--bucket", "redis:5"), "value")
+
+
+class CutOffNodeTest(unittest.TestCase):
+    def test_the_restore_uses_the_other_nodes(self):
+        cluster = self.enterContext(Cluster(3, ("--enable-fault-injection",)))
+        cut, node, _ = cluster.nodes
+        backups, values = os.path.join(cluster.folder, "backups"), {f"key{number}": "old" for number in range(20)}
+        node.put_new(values)
+        done(node.ctl("bucket", "set", "default", "r=1"))
+        done(node.ctl("backup", "create", backups))
+        cut.admin("fault.set", rules=[{"peer": name, "drop": True} for name in ("n2", "n3")])
+        wait_until(lambda: [sum(member["reachable"] for member in each.admin("cluster.show")["members"]) for each in cluster.nodes]
+                   == [1, 2, 2], "the nodes to notice")
+        node.put_new(dict.fromkeys([*values, "later"], "mistake"))
+        report = json.loads(done(cut.ctl("backup", "restore", backups, "--exact", "--yes", "--json", "--node", node.address)))
+        self.assertEqual((report["back"], report["removed"]), (20, 1))
 
 
 if __name__ == "__main__":

@@ -127,6 +127,7 @@ class LostPartitionsTest(unittest.TestCase):
         self.assertIn("cannot be listed", self.said("export", "--bucket", VOTED))
         self.ctl("keys", "--bucket", VOTED, code=REFUSED)
         self.assertIn("stays linearizable", self.said("bucket", "set", f"redis:{LOGGED}", "log=false"))
+        self.assertIn("which --exact would delete", self.said("backup", "restore", self.backups, "--bucket", VOTED, "--exact", "--yes"))
         self.ctl("backup", "prune", self.backups, "--keep", "1")
         (before_loss,) = re.findall(r"from before the loss: .*? --backup (\S+)",
                                     self.said("backup", "restore", self.backups, "--bucket", f"redis:{LOGGED}"))

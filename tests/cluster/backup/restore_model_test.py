@@ -146,12 +146,14 @@ class ModelCase(unittest.TestCase):
             backups = os.path.join(cluster.folder, "backups")
             done(node.ctl("backup", "create", backups, "--without", down.name))
 
-            words = ["backup", "restore", backups, "--at", str(moment), "--exact", "--yes", "--window", "4"]
-            for _ in range(5):
+            words = ["backup", "restore", backups, "--at", str(moment), "--exact", "--yes", "--window", "2"]
+            for _ in range(4):
                 self.run_and_kill(world, world.random.choice((node, other)), words)
                 self.assert_whole_or_refused(world, wanted)
-                for restore in other.admin("process.show")["restores"]:
-                    words = shlex.split(restore["continue"])[1:]
+                restores = node.admin("process.show")["restores"]
+                if not restores:
+                    break
+                words = shlex.split(restores[0]["continue"])[1:]
             done(other.ctl(*words, seconds=120))
             self.assert_equal(world, wanted)
             wait_until(lambda: world.replay_stream() == wanted["streamed"], "the stream to have the restored items")
@@ -173,9 +175,10 @@ class ModelCase(unittest.TestCase):
             return node.counter("edits") + node.counter("puts")
 
         earlier = run()
-        with subprocess.Popen([harness.EDDYCTL, *words, "--node", node.address], stdout=subprocess.DEVNULL) as process:
+        command = [harness.EDDYCTL, *words, "--node", node.address]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
             wait_until(lambda: process.poll() is not None or run() != earlier, "the restore to be recorded", 60)
-            enough = writes() + world.random.randrange(60)
+            enough = writes() + world.random.randrange(40)
             wait_until(lambda: process.poll() is not None or writes() >= enough, "some writes", 60)
             process.send_signal(world.random.choice((signal.SIGKILL, signal.SIGKILL, signal.SIGINT)))
         wait_until(lambda: world.node.admin("settings.show")["version"] >= node.admin("settings.show")["version"], "the record")

@@ -97,7 +97,7 @@ class WholeClusterTest(RestoreCase):
             node = cluster.nodes[0]
             slow = cluster.launch([harness.EDDYCTL, "backup", "restore", self.backups, "--node", node.address, "--rate", "20"],
                                   os.path.join(self.folder, "log"))
-            harness.wait_until(lambda: done(node.ctl("keys", "--bucket", "redis")), "the first keys")
+            harness.wait_until(lambda: node.counter("restores"), "the first keys")
             slow.kill()
             slow.wait()
             self.restore(node, source=self.backups)

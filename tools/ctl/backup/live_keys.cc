@@ -1,5 +1,6 @@
 #include "tools/ctl/backup/live_keys.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/database_properties.h"
@@ -26,11 +27,14 @@ Result<std::set<std::string>> LiveKeys::Buckets(const BucketChoice& choice) cons
     if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
     if (*state == KeySource::State::kEnd) break;
   }
+  const auto down =
+      std::ranges::count(CurrentMembers(status_), false, &wire::MemberStatus::reachable);
+  if (std::ssize(keys.left_out()) > down) return Fail(Code::kUnavailable, keys.left_out().back());
   std::erase_if(buckets, [&](const std::string& bucket) { return !choice.Contains(bucket); });
   return buckets;
 }
 
-Status LiveKeys::List(const std::string& bucket, const Take& take) {
+Status LiveKeys::List(const std::string& bucket, std::optional<uint8_t> r, const Take& take) {
   if (IsOrderedBucket(bucket)) return ListItems(bucket, take);
   const auto layout = client::LayoutOf(status_);
   if (!layout) return std::unexpected(layout.error());
@@ -42,6 +46,7 @@ Status LiveKeys::List(const std::string& bucket, const Take& take) {
     std::vector<wire::ClientReply> pages(requests.size());
     for (size_t i = 0; i < requests.size(); ++i) {
       requests[i].restore_run = run_;
+      requests[i].quorum.r = r;
       client_.Submit(std::move(requests[i]),
                      [&pages, i](wire::ClientReply page) { pages[i] = std::move(page); });
     }

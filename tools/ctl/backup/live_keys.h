@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,8 +29,8 @@ class LiveKeys {
 
   // All chosen buckets that may have keys.
   [[nodiscard]] Result<std::set<std::string>> Buckets(const BucketChoice& choice) const;
-  // Of a bucket, or of the bucket of a table's items, as a read quorum has them.
-  [[nodiscard]] Status List(const std::string& bucket, const Take& take);
+  // Of a bucket, or of the bucket of a table's items, as a read quorum or `r` replicas have them.
+  [[nodiscard]] Status List(const std::string& bucket, std::optional<uint8_t> r, const Take& take);
 
  private:
   Status ListItems(const std::string& bucket, const Take& take);

@@ -22,6 +22,7 @@
 #include "tools/ctl/backup/restore_plan.h"
 #include "tools/ctl/backup/restore_report.h"
 #include "tools/ctl/backup/restore_source.h"
+#include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"
@@ -48,6 +49,33 @@ Result<uint64_t> TokenFrom(const std::string& text) {
 uint64_t CommonFormatIn(const wire::NodeStatus& status) {
   const auto format = std::ranges::find(status.counters, "now_common_format", &wire::Counter::name);
   return format == status.counters.end() ? 0 : format->value;
+}
+
+// A member that is slow or cut off from its peers still accepts requests, and lets them time out.
+// If there is one, everything goes through the other given nodes, which route around it.
+Routing AvoidUnfitMembers(GlobalOptions* global) {
+  const auto is_unfit = [](const Result<wire::NodeStatus>& status) {
+    if (!status) return false;
+    const std::vector<wire::MemberStatus> members = CurrentMembers(*status);
+    return status->penalty != wire::NodeStatus().penalty ||
+           2 * std::ranges::count_if(members, &wire::MemberStatus::reachable) <=
+               std::ssize(members);
+  };
+  const auto entry = AskStatus(*global);
+  if (!entry) return Routing::kReplicas;
+  std::vector<client::Address> members;
+  for (const wire::MemberStatus& member : CurrentMembers(*entry))
+    members.push_back(AddressOf(member));
+  if (std::ranges::none_of(AskStatusOfAll(*global, members), is_unfit)) return Routing::kReplicas;
+  std::vector<std::string> fit;
+  GlobalOptions one = *global;
+  for (const std::string& node : global->nodes) {
+    one.nodes = {node};
+    if (const auto status = AskStatus(one); status && !is_unfit(status)) fit.push_back(node);
+  }
+  if (fit.empty()) return Routing::kReplicas;
+  global->nodes = std::move(fit);
+  return Routing::kGivenNodes;
 }
 
 // The last second that the chosen backup covers.
@@ -165,6 +193,25 @@ class RestoreWork {
     return {};
   }
 
+  // The preview and the question may have taken long.
+  Status ReviewSettings() const {
+    const auto settings = AskSettings(global_);
+    if (!settings) return std::unexpected(settings.error());
+    for (const std::string& table : plan_->record().new_tables) {
+      if (!FindSetting(*settings, std::string(insight::kTableSettingPrefix) + table).there)
+        continue;
+      return Fail(Code::kConflict, fmt::format("no keys were restored: a client has just created "
+                                               "table {}. Run the command again to restore into it",
+                                               table));
+    }
+    if (settings->value("version", uint64_t{0}) == 0) {
+      output_.Note(
+          "The record of this restore is the cluster's first setting. From now on, change bucket "
+          "properties with 'eddyctl bucket set', and not in configuration files.");
+    }
+    return {};
+  }
+
   // A restore that is not exact also runs where the cluster cannot record it.
   Status BeginRecord() {
     const std::vector<wire::MemberStatus> members = CurrentMembers(status_);
@@ -175,7 +222,8 @@ class RestoreWork {
     } else if (2 * reachable <= std::ssize(members) && !flags_.options.exact) {
       begun = Fail(Code::kUnsupported, "that needs a majority of the members");
     } else {
-      begun = recorder_.emplace(global_, clock_).Begin(plan_->record());
+      begun = ReviewSettings();
+      if (begun) begun = recorder_.emplace(global_, clock_).Begin(plan_->record());
     }
     if (begun) {
       flags_.options.run = plan_->record().run;
@@ -201,6 +249,9 @@ class RestoreWork {
   Result<RestoredKeys> RestoreKeys() {
     RestoreOptions& options = flags_.options;
     Status ready = recorder_ ? recorder_->AwaitLocks() : Status();
+    if (!ready && !recorder_->Record().has_locks()) ready = Status();
+    // All data is still as it was, so nothing has to stay locked.
+    if (!ready && plan_->replaced().empty() && recorder_->Finish()) recorder_.reset();
     if (ready) ready = plan_->CreateTables();
     if (!ready) return Fail(ready.error().code, "no keys were restored: " + ready.error().text);
     if (options.exact) completion_.regions = recorder_->AwaitRegions();
@@ -230,7 +281,7 @@ class RestoreWork {
   }
 
   Result<wire::NodeStatus> ReachCluster() {
-    auto client = OpenClient(global_, Routing::kReplicas, flags_.options.window + 1);
+    auto client = OpenClient(global_, AvoidUnfitMembers(&global_), flags_.options.window + 1);
     if (!client) return std::unexpected(client.error());
     client_ = std::move(*client);
     // Before anything is read: where nobody answers, one clear error and not one a record.
@@ -259,6 +310,13 @@ class RestoreWork {
   Result<std::vector<std::string>> FindOverwritten() {
     std::vector<std::string> losses;
     if (!flags_.options.overwrite) return losses;
+    if (const auto moment = flags_.options.moment; moment && !flags_.at && flags_.id.empty()) {
+      const uint64_t made = UnixSecondOf(*moment);
+      output_.Note(
+          fmt::format("This uses the newest backup, made {} ago. If the mistake is older, choose "
+                      "another with --backup.",
+                      FormatSeconds(std::max(UnixSecondOf(clock_.Now()), made) - made)));
+    }
     LiveKeys live(global_, status_, client_.get(), flags_.options.run);
     auto keys = RunPass(DryOptions(), {.from = from_, .live = &live});
     if (!keys) return std::unexpected(keys.error());
@@ -273,9 +331,14 @@ class RestoreWork {
           keys->listed.error().code,
           "nothing was restored: the keys could not be listed: " + keys->listed.error().text);
     }
+    if (flags_.options.exact && keys->counts.refused > 0) {
+      return Fail(Code::kConflict,
+                  "nothing was restored: these keys cannot be restored, for the reasons above: " +
+                      keys->account.Examples(KeyOutcome::kFailed));
+    }
     if (keys->counts.failed > 0) {
       return Fail(Code::kUnavailable,
-                  "nothing was restored: --overwrite could not read some keys. Check 'eddyctl "
+                  "nothing was restored: some keys could not be read. Check 'eddyctl "
                   "status', and that all nodes have the version of this eddyctl");
     }
     const auto add = [&](const KeyAccount& account, KeyOutcome outcome, std::string_view action) {
@@ -305,12 +368,19 @@ class RestoreWork {
     return losses;
   }
 
+  bool LocksFailedKeys(const RestoredKeys& keys) const {
+    if (!recorder_) return false;
+    const insight::RestoreRecord record = recorder_->Record();
+    return record.is_exact() || !record.held_keys.empty() ||
+           (keys.failed_items > 0 && !record.new_tables.empty());
+  }
+
   ExitCode Complete(RestoredKeys keys) {
     const auto began = std::chrono::steady_clock::now();
     const bool is_whole = keys.complete && keys.counts.failed == 0;
     // Another run would not help the refused keys, but what is locked must not open without them.
     const bool is_over = is_whole || (keys.complete && keys.counts.failed == keys.counts.refused &&
-                                      !(recorder_ && recorder_->Record().has_locks()));
+                                      !LocksFailedKeys(keys));
     // First, because nothing shows that they are due once the lost buckets are reopened.
     completion_.indexes = plan_->BeginRebuilds(is_over);
     if (is_whole && completion_.indexes && !source_.LacksMachines(plan_->buckets_then())) {
@@ -355,7 +425,7 @@ class RestoreWork {
     return output_.Fail(error, Interrupted() ? ExitCode::kInterrupted : code, details);
   }
 
-  const GlobalOptions& global_;
+  GlobalOptions global_;
   const Output& output_;
   RestoreFlags flags_;
   RestoreSource source_;

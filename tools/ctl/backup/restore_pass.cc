@@ -67,7 +67,8 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
   if (scope_.recorder != nullptr && !is_exact) options.holder = &held_.emplace(scope_.recorder);
   Restore restore(
       std::move(options),
-      [client](wire::ClientRequest request, Restore::Done done) {
+      [this, client](wire::ClientRequest request, Restore::Done done) {
+        request.quorum.r = plan_.ReadQuorumOf(request.bucket);
         client->Submit(std::move(request), std::move(done));
       },
       [this](const std::string& key, const Error& error) { ShowFailed(key, error); });
@@ -96,9 +97,10 @@ Status RestorePass::SendAbsent(client::Client* client, Restore* restore) {
       live_by_saved[table.Bucket()] = *live;
   }
   for (const auto& each : live_by_saved) {
-    Status listed = scope_.live->List(each.second, [&](const std::vector<std::string>& keys) {
-      return SendAbsentAmong(each.first, keys, client, restore);
-    });
+    Status listed = scope_.live->List(each.second, plan_.ReadQuorumOf(each.second),
+                                      [&](const std::vector<std::string>& keys) {
+                                        return SendAbsentAmong(each.first, keys, client, restore);
+                                      });
     if (!listed) return listed;
   }
   return {};
@@ -230,6 +232,7 @@ bool RestorePass::IsLost(const std::string& key) const {
 }
 
 void RestorePass::ShowFailed(const std::string& key, const Error& error) {
+  if (storage::IsOrderedKey(key)) ++keys_.failed_items;
   if (shown_++ >= kRestoreShownMax) return;
   progress_.Hide();
   output_.Aside(fmt::format("{}: {}: {}", NameOf(key), CodeName(error.code), error.text));

@@ -27,10 +27,11 @@ struct RestoredKeys {
   RestoreCounts counts;
   KeyAccount account;
   UnfilledKeys unfilled;
-  KeyAccount later;                         // as Restore::later
-  Status listed;                            // whether all of those were found
-  uint64_t withheld = 0;                    // because of their regions
-  uint64_t refused_items = 0;               // of tables that are not restored
+  KeyAccount later;            // as Restore::later
+  Status listed;               // whether all of those were found
+  uint64_t withheld = 0;       // because of their regions
+  uint64_t refused_items = 0;  // of tables that are not restored
+  uint64_t failed_items = 0;
   std::set<std::string> equal_collections;  // found by a dry run
   std::optional<uint64_t> continue_from;    // the first token with work left
   std::chrono::steady_clock::duration elapsed{};

@@ -14,6 +14,7 @@
 #include "base/ordered_bucket.h"
 #include "base/text.h"
 #include "base/words.h"
+#include "ring/machine.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -21,6 +22,7 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/data/occupied_buckets.h"
+#include "tools/ctl/session.h"
 #include "tools/tables/table_api.h"
 #include "wire/restore_request.h"
 
@@ -79,7 +81,8 @@ Status RestorePlan::Make(const wire::NodeStatus& status, uint64_t from, WallTime
     scope.keep = true;
   }
   record_ = RecordOfRestore(flags_, source_);
-  insight::Restores restores = RestoresIn(cluster_.current());
+  const insight::Restores restores = RestoresIn(cluster_.current());
+  buckets_now_ = BucketSettings(BucketPropertiesIn(cluster_.current()));
   continues_ = flags_.continue_from ||
                std::ranges::count(restores, record_.id, &insight::RestoreRecord::id) > 0;
   lost_ = LostBucketsIn(cluster_.current());
@@ -112,30 +115,85 @@ Status RestorePlan::Make(const wire::NodeStatus& status, uint64_t from, WallTime
   if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin); !planned) return planned;
   if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
   tables_->Plan(cluster_.current(), cluster_.plan());
-  if (Status possible = CheckExact(); !possible) return possible;
+  if (Status planned = PlanRecord(status, from, now); !planned) return planned;
+  return flags_.options.exact ? CheckExact() : CheckTableCopy(status);
+}
+
+Status RestorePlan::PlanRecord(const wire::NodeStatus& status, uint64_t from, WallTime now) {
+  for (const wire::MemberStatus& member : CurrentMembers(status)) {
+    if (member.weight > 0) machines_[member.region].emplace(ring::MachineOf(member.name));
+  }
   record_.targets = Targets();
   record_.new_tables = tables_->missing();
-  // The keys that an earlier run has written have aged since, while nobody could use them.
-  record_.token = flags_.options.exact && flags_.options.shift_expiry ? 0 : from;
+  // The keys of an earlier run have aged since, or may have got the writes of a region that was
+  // cut off.
+  const bool begins_anew =
+      flags_.options.exact && (flags_.options.shift_expiry || machines_.size() > 1);
+  record_.token = begins_anew ? 0 : from;
   insight::RestoreRecord admitted = record_;
+  replaced_ = RestoresIn(cluster_.current());
+  insight::Restores restores = replaced_;
   if (Status free = insight::AdmitRestore(&admitted, now, &restores); !free) return free;
   first_token_ = admitted.token;
-  return flags_.options.exact ? Status() : CheckTableCopy(status);
+  std::erase_if(replaced_, [&](const insight::RestoreRecord& each) {
+    return std::ranges::count(restores, each.run, &insight::RestoreRecord::run) > 0;
+  });
+  for (const insight::RestoreRecord& earlier : replaced_) {
+    if (earlier.id != record_.id)
+      output_.Aside(fmt::format("This takes the place of another: {}.",
+                                insight::RestoreView::Of(earlier, now).Say()));
+  }
+  for (const insight::RestoreRecord& earlier : RestoresIn(backup_settings_)) {
+    insight::RestoreTargets locked{.tables = earlier.new_tables};
+    for (const auto& [bucket, key] : earlier.held_keys) locked.buckets.names.insert(bucket);
+    is_half_restored_ |= SavedTargets().Overlaps(earlier.is_exact() ? earlier.targets : locked);
+  }
+  return {};
 }
 
 Status RestorePlan::CheckExact() const {
-  if (!flags_.options.exact) return {};
-  if (source_.LacksMachines(buckets_then_) || source_.is_damaged()) {
+  const BucketChoice buckets = SavedTargets().buckets;
+  const insight::LostBuckets lost = LostBucketsIn(backup_settings_);
+  const bool was_lost =
+      (buckets.is_inverted
+           ? !lost.Names().empty()
+           : std::ranges::any_of(buckets.names,
+                                 [&](const std::string& name) { return lost.Contains(name); })) ||
+      std::ranges::any_of(tables_->tables(), [&](const auto& named) {
+        return lost.Contains(ListedParent(named.second.parent));
+      });
+  if (was_lost || source_.LacksMachines(buckets_then_) || source_.is_damaged()) {
     return Fail(Code::kConflict,
                 "nothing was restored: this backup may lack keys, which --exact would delete. Use "
                 "another backup, or --overwrite");
   }
-  const std::string& bucket = flags_.copies_bucket() ? flags_.as : flags_.bucket;
-  if (bucket.empty() || !BucketSettings(BucketPropertiesIn(cluster_.current())).Closed(bucket))
-    return {};
-  return Fail(Code::kConflict, fmt::format("nothing was restored: bucket {} is closed. First run: "
-                                           "eddyctl bucket set {} closed=false",
-                                           Quoted(bucket), ShellQuoted(bucket)));
+  if (!is_half_restored_) return {};
+  return Fail(
+      Code::kConflict,
+      "nothing was restored: at that moment, another restore of this data was half done. Choose "
+      "another --backup or --at, or continue that restore if 'eddyctl status' shows it");
+}
+
+std::optional<uint8_t> RestorePlan::ReadQuorumOf(const std::string& bucket) const {
+  if (!flags_.options.exact || IsOrderedBucket(bucket) || buckets_now_.Linearizable(bucket) ||
+      buckets_now_.HasLog(bucket))
+    return std::nullopt;
+  const uint64_t own =
+      buckets_now_.TextOf(bucket, "staleness").empty() ? buckets_now_.NumberOf(bucket, "r") : 1;
+  size_t fewest = SIZE_MAX;
+  for (const auto& [region, machines] : machines_) {
+    const size_t replicas = std::min(machines.size(), buckets_now_.ReplicasIn(bucket, region));
+    if (replicas > 0) fewest = std::min(fewest, replicas);
+  }
+  if (own == 0 || fewest == SIZE_MAX || own > fewest / 2) return std::nullopt;
+  return static_cast<uint8_t>(fewest / 2 + 1);
+}
+
+insight::RestoreTargets RestorePlan::SavedTargets() const {
+  insight::RestoreTargets saved = record_.targets;
+  if (flags_.copies_bucket()) saved.buckets.names = {flags_.bucket};
+  if (!flags_.table.empty()) saved.tables = {flags_.table};
+  return saved;
 }
 
 insight::RestoreTargets RestorePlan::Targets() const {
@@ -165,9 +223,7 @@ void RestorePlan::SayLimits() const {
         "the buckets redis:0 to redis:15: name one of those, or leave out --bucket to restore "
         "all.");
   }
-  insight::RestoreTargets saved = record_.targets;
-  if (flags_.copies_bucket()) saved.buckets.names = {flags_.bucket};
-  if (!flags_.table.empty()) saved.tables = {flags_.table};
+  const insight::RestoreTargets saved = SavedTargets();
   for (const insight::RestoreRecord& earlier : RestoresIn(backup_settings_)) {
     if (!earlier.targets.Overlaps(saved)) continue;
     output_.Aside(
@@ -238,8 +294,7 @@ Status RestorePlan::PlanBucketCopy(SettingsScope* scope) {
         fmt::format("Table {} is not copied with its bucket: use --table and --as.", name));
   }
   // A database keeps its log, because its clients rely on that.
-  if (BucketSettings(BucketPropertiesIn(cluster_.current())).HasLog(copy) &&
-      !buckets_then_.HasLog(flags_.bucket)) {
+  if (buckets_now_.HasLog(copy) && !buckets_then_.HasLog(flags_.bucket)) {
     scope->keep = true;
     if (!buckets_then_.LastWriterWins(flags_.bucket) &&
         !buckets_then_.Linearizable(flags_.bucket)) {

@@ -2,7 +2,9 @@
 // first, and nothing changes before ApplyBeforeKeys. One thread.
 #pragma once
 
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +50,12 @@ class RestorePlan {
   // What the cluster is to record, and the token at which it would let the restore begin.
   const insight::RestoreRecord& record() const { return record_; }
   uint64_t first_token() const { return first_token_; }
+  // The unfinished restores whose place it takes.
+  const insight::Restores& replaced() const { return replaced_; }
+  // Whether a restore had locked some of the chosen data at the backup's moment.
+  bool is_half_restored() const { return is_half_restored_; }
+  // For reads that must not rely on one replica, which may have missed the mistake.
+  std::optional<uint8_t> ReadQuorumOf(const std::string& bucket) const;
   const SettingsPlan& settings() const { return cluster_.plan(); }
   const TableRestore& tables() const { return *tables_; }
   const insight::LostBuckets& lost() const { return lost_; }
@@ -62,6 +70,9 @@ class RestorePlan {
   Status CheckCopyIsNotLost() const;
   Status CheckExact() const;
   insight::RestoreTargets Targets() const;
+  // The same under their names in the backup.
+  insight::RestoreTargets SavedTargets() const;
+  Status PlanRecord(const wire::NodeStatus& status, uint64_t from, WallTime now);
   // Says what the restore does not cover, although the operator may expect it.
   void SayLimits() const;
   // For --table with --as: refuses a target that has items, or notes what is at stake in it.
@@ -84,7 +95,11 @@ class RestorePlan {
   std::vector<std::string> copy_losses_;
   insight::RestoreRecord record_;
   uint64_t first_token_ = 0;
-  bool continues_ = false;  // an earlier run has begun the same work
+  insight::Restores replaced_;
+  bool is_half_restored_ = false;
+  BucketSettings buckets_now_;
+  std::map<std::string, std::set<std::string>> machines_;  // that hold data, by region
+  bool continues_ = false;                                 // an earlier run has begun the same work
 };
 
 }  // namespace eddy::tools

@@ -82,7 +82,8 @@ ExitCode AbandonRestore(const GlobalOptions& global, const std::string& id, bool
   if (output.json()) {
     output.Json({{"abandoned", id}, {"warnings", losses}});
   } else {
-    output.Line(fmt::format("restore {} is abandoned; the keys that it has written stay", id));
+    for (const std::string& loss : yes ? losses : std::vector<std::string>()) output.Note(loss);
+    output.Line(fmt::format("restore {} is abandoned", id));
   }
   return ExitCode::kOk;
 }

@@ -57,8 +57,8 @@ ExitCode RestoreReport::ChooseExitCode() const {
       source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 ||
       !completion_.losses.still_lost.empty() || !source_.time().left_out().empty() ||
       (flags_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
-      !completion_.record || !completion_.regions || completion_.unfinished ||
-      !completion_.indexes || !plan_.tables().refused().empty()) {
+      plan_.is_half_restored() || !completion_.record || !completion_.regions ||
+      completion_.unfinished || !completion_.indexes || !plan_.tables().refused().empty()) {
     return ExitCode::kPartial;
   }
   return source_.is_damaged() ? ExitCode::kUnhealthy : ExitCode::kOk;
@@ -166,14 +166,15 @@ void RestoreReport::PrintLeftovers(const Output& output) const {
                      .Text());
   }
   if (const uint64_t expired = keys_.counts.expired_since; expired > 0 && !options.shift_expiry) {
+    // Clients may be back by then, so it must not undo their writes without a question.
+    CommandAgain again =
+        source_.Again().Without("--continue-from").Without("--yes").Without("--exact");
+    if (flags_.copies_bucket()) again.With("--overwrite");
     output.Aside(
         fmt::format("{} {} expired since that moment. To restore each with the time to live that "
                     "it had then: {}",
                     FormatCount(expired), expired == 1 ? "key has" : "keys have",
-                    (flags_.copies_bucket() ? OverwriteCommand() : source_.Again())
-                        .Without("--continue-from")
-                        .With("--shift-expiry")
-                        .Text()));
+                    again.With("--shift-expiry").Text()));
   }
   if (!completion_.regions) {
     output.Aside(
