@@ -134,7 +134,8 @@ class HelmTest(unittest.TestCase):
         self.assertEqual(self.execute(0, "eddyctl", "cluster", "wait").returncode, 0)
 
     def test_the_api_server_accepts_every_object_and_an_upgrade_keeps_the_secrets(self):
-        values = "backup.destination=s3://backups/eddy,backup.envSecret=aws,env.EDDY_LIMITS_OPERATIONS_MAX=2000000"
+        values = "backup.every=5m,backup.destination=s3://backups/eddy,backup.envSecret=aws"
+        values += ",env.EDDY_LIMITS_OPERATIONS_MAX=2000000"
         self.helm("install", values)
         self.admit(self.node_template())
         self.admit(self.backup_template())
@@ -149,7 +150,7 @@ class HelmTest(unittest.TestCase):
         job = self.api.call("/apis/batch/v1/namespaces/%s/jobs?dryRun=All&fieldValidation=Strict" % self.namespace,
                             yaml.safe_load(hook["manifest"]))
         self.admit(job["spec"]["template"])
-        self.helm("upgrade", values + ",replicas=5,backup.schedule=@daily,backup.keySecret=key")
+        self.helm("upgrade", values + ",replicas=5,backup.every=,backup.keySecret=key")
         self.admit(self.get("apis/batch/v1", "cronjobs", "eddy-backup")["spec"]["jobTemplate"]["spec"]["template"])
 
     def test_other_operators_get_their_objects_and_wrong_values_are_named(self):
@@ -165,7 +166,8 @@ class HelmTest(unittest.TestCase):
             self.assertIn(why, refused.stderr)
 
     def test_the_pods_form_a_cluster_that_restarts_replaces_a_volume_shrinks_and_is_backed_up(self):
-        values = "backup.destination=/backups/eddy,backup.existingClaim=backups,env.EDDY_STORAGE_MEMORY_LIMIT=256MiB,env.EDDY_PARTITIONS=16"
+        values = "backup.every=5m,backup.destination=/backups/eddy,backup.existingClaim=backups"
+        values += ",env.EDDY_STORAGE_MEMORY_LIMIT=256MiB,env.EDDY_PARTITIONS=16"
         self.helm("install", values + ",replicas=4")
         must("docker", "network", "create", "--internal", NETWORK)
         self.addCleanup(must, "docker", "network", "rm", NETWORK)

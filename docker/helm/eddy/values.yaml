@@ -69,12 +69,12 @@ backup:
   serviceAccountName: ""
   # A Secret whose entry `key` is a file of `eddyctl backup keygen`. It encrypts the backups.
   keySecret: ""
-  every: 5m
-  # How many daily backups stay, besides the recent and hourly ones.
+  # An interval, such as 5m, makes continuous backups. Without it, a job runs at the times of `schedule`.
+  every: ""
+  schedule: "17 2 * * *"
+  # How many of the job's backups stay, or how many daily ones of the continuous backups.
   keep: 7
   # More flags of `eddyctl backup run`, such as [--s3-sse, "aws:kms"].
   extraArgs: []
   # Except in an unencrypted directory, a verification needs ephemeral storage for one node's data.
   resources: {}
-  # A cron schedule, such as "17 2 * * *", replaces the continuous backups with a job that keeps the last `keep`.
-  schedule: ""

@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/component: backup
 spec:
   {{- include "eddy.pod" $ | nindent 2 }}
-  restartPolicy: {{ if .schedule }}Never{{ else }}Always{{ end }}
+  restartPolicy: {{ if not .every }}Never{{ else }}Always{{ end }}
   {{- with .serviceAccountName }}
   serviceAccountName: {{ . | quote }}
   {{- end }}
@@ -25,11 +25,11 @@ spec:
       {{- if .keySecret }}
       {{- $place = concat $place (list "--key-file" "/backup-key/key") }}
       {{- end }}
-      {{- if .schedule }}
+      {{- if not .every }}
       {{- $script := printf `eddyctl backup create "$@"; eddyctl backup verify "$@"; eddyctl backup prune "$@" --keep %d` (int .keep) }}
       command: {{ concat (list "sh" "-ec" $script "sh") $place | toJson }}
       {{- else }}
-      {{- $flags := concat (list "--every" (.every | default "5m") "--keep-daily" (int .keep)) (.extraArgs | default list) }}
+      {{- $flags := concat (list "--every" .every "--keep-daily" (int .keep)) (.extraArgs | default list) }}
       command: {{ concat (list "tini" "--" "eddyctl" "backup" "run") $place $flags | toStrings | toJson }}
       {{- end }}
       volumeMounts:
@@ -60,16 +60,16 @@ spec:
 {{- if not (or (hasPrefix "s3://" .destination) (and .existingClaim (hasPrefix "/backups" .destination))) }}
 {{- fail "backup.destination must be s3://BUCKET/PREFIX, or a directory under /backups with backup.existingClaim" }}
 {{- end }}
-{{- if and .schedule .extraArgs }}
-{{- fail "backup.extraArgs is for continuous backups: unset backup.schedule" }}
+{{- if and (not .every) .extraArgs }}
+{{- fail "backup.extraArgs is for continuous backups: set backup.every, for example to 5m" }}
 {{- end }}
-apiVersion: {{ if .schedule }}batch/v1{{ else }}apps/v1{{ end }}
-kind: {{ if .schedule }}CronJob{{ else }}Deployment{{ end }}
+apiVersion: {{ if not .every }}batch/v1{{ else }}apps/v1{{ end }}
+kind: {{ if not .every }}CronJob{{ else }}Deployment{{ end }}
 metadata:
   name: {{ include "eddy.name" $ }}-backup
   labels: {{- include "eddy.labels" $ | nindent 4 }}
 spec:
-  {{- if .schedule }}
+  {{- if not .every }}
   schedule: {{ .schedule | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
