@@ -102,10 +102,12 @@ std::vector<SimNode*> OperatedCluster::All() const {
   return all;
 }
 
-void OperatedCluster::ForgetLostLayouts() {
+void OperatedCluster::ForgetLostDecisions() {
   const ring::Layout* survivor = nullptr;
+  settings_version_ = 0;
   for (const SimNode* node : All()) {
     if (node->layouts() == nullptr) continue;
+    settings_version_ = std::max(settings_version_, node->settings().version());
     const ring::Layout& known = node->layouts()->newest();
     if (survivor == nullptr || known.version() > survivor->version()) survivor = &known;
   }

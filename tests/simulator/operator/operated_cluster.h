@@ -60,8 +60,8 @@ class OperatedCluster final : public Machines {
   std::vector<SimNode*> All() const;
   SimNode& NodeOf(NodeId id) { return At(IndexOf(id)); }
   const ring::Layout& newest() const { return newest_; }
-  // Makes newest() a layout that has survived. Requires that all nodes run or are destroyed.
-  void ForgetLostLayouts();
+  // The layouts and settings that only destroyed nodes knew. Requires that all other nodes run.
+  void ForgetLostDecisions();
   // The members of the newest layout that run, and know that they are members.
   std::vector<SimNode*> Members() const;
   // Equal for nodes that route requests alike.

@@ -322,7 +322,7 @@ class CarelessOperator {
     std::string problems;
     for (int round = 0; round < kRoundsMax && CanAct(); ++round) {
       cluster_.Pass(OperatorChecks::kNoticeMax);
-      cluster_.ForgetLostLayouts();
+      cluster_.ForgetLostDecisions();
       if (!CanAct()) break;
       problems = FollowAdvice();
       if (problems.empty() && IsSettled()) {
