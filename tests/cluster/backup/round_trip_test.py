@@ -129,7 +129,8 @@ class RoundTripTest(unittest.TestCase):
                 self.assertEqual(read(target, names), read(source, names))
             with Told(2) as target:
                 restored = target.nodes[0].ctl("backup", "restore", self.folder)
-                self.assertEqual((restored.returncode, restored.stderr), (harness.OK, b""), restored)
+                self.assertEqual(restored.returncode, harness.OK, restored)
+                self.assertRegex(restored.stderr, rb"\AThe record of this restore .*\n(.* expired since .*--shift-expiry\n)?\Z")
                 self.assertEqual(read(target, names), read(source, names))
 
     def test_other_settings_are_named_first_and_keys_still_read_as_before(self):

@@ -77,7 +77,7 @@ class IncidentTest(unittest.TestCase):
         self.kill(self.n3)
         self.ctl("cluster leave n2 --force --yes")
         wait_until(lambda: self.shown("waiting"), "the change to wait")
-        self.assertIn("eddyctl cluster cancel", self.ctl("cluster leave n3 --force --yes", code=REFUSED))
+        self.assertIn("would also start the forced removal", self.ctl("cluster leave n3 --force --yes", code=REFUSED))
         self.ctl("cluster cancel --yes")
         self.ctl("cluster leave n3 --force --yes --wait")
         self.assertEqual({each["name"] for each in self.shown("members")}, {"n1", "n2"})
