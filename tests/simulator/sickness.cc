@@ -56,7 +56,7 @@ void Sickness::SetSymptom(bool on) {
   constexpr Duration kDelay = std::chrono::milliseconds(100);  // each way
   const NodeIndex sick = *sick_;
   const Symptom symptom = plan_.symptom;
-  // Availability mends each cut once more at the end.
+  // Availability heals each cut once more at the end.
   for (const auto& [from, to] : faults_.cuts) {
     if (plan_.cut_heals) on ? network_.Mend({from}, {to}) : network_.Cut({from}, {to});
   }
