@@ -7,6 +7,7 @@
 #include "base/inline_vector.h"
 #include "base/words.h"
 #include "node/requests/inbox.h"
+#include "node/requests/write_router.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
 #include "storage/voted/voted.h"
@@ -17,6 +18,14 @@ namespace eddy::node {
 namespace {
 
 constexpr std::string_view kDeleteCommand = "DEL";
+
+// An avoided node may be healthy, and its penalty does not show whether it is slow too.
+bool IsKnownToBeSlow(const OpContext& context, PeerIndex peer) {
+  if (!context.peers.Lags(peer)) return false;
+  const wire::MemberReport* const report = context.router.leadership().ReportOf(peer);
+  return (report != nullptr && report->candidacy.penalty == wire::Penalty::kSlow) ||
+         context.peers.TimeOf(peer, Work::kWrite).usual() >= context.options.hedge_max / 4;
+}
 
 }  // namespace
 
@@ -532,7 +541,8 @@ Overwrite PutOp::FirstRound() const {
 bool PutOp::AwaitsOtherReplicas(const OpContext& context) const {
   for (size_t place = 0; patient_ && place < placement().replicas.size(); ++place) {
     const PeerIndex owner = placement().replicas[place];
-    const bool may_answer = context.peers.Reachable(owner) && !context.peers.Suspect(owner);
+    const bool may_answer = context.peers.Reachable(owner) && !context.peers.Suspect(owner) &&
+                            !IsKnownToBeSlow(context, owner);
     if ((owners_.asked & PlaceBit(place)) != 0 && owner != kSelf && may_answer) return true;
   }
   return false;

@@ -189,6 +189,20 @@ TEST_F(OverwriteAtANode, OutranksAStringIfTheLastReplicaIsSlow) {
   EXPECT_EQ(storage::DecodeRecord(again.record)->LastWriter({})->value, "new");
 }
 
+TEST_F(OverwriteAtANode, WaitsForAnAvoidedReplicaButNotForOneWithThePenaltySlow) {
+  Set();
+  ReportLaterString();
+  uint64_t term = 0;
+  for (const wire::Penalty penalty : {wire::Penalty::kAvoided, wire::Penalty::kSlow}) {
+    wire::LeaderNotice notice{.op = ++term, .life = 1, .fitness = wire::Fitness::kFit};
+    notice.reports.push_back(
+        {.node = Bench::Peer(3), .fitness = notice.fitness, .candidacy = {.penalty = penalty}});
+    bench_.Receive(Bench::Peer(3), std::move(notice));
+    bench_.Advance(2 * Node::kTickPeriod);
+    EXPECT_EQ(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)), penalty == wire::Penalty::kSlow);
+  }
+}
+
 TEST_F(OverwriteAtANode, IsNotShownToAReaderWhoseOwnReplicaHadAWinnerFirst) {
   const uint64_t ticket =
       bench_.Submit({.bucket = "redis", .key = "k", .action = wire::GetAction{}});
