@@ -74,6 +74,8 @@ class Front {
   virtual Leaders LeadersOf(std::string_view /*bucket*/) { return {}; }
   // Whether a majority has chosen this node to lead the logged database.
   virtual bool Leads(std::string_view /*database*/) { return false; }
+  // Whether the member is slow or avoided, so that others lead its eventually consistent keys.
+  virtual bool HasGivenUpKeys(NodeId /*member*/) { return false; }
   // The setting that would move a logged database to its next replica. The error is a Redis reply.
   virtual Result<ring::LeaderSettings> PlanFailover(std::string_view /*database*/) {
     return Fail(Code::kUnsupported, "ERR this node cannot move leaders");

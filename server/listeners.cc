@@ -160,6 +160,9 @@ class Listeners::PortFront final : public Front {
     const auto chosen = backend_.shard->node().LeadersOf(database);
     return chosen && chosen->elected == backend_.shard->node().id();
   }
+  bool HasGivenUpKeys(NodeId member) override {
+    return backend_.shard->node().CandidacyOf(member).eventual_penalty != wire::Penalty::kNone;
+  }
   Result<ring::LeaderSettings> PlanFailover(std::string_view database) override {
     const node::Node& node = backend_.shard->node();
     const auto chosen = node.LeadersOf(database);

@@ -31,6 +31,31 @@ std::vector<ring::MemberIndex> NodesOf(const ring::Layout& layout, ring::Partiti
   return {layout.IndexOf(self).value_or(layout.OwnerOf(partition))};
 }
 
+// Makes the first reachable node without a penalty the master, if it is among the `nodes`, or if
+// they list only a master.
+void PreferHealthyMaster(std::span<const ring::MemberIndex> walk,
+                         const std::vector<bool>& reachable, const RespPenalised& penalised,
+                         std::vector<ring::MemberIndex>* nodes) {
+  const auto is_healthy = [&](ring::MemberIndex member) {
+    return reachable[member.value] && !penalised.contains(member);
+  };
+  if (const auto replica = std::ranges::find_if(*nodes, is_healthy); replica != nodes->end()) {
+    std::rotate(nodes->begin(), replica, replica + 1);
+  } else if (const auto next = std::ranges::find_if(walk, is_healthy);
+             nodes->size() == 1 && next != walk.end()) {
+    nodes->front() = *next;
+  }
+}
+
+RespPenalised PenalisedMembersOf(const RespCall& call) {
+  const ring::Layout& layout = call.front.layout();
+  RespPenalised penalised;
+  for (const ring::Member& member : layout.members()) {
+    if (call.front.HasGivenUpKeys(member.id)) penalised.insert(*layout.IndexOf(member.id));
+  }
+  return penalised;
+}
+
 // The ranges for which each set of nodes answers, in order of the first of them.
 std::vector<std::pair<std::vector<ring::MemberIndex>, std::vector<ring::SlotRange>>> Shards(
     const std::vector<RespSlotRange>& ranges) {
@@ -87,7 +112,7 @@ bool KnowsOneRoleANode(const RespClient& client) {
 RespRing LookAtRing(const RespCall& call) {
   RespRing ring{call.front.layout(), StatusForCaller(call), {}};
   const size_t nodes = KnowsOneRoleANode(call.client) ? 1 : call.options.replicas;
-  ring.ranges = RespSlotRanges(ring.layout, ring.status, nodes);
+  ring.ranges = RespSlotRanges(ring.layout, ring.status, nodes, PenalisedMembersOf(call));
   return ring;
 }
 
@@ -127,18 +152,29 @@ std::vector<bool> RespReachable(const ring::Layout& layout, const wire::NodeStat
 }
 
 std::vector<RespSlotRange> RespSlotRanges(const ring::Layout& layout,
-                                          const wire::NodeStatus& status, size_t replicas) {
+                                          const wire::NodeStatus& status, size_t replicas,
+                                          const RespPenalised& penalised) {
   const std::vector<bool> reachable = RespReachable(layout, status);
   std::vector<RespSlotRange> ranges;
+  const auto add = [&ranges](RespSlotRange range) {
+    if (!ranges.empty() && ranges.back().nodes == range.nodes) {
+      ranges.back().last = range.last;
+    } else {
+      ranges.push_back(std::move(range));
+    }
+  };
+  RespPenalised without_slot = penalised;
   for (uint32_t number = 0; number < layout.partition_count(); ++number) {
     const ring::PartitionId partition{number};
-    const ring::SlotRange slots = ring::SlotsOf(partition, layout.partition_bits());
+    ring::SlotRange slots = ring::SlotsOf(partition, layout.partition_bits());
     auto nodes = NodesOf(layout, partition, reachable, status.node, replicas);
-    if (!ranges.empty() && ranges.back().nodes == nodes) {
-      ranges.back().last = slots.last;
-    } else {
-      ranges.push_back({slots.first, slots.last, std::move(nodes)});
+    if (without_slot.erase(nodes.front()) > 0) {
+      add({slots.first, slots.first, nodes});
+      ++slots.first;
     }
+    if (penalised.contains(nodes.front()))
+      PreferHealthyMaster(layout.Walk(partition), reachable, penalised, &nodes);
+    if (slots.first <= slots.last) add({slots.first, slots.last, std::move(nodes)});
   }
   return ranges;
 }
@@ -156,10 +192,11 @@ std::vector<ring::SlotRange> RespOwnSlots(const ring::Layout& layout,
 std::string RespNodeId(NodeId id) { return id.ToHex() + "00000000"; }
 
 std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeStatus& status,
-                                 size_t replicas, bool is_healthy) {
+                                 size_t replicas, bool is_healthy, const RespPenalised& penalised) {
   const std::vector<bool> reachable = RespReachable(layout, status);
-  const std::vector<RespSlotRange> ranges = is_healthy ? RespSlotRanges(layout, status, replicas)
-                                                       : SlotRangesOfOthers(layout, status.node);
+  const std::vector<RespSlotRange> ranges =
+      is_healthy ? RespSlotRanges(layout, status, replicas, penalised)
+                 : SlotRangesOfOthers(layout, status.node);
   std::vector<std::string> slots(layout.members().size());
   for (size_t index = 0; index < slots.size(); ++index) {
     // As one master has them: neighbouring ranges are one, whatever their replicas.
@@ -269,7 +306,8 @@ static void RespRunClusterShards(const RespCall& call) {
 
 static void RespRunClusterNodes(const RespCall& call) {
   call.pipeline.Answer().Verbatim(RespClusterNodesText(call.front.layout(), StatusForCaller(call),
-                                                       call.options.replicas, ServesSlots(call)));
+                                                       call.options.replicas, ServesSlots(call),
+                                                       PenalisedMembersOf(call)));
 }
 
 static void RespRunClusterInfo(const RespCall& call) {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,12 +26,18 @@ struct RespSlotRange {
   std::vector<ring::MemberIndex> nodes;
 };
 
+// Members that are slow or avoided. Each is announced as the master of a single slot, because
+// clients find the nodes that they ask for keys and keyspace events among the masters.
+using RespPenalised = std::set<ring::MemberIndex>;
+
 // Covers every slot exactly once, in order; neighbours differ in their nodes. Where no replica of a
 // partition can be reached, the next node of the walk stands in, and at last the node that tells.
 std::vector<RespSlotRange> RespSlotRanges(const ring::Layout& layout,
-                                          const wire::NodeStatus& status, size_t replicas);
+                                          const wire::NodeStatus& status, size_t replicas,
+                                          const RespPenalised& penalised = {});
 
-// The slots that the node that tells is master of, in order.
+// The slots that the node that tells is master of, in order. Penalties do not change them, so a
+// scan of all masters finds each key once, however old the client's slot map is.
 std::vector<ring::SlotRange> RespOwnSlots(const ring::Layout& layout,
                                           const wire::NodeStatus& status);
 
@@ -44,7 +51,8 @@ std::string RespNodeId(NodeId id);
 // The text of CLUSTER NODES and of CLUSTER INFO. A node that is not healthy (resp_health.h) claims
 // no slots, and lists them with the members that have them if it is the one that is cut off.
 std::string RespClusterNodesText(const ring::Layout& layout, const wire::NodeStatus& status,
-                                 size_t replicas, bool is_healthy = true);
+                                 size_t replicas, bool is_healthy = true,
+                                 const RespPenalised& penalised = {});
 std::string RespClusterInfoText(const ring::Layout& layout, const wire::NodeStatus& status,
                                 size_t replicas, bool is_healthy = true);
 

@@ -39,6 +39,9 @@ class SickNodeTest(unittest.TestCase):
             for node in cluster.nodes:
                 wait_until(lambda node=node: master_of(cluster, node) in others, "another master")
             self.assertGreaterEqual(count_forwarded(2), KEYS)
+            with others[0].resp() as client:
+                slots = client.ask("CLUSTER", "SLOTS")
+            self.assertEqual(sum(last - first + 1 for first, last, master, *_ in slots if master[0] == avoided.address.encode()), 1)
 
             avoided.ctl("bucket", "set", "redis", "r=1", "w=1").check_returncode()
             for node in others:

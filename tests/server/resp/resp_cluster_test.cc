@@ -121,6 +121,23 @@ TEST_F(RespClusterTest, ADeadNodeIsNotOfferedAndItsSlotsGoToTheNext) {
   EXPECT_THAT(Ask({"CLUSTER", "INFO"}), HasSubstr("cluster_nodes_reachable:2\r\n"));
 }
 
+TEST_F(RespClusterTest, ANodeWithAPenaltyIsTheMasterOfOneSlot) {
+  const ring::MemberIndex slow{1};
+  for (const size_t replicas : {1U, 3U}) {
+    int next = 0;
+    int kept = 0;
+    for (const RespSlotRange& range :
+         RespSlotRanges(front_.layout(), front_.Status(), replicas, {slow})) {
+      EXPECT_EQ(range.first, next);
+      EXPECT_EQ(range.nodes.size(), replicas);
+      next = range.last + 1;
+      if (range.nodes.front() == slow) kept += next - range.first;
+    }
+    EXPECT_EQ(next, static_cast<int>(ring::kSlots));
+    EXPECT_EQ(kept, 1);
+  }
+}
+
 TEST_F(RespClusterTest, NodesOwnEachSlotOnce) {
   const std::string nodes = RespClusterNodesText(front_.layout(), front_.Status(), 3);
   std::vector<int> owned(ring::kSlots, 0);
