@@ -24,6 +24,8 @@ bool AnswersTooLate(const Leadership& leadership, PeerIndex peer, Duration deadl
 
 }  // namespace
 
+void Node::NoteCpuTime(Duration used) { core_->health.NoteCpuTime(used); }
+
 bool Node::IsOverdue(NodeId member) const {
   const auto peer = core_->peers.Find(member);
   return peer &&

@@ -281,8 +281,9 @@ class Node {
   // Whether key leadership is passing from or to this node (node/leadership.h). After BeginStop it
   // should keep its connections until that is over.
   bool hands_over() const;
-  // Call it before each Tick.
+  // Call these two before each Tick. `used`: by this thread, since it started.
   void NoteStore(const StoreState& store);
+  void NoteCpuTime(Duration used);
   // A member's verdict on itself (node/node_health.h); that of a healthy one if it is not reached.
   wire::Candidacy CandidacyOf(NodeId member) const;
   // Of a logged database: the replica that a majority chooses, and the one that would follow it.

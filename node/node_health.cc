@@ -19,7 +19,11 @@ constexpr Duration kSameCauseWithin = std::chrono::seconds(2);
 constexpr Duration kLoopStallMin = std::chrono::milliseconds(40);
 constexpr Duration kSyncStallMin = std::chrono::milliseconds(100);
 constexpr Duration kSyncStallsTolerated = std::chrono::milliseconds(1500);
-constexpr int kSyncStallSeconds = 3;
+// Longer than the usual period of a CPU quota, which throttles whichever node has the load.
+constexpr Duration kLoopPauseMin = std::chrono::milliseconds(120);
+constexpr int kLoopPauseToCpuTime = 16;
+constexpr Duration kLoopPausesTolerated = std::chrono::seconds(2);
+constexpr int kStallSeconds = 3;
 
 // Ascending, and without those that are not measured.
 template <class Figure>
@@ -96,12 +100,19 @@ void NodeHealth::NoteStalls(MonotonicTime now, Duration late_by) {
     loop_stalls_.Add(now, late_by);
     if (times_.stalls) times_.stalls->loop = loop_stalls_.Total();
   }
+  // Over two ticks, because the time of a tick is read before the work of its iteration.
+  const Duration worked = cpu_times_.back() - cpu_times_.front();
+  if (cpu_times_.front() > Duration{} &&
+      late_by >= std::max(kLoopPauseMin, kLoopPauseToCpuTime * worked)) {
+    pauses_.Add(now, late_by);
+  }
   const Duration before = std::exchange(syncing_for_, store_.syncing_for);
   if (before >= kSyncStallMin && syncing_for_ < before) sync_stalls_.Add(now, before);
 }
 
 void NodeHealth::JudgeStalls(MonotonicTime now, std::span<const Peer> peers) {
   loop_stalls_.Expire(now);
+  pauses_.Expire(now);
   sync_stalls_.Expire(now);
   times_.stalls = wire::StallTimes{.syncs = sync_stalls_.Total(), .loop = loop_stalls_.Total()};
   const Duration own = sync_stalls_.Recurring(now) - 2 * times_.stalls->loop;
@@ -110,12 +121,17 @@ void NodeHealth::JudgeStalls(MonotonicTime now, std::span<const Peer> peers) {
     const wire::NodeTimes& times = peer.times;
     return times.stalls && times.sync > Duration{} ? times.sync + times.stalls->syncs : Duration{};
   });
-  const bool stalls = own >= kSyncStallsTolerated && IsFarAboveMedian(own, others);
-  sync_stall_seconds_ = stalls ? std::min(sync_stall_seconds_ + 1, kSyncStallSeconds) : 0;
+  const auto loops = MeasuredTimes(peers, [](const Peer& peer) {
+    return peer.times.stalls ? kLoopStallMin + peer.times.stalls->loop : Duration{};
+  });
+  const Duration paused = pauses_.Recurring(now);
+  const bool stalls = (own >= kSyncStallsTolerated && IsFarAboveMedian(own, others)) ||
+                      (paused >= kLoopPausesTolerated && IsFarAboveMedian(paused, loops));
+  stall_seconds_ = stalls ? std::min(stall_seconds_ + 1, kStallSeconds) : 0;
 }
 
 bool NodeHealth::IsSlow() const {
-  return slow_seconds_ >= kSlowSeconds || sync_stall_seconds_ >= kSyncStallSeconds || links_stall_;
+  return slow_seconds_ >= kSlowSeconds || stall_seconds_ >= kStallSeconds || links_stall_;
 }
 
 bool NodeHealth::WasJustSlow(MonotonicTime now) const {

@@ -5,6 +5,7 @@
 // leader. Part of the node, on its thread.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -39,6 +40,9 @@ class NodeHealth {
   void NoteOutdatedDisk(bool is_outdated) { has_outdated_disk_ = is_outdated; }
   // As LinkMonitor::is_at_fault.
   void NoteLinksStall(bool stall) { links_stall_ = stall; }
+  // The CPU time that the node's thread has used so far. Without a call before each tick, every late
+  // tick counts as load.
+  void NoteCpuTime(Duration used) { cpu_times_ = {cpu_times_[1], cpu_times_[2], used}; }
   // `late_by`: how long this tick has waited for the node's own work, or for a processor.
   void Tick(MonotonicTime now, Duration late_by, std::span<const Peer> peers);
   // Call it for as long as the cause lasts.
@@ -76,9 +80,11 @@ class NodeHealth {
   int slow_seconds_ = 0;       // in a row
 
   StallWindow loop_stalls_;
+  StallWindow pauses_;                   // those of the loop's stalls in which it has hardly run
+  std::array<Duration, 3> cpu_times_{};  // at the last ticks, the oldest first
   StallWindow sync_stalls_;
-  Duration syncing_for_{};      // at the last tick
-  int sync_stall_seconds_ = 0;  // in a row
+  Duration syncing_for_{};  // at the last tick
+  int stall_seconds_ = 0;   // in a row
   bool links_stall_ = false;
   std::optional<MonotonicTime> slow_at_;
 

@@ -227,6 +227,7 @@ void Shard::TakeLast() { store_.TakeArrived(&results_); }
 void Shard::Tick(Now now) {
   if (tracer_.on()) tracer_.Before(node_.effects());
   node_.NoteStore(store_.StateAt(Moment()));
+  node_.NoteCpuTime(CpuTimeOfThread());
   node_.Tick(now);
   LookAtBegun();
   tracer_.Tick(now.monotonic);

@@ -293,7 +293,7 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
   if (!slow.empty()) {
     health.state = NodesThat(slow, "much slower than the other nodes");
     health.advice.emplace_back(
-        "Check the slow node's disk, and its network for delay and packet loss.");
+        "Check the slow node's disk and CPU, and its network for delay and packet loss.");
   }
   const auto leaderless = NamesOf(views, [](const NodeView& view) {
     return view.ready() && CounterOf(view, "now_leaderless_databases") > 0U;

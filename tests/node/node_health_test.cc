@@ -96,6 +96,25 @@ TEST_F(HealthOfANode, IsSlowIfOnlyItsOwnSyncsKeepStalling) {
   }
 }
 
+TEST_F(HealthOfANode, IsSlowIfItAloneKeepsWaitingForAProcessor) {
+  Duration used{};
+  const auto penalty_after_late_ticks = [&](Duration work, Duration lost_by_peers) {
+    constexpr Duration kLateBy = milliseconds(300);
+    for (NodeHealth::Peer& peer : peers_)
+      peer.times.stalls = wire::StallTimes{.loop = lost_by_peers};
+    for (int i = 0; i < 30; ++i) {
+      health_.NoteCpuTime(used += work);
+      health_.Tick(now_ += milliseconds(100), {}, peers_);
+      health_.NoteCpuTime(used);
+      health_.Tick(now_ += kLateBy, kLateBy, peers_);
+    }
+    return health_.penalty();
+  };
+  EXPECT_EQ(penalty_after_late_ticks(milliseconds(50), {}), wire::Penalty::kNone) << "its own load";
+  EXPECT_EQ(penalty_after_late_ticks(milliseconds(1), seconds(3)), wire::Penalty::kNone);
+  EXPECT_EQ(penalty_after_late_ticks(milliseconds(1), {}), wire::Penalty::kSlow);
+}
+
 TEST_F(HealthOfANode, StallsThatComeAndGoAreOneFault) {
   for (const bool stall : {true, false, true, false, true, false}) {
     health_.NoteLinksStall(stall);
