@@ -7,6 +7,7 @@ queue in a logged database and to a table, and then injects its fault at the lea
   slow        all its messages leave 200 ms late
   loss-in     a fifth of the packets to it are lost
   loss-out    a fifth of its packets are lost
+  starved     its process runs for only 100 ms of every 400
   log-stalls  nobody reads its log
   no-dns      no node can look up a name; needs mount namespaces
   kill        SIGKILL
@@ -14,10 +15,10 @@ queue in a logged database and to a table, and then injects its fault at the lea
   busy        no fault, but other processes saturate all cores for 20 times --seconds
 
 Clients use the two other nodes, and in the cases link, log-stalls, no-dns and busy all three. A client is served again once all its
-requests of a whole second succeed within 200 ms each. The rate and the p99 are those of the last third of the fault. A delay or loss
-lasts 15 seconds longer, and is measured from then on. Only logs count their elections; other keys move with a penalty. If etcd is
-installed, it runs the last three cases too, through its JSON gateway. Clients wait ten seconds for a reply, so a server that
-loses a request is charged its own request timeout, and not only its election."""
+requests of a whole second succeed within 200 ms each. The rate and the p99 are those of the last third of the fault. Delay, loss and
+starvation last 15 seconds longer, and are measured from then on. Only logs count their elections; other keys move with a penalty.
+If etcd is installed, it runs the last three cases too, through its JSON gateway. Clients wait ten seconds for a reply, so a
+server that loses a request is charged its own request timeout, and not only its election."""
 
 import argparse
 import contextlib
@@ -39,9 +40,9 @@ from bench_servers import Eddy
 from bench_tables import Table, http_request
 from local_cluster import PEER, Cluster, ProcessGroup
 
-CASES = ("link", "disk-hangs", "disk-fails", "slow", "loss-in", "loss-out", "log-stalls", "no-dns", "kill", "freeze", "busy")
+CASES = ("link", "disk-hangs", "disk-fails", "slow", "loss-in", "loss-out", "starved", "log-stalls", "no-dns", "kill", "freeze", "busy")
 ETCD_CASES = ("kill", "freeze", "busy")
-SICK_CASES = ("slow", "loss-in", "loss-out")
+SICK_CASES = ("slow", "loss-in", "loss-out", "starved")
 NODES = (1, 2, 3)
 SLOW_MS = 200
 LOST_PER_MILLE = 200
@@ -181,6 +182,8 @@ def inject(servers: EddyUnderTest | EtcdUnderTest, case: str, leader: int) -> No
     elif case.startswith("loss"):
         way = case.removeprefix("loss-")
         set_faults(servers.group, leader, [{"peer": peer, "way": way, "lose_per_mille": LOST_PER_MILLE} for peer in others])
+    elif case == "starved":
+        servers.spawn("starve", ["sh", "-c", "while kill -STOP $0; do sleep 0.3; kill -CONT $0; sleep 0.1; done", str(process.pid)])
     elif case == "log-stalls" and isinstance(servers, EddyUnderTest):
         servers.stall_log(leader)
     elif case == "no-dns" and isinstance(servers, EddyUnderTest):
@@ -223,6 +226,16 @@ def figures_of(histories: list[History], begin: float, fault: float, adapted: fl
             "errors": sum(not request.succeeded and request.ended >= fault for request in requests)}
 
 
+def errors_of(histories: list[History], fault: float) -> list[Row]:
+    """Each text once, with the seconds from the fault to its first and last reply."""
+    times: dict[str, list[float]] = {}
+    for history in histories:
+        for request in history.requests:
+            if request.error is not None:
+                times.setdefault(request.error, []).append(round(request.ended - fault, 1))
+    return [{"text": text, "count": len(each), "first_s": min(each), "last_s": max(each)} for text, each in times.items()]
+
+
 def measure(servers: EddyUnderTest | EtcdUnderTest, case: str, seconds: int, rate_max: int | None) -> list[Row]:
     if case in SICK_CASES:
         healthy_seconds, fault_seconds, measured_seconds = float(seconds), ADAPT_SECONDS + seconds, float(seconds)
@@ -255,7 +268,7 @@ def measure(servers: EddyUnderTest | EtcdUnderTest, case: str, seconds: int, rat
     servers.group.close()  # a node with such a fault would not stop in order
     return [{"case": case, "workload": workload, "elections": elections if workload in (LOGGED, ETCD) else None,
              **figures_of(each, begin, fault, end - measured_seconds, end), "lost_jobs": lost if workload == LOGGED else None,
-             "penalised_nodes": len(penalised)}
+             "penalised_nodes": len(penalised), "error_replies": errors_of(each, fault)}
             for workload, each in histories.items()]
 
 
@@ -272,7 +285,11 @@ def run_cases(options: argparse.Namespace) -> None:
     if options.json:
         show_json({"rows": rows})
     else:
+        errors = ["{case}, {workload}: {count} from {first_s} s to {last_s} s: {text}".format(**row, **error)
+                  for row in rows for error in row.pop("error_replies")]
         show(["case", "workload", "elections", "served after s", "healthy ops/s", "rate to healthy", "healthy p99 ms", "p99 ms",
               "errors", "lost jobs", "penalised nodes"],
              [[str(value) if value is not None else "never" if name == "served_after_s" else "" for name, value in row.items()]
               for row in rows])
+        for line in errors:
+            print(line)

@@ -24,7 +24,11 @@ PAUSE_AFTER_ERROR_SECONDS = 0.02
 class Request(NamedTuple):
     began: float
     ended: float
-    succeeded: bool
+    error: str | None
+
+    @property
+    def succeeded(self) -> bool:
+        return self.error is None
 
 
 class History(NamedTuple):
@@ -85,13 +89,14 @@ def run_client(workload: str, host: str, until: float, rate_max: int | None) -> 
     history = History([], set(), set())
     connection = None
     while (began := time.monotonic()) < until:
+        error = None
         try:
             connection = connection or Connection(workload, host)
             write(connection, workload, host, history)
-        except (OSError, http.client.HTTPException):
-            connection = None
+        except (OSError, http.client.HTTPException) as failure:
+            connection, error = None, str(failure) or "the connection was closed"
             time.sleep(PAUSE_AFTER_ERROR_SECONDS)
-        history.requests.append(Request(began, time.monotonic(), connection is not None))
+        history.requests.append(Request(began, time.monotonic(), error))
         if rate_max:
             time.sleep(max(0.0, began + random.uniform(0.5, 1.5) / rate_max - time.monotonic()))
     return history
