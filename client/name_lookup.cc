@@ -22,7 +22,11 @@ std::shared_ptr<const NameLookup> NameLookup::Start(const Address& address,
   auto lookup = std::make_shared<NameLookup>(std::move(last_good));
   // A process that is out of descriptors or threads waits only if it has no address at all.
   const auto finish_here = [&] {
-    if (!lookup->last_good_) return lookup->Run(address);
+    if (!lookup->last_good_) {
+      return lookup->Run(address,
+                         "; the lookup blocked the caller, because the process is out of threads "
+                         "or file descriptors");
+    }
     lookup->promise_.set_value(*lookup->last_good_);
     ::eventfd_write(lookup->fd_, 1);
   };
@@ -31,21 +35,21 @@ std::shared_ptr<const NameLookup> NameLookup::Start(const Address& address,
     return lookup;
   }
   try {
-    std::thread(&NameLookup::Run, lookup, address).detach();
+    std::thread(&NameLookup::Run, lookup, address, "").detach();
   } catch (const std::system_error&) {
     finish_here();
   }
   return lookup;
 }
 
-void NameLookup::Run(const Address& address) {
+void NameLookup::Run(const Address& address, const char* error_suffix) {
   Dialer dialer;
   if (const Status found = dialer.Resolve(address)) {
     promise_.set_value(std::move(dialer));
   } else if (last_good_) {
     promise_.set_value(*last_good_);
   } else {
-    promise_.set_value(std::unexpected(found.error()));
+    promise_.set_value(Fail(found.error().code, found.error().text + error_suffix));
   }
   ::eventfd_write(fd_, 1);
 }

@@ -17,7 +17,8 @@ namespace eddy::client {
 
 class NameLookup {
  public:
-  // The lookup cannot be cancelled, so its thread keeps the object alive.
+  // The lookup cannot be cancelled, so its thread keeps the object alive. If no thread can start
+  // and there is no `last_good`, this call does the lookup, so that such a process can still connect.
   static std::shared_ptr<const NameLookup> Start(const Address& address,
                                                  std::optional<Dialer> last_good = std::nullopt);
   explicit NameLookup(std::optional<Dialer> last_good);
@@ -35,7 +36,7 @@ class NameLookup {
  private:
   friend class NameLookups;
 
-  void Run(const Address& address);
+  void Run(const Address& address, const char* error_suffix);
 
   const std::optional<Dialer> last_good_;
   const int fd_;
