@@ -53,6 +53,7 @@ ExitCode RunMember(Config config, const Process::Reread& reread,
                    const std::function<void()>& started) {
   LineLog log = LogOf(config);
   LogFatalSignals(LogFormOf(config), config.name);
+  if (!config.memory_warning.empty()) log.Log(LogLevel::kWarning, config.memory_warning);
   for (bool reopened = false;; reopened = true) {
     Process process(config, &log, {.levels = &log, .reread = reread, .reopened = reopened});
     if (const auto problem = process.Start()) {

@@ -381,6 +381,19 @@ std::string FormatErrors(const std::vector<ConfigError>& errors) {
   return text;
 }
 
+// Lowers a budget that the kernel would kill the node for. Refusing it would stop a node that has
+// little data, and so has worked.
+static void FitMemoryLimit(Config* config, uint64_t machine_memory_bytes) {
+  const uint64_t given = *config->memory_limit_bytes;
+  if (machine_memory_bytes == 0 || given < machine_memory_bytes) return;
+  const uint64_t half_mib = (machine_memory_bytes / 2) >> 20;
+  config->memory_limit_bytes = half_mib << 20;
+  config->memory_warning = fmt::format(
+      "the machine or container has only {} MiB, so memory_limit is lowered from {} MiB to {} MiB: "
+      "give it more memory, or set a lower memory_limit",
+      machine_memory_bytes >> 20, given >> 20, half_mib);
+}
+
 std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_bytes) {
   std::vector<ConfigError> errors;
   if (config->cluster.empty()) errors.push_back({"", "the cluster's name must not be empty"});
@@ -472,7 +485,10 @@ std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_
     config->memory_limit_bytes = MemoryLimitFor(machine_memory_bytes);
   }
   if (!config->partitions_given) config->partition_bits = PartitionBitsForCores(*config);
+  // After the partitions, on which all founders must agree.
+  FitMemoryLimit(config, machine_memory_bytes);
   if (const auto plan = PlanMemory(NeedsOf(*config)); !plan) {
+    if (!config->memory_warning.empty()) errors.push_back({"", config->memory_warning});
     const char* const cause =
         ". Its default is at most half of the machine's or container's memory, so give that more";
     errors.push_back({"", plan.error().text + (has_default_memory ? cause : "")});

@@ -109,6 +109,7 @@ struct Config {
   // Of the whole process (server/config/memory_plan.h). Complete, it is set: where nothing is
   // given, as the machine has it.
   std::optional<uint64_t> memory_limit_bytes;
+  std::string memory_warning;  // for the log, if CompleteConfig has lowered the given limit
   uint64_t reader_threads = 2;
   uint64_t disk_reserve_percent =
       5;  // of the file system: with less free, what needs room is refused

@@ -453,5 +453,21 @@ TEST(ConfigOfCores, ChoosesMorePartitionsForMoreCores) {
   EXPECT_EQ(partitions(16, "16GiB", "partitions = 256\n"), 256U);
 }
 
+TEST(MemoryLimitInAContainer, IsLoweredToFitOrElseRefused) {
+  Config config;
+  const auto errors_with = [&config](uint64_t container_mib) {
+    config = {};
+    config.name = "n1";
+    config.memory_limit_bytes = uint64_t{256} << 20;
+    return FormatErrors(CompleteConfig(&config, container_mib << 20));
+  };
+  EXPECT_EQ(errors_with(300), "");
+  EXPECT_EQ(config.memory_limit_bytes, uint64_t{256} << 20);
+  EXPECT_EQ(errors_with(200), "");
+  EXPECT_EQ(config.memory_limit_bytes, uint64_t{100} << 20);
+  EXPECT_THAT(config.memory_warning, HasSubstr("from 256 MiB to 100 MiB"));
+  EXPECT_THAT(errors_with(40), HasSubstr("has only 40 MiB"));
+}
+
 }  // namespace
 }  // namespace eddy::server
