@@ -12,6 +12,7 @@
 #include "base/version.h"
 #include "ring/machine.h"
 #include "server/insight/liveness.h"
+#include "server/insight/restores.h"
 #include "tools/backup/backup_cut.h"
 #include "tools/backup/backup_pause.h"
 #include "tools/backup/backup_reports.h"
@@ -194,6 +195,19 @@ Status BackupCreation::MakeSources() {
   return {};
 }
 
+void BackupCreation::NoteRestores() {
+  if (IsWithinRestore(manifest_)) return;
+  for (const wire::MemberStatus& member : members_->included()) {
+    const auto process =
+        AskJson(global_, AddressOf(member), "process.show", nlohmann::ordered_json::object());
+    std::vector<insight::RestoreView> restores;
+    if (process) insight::AddRestoresOfProcess(*process, &restores);
+    if (!restores.empty()) manifest_.without.emplace_back(kRestOfRestore);
+    // A member that is cut off may have outdated settings.
+    if (!restores.empty() || (process && member.reachable)) return;
+  }
+}
+
 Status BackupCreation::Cut() {
   const BackupCut cut{.id = manifest_.id,
                       .supersede = options_.supersede,
@@ -233,7 +247,9 @@ Status BackupCreation::Fetch() {
     if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
     return alive = writer_->KeepAlive();
   };
+  NoteRestores();
   Status fetched = Cut();
+  if (fetched) NoteRestores();
   if (fetched) fetched = TransferBackup(global_, options_.rate_mib << 20, report, &sources_);
   progress.Hide();
   ReleaseBackup(global_, manifest_.id, sources_);
@@ -323,6 +339,11 @@ void BackupCreation::WarnOfGaps() const {
     global_.output.Aside(
         "WARNING: if the missing nodes are cut off and still serve clients, this backup lacks the "
         "writes that they accept with sloppy quorums.");
+  }
+  if (IsWithinRestore(manifest_)) {
+    global_.output.Aside(
+        "WARNING: a restore is unfinished, so this backup does not count as the last good one. "
+        "'eddyctl status' shows how to continue or abandon the restore.");
   }
   if (is_history_denied_) {
     global_.output.Aside(

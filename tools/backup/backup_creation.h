@@ -51,7 +51,8 @@ class BackupCreation {
   const std::vector<BackupFlaw>& flaws() const { return flaws_; }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
   bool HasAllWrites() const {
-    return !FollowsLoss(manifest_) && members_->CheckCoverage().has_value();
+    return !FollowsLoss(manifest_) && !IsWithinRestore(manifest_) &&
+           members_->CheckCoverage().has_value();
   }
 
  private:
@@ -61,6 +62,8 @@ class BackupCreation {
   Status Begin();
   void ChooseId(const BackupList& list);
   Status MakeSources();
+  // Before and after the cut, because a restore may end or begin in between.
+  void NoteRestores();
   Status Cut();
   Status Fetch();
   Status ReadRows();

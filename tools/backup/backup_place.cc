@@ -101,6 +101,10 @@ bool FollowsLoss(const BackupManifest& backup) {
   return std::ranges::count(backup.without, kLostReplicas) > 0;
 }
 
+bool IsWithinRestore(const BackupManifest& backup) {
+  return std::ranges::count(backup.without, kRestOfRestore) > 0;
+}
+
 PruneReport PrunePlan::Report() const {
   PruneReport report;
   for (const FoundBackup& backup : kept.backups) report.kept.push_back(backup.path);
@@ -130,6 +134,7 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
   std::set<std::string> seen;
   std::set<std::string> seen_complete;
   std::set<std::string> seen_before_loss;
+  std::set<std::string> seen_outside_restore;
   size_t newer = 0;
   for (const FoundBackup& backup : std::views::reverse(backups)) {
     if (backup.manifest && backup.cluster_id == options.forget) {
@@ -157,6 +162,8 @@ Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options)
     bool is_last = seen.insert(cluster).second;
     if (backup.manifest->complete() && seen_complete.insert(cluster).second) is_last = true;
     if (!FollowsLoss(*backup.manifest) && seen_before_loss.insert(cluster).second) is_last = true;
+    if (!IsWithinRestore(*backup.manifest) && seen_outside_restore.insert(cluster).second)
+      is_last = true;
     const bool is_wanted = is_recent || older_kept.contains(backup.manifest->id);
     (is_wanted || is_last ? plan.kept : plan.removed).backups.push_back(backup);
     if (is_last && !is_wanted) plan.spared.push_back(backup);

@@ -142,6 +142,9 @@ std::string BackupIdAt(WallTime time);
 bool IsBackupId(std::string_view name);
 // Whether the cluster lacked the keys of lost replicas when it was backed up.
 bool FollowsLoss(const BackupManifest& backup);
+// In BackupManifest::without: a restore had begun and not ended.
+inline constexpr const char* kRestOfRestore = "the rest of an unfinished restore";
+bool IsWithinRestore(const BackupManifest& backup);
 
 struct PrunePlan {
   BackupList kept;
@@ -151,7 +154,8 @@ struct PrunePlan {
   PruneReport Report() const;
 };
 // Keeps the newest `keep` backups, the first complete one (or else the first) of each kept period,
-// and of each cluster the newest backup, the newest complete one and the newest before a loss.
+// and of each cluster the newest backup, the newest complete one, the newest before a loss and the
+// newest outside a restore.
 // Except when thinning, it keeps interrupted backups that are newer than all others, because the
 // next `create` reuses their files. Backups that were renamed are in neither part. kCorruption if
 // one of the newest has an unreadable manifest, and kWrongCluster if any has a newer format.

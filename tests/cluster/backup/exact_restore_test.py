@@ -101,7 +101,11 @@ class ExactRestoreTest(unittest.TestCase):
             self.assertRegex(said, f"has stopped unfinished.*--continue-from.*backup abandon {restore['id']}")
         self.assertEqual(self.node.ctl("status").returncode, harness.UNHEALTHY)
         self.assertEqual((self.node.admin("cluster.status")["verdict"], self.node.counter("now_unfinished_restores")), ("impaired", 1))
+        good = self.node.admin("backup.last")["made"]["id"]
         self.back_up()  # of half of the work
+        self.assertEqual(self.node.admin("backup.last")["made"]["id"], good)
+        self.ctl("backup", "prune", self.backups, "--keep", "1")
+        self.assertIn(f"before that, pass --backup {good}", self.node.ctl("backup", "restore", self.backups).stderr.decode())
         for words in (("tasks", "wait"), ("backup", "restore", self.backups), ("backup", "restore", self.backups, "--exact", "--yes")):
             self.assertEqual(self.node.ctl(*words).returncode, harness.REFUSED)
         self.ctl(*shlex.split(restore["continue"].replace("--rate 2", ""))[1:])

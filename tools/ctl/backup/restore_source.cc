@@ -38,6 +38,19 @@ bool IsBucketOfEveryCluster(const std::string& bucket) {
   return is_database || bucket == "redis" || bucket == "default";
 }
 
+// The id of the cluster's last backup before `id` that does not have the flaw; empty if none.
+std::string EarlierBackupWithout(bool (*has_flaw)(const BackupManifest&), const BackupList& list,
+                                 const std::string& cluster_id, const std::string& id) {
+  std::string last;
+  for (const FoundBackup& other : list.backups) {
+    if (other.manifest && other.cluster_id == cluster_id && other.manifest->id < id &&
+        !has_flaw(*other.manifest)) {
+      last = other.manifest->id;
+    }
+  }
+  return last;
+}
+
 }  // namespace
 
 Status RestoreSource::Find() {
@@ -93,13 +106,14 @@ Status RestoreSource::TakeChosen() {
   if (flags_.id.empty() && !flags_.at)
     others_ = LastBackupsOfOtherClusters(*list, found->cluster_id);
   missing_ = manifest_->without;
+  if (std::erase(missing_, kRestOfRestore) > 0 && !flags_.at) {
+    const std::string whole =
+        EarlierBackupWithout(IsWithinRestore, *list, found->cluster_id, manifest_->id);
+    output_.Aside("WARNING: this backup was made during an unfinished restore." +
+                  (whole.empty() ? "" : " For the last one before that, pass --backup " + whole));
+  }
   if (std::erase(missing_, kLostReplicas) > 0) {
-    for (const FoundBackup& other : list->backups) {
-      if (other.manifest && other.cluster_id == found->cluster_id &&
-          other.manifest->id < manifest_->id && !FollowsLoss(*other.manifest)) {
-        last_before_loss_ = other.manifest->id;
-      }
-    }
+    last_before_loss_ = EarlierBackupWithout(FollowsLoss, *list, found->cluster_id, manifest_->id);
     output_.Aside("WARNING: this backup was made after a loss of replicas, and lacks their keys.");
   }
   for (const BackupNode& node : manifest_->nodes) {

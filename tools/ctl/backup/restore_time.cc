@@ -31,7 +31,7 @@ std::vector<ring::Member> MembersOfBackup(const BackupManifest& manifest) {
     members.back().id = node.id;
   }
   for (const std::string& name : manifest.without) {
-    if (name != kLostReplicas) members.emplace_back().name = name;
+    if (name != kLostReplicas && name != kRestOfRestore) members.emplace_back().name = name;
   }
   return members;
 }
