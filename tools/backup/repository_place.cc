@@ -41,6 +41,52 @@ std::optional<std::string> FirstMissingObject(const Repository& repository,
   return std::nullopt;
 }
 
+// Lets thinning continue beside archived manifests, whose lists of files cannot be read.
+//
+// A node never gets a deleted table file or log back. So if such a file is in an archived backup,
+// it is either in the next readable backup of all nodes, or was last uploaded before that one.
+class ArchivedBackups {
+ public:
+  // Takes them out of the list and pins their successor. Does nothing if there is none.
+  ArchivedBackups(const std::vector<StoredObject>& manifests, BackupList* list,
+                  Thinning* thinning) {
+    std::vector<FoundBackup>& backups = list->backups;
+    const auto last = std::find_if(backups.rbegin(), backups.rend(), IsArchived);
+    if (last == backups.rend()) return;
+    const auto next = std::find_if(last.base(), backups.end(), [](const FoundBackup& backup) {
+      return backup.manifest && backup.manifest->without.empty();
+    });
+    if (next == backups.end()) return;
+    newest_path_ = last->path;
+    uploaded_by_ =
+        std::ranges::find(manifests, ManifestObjectAt(next->path), &StoredObject::name)->modified;
+    thinning->pinned_ids.push_back(next->manifest->id);
+    std::erase_if(backups, IsArchived);
+  }
+
+  void Spare(ObjectIndex* garbage, PruneReport* report) const {
+    if (newest_path_.empty()) return;
+    std::erase_if(*garbage, [this](const auto& entry) {
+      const auto& [name, object] = entry;
+      // A node's replacement can have the same ones.
+      const bool may_recur = name.contains("/CURRENT.") || name.contains("/OPTIONS-");
+      return may_recur || object.modified <= uploaded_by_;
+    });
+    report->warnings.push_back(
+        fmt::format("WARNING: {} is archived, so all objects of its age stay. Retrieve or delete "
+                    "the archived manifests, and exclude this prefix from the lifecycle rule.",
+                    newest_path_));
+  }
+
+ private:
+  static bool IsArchived(const FoundBackup& backup) {
+    return !backup.manifest && backup.manifest.error().code == Code::kConflict;
+  }
+
+  std::string newest_path_;
+  WallTime uploaded_by_;
+};
+
 class RepositorySink final : public BackupSink {
  public:
   RepositorySink(Repository* repository, const ObjectIndex* reusable, std::string node,
@@ -200,15 +246,18 @@ class RepositoryPlace final : public BackupPlace {
       manifests = repository_.ListManifests();
     }
     if (!manifests) return std::unexpected(manifests.error());
-    const auto list = ListOf(*manifests);
+    auto list = ListOf(*manifests);
     if (!list) return std::unexpected(list.error());
-    const auto with_holds = WithHolds(options);
+    auto with_holds = WithHolds(options);
     if (!with_holds) return std::unexpected(with_holds.error());
+    std::optional<ArchivedBackups> archived;
+    if (with_holds->thinning) archived.emplace(*manifests, &*list, &*with_holds->thinning);
     const auto plan = PlanPrune(*list, *with_holds);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
-    const auto garbage = FindGarbage(plan->kept, *manifests, options);
+    auto garbage = FindGarbage(plan->kept, *manifests, options);
     if (!garbage) return std::unexpected(garbage.error());
+    if (archived) archived->Spare(&*garbage, &report);
 
     // Manifests go first, so that no listed backup ever lacks an object.
     std::vector<std::string> names;

@@ -130,6 +130,21 @@ class ServiceTest(RunCase):
             restore.result()
         service.wait_for("pruned", lambda event: first["path"] in event["removed"], since=0)
 
+    def test_thinning_continues_beside_an_archived_backup_and_leaves_it_whole(self):
+        (node,) = self.enterContext(Cluster(1)).nodes
+        s3 = self.use_s3()
+        for value in ("archived", "next"):
+            node.put_new({"key": value})
+            done(node.ctl("compact"))
+            self.backup(node, "create")
+        s3.classes[min(name for name in s3.objects if "/manifests/" in name)] = "GLACIER"
+        service = self.serve(node, "--keep", "1", "--keep-hourly", "0", "--keep-daily", "0")
+        service.wait_for("pruned")
+        self.assertEqual(service.stop(), OK)
+        self.assertIn("is archived", service.log.read_text(encoding="utf-8"))
+        self.assertIn(s3.classes.popitem()[0], s3.objects)
+        self.backup(node, "verify", "--all")
+
     def test_a_write_to_the_new_cluster_does_not_hide_the_backup_of_the_lost_one(self):
         with Cluster(1) as lost:
             lost.nodes[0].put_new({"key": "value"})
