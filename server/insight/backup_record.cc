@@ -146,17 +146,22 @@ std::string BackupView::Say() const {
     return fmt::format("no backup is known, so losing all nodes would cost all data{}", failure);
   const BackupEvent& made = *record.made;
   const std::string verification =
-      !record.verified ? "never verified"
-                       : fmt::format("{} {} ago", IsDamaged() ? "found DAMAGED" : "last verified",
-                                     FormatSeconds(AgeSeconds(*record.verified)));
+      !record.verified
+          ? "never verified"
+          : fmt::format("{} {} ago",
+                        IsDamaged() ? "backup " + record.verified->id + " was found DAMAGED"
+                                    : "last verified",
+                        FormatSeconds(AgeSeconds(*record.verified)));
   // Two nodes that are only cut off can form a sloppy quorum.
   const bool may_cost_more = IsDamaged() || made.without.size() > 1;
   return fmt::format(
-      "{0}the last good backup is {1} old{2}; {3}; losing all nodes now would cost {4}the writes "
+      "{0}the last {6}backup is {1} old{2}; {3}; losing all nodes now would cost {4}the writes "
       "of the last {1}{5}",
       IsOverdue() ? "OVERDUE: " : "", FormatSeconds(AgeSeconds(made)),
       made.without.empty() ? "" : ", without " + Listed(made.without), verification,
-      may_cost_more ? "at least " : "", failure);
+      may_cost_more ? "at least " : "", failure,
+      // Backups share their files.
+      IsDamaged() ? "" : "good ");
 }
 
 }  // namespace eddy::insight

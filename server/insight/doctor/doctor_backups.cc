@@ -34,13 +34,20 @@ void ExamineBackupRecord(Diagnosis* diagnosis, const BackupView& view) {
 }
 
 void ExamineDepartedHistory(Diagnosis* diagnosis, const BackupRecord& record,
-                            const nlohmann::ordered_json& recovery) {
+                            const nlohmann::ordered_json& recovery, std::string* good) {
   // A backup of this age has nearly all the history that has left.
   constexpr std::chrono::minutes kRecent{10};
   if (!recovery.contains("departed")) return;
   const nlohmann::ordered_json& departed = recovery.at("departed");
   const WallTime start{std::chrono::milliseconds(departed.value("since_ms", int64_t{0}))};
-  if (record.made && record.made->at + kRecent >= start) return;
+  if (record.made && record.made->at + kRecent >= start) {
+    // The record does not say whether there were backups before the last one.
+    *good += fmt::format(
+        "; note: only backups from before nodes were replaced or removed have the history before "
+        "{}",
+        FormatWallTime(start));
+    return;
+  }
   diagnosis->Warning(fmt::format("replacing or removing {} has shortened the recovery window to "
                                  "the time since {}, and no recent backup has the earlier history",
                                  Listed(departed.value("members", std::vector<std::string>())),
@@ -64,9 +71,9 @@ void ExamineBackups(Diagnosis* diagnosis, const nlohmann::ordered_json& recovery
       view.record.made
           ? view.Say()
           : fmt::format("note: {}. The command 'backup run' makes backups", view.Say());
-  diagnosis->Subject("backups", good, [&](std::string& /*good*/) {
+  diagnosis->Subject("backups", good, [&](std::string& text) {
     ExamineBackupRecord(diagnosis, view);
-    ExamineDepartedHistory(diagnosis, view.record, recovery);
+    ExamineDepartedHistory(diagnosis, view.record, recovery, &text);
   });
 }
 

@@ -78,6 +78,14 @@ TEST(BackupRecord, TheDoctorWarnsOfDepartedHistoryUnlessABackupIsRecent) {
   EXPECT_THAT(FindingFor({}, 61, recovery).text, HasSubstr("n2 and n3 has shortened"));
   EXPECT_EQ(FindingFor(MadeAt(0, 0), 61, recovery).weight, Weight::kWarning);
   EXPECT_EQ(FindingFor(MadeAt(56), 61, recovery).weight, Weight::kGood);
+  EXPECT_THAT(FindingFor(MadeAt(90), 91, recovery).text, HasSubstr("only backups from before"));
+}
+
+TEST(BackupRecord, ADamagedBackupIsNotCalledGood) {
+  BackupView view{MadeAt(1), Minute(3)};
+  view.record.verified = BackupEvent{.at = Minute(2), .id = "ID", .error = "the cause"};
+  EXPECT_THAT(view.Say(), HasSubstr("backup ID was found DAMAGED"));
+  EXPECT_FALSE(view.Say().contains("good"));
 }
 
 }  // namespace
