@@ -76,6 +76,21 @@ sso_session = company
   }
 }
 
+TEST(S3Config, ReadsProfilesAsEditorsSaveThemAndPeopleTypeThem) {
+  const TempDir directory;
+  AwsVariables variables = {{"AWS_CONFIG_FILE", directory / "config"}};
+  const EnvironmentLookup environment = [&](const char* name) { return variables[name]; };
+  const std::string plain = "[default]\r\nregion = eu-test-1\r\n";
+  std::string utf16 = "\xff\xfe";
+  for (const char c : plain) utf16 += {c, '\0'};
+  for (const std::string& text :
+       std::vector<std::string>{"\xef\xbb\xbf" + plain, utf16, "[default]\rregion = eu-test-1",
+                                "[default] ; ours\nregion = \"eu-test-1\"  # near"}) {
+    std::ofstream(directory / "config") << text;
+    EXPECT_EQ(AwsProfile::Load("", environment).value().Get("region"), "eu-test-1") << text;
+  }
+}
+
 TEST(S3Config, NormalisesSlashesInThePrefix) {
   EXPECT_EQ(S3ConfigWith("s3://b")->prefix, "");
   EXPECT_EQ(S3ConfigWith("s3://b/")->prefix, "");

@@ -3,17 +3,19 @@
 #include <algorithm>
 #include <fstream>
 #include <set>
+#include <sstream>
 #include <string_view>
 
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "tools/backup/export/text_decoder.h"
 
 namespace eddy::tools {
 
 namespace {
 
-std::string TrimIniText(std::string_view text, const char* blanks = " \t\r") {
+std::string TrimIniText(std::string_view text, const char* blanks = " \t") {
   text.remove_prefix(std::min(text.size(), text.find_first_not_of(blanks)));
   return std::string(text.substr(0, text.find_last_not_of(blanks) + 1));
 }
@@ -31,6 +33,27 @@ std::string AwsSectionName(const std::string& title, bool is_config) {
   if (!is_config || title == "default") return "profile " + title;
   const size_t blank = std::min(title.size(), title.find_first_of(" \t"));
   return title.substr(0, blank) + " " + TrimIniText(title.substr(blank), " \t\"'");
+}
+
+// As UTF-8 with line feeds, however an editor has saved it. Empty if it cannot be opened.
+Result<std::string> ReadAwsFile(const std::string& path) {
+  std::ostringstream bytes;
+  bytes << std::ifstream(path).rdbuf();
+  std::string text;
+  if (const Status decoded = TextDecoder().Add(bytes.view(), /*last=*/true, &text); !decoded) {
+    return Fail(Code::kInvalidArgument, fmt::format("{}: {}", path, decoded.error().text));
+  }
+  std::ranges::replace(text, '\r', '\n');
+  return text;
+}
+
+// Without a comment behind it, and without quotes. A command keeps both for its own parsing.
+std::string AwsSettingValue(const std::string& setting, std::string value) {
+  if (setting == "credential_process") return TrimIniText(value);
+  for (const char* const comment : {" #", " ;", "\t#", "\t;"}) {
+    value.resize(std::min(value.size(), value.find(comment)));
+  }
+  return TrimIniText(value, " \t\"'");
 }
 
 }  // namespace
@@ -57,8 +80,11 @@ Result<AwsProfile> AwsProfile::Load(const std::string& name, const EnvironmentLo
   const std::string config = AwsFilePath(environment, "AWS_CONFIG_FILE", "~/.aws/config");
   const std::string credentials =
       AwsFilePath(environment, "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
-  profile.ReadSections(config, /*is_config=*/true);
-  profile.ReadSections(credentials, /*is_config=*/false);
+  for (const bool is_config : {true, false}) {
+    const auto text = ReadAwsFile(is_config ? config : credentials);
+    if (!text) return std::unexpected(text.error());
+    profile.ReadSections(*text, is_config);
+  }
   const bool is_needed = profile.is_explicit_ ||
                          (profile.name_ != "default" && environment("AWS_ACCESS_KEY_ID").empty());
   if (!is_needed || profile.sections_.contains("profile " + profile.name_)) return profile;
@@ -68,8 +94,8 @@ Result<AwsProfile> AwsProfile::Load(const std::string& name, const EnvironmentLo
                           Quoted(profile.name_), config, credentials));
 }
 
-void AwsProfile::ReadSections(const std::string& path, bool is_config) {
-  std::ifstream file(path);
+void AwsProfile::ReadSections(const std::string& text, bool is_config) {
+  std::istringstream file(text);
   std::string section;
   std::string parent;  // a setting without a value, to which the lines with more indentation belong
   size_t parent_indent = 0;
@@ -84,7 +110,7 @@ void AwsProfile::ReadSections(const std::string& path, bool is_config) {
     const size_t equals = line.find_first_of("=:");
     if (equals == std::string::npos || line.starts_with('#') || line.starts_with(';')) continue;
     const std::string setting = LowerCase(TrimIniText(line.substr(0, equals)));
-    const std::string value = TrimIniText(line.substr(equals + 1));
+    const std::string value = AwsSettingValue(setting, line.substr(equals + 1));
     const size_t indent = raw.find_first_not_of(" \t");
     if (indent <= parent_indent) parent.clear();
     sections_[section][parent + setting] = value;

@@ -55,7 +55,7 @@ class AwsProfile {
   [[nodiscard]] Result<AwsLogin> Login(const EnvironmentLookup& environment) const;
 
  private:
-  void ReadSections(const std::string& path, bool is_config);
+  void ReadSections(const std::string& text, bool is_config);
   std::string In(const std::string& section, const std::string& setting) const;
   Result<AwsLogin> LoginOfProfile() const;
 
