@@ -121,6 +121,19 @@ class UpgradeTest(unittest.TestCase):
             self.assertEqual(json.loads(node.ctl(*words, "--json").stdout)[field], value)
         self.check_each_with("settings.json", check)
 
+    def test_an_unfinished_restore_keeps_its_lock_and_the_stream_of_a_deleted_table_ends(self):
+        def check(node, restore):
+            self.assertEqual([each["id"] for each in node.admin("process.show")["restores"]], [restore])
+            with node.resp() as client:
+                client.ask("SELECT", 2)
+                self.assertRaisesRegex(harness.RespError, "is being restored", client.ask, "GET", "key-0")
+            self.assertTrue(node.admin("settings.show")["values"]["bucket/~tables"]["value"]["point_in_time"])
+            streams = support.streams_client(node)
+            (stream,) = streams.list_streams(TableName="orders")["Streams"]
+            support.Consumer(streams, stream["StreamArn"]).wait_for_end()
+            self.assertRegex(json.dumps(node.admin("settings.show")["values"]), "table_deleted_ms")
+        self.check_each_with("restores.json", check)
+
     def test_regions_send_the_outboxes_that_every_earlier_version_has_left(self):
         known = sorted(glob.glob(os.path.join(GOLDEN, "*", "regions.json")))
         self.assertTrue(known)
