@@ -17,6 +17,7 @@ eddy_library(eddy_tools
           backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
           backup/export/export.cc backup/export/import.cc backup/export/json_lines.cc backup/export/json_reader.cc
           backup/export/key_source.cc backup/export/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
+          backup/restore_comparer.cc backup/restore_requests.cc backup/restore_tally.cc backup/restore_work.cc backup/restore_writer.cc
           ctl/cluster_access.cc ctl/confirm.cc
           backup/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore_settings.cc
           backup/backup_history.cc backup/backup_pause.cc backup/covered_times.cc backup/history_summary.cc backup/rewound_nodes.cc

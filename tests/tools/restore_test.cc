@@ -124,9 +124,9 @@ TEST_F(RestoreTest, SendsWholeRecordsWithinTheWindowAndCountsThem) {
   EXPECT_TRUE(restore.Ready());
   Answer();
   EXPECT_TRUE(restore.idle());
-  EXPECT_EQ(restore.counts().restored, 2u);
-  EXPECT_EQ(restore.counts().back, 1u);
-  EXPECT_EQ(restore.counts().tombstones, 1u);
+  EXPECT_EQ(restore.tally().counts().restored, 2u);
+  EXPECT_EQ(restore.tally().counts().back, 1u);
+  EXPECT_EQ(restore.tally().counts().tombstones, 1u);
 }
 
 TEST_F(RestoreTest, ALargeRecordIsDoneWhenItsLastPartIsAndFailsWithAnyOfThem) {
@@ -134,19 +134,19 @@ TEST_F(RestoreTest, ALargeRecordIsDoneWhenItsLastPartIsAndFailsWithAnyOfThem) {
   restore.Take(Numbered(1, 6));
   size_t parts = 0;
   while (!sent_.empty()) {
-    EXPECT_EQ(restore.counts().restored, 0u);
+    EXPECT_EQ(restore.tally().counts().restored, 0u);
     EXPECT_EQ(sent_.size(), 1u) << "one after the other";
     Answer();
     ++parts;
   }
   EXPECT_GT(parts, 2u);
-  EXPECT_EQ(restore.counts().restored, 1u);
+  EXPECT_EQ(restore.tally().counts().restored, 1u);
   restore.Take(Numbered(2, 6));
   Answer();
   Answer(Error{Code::kUnknownOutcome, "?"});
   EXPECT_TRUE(sent_.empty());
-  EXPECT_EQ(restore.counts().failed, 1u);
-  EXPECT_EQ(restore.first_failed(), Numbered(2).key);
+  EXPECT_EQ(restore.tally().counts().failed, 1u);
+  EXPECT_EQ(restore.tally().first_failed(), Numbered(2).key);
 }
 
 // The key's own record, or a chunk, of a set.
@@ -167,16 +167,16 @@ TEST_F(RestoreTest, ALargeCollectionCountsOnceAndOnlyWithAllItsChunks) {
     restore.Take(PartOfLargeSet(token, "b", false));
     Answer();
     Answer(token == 1 ? std::nullopt : std::optional(Error{Code::kUnavailable, ""}));
-    EXPECT_EQ(restore.counts().back + restore.counts().failed, token - 1);
+    EXPECT_EQ(restore.tally().counts().back + restore.tally().counts().failed, token - 1);
     Answer();
   }
   // Interrupted before its chunks.
   restore.Take(PartOfLargeSet(3, "", true));
   Answer();
   EXPECT_TRUE(restore.idle());
-  EXPECT_EQ(restore.counts().back, 1u);
-  EXPECT_EQ(restore.counts().failed, 1u);
-  EXPECT_EQ(restore.first_failed(), PartOfLargeSet(2, "", true).key);
+  EXPECT_EQ(restore.tally().counts().back, 1u);
+  EXPECT_EQ(restore.tally().counts().failed, 1u);
+  EXPECT_EQ(restore.tally().first_failed(), PartOfLargeSet(2, "", true).key);
 }
 
 // A cluster with one linearizable key, of which it stores only the key's own record.
@@ -218,7 +218,7 @@ class LeasedRestoreTest : public ::testing::Test {
   bool IsLeased() const { return wire::IsBeingRestored(own_.context(), now_); }
   bool ExistsAt(WallTime time) const { return TypeShown(own_, time) != types::Type::kNone; }
   void ExpectCompleted(const Restore& restore) const {
-    EXPECT_EQ(restore.counts().back, 1u);
+    EXPECT_EQ(restore.tally().counts().back, 1u);
     EXPECT_EQ(unleased_chunks_, 0);
     EXPECT_FALSE(IsLeased());
     EXPECT_TRUE(ExistsAt(kExpiry - std::chrono::seconds(1)));
@@ -231,7 +231,7 @@ class LeasedRestoreTest : public ::testing::Test {
     Restore restore = Make(std::move(options));
     restore.Take(Head());
     restore.Take(PartOfLargeSet(1, "a", false));
-    return restore.counts();
+    return restore.tally().counts();
   }
 
   int unleased_parts_ = 0;  // of the key's own record
@@ -255,7 +255,7 @@ TEST_F(LeasedRestoreTest, AStalledRestoreLeavesNoKeyAndTheNextOneSucceeds) {
   stalled.Take(Head());
   now_ += std::chrono::minutes(2);
   stalled.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(stalled.counts().failed, 1u);
+  EXPECT_EQ(stalled.tally().counts().failed, 1u);
   EXPECT_FALSE(IsLeased());
   EXPECT_FALSE(ExistsAt(now_));
 
@@ -275,7 +275,7 @@ TEST_F(LeasedRestoreTest, AnIncompleteKeyInABackupIsNotRestored) {
     Restore restore = Make();
     restore.Take(saved);
     restore.Take(PartOfLargeSet(1, "a", false));
-    EXPECT_EQ(restore.counts().refused, 1u);
+    EXPECT_EQ(restore.tally().counts().refused, 1u);
   }
   EXPECT_TRUE(own_.empty());
 }
@@ -290,7 +290,7 @@ TEST_F(LeasedRestoreTest, ALeaseAbandonedBeforeTheBackupDoesNotUndoADelete) {
   Restore restore = Make();
   restore.Take(std::move(saved));
   restore.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(restore.counts().deleted, 1u);
+  EXPECT_EQ(restore.tally().counts().deleted, 1u);
   EXPECT_FALSE(ExistsAt(now_));
 }
 
@@ -322,7 +322,7 @@ TEST_F(LeasedRestoreTest, WithOldMembersAClientsWriteNeitherExpiresNorCountsAsRe
   WriteAsClient();
   EXPECT_TRUE(ExistsAt(now_ + std::chrono::hours(1)));
   restore.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(restore.counts().newer, 1u);
+  EXPECT_EQ(restore.tally().counts().newer, 1u);
 }
 
 TEST_F(LeasedRestoreTest, ALiveKeyIsRefilledUnlessAClientHasChangedIt) {
@@ -356,8 +356,8 @@ TEST_F(LeasedRestoreTest, AfterCorruptionACollectionThatReadsAsDeletedMayLackDat
   Restore restore = Make(options);
   restore.Take(Head());
   restore.Take(PartOfLargeSet(1, "a", false));
-  EXPECT_EQ(restore.counts().deleted, 1u);
-  EXPECT_TRUE(restore.unfilled().contains("b"));
+  EXPECT_EQ(restore.tally().counts().deleted, 1u);
+  EXPECT_TRUE(restore.tally().unfilled().contains("b"));
 }
 
 TEST(Restore, AfterCorruptionAnItemThatWasCreatedAgainMayLackData) {
@@ -380,7 +380,7 @@ TEST(Restore, AfterCorruptionAnItemThatWasCreatedAgainMayLackData) {
   Restore restore(options, serve, [](const std::string&, const Error&) {});
   restore.Take(
       {.key = storage::EncodeKey({.token = 1, .bucket = items, .key = "\1k"}), .record = saved});
-  EXPECT_TRUE(restore.unfilled().contains(std::string(kBuiltInParent)));
+  EXPECT_TRUE(restore.tally().unfilled().contains(std::string(kBuiltInParent)));
 }
 
 TEST_F(LeasedRestoreTest, AnUnfinishedKeyThatAClientHasCreatedAndDeletedIsNotRevived) {
@@ -461,8 +461,8 @@ TEST(Restore, AnOverwriteKeepsALiveKeyIfAllFieldsInTheBackupHaveExpired) {
     Restore restore(options, live_key, [](const std::string&, const Error&) {});
     restore.Take({.key = PartOfLargeSet(1, "", true).key, .record = head, .chunks_follow = true});
     restore.Take({.key = PartOfLargeSet(1, "a", false).key, .record = chunk});
-    EXPECT_EQ(restore.counts().expired, 1u);
-    options.equal_collections = restore.equal_collections();
+    EXPECT_EQ(restore.tally().counts().expired, 1u);
+    options.equal_collections = restore.tally().equal_collections();
   }
   EXPECT_EQ(reads, 4u);
 }
@@ -485,7 +485,8 @@ TEST(Restore, ALargeCollectionIsEqualOnlyIfEveryPageIs) {
                     [](const std::string&, const Error&) {});
     restore.Take(PartOfLargeSet(1, "", true));
     restore.Take(PartOfLargeSet(1, "a", false));
-    EXPECT_EQ(restore.account().count(last == "a" ? KeyOutcome::kEqual : KeyOutcome::kNewer), 1u);
+    EXPECT_EQ(
+        restore.tally().account().count(last == "a" ? KeyOutcome::kEqual : KeyOutcome::kNewer), 1u);
   }
 }
 
@@ -557,12 +558,12 @@ TEST_F(RestoreTest, GivesUpWhereTheClusterDoesNotAnswerAndNotForARecordThatIsWro
   Answer(Error{Code::kUnavailable, ""});
   Answer(Error{Code::kTooLarge, ""});
   for (int i = 0; i < 2; ++i) Answer(Error{Code::kUnavailable, ""});
-  EXPECT_FALSE(restore.gave_up());
+  EXPECT_FALSE(restore.tally().gave_up());
   Answer(Error{Code::kTimeout, ""});
-  EXPECT_TRUE(restore.gave_up());
+  EXPECT_TRUE(restore.tally().gave_up());
   EXPECT_FALSE(restore.Ready());
   EXPECT_EQ(failed_.size(), 5u);
-  EXPECT_EQ(restore.first_failed(), Numbered(1).key);
+  EXPECT_EQ(restore.tally().first_failed(), Numbered(1).key);
 }
 
 }  // namespace

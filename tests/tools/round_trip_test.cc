@@ -142,7 +142,7 @@ RestoreCounts RestoreAll(const FakeCluster& source, FakeCluster* target,
                   .record = record});
   }
   RC_ASSERT(restore.idle());
-  return restore.counts();
+  return restore.tally().counts();
 }
 
 std::vector<std::string> ExportAll(FakeCluster* source) {

@@ -76,13 +76,14 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
   if (keys_.listed || !is_exact) Send(client, &restore);
   if (held_) held_->ReleaseUnused();
   keys_.elapsed = Clock::now() - began_;
-  keys_.later = restore.later();
+  keys_.later = restore.tally().later();
   progress_.Hide();
-  keys_.counts = restore.counts();
-  keys_.account = restore.account();
-  keys_.unfilled = restore.unfilled();
-  keys_.equal_collections = restore.equal_collections();
-  if (restore.first_failed() || !keys_.complete) keys_.continue_from = TokenToContinue(restore);
+  keys_.counts = restore.tally().counts();
+  keys_.account = restore.tally().account();
+  keys_.unfilled = restore.tally().unfilled();
+  keys_.equal_collections = restore.tally().equal_collections();
+  if (restore.tally().first_failed() || !keys_.complete)
+    keys_.continue_from = TokenToContinue(restore);
   return std::move(keys_);
 }
 
@@ -133,7 +134,7 @@ void RestorePass::Send(client::Client* client, Restore* restore) {
   RecordQueue records(&reader_, [this](BackupRecord* record) { return IsWanted(record); });
   // At full speed, because the operator waits.
   const auto is_finishing = [&] {
-    return Interrupted() && restore->IsWithinCollection() && !restore->gave_up();
+    return Interrupted() && restore->IsWithinCollection() && !restore->tally().gave_up();
   };
   const auto awaits_lock = [&] { return held_ && held_->has_waiting(); };
   bool has_said_so = false;
@@ -167,17 +168,18 @@ bool RestorePass::IsWithinRate() const {
 }
 
 bool RestorePass::MustStop(const Restore& restore) const {
-  return Interrupted() || restore.gave_up() ||
+  return Interrupted() || restore.tally().gave_up() ||
          (scope_.recorder != nullptr && scope_.recorder->is_superseded());
 }
 
 uint64_t RestorePass::TokenToContinue(const Restore& restore) const {
-  return std::min(last_taken_, restore.FirstUnfinishedToken().value_or(UINT64_MAX));
+  return std::min(last_taken_, restore.tally().FirstUnfinishedToken().value_or(UINT64_MAX));
 }
 
 void RestorePass::NoteProgress(const Restore& restore, uint64_t rows) {
   constexpr uint64_t kPercentMax = 99;
-  const uint64_t keys = restore.counts().restored + restore.later().count(KeyOutcome::kNewer);
+  const uint64_t keys =
+      restore.tally().counts().restored + restore.tally().later().count(KeyOutcome::kNewer);
   progress_.Update(rows, rows_, keys);
   if (scope_.recorder == nullptr) return;
   const uint64_t percent =

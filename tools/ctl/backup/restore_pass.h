@@ -27,7 +27,7 @@ struct RestoredKeys {
   RestoreCounts counts;
   KeyAccount account;
   UnfilledKeys unfilled;
-  KeyAccount later;            // as Restore::later
+  KeyAccount later;            // as RestoreTally::later
   Status listed;               // whether all of those were found
   uint64_t withheld = 0;       // because of their regions
   uint64_t refused_items = 0;  // of tables that are not restored
