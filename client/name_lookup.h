@@ -18,7 +18,7 @@ namespace eddy::client {
 class NameLookup {
  public:
   // The lookup cannot be cancelled, so its thread keeps the object alive. If no thread can start
-  // and there is no `last_good`, this call does the lookup, so that such a process can still connect.
+  // and there is no `last_good`, this call does the lookup, so that such a process can connect.
   static std::shared_ptr<const NameLookup> Start(const Address& address,
                                                  std::optional<Dialer> last_good = std::nullopt);
   explicit NameLookup(std::optional<Dialer> last_good);

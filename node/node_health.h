@@ -40,8 +40,8 @@ class NodeHealth {
   void NoteOutdatedDisk(bool is_outdated) { has_outdated_disk_ = is_outdated; }
   // As LinkMonitor::is_at_fault.
   void NoteLinksStall(bool stall) { links_stall_ = stall; }
-  // The CPU time that the node's thread has used so far. Without a call before each tick, every late
-  // tick counts as load.
+  // The CPU time that the node's thread has used so far. Without a call before each tick, every
+  // late tick counts as load.
   void NoteCpuTime(Duration used) { cpu_times_ = {cpu_times_[1], cpu_times_[2], used}; }
   // `late_by`: how long this tick has waited for the node's own work, or for a processor.
   void Tick(MonotonicTime now, Duration late_by, std::span<const Peer> peers);

@@ -44,6 +44,11 @@ Result<std::string> ReadAwsFile(const std::string& path) {
     return Fail(Code::kInvalidArgument, fmt::format("{}: {}", path, decoded.error().text));
   }
   std::ranges::replace(text, '\r', '\n');
+  constexpr std::string_view kNoBreakSpace = "\xc2\xa0";  // in text that was copied from a web page
+  for (size_t at = text.find(kNoBreakSpace); at != std::string::npos;
+       at = text.find(kNoBreakSpace, at)) {
+    text.replace(at, kNoBreakSpace.size(), " ");
+  }
   return text;
 }
 
