@@ -480,11 +480,13 @@ void TcpConnection::ConsumeHeld() {
     deferred_ = false;
     session_->Resume();
   }
-  if (!input_.empty()) input_.Take(Consume(input_.view()));
+  const size_t held_bytes = input_.size();
+  if (held_bytes > 0) input_.Take(Consume(input_.view()));
   Account();
   if (stage_ == Stage::kOpen) SetReading();
   if (has_output()) return QueueFlush();
-  if (!writing_) OnFlushed();
+  // Asking a session that has taken nothing again at once would keep the loop from ever waiting.
+  if (!writing_) OnFlushed(/*offers_input=*/input_.size() < held_bytes);
 }
 
 size_t TcpConnection::Consume(std::string_view input) {
@@ -613,12 +615,12 @@ void TcpConnection::OnWritten(int status) {
   Flush();
 }
 
-void TcpConnection::OnFlushed() {
+void TcpConnection::OnFlushed(bool offers_input) {
   if (stage_ == Stage::kOpen) {
     if (input_ended_ && !backlog_ && !session_->awaiting()) return Close("");
     if (was_reset_ && (session_->waits() || !session_->outlasts_client())) return Close("");
     // The session may have waited for room.
-    if (!input_.empty() || deferred_) QueueWoken();
+    if ((offers_input && !input_.empty()) || deferred_) QueueWoken();
     return SetReading();
   }
   if (stage_ != Stage::kFlushing || !unsealed_.empty()) return;
@@ -723,6 +725,8 @@ void TcpConnection::CheckTimes(MonotonicTime now) {
     return Close("has sent only part of a message");
   }
   if (!is_client) return;
+  // Nothing wakes a session when memory is less short, for example.
+  if (backlog_) QueueWoken();
   if (now - input_moved_at_ >= limits.prompt_max) slow_ = lagging_ = true;
   Account();
   SetReading();

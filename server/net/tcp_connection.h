@@ -261,7 +261,7 @@ class TcpConnection final : public Outlet {
   void WriteRest(size_t sent);
   void OnWritten(int status);
   // What follows once nothing waits to be written.
-  void OnFlushed();
+  void OnFlushed(bool offers_input = true);
   bool MayConsume() const;
   bool WantsInput() const;
   // Whether this one is not read until memory is less short, or its turn has come.

@@ -217,6 +217,17 @@ TEST_F(TcpTest, SendsAReplyInTheTurnInWhichItIsMade) {
   EXPECT_EQ(client.received, "released\n");
 }
 
+TEST_F(TcpTest, LetsTheLoopWaitWhileItsSessionCannotUseTheInput) {
+  Open();
+  for (const char* rest : {"half a li", "?one\n?two\nthree\n"}) {
+    TestSocket client(listener_->port());
+    ASSERT_TRUE(SendAll(&loop_, &client, std::string("first\n") + rest));
+    ASSERT_TRUE(Receives(&client, "first\n"));
+    shared_.RunWoken();
+    EXPECT_TRUE(shared_.woken.empty()) << rest;
+  }
+}
+
 TEST_F(TcpTest, LingersNoLongerThanAllowed) {
   Open({.linger_max = std::chrono::seconds(1)});
   TestSocket client(listener_->port());
