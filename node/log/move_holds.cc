@@ -15,8 +15,6 @@ namespace {
 
 constexpr std::string_view kMoveMarkPrefix = "__eddy__:move:";
 constexpr size_t kMoveMarkBytes = kMoveMarkPrefix.size() + sizeof(uint64_t) + 1;
-// Between its two writes the key exists twice, so others had better fail than see it.
-constexpr Duration kMoveHoldAfterWrite = std::chrono::seconds(4);
 
 // Empty: it is no step of a MOVE.
 std::string_view MoveMarkIn(const wire::ClientRequest& request) {
@@ -70,7 +68,7 @@ std::optional<std::string> MoveHolds::AdmitStep(MonotonicTime now, std::string n
   const std::string_view token = mark.substr(kMoveMarkPrefix.size(), sizeof(uint64_t));
   const auto found = holds_.find(name);
   if (found == holds_.end()) {
-    const Duration length = step == Step::kUse ? kMoveHoldAfterWrite : kHoldMax;
+    const Duration length = step == Step::kUse ? kHoldAfterWrite : kHoldMax;
     if (step != Step::kRelease) holds_[std::move(name)] = {std::string(token), now + length};
     return std::nullopt;
   }
@@ -79,7 +77,7 @@ std::optional<std::string> MoveHolds::AdmitStep(MonotonicTime now, std::string n
     hold.has_waiters = true;
     return name;
   }
-  if (step == Step::kUse && hold.token == token) hold.until = now + kMoveHoldAfterWrite;
+  if (step == Step::kUse && hold.token == token) hold.until = now + kHoldAfterWrite;
   if (step == Step::kRelease && hold.token == token) {
     // With waiters it lasts until the next tick, so that the next MOVE cannot overtake them.
     hold.until = now;

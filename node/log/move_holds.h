@@ -21,6 +21,8 @@ class MoveHolds {
  public:
   // Well below the default deadline of the requests that wait.
   static constexpr Duration kHoldMax = std::chrono::seconds(1);
+  // Between its two writes the key exists twice, so others had better fail than see it.
+  static constexpr Duration kHoldAfterWrite = std::chrono::seconds(4);
 
   enum class Step : char { kHold = 'h', kUse = 'u', kRelease = 'r' };
   // `token` is the same for the steps of one MOVE.

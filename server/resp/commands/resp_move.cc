@@ -33,6 +33,7 @@ class MovedKey {
       : front_(&call.front), database_(database), key_(call.arguments[1]), token_(token) {}
 
   uint32_t database() const { return database_; }
+  bool is_held() const { return token_ != 0; }
   // For the commands that pass a hold.
   Reply Read(std::string_view command) const {
     Reply reply;
@@ -81,13 +82,18 @@ class MovedKey {
     Reply future;
     wire::ClientRequest batch = BatchOf(step, request, state);
     front_->Submit(
-        std::move(batch), [front = front_, request = std::move(request),
+        std::move(batch), [front = front_, is_held = token_ != 0, request = std::move(request),
                            resolve = future.Callback()](wire::ClientReply&& reply) mutable {
           // Beyond the limits of a transaction, and in a closed bucket, it has no condition.
           const bool needs_request = reply.error ? reply.error->code == Code::kTooLarge ||
                                                        reply.error->code == Code::kInvalidArgument
                                                  : reply.result.starts_with('-');
-          if (needs_request) return front->Submit(std::move(request), std::move(resolve));
+          if (needs_request && !is_held)
+            return front->Submit(std::move(request), std::move(resolve));
+          // With a log, that could delete an acknowledged write.
+          if (needs_request && !reply.error) {
+            reply.error = Error{Code::kTooLarge, "the key is too large to move; copy it in parts"};
+          }
           const std::vector<std::string_view> results = RespRepliesInBatch(reply.result);
           if (!results.empty()) reply.result = std::string(results.front());
           resolve(std::move(reply));
@@ -111,7 +117,7 @@ std::vector<std::string> ContentOfDump(const wire::ClientReply& dump) {
     AppendBytes(&content.back(), whole.elements[i]);
   }
   if (whole.type != "list") std::ranges::sort(content);
-  content.push_back(whole.type);
+  content.push_back(whole.type + std::to_string(whole.expires_ms));
   return content;
 }
 
@@ -132,19 +138,28 @@ RespSteps MoveHeldKey(RespSteps::Way way, MovedKey from, MovedKey to) {
     const wire::ClientReply dump = co_await from.Read(kDump);
     if (way.Failed(dump)) co_return;
     if (IsDumpOfNoKey(dump)) co_return way.Integer(0);
+    const MonotonicTime hidden_until =
+        way.front().now().monotonic + node::MoveHolds::kHoldAfterWrite;
     // The copy comes first, so that an interruption leaves two keys instead of none.
     const wire::ClientReply created = co_await to.CreateIfAbsent(dump);
     if (created.result == kRespBatchAborted) co_return way.Integer(0);
     if (way.Failed(created)) co_return;
     const wire::ClientReply deleted = co_await from.DeleteIfAt(revision);
     way.pipeline().NoteWrite(deleted);
-    if (deleted.result != kRespBatchAborted) {
-      if (!way.FailedMidway({deleted})) way.Integer(1);
-      co_return;
+    if (deleted.error) {
+      co_return way.TemporaryError(
+          "EDDYUNKNOWN the key was copied, and may be in both databases; read both. Its deletion "
+          "failed with: " +
+          deleted.error->text);
     }
+    // A deletion without a condition finds nothing if another MOVE was first.
+    if (deleted.result != kRespBatchAborted && NumberIn(deleted) != 0) co_return way.Integer(1);
     const wire::ClientReply copy_revision = co_await to.Read(kRevision);
     const wire::ClientReply copy = co_await to.Read(kDump);
-    if (!copy_revision.error && !copy.error && ContentOfDump(copy) == ContentOfDump(dump)) {
+    // Once the hold is over, a client may have written the same content there.
+    const bool is_own = !to.is_held() || way.front().now().monotonic < hidden_until;
+    if (is_own && !copy_revision.error && !copy.error &&
+        ContentOfDump(copy) == ContentOfDump(dump)) {
       const wire::ClientReply undone = co_await to.DeleteIfAt(copy_revision);
       if (!undone.error && undone.result != kRespBatchAborted) continue;
     }
@@ -181,7 +196,9 @@ void RespRunMove(const RespCall& call) {
       Hash64(call.client.local_address + call.client.peer_address, call.clients.commands_total()) |
       1;
   const auto key_in = [&](uint32_t each) {
-    return MovedKey(call, each, call.clients.HasCurrentLog(each) ? token : 0);
+    // A closed database runs no batch, and the requests in its place would wait for their own hold.
+    const bool holds = call.clients.HasCurrentLog(each) && !call.clients.closed_databases[each];
+    return MovedKey(call, each, holds ? token : 0);
   };
   RunSteps(call, MoveKey, key_in(call.client.database), key_in(target));
 }

@@ -90,8 +90,10 @@ std::optional<node::ProgramOutput> RunBatchPart(const RespProgramHost& host,
   }
   output.reply = input.keys->Run(key, part->back());
   if (const RespEvents& events = host.clients->events(); events.any()) {
+    const wire::ClientRequest done = RespSteps::Way::Command(batch.database, key, *words);
+    // Only the batches of MOVE have a condition.
     output.published =
-        events.Of(RespSteps::Way::Command(batch.database, key, *words), output.reply);
+        batch.watched.empty() ? events.Of(done, output.reply) : events.OfMove(done, output.reply);
   }
   return output;
 }

@@ -139,6 +139,17 @@ std::vector<wire::Publication> RespEvents::Of(const wire::ClientRequest& request
   return OfCommand({request.bucket, request.key}, {.words = *words, .reply = reply});
 }
 
+std::vector<wire::Publication> RespEvents::OfMove(const wire::ClientRequest& step,
+                                                  std::string_view reply) const {
+  std::vector<wire::Publication> published;
+  // That call also reports the fields that will expire.
+  if (Of(step, reply).empty()) return published;
+  const auto* const edit = std::get_if<wire::EditAction>(&step.action);
+  const bool deletes = edit != nullptr && FirstWord(edit->words) == "DEL";
+  Add(step.bucket, step.key, 'g', deletes ? "move_from" : "move_to", &published);
+  return published;
+}
+
 std::vector<wire::Publication> RespEvents::OfCommand(node::KeyEvents::Key key,
                                                      const node::KeyEvents::Command& done) const {
   std::vector<wire::Publication> published;

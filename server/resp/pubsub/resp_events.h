@@ -42,6 +42,9 @@ class RespEvents {
   // command (model/types/reply.h), or of a plain write.
   std::vector<wire::Publication> Of(const wire::ClientRequest& request,
                                     std::string_view reply) const;
+  // The same for the step of a MOVE that creates the copy, or that deletes the source.
+  std::vector<wire::Publication> OfMove(const wire::ClientRequest& step,
+                                        std::string_view reply) const;
   std::vector<wire::Publication> OfCommand(node::KeyEvents::Key key,
                                            const node::KeyEvents::Command& done) const;
   std::vector<wire::Publication> OfExpired(std::string_view bucket, std::string_view key) const;

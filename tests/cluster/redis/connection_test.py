@@ -58,6 +58,18 @@ class HealthyTest(ConnectionCase):
                 writer.ask("DEL", "moving")
             self.assertEqual(found, list(range(size)))
 
+    def test_move_publishes_the_events_of_redis(self) -> None:
+        subscriber, client = self.connect(self.far), self.connect(self.near)
+        client.ask("SET", "announced", 1)
+        client.ask("CONFIG", "SET", "notify-keyspace-events", "Kg")
+        self.addCleanup(client.ask, "CONFIG", "SET", "notify-keyspace-events", "")
+        for other in map(self.connect, self.cluster.nodes):
+            wait_until(lambda: other.ask("CONFIG", "GET", "notify-keyspace-events")[1], "the setting")
+        subscriber.ask("PSUBSCRIBE", "__keyspace@*:announced")
+        self.assertEqual(client.ask("MOVE", "announced", 3), 1)
+        self.assertEqual(sorted(subscriber.receive()[2:] for _ in range(2)),
+                         [[b"__keyspace@0__:announced", b"move_from"], [b"__keyspace@3__:announced", b"move_to"]])
+
     def test_a_blocked_group_read_fails_when_its_stream_expires(self) -> None:
         for port in STANDALONE, RESP:
             client = self.connect(self.near, port)

@@ -84,6 +84,29 @@ TEST_F(RespOrderTest, NoKindOfCommandRunsBehindAnyThatIsRefused) {
   }
 }
 
+TEST_F(RespOrderTest, AStalledMoveDeletesNoWriteToEitherDatabase) {
+  FakeConnection other(&front_, Standalone());
+  // The second is for a hold that a change of leader has ended.
+  for (const auto& [write, seconds] : {std::pair("SET k old", 5), std::pair("EXPIRE k 99", 0)}) {
+    Send(&other, "SELECT 1\r\nDEL k\r\nSELECT 0\r\nSET k old\r\n");
+    // Two holds, two reads and the copy come before the deletion.
+    const size_t copied = front_.requests().size() + 5;
+    FakeConnection mover(&front_, Standalone());
+    mover.Receive("MOVE k 1\r\n");
+    mover.Turn();
+    while (front_.requests().size() < copied) ASSERT_TRUE(front_.Step());
+    front_.holds = true;
+    front_.Drain();
+    front_.holds = false;
+    front_.Advance(std::chrono::seconds(seconds));
+    Send(&other, std::string("DEL k\r\nSELECT 1\r\n") + write + "\r\n");
+
+    Answer(front_.held.size() - 1, {.result = std::string(kRespBatchAborted)});
+    EXPECT_EQ(Send(&other, "GET k\r\n"), "$3\r\nold\r\n") << write;
+    EXPECT_TRUE(mover.closed()) << "its outcome is unknown";
+  }
+}
+
 TEST_F(RespOrderTest, SelectWaitsAndStillRunsBehindAFailure) {
   front_.holds = true;
   Send("SET a 1\r\nSELECT 1\r\nSET b 1\r\n");
