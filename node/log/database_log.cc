@@ -613,6 +613,7 @@ void DatabaseLog::Tick(OpContext& context) {
   barriers_.AnswerLate(context);
   EndSweepWaits(context);
   listings_.Expire(now);
+  messages_.Confirm(context);
   if (state_ == State::kClosed && has_waiters()) Elect(context);
   if (state_ != State::kOpen) return;
   if (voting_ &&

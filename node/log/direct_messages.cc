@@ -1,7 +1,6 @@
 #include "node/log/direct_messages.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace eddy::node {
 
@@ -25,7 +24,7 @@ void DirectMessages::Receive(OpContext& context, PeerIndex from, const wire::Pub
   if (from_[from].life != notice.op) from_.erase(from);
   Source& source = from_[from];
   source.life = notice.op;
-  source.confirmation = source.messages.Take(context, notice);
+  source.messages.Receive(context, from, notice);
 }
 
 void DirectMessages::Tick(OpContext& context, std::span<const PeerIndex> members) {
@@ -33,11 +32,7 @@ void DirectMessages::Tick(OpContext& context, std::span<const PeerIndex> members
     return !context.peers.Connected(each.first) && std::ranges::count(members, each.first) == 0;
   });
   Send(context);
-  for (auto& [peer, source] : from_) {
-    if (auto confirmation = std::exchange(source.confirmation, std::nullopt)) {
-      context.Send(peer, *std::move(confirmation));
-    }
-  }
+  for (auto& [peer, source] : from_) source.messages.Confirm(context);
 }
 
 }  // namespace eddy::node

@@ -33,8 +33,6 @@ class DirectMessages {
   struct Source {
     uint64_t life = 0;
     LogMessages messages{""};
-    // It waits for the next tick, because a notice for each message would slow PUBLISH down.
-    std::optional<wire::Publication> confirmation = {};
   };
 
   const uint64_t life_;

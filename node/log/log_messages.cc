@@ -17,6 +17,10 @@ constexpr size_t kMessageBytesInRowMax = size_t{4} << 20;
 constexpr size_t kBytesAroundLogMessage = 11;
 // A member that has lost the last notice would otherwise find its gap only with the next message.
 constexpr Duration kRemindsMemberAfter = std::chrono::seconds(1);
+// A confirmation for each notice would slow PUBLISH down, but every vote carries the messages that
+// are not confirmed yet.
+constexpr Duration kMessagesConfirmedEvery = std::chrono::milliseconds(5);
+constexpr size_t kSharedConfirmationBytesMax = 1024;
 
 void AppendLogMessage(std::string* encoded, const wire::Publication& message) {
   AppendVarint(encoded, message.op);
@@ -213,22 +217,26 @@ void LogMessages::Receive(OpContext& context, PeerIndex from, const wire::Public
     confirmed = std::max(confirmed, notice.op);
     return;
   }
-  if (auto confirmation = Take(context, notice)) context.Send(from, *std::move(confirmation));
-}
-
-std::optional<wire::Publication> LogMessages::Take(OpContext& context,
-                                                   const wire::Publication& notice) {
   auto decoded = Decode(notice.message);
-  if (!decoded) {
-    context.counters.Add(Count::kRefusedMalformed);
-    return std::nullopt;
-  }
+  if (!decoded) return context.counters.Add(Count::kRefusedMalformed);
   SkipTo(context, decoded->previous);
   for (wire::Publication& message : decoded->messages) Deliver(context, std::move(message));
-  return wire::Publication{.op = decoded->last_number,
-                           .channel = database_,
-                           .message = {},
-                           .kind = wire::Publication::Kind::kLoggedAck};
+
+  if (confirmation_ && confirmation_->to != from) Confirm(context);
+  const size_t bytes = notice.message.size() + (confirmation_ ? confirmation_->bytes : 0);
+  confirmation_ = {.to = from, .number = decoded->last_number, .bytes = bytes};
+  const bool is_due = context.now.monotonic >= confirms_at_ || bytes > kSharedConfirmationBytesMax;
+  if (is_due && !database_.empty()) Confirm(context);
+}
+
+void LogMessages::Confirm(OpContext& context) {
+  const auto confirmation = std::exchange(confirmation_, std::nullopt);
+  if (!confirmation) return;
+  confirms_at_ = context.now.monotonic + kMessagesConfirmedEvery;
+  context.Send(confirmation->to, wire::Publication{.op = confirmation->number,
+                                                   .channel = database_,
+                                                   .message = {},
+                                                   .kind = wire::Publication::Kind::kLoggedAck});
 }
 
 void LogMessages::SkipTo(OpContext& context, uint64_t number) {

@@ -74,8 +74,8 @@ class LogMessages {
 
   // --- At any member. Takes Kind::kLogged and Kind::kLoggedAck.
   void Receive(OpContext& context, PeerIndex from, const wire::Publication& notice);
-  // Takes Kind::kLogged, and returns the confirmation for its sender; nullopt: it is malformed.
-  std::optional<wire::Publication> Take(OpContext& context, const wire::Publication& notice);
+  // Sends the confirmation that Receive has held back, if there is one. Call it at each tick.
+  void Confirm(OpContext& context);
 
  private:
   // Beyond these, a slow member still gets the messages, unless the leader dies first.
@@ -97,6 +97,12 @@ class LogMessages {
     MonotonicTime sent_at;
   };
 
+  struct Confirmation {
+    PeerIndex to;
+    uint64_t number = 0;
+    size_t bytes = 0;  // of the notices that it answers
+  };
+
   using Messages = std::ranges::subrange<std::deque<Kept>::const_iterator>;
 
   // The published ones, and then the undecided ones.
@@ -111,6 +117,8 @@ class LogMessages {
   const std::string database_;
   const uint64_t life_;
   uint64_t delivered_ = 0;  // the last number that this node's subscribers have got
+  std::optional<Confirmation> confirmation_;
+  MonotonicTime confirms_at_ = MonotonicTime::min();
 
   // Of the term.
   bool is_tracked_ = false;

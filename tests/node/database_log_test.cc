@@ -850,6 +850,25 @@ TEST_F(LogRowBudgetTest, UnconfirmedRepliesAndMessagesLeaveTheRowAndReachTheNext
   EXPECT_EQ(LogMessages::Decode(repeated.at(0).message)->messages.size(), kCommands);
 }
 
+TEST_F(LogRowBudgetTest, SmallMessagesInQuickSuccessionShareAConfirmation) {
+  LogMessages leader(database_);
+  const auto confirmations_after = [&](uint64_t entry, size_t bytes) {
+    leader.Add({.channel = "jobs", .message = std::string(bytes, 'm')}, entry, {});
+    bench_.Receive(Bench::Peer(2),
+                   wire::Publication{.channel = database_,
+                                     .message = leader.Encode({.begin = entry, .end = entry + 1}),
+                                     .kind = wire::Publication::Kind::kLogged});
+    return bench_.Sent<wire::Publication>(Bench::Peer(2)).size();
+  };
+  EXPECT_EQ(confirmations_after(1, 10), 1U);
+  EXPECT_EQ(confirmations_after(2, 10), 0U);
+  EXPECT_EQ(confirmations_after(3, 2000), 1U);
+  EXPECT_EQ(confirmations_after(4, 10), 0U);
+  bench_.Advance(Node::kTickPeriod);
+  bench_.Tick();
+  EXPECT_EQ(bench_.Sent<wire::Publication>(Bench::Peer(2)).at(0).op, 4U);
+}
+
 TEST_F(LogRowBudgetTest, ANoticeOfTheSenderEndsThePagesOfItsReplies) {
   for (uint64_t sequence = 1; sequence <= kCommands; ++sequence) Forward(sequence);
   Write(LogPages::kVotesInRow + 3);
