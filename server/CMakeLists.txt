@@ -39,7 +39,7 @@ eddy_library(eddy_resp
           resp/resp_parser.cc resp/resp_pipeline.cc resp/pubsub/resp_pubsub.cc resp/programs/resp_program.cc resp/resp_reply.cc resp/programs/resp_scripts.cc resp/resp_session.cc resp/programs/resp_steps.cc resp/programs/resp_transaction.cc resp/commands/resp_users.cc resp/commands/resp_walk.cc
           resp/resp_secrets.cc
           resp/commands/rdb_pager.cc resp/commands/resp_dump.cc resp/commands/resp_snapshot.cc resp/resp_pause.cc resp/commands/resp_sentinel.cc resp/resp_size_limits.cc resp/resp_statistics.cc
-          resp/commands/resp_geo.cc resp/commands/resp_hyperloglog.cc resp/commands/resp_lcs.cc resp/pubsub/resp_monitors.cc resp/commands/resp_move.cc resp/commands/resp_slowlog.cc resp/commands/resp_sort.cc resp/commands/resp_streams.cc resp/programs/resp_blocking.cc resp/commands/resp_config.cc resp/pubsub/resp_events.cc resp/resp_times.cc
+          resp/commands/resp_geo.cc resp/commands/resp_hyperloglog.cc resp/commands/resp_lcs.cc resp/pubsub/resp_monitors.cc resp/commands/resp_move.cc resp/commands/resp_slowlog.cc resp/commands/resp_sort.cc resp/commands/resp_streams.cc resp/programs/resp_blocking.cc resp/commands/resp_config.cc resp/pubsub/resp_events.cc resp/resp_times.cc resp/resp_turns.cc
           resp/commands/sentinel_names.cc resp/commands/stream_failures.cc
           resp/programs/resp_eval.cc resp/programs/resp_functions.cc resp/programs/resp_libraries.cc resp/commands/resp_settings.cc
           resp/pubsub/own_writes.cc resp/pubsub/resp_caching.cc resp/pubsub/resp_tracking.cc resp/programs/resp_wait.cc

@@ -124,6 +124,7 @@ class Listeners {
   const HttpDoor& http() const { return *http_; }             // from Serve on
   const CountingLimit& counting_limit() const { return resp_clients_.counting_limit; }
   const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
+  const RespTurns& turns() const { return resp_clients_.turns(); }
   KeyWatch& key_watch() { return key_watch_; }
   const KeyWatch& key_watch() const { return key_watch_; }
 

@@ -23,6 +23,7 @@ void RespClients::Add(RespClient* client) {
 void RespClients::Tick(Front* front) {
   const MonotonicTime now = front->now().monotonic;
   if (pause_.IsOver(now)) pause_.End(clients_);
+  turns_.Tick(now);
   replica_waits_.Tick(front);
   leader_watch_.Tick(front);
   sentinel_.Tick(front, clients_, &channels_);

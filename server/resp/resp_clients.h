@@ -31,6 +31,7 @@
 #include "server/resp/resp_size_limits.h"
 #include "server/resp/resp_statistics.h"
 #include "server/resp/resp_times.h"
+#include "server/resp/resp_turns.h"
 #include "server/resp/resp_writer.h"
 #include "wire/peer_message.h"
 
@@ -132,6 +133,8 @@ class RespClients {
   RespTimes& times() { return times_; }
   const RespTimes& times() const { return times_; }
   RespTracking& tracking() { return tracking_; }
+  RespTurns& turns() { return turns_; }
+  const RespTurns& turns() const { return turns_; }
   LeaderWatch& leader_watch() { return leader_watch_; }
   // What is told of keys, as the members have decided.
   RespEvents& events() { return events_; }
@@ -186,6 +189,7 @@ class RespClients {
   RespStatistics statistics_;
   StreamFailures stream_failures_;
   RespTimes times_;
+  RespTurns turns_;
   RespTracking tracking_{&clients_, &channels_};
   LeaderWatch leader_watch_{this};
   std::map<uint32_t, RespBatchLimits> cache_batch_limits_;

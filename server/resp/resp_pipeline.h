@@ -192,6 +192,7 @@ class RespPipeline final : RespOrder::Host {
   void CloseOnUnknownOutcome() { closes_on_unknown_ = true; }
 
   uint64_t places() const { return end_place_; }
+  size_t unanswered() const { return end_place_ - first_place_; }
   bool HasAnswered(uint64_t places) const { return places <= first_place_; }
   // The command has come in this turn and was given to the pipeline, which had `places` before. It
   // takes until it has its reply.

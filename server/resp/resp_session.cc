@@ -11,6 +11,7 @@
 #include "server/resp/programs/resp_blocking.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/programs/resp_transaction.h"
+#include "server/resp/programs/resp_wait.h"
 #include "server/resp/resp_access.h"
 #include "server/resp/resp_call.h"
 #include "server/resp/resp_command.h"
@@ -56,6 +57,7 @@ class RespSession final : public Session {
         clients_(options_.clients == nullptr ? &alone_ : options_.clients),
         parser_(options_.parser),
         pipeline_(front, outlet, options_.pipeline),
+        turn_(&clients_->turns(), outlet),
         state_share_(options_.state_memory) {
     client_.peer_address = options_.peer_address;
     client_.local_address = options_.local_address;
@@ -82,6 +84,7 @@ class RespSession final : public Session {
         client_.user = options_.authority->UserOf(outlet_->certified_name());
       }
     }
+    const MonotonicTime now = front_->now().monotonic;
     size_t taken = 0;
     is_held_ = lacks_input_ = false;
     while (pipeline_.HasRoom()) {
@@ -115,6 +118,11 @@ class RespSession final : public Session {
         pipeline_.EndGathering();
         continue;
       }
+      const RespTurns::Command work{.bytes = *size,
+                                    .words = words.size(),
+                                    .unanswered = pipeline_.unanswered(),
+                                    .bytes_behind = input.size() - taken - *size};
+      if (!MayRunInTurn(now, command, work)) break;
       taken += *size;
       parsed_bytes_ += *size;
       if (words.empty()) continue;
@@ -126,6 +134,8 @@ class RespSession final : public Session {
     pipeline_.SubmitReady();
     outlet_->Hold(pipeline_.memory_bytes());
     left_bytes_ = input.size() - taken;
+    if (left_bytes_ == 0 && awaiting()) turn_.NoteWaiting(now, pipeline_.unanswered());
+    ReviewTurn();
     return taken;
   }
 
@@ -141,6 +151,9 @@ class RespSession final : public Session {
   // The rest of an RDB file is of use to nobody.
   bool outlasts_client() const override { return client_.on_resume == nullptr; }
   void BeforeSend() override {
+    const uint64_t answered = pipeline_.places() - pipeline_.unanswered();
+    turn_.NoteReplies(answered - std::exchange(answered_, answered), outlet_->unsent_bytes());
+    ReviewTurn();
     if (!pipeline_.has_failed() || pipeline_.Awaits() || pipeline_.closed()) return;
     const size_t unread = outlet_->UnreadBytes();
     pipeline_.order().NoteAnswered({.parsed = parsed_bytes_, .arrived = parsed_bytes_ + unread});
@@ -159,6 +172,25 @@ class RespSession final : public Session {
   }
 
  private:
+  bool MayRunInTurn(MonotonicTime now, const RespCommand* command, RespTurns::Command work) {
+    if (command == nullptr || pipeline_.has_failed()) return true;
+    if (const RespTransaction* const transaction = client_.transaction.get()) {
+      if (RespIsQueued(client_, *command)) return true;
+      work.bytes += transaction->bytes;
+      work.queued = transaction->commands.size();
+    }
+    if (turn_.MayRun(now, work)) return true;
+    is_held_ = !pipeline_.Awaits();
+    pipeline_.AwaitReplies();
+    return false;
+  }
+
+  void ReviewTurn() {
+    if (!turn_.has_used_turn()) return;
+    const bool is_blocked = client_.waits != nullptr && client_.waits->IsBlocked();
+    if (is_blocked || !pipeline_.Awaits()) turn_.EndTurn(front_->moment());
+  }
+
   // EDDY.GET, EDDY.PUT and EDDY.DEL name a bucket of their own.
   bool IsForLog(const RespCommand* command) const {
     return clients_->logged_databases[client_.database] &&
@@ -314,7 +346,9 @@ class RespSession final : public Session {
   RespClient client_;
   RespParser parser_;
   RespPipeline pipeline_;
-  bool is_held_ = false;  // the next command, by CLIENT PAUSE
+  RespTurns::Connection turn_;
+  uint64_t answered_ = 0;  // places whose replies turn_ has heard of
+  bool is_held_ = false;   // the next command, by CLIENT PAUSE or until its turn
   MemoryShare state_share_;
   size_t left_bytes_ = 0;     // of the input, by the last Consume
   bool lacks_input_ = false;  // they hold no whole command

@@ -99,6 +99,8 @@ SimServer::SimServer(Setting setting, Random random)
           node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
         });
     clients_.common_format = storage::kFormatVersion;
+    // So that short pipelines have to take turns.
+    if (setting_.plan->seed % 3 == 0) clients_.turns().limits = {.light = 2, .burst = 0, .turn = 2};
     // Its clients track only keys of logs, which need no change feed.
     clients_.tracking().Fed();
   }
@@ -150,6 +152,7 @@ void SimServer::Tick() {
     if (setting_.bug != PlantedBug::kLeaderUnwatched && !stopping_)
       clients_.leader_watch().Tick(this);
   }
+  clients_.turns().Tick(now().monotonic);
   table_bugs_.Tick();
   while (auto due = setting_.table_faults->TakeDue(now().monotonic)) {
     node_.Submit(now(), NewTicket(std::move(due->second)), std::move(due->first));
