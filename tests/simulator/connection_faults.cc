@@ -4,10 +4,10 @@ namespace eddy::sim {
 
 void ConnectionFaults::Take(wire::ClientRequest request, Done done) {
   if (!request.is_background && random_.Chance(1, 16)) {
-    // The error of a full disk stops no pipeline.
-    const Reason reason = bug_ == PlantedBug::kRefusalStopsNothing ? Reason::kDiskFull : Reason{};
-    delayed_.emplace_back([told = std::move(done), reason]() mutable {
-      told({.error = Error{Code::kBusy, "nothing done: it waited too long", reason}});
+    // The node takes a conflict for the command's own error, and the client for a refusal.
+    const Code code = bug_ == PlantedBug::kRefusalStopsNothing ? Code::kConflict : Code::kBusy;
+    delayed_.emplace_back([told = std::move(done), code]() mutable {
+      told({.error = Error{code, "nothing done: it waited too long"}});
     });
     return;
   }

@@ -5,7 +5,7 @@
 //   which has to hold the first of those appends, among them all acknowledged and no refused one.
 // - EXEC aborts after a WATCH that has failed.
 // - Of the clients that MOVE a key, one succeeds at most, and a concurrent write is not lost.
-// - Subscribers and caches are as ListenerChecker demands.
+// - Subscribers and caches are as ListenerChecker demands, and reads as RegisterChecker does.
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -19,6 +19,7 @@
 
 #include "tests/simulator/checkers/listener_checker.h"
 #include "tests/simulator/checkers/redis_judge.h"
+#include "tests/simulator/checkers/register_checker.h"
 #include "tests/simulator/checkers/sequence_history.h"
 #include "tests/simulator/connection_plan.h"
 
@@ -29,10 +30,11 @@ namespace {
 class ConnectionJudge final : public RedisJudge {
  public:
   explicit ConnectionJudge(RedisContext* context)
-      : context_(*context), random_(context->random()), listeners_(context) {}
+      : context_(*context), random_(context->random()), listeners_(context), registers_(context) {}
 
   void Step() override {
     listeners_.Step();
+    registers_.Step();
     PublishDirectly();
     if (!audits_.empty()) SendAudit();
     const uint64_t kind = random_.Below(16);
@@ -199,6 +201,7 @@ class ConnectionJudge final : public RedisJudge {
   RedisContext& context_;
   Random& random_;
   ListenerChecker listeners_;
+  RegisterChecker registers_;
   SequenceHistory history_;
   uint64_t names_ = 0;
   std::deque<Audit> audits_;
