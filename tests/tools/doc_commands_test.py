@@ -203,7 +203,7 @@ class DocCommandsTest(unittest.TestCase):
                     options |= set(re.findall(r"--[a-z][-a-z]*", say(str(ROOT / "dev"), "fuzz", "--help").stdout))
                 elif verb == "bench":
                     kinds = ("--scaling", "--fault", "--moves", "--cores", "--commands", "--large", "--against", "--apps", "--tables",
-                             "--limits", "--redis-benchmark", "--ring", "--catch-up", "--backup")
+                             "--limits", "--redis-benchmark", "--ring", "--catch-up", "--fairness", "--ycsb", "--backup")
                     kind = [word for word in command if word in kinds]
                     text = say(sys.executable, str(ROOT / "tools/bench/bench.py"), BIN, *kind, "--help").stdout
                     options |= set(re.findall(r"--[a-z][-a-z]*", text))

@@ -10,7 +10,7 @@ from bench_console import fail
 def command_of(servers, **options):
     """`--name value` for each option; True and False are flags: --name, --no-name."""
     command = [os.path.join(servers.bin, "eddyctl"), "bench", "--json"]
-    options = {"node": servers.node, "door": servers.door, **options}
+    options = {name: getattr(servers, name) for name in ("node", "door") if name not in options} | options
     for name, value in options.items():
         name = name.replace("_", "-")
         command += ["--" + name, str(value)] if not isinstance(value, bool) else ["--" + name if value else "--no-" + name]

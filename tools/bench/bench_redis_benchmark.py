@@ -26,12 +26,13 @@ KEYS_PER_MSET = 10
 CONNECTIONS = 50
 
 
-def start_kvrocks(options: argparse.Namespace, running: contextlib.ExitStack) -> Store:
+def start_kvrocks(options: argparse.Namespace, running: contextlib.ExitStack, *flags: str) -> Store:
     servers = running.enter_context(Servers(options, running.enter_context(folder_of(options))))
     master, *replicas = (servers.host(k) for k in (1, 2, 3))
     for host in (master, *replicas):
         servers.spawn(host, ["kvrocks", "--bind", host, "--port", str(REDIS_PORT), "--dir", os.path.join(servers.folder, host),
-                             "--rocksdb.write_options.sync", "yes", *(("--slaveof", f"{master} {REDIS_PORT}") if host != master else ())])
+                             "--rocksdb.write_options.sync", "yes", *flags,
+                             *(("--slaveof", f"{master} {REDIS_PORT}") if host != master else ())])
     servers.wait_until(lambda: all("master_link_status:up" in ask(host, "info", "replication") for host in replicas),
                        "Kvrocks was not ready")
     return Store(servers, master)

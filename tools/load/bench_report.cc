@@ -64,23 +64,24 @@ Json SecondsJson(const std::vector<LoadSecond>& seconds) {
 
 BenchTable::BenchTable(const std::vector<BenchCell>& cells) : name_width_(2) {
   for (const BenchCell& cell : cells) {
+    door_width_ = std::max(door_width_, NameOf(cell.door).size());
     name_width_ = std::max(name_width_, cell.mix.name().size());
   }
 }
 
 std::string BenchTable::Header() const {
   return fmt::format(
-      "{:<6}  {:<{}}  {:<7}{:>8}{:>7}{:>6}{:>11}{:>9}{:>9}{:>9}{:>9}{:>9}{:>10}{:>11}  {}", "door",
-      "op", name_width_, "keys", "bytes", "conns", "depth", "ops/s", "p50 us", "p90 us", "p99 us",
-      "p99.9", "max", "pause ms", "CPU us/op", "errors");
+      "{:<{}}  {:<{}}  {:<7}{:>8}{:>7}{:>6}{:>11}{:>9}{:>9}{:>9}{:>9}{:>9}{:>10}{:>11}  {}", "door",
+      door_width_, "op", name_width_, "keys", "bytes", "conns", "depth", "ops/s", "p50 us",
+      "p90 us", "p99 us", "p99.9", "max", "pause ms", "CPU us/op", "errors");
 }
 
 std::string BenchTable::Line(const BenchRow& row) const {
   const BenchCell& cell = row.cell;
   const Histogram& latency_us = row.load.latency_us;
   return fmt::format(
-      "{:<6}  {:<{}}  {:<7}{:>8}{:>7}{:>6}{:>11}{:>9}{:>9}{:>9}{:>9}{:>9}{:>10}{:>11}  {}",
-      NameOf(cell.door), cell.mix.name(), name_width_, NameOf(cell.mix.distribution()),
+      "{:<{}}  {:<{}}  {:<7}{:>8}{:>7}{:>6}{:>11}{:>9}{:>9}{:>9}{:>9}{:>9}{:>10}{:>11}  {}",
+      NameOf(cell.door), door_width_, cell.mix.name(), name_width_, NameOf(cell.mix.distribution()),
       cell.value_bytes, cell.connections, cell.depth,
       FormatCount(Rounded(row.load.OperationsPerSecond())), latency_us.Quantile(5'000),
       latency_us.Quantile(9'000), latency_us.Quantile(9'900), latency_us.Quantile(9'990),

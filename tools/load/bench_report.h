@@ -44,6 +44,7 @@ class BenchTable {
   static std::vector<std::string> Notes(const BenchRow& row);
 
  private:
+  size_t door_width_ = 6;
   size_t name_width_;
 };
 

@@ -108,7 +108,7 @@ LoadKind LoadMix::Draw(Random* random) const {
 }
 
 Status LoadMix::CheckDoor(Door door) const {
-  if (!Has(LoadKind::kScan) || door == Door::kResp) return {};
+  if (!Has(LoadKind::kScan) || door == Door::kResp || door == Door::kStandalone) return {};
   return Fail(Code::kUnsupported,
               fmt::format("{} has scans, and the {} protocol has no request "
                           "for several keys: --listener resp reads them with MGET",

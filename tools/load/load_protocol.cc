@@ -304,6 +304,8 @@ std::string_view NameOf(Door door) {
       return "floor";
     case Door::kRedis:
       return "redis";
+    case Door::kStandalone:
+      return "standalone";
   }
   return "";
 }
@@ -313,6 +315,7 @@ std::unique_ptr<LoadProtocol> MakeLoadProtocol(const LoadProtocolOptions& option
     case Door::kNative:
       return std::make_unique<NativeLoadProtocol>(options);
     case Door::kResp:
+    case Door::kStandalone:
       return std::make_unique<RespLoadProtocol>(options.window);
     case Door::kFloor:
       return std::make_unique<FloorLoadProtocol>();

@@ -16,10 +16,10 @@
 namespace eddy::tools {
 
 // kFloor: that of the bare quorum store in tools/bench/floor. kRedis: a master of Redis Cluster,
-// where a set counts once a replica has it, too.
-enum class Door { kNative, kResp, kFloor, kRedis };
+// where a set counts once a replica has it, too. kStandalone: any server that speaks RESP.
+enum class Door { kNative, kResp, kFloor, kRedis, kStandalone };
 
-// "native", "resp", "floor", "redis".
+// "native", "resp", "floor", "redis", "standalone".
 std::string_view NameOf(Door door);
 
 enum class LoadVerb { kGet, kSet, kGetMany };

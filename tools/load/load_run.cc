@@ -86,7 +86,8 @@ class Load {
   }
 
  private:
-  static constexpr size_t kValueOffsets = 1024;
+  // So many that the values in one block of a store hardly ever overlap.
+  static constexpr size_t kValueOffsets = 128 * 1024;
   // In a fill, besides one refusal for each key.
   static constexpr uint64_t kRefusedMax = 10'000;
   static constexpr Duration kAskAgainAfter = std::chrono::milliseconds(100);

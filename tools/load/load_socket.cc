@@ -29,7 +29,7 @@ Result<LoadSocket> LoadSocket::Connect(const LoadTarget& target, Door door,
                                        const LoadAccess& access) {
   const client::Address address{
       .host = target.host, .port = target.port, .tls_name = target.tls_name};
-  const bool is_eddy = door == Door::kNative || door == Door::kResp;
+  const bool is_eddy = door != Door::kFloor && door != Door::kRedis;
   LoadSocket made(door, is_eddy ? access : LoadAccess(), client::ToString(address));
   if (const Status found = made.dialer_.Resolve(address); !found) {
     return Fail(Code::kUnavailable, found.error().text);

@@ -6,6 +6,7 @@ eddy_python_test(catch_up_bench_test SCRIPT catch_up_bench_test.py COST 60 PROCE
 eddy_python_test(commands_bench_test SCRIPT commands_bench_test.py COST 20 PROCESSORS 2 LONG)
 eddy_python_test(fault_bench_test SCRIPT fault_bench_test.py COST 40 PROCESSORS 2 LONG)
 eddy_python_test(floor_test SCRIPT floor_test.py LONG)
+eddy_python_test(latency_bench_test SCRIPT latency_bench_test.py COST 30 PROCESSORS 2 LONG)
 eddy_python_test(moves_bench_test SCRIPT moves_bench_test.py COST 35 PROCESSORS 2 LONG)
 eddy_python_test(regions_bench_test SCRIPT regions_bench_test.py COST 25 PROCESSORS 2 LONG)
 eddy_python_test(scaling_bench_test SCRIPT scaling_bench_test.py COST 20 PROCESSORS 2 LONG)

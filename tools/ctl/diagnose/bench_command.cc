@@ -60,7 +60,8 @@ struct BenchOptions {
   bool is_matrix() const { return workloads.empty() && !mix && rates.empty(); }
 };
 
-constexpr Door kDoors[] = {Door::kNative, Door::kResp, Door::kFloor, Door::kRedis};
+constexpr Door kDoors[] = {Door::kNative, Door::kResp, Door::kFloor, Door::kRedis,
+                           Door::kStandalone};
 
 Door DoorOf(const std::string& name) {
   return *std::ranges::find(kDoors, std::string_view(name), [](Door door) { return NameOf(door); });
@@ -429,9 +430,10 @@ void AddBenchCommand(Verb app) {
   const auto bench = std::make_shared<BenchOptions>();
   TakeList(verb, "--listener,--door", &bench->doors,
            "Protocols: native, resp [both; with --workload, --mix or --rate: native, or resp for "
-           "scans]; floor: the eddy-floor baseline at --node; redis: the Redis "
+           "scans]; standalone: the standalone port, or any Redis server, at --node HOST:PORT; "
+           "floor: the eddy-floor baseline at --node; redis: the Redis "
            "Cluster master that has the slot of {key}, where a set counts once WAIT 1 confirms it")
-      .OneOf({"native", "resp", "floor", "redis"});
+      .OneOf({"native", "resp", "floor", "redis", "standalone"});
   TakeList(verb, "--op", &bench->operations, "Operations: get, set [both]").OneOf({"get", "set"});
   TakeList(
       verb, "--workload", &bench->workloads,
