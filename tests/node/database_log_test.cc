@@ -865,7 +865,6 @@ TEST_F(LogRowBudgetTest, SmallMessagesInQuickSuccessionShareAConfirmation) {
   EXPECT_EQ(confirmations_after(3, 2000), 1U);
   EXPECT_EQ(confirmations_after(4, 10), 0U);
   bench_.Advance(Node::kTickPeriod);
-  bench_.Tick();
   EXPECT_EQ(bench_.Sent<wire::Publication>(Bench::Peer(2)).at(0).op, 4U);
 }
 

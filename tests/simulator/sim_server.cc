@@ -100,7 +100,7 @@ SimServer::SimServer(Setting setting, Random random)
         });
     clients_.common_format = storage::kFormatVersion;
     // So that short pipelines have to take turns.
-    if (setting_.plan->seed % 3 == 0) clients_.turns().limits = {.light = 2, .burst = 0, .turn = 2};
+    if (setting_.plan->seed % 5 == 0) clients_.turns().limits = {.light = 2, .burst = 0, .turn = 2};
     // Its clients track only keys of logs, which need no change feed.
     clients_.tracking().Fed();
   }

@@ -97,8 +97,8 @@ def run_case(options: argparse.Namespace, address: Address, case: str) -> dict[s
         alone = sum(pool.map(rate_of, busy))
         rates = pool.map(rate_of, busy)
         latencies = sorted(repeat(quiet, set_and_get("quiet", 100), options.seconds, PAUSE_SECONDS))
-        return {"p50_ms": 1000 * statistics.median(latencies), "p99_ms": 1000 * latencies[len(latencies) * 99 // 100],
-                "alone_per_s": alone, "busy_per_s": sum(rates)}
+    return {"p50_ms": 1000 * statistics.median(latencies), "p99_ms": 1000 * latencies[len(latencies) * 99 // 100],
+            "alone_per_s": alone, "busy_per_s": sum(rates)}
 
 
 def measure(options: argparse.Namespace) -> list[dict[str, Any]]:

@@ -18,11 +18,11 @@ from pathlib import Path
 from typing import Any
 
 from bench_apps import PROPERTIES, Store, start_eddy
-from bench_catch_up import MIB, bytes_of
 from bench_console import check_programs, count, fail, list_of, parser_of, positive, say, show, show_json
 from bench_load import load
 from bench_redis_benchmark import start_kvrocks
 from bench_servers import REDIS_PORT, RESP_PORT, settle
+from soak import MIB, bytes_of
 
 STORES = ("spread", "logged", "kvrocks")
 WORKLOADS = ("a", "b", "c")
