@@ -15,7 +15,7 @@ eddy_library(eddy_node
           upkeep/anti_entropy.cc upkeep/background.cc upkeep/background_budget.cc upkeep/errand.cc upkeep/fences.cc
           upkeep/handover.cc upkeep/hint_delivery.cc upkeep/mender.cc upkeep/reaper.cc upkeep/segment.cc upkeep/sync_exchange.cc
           requests/item_list.cc requests/range_page.cc upkeep/dropped_rows.cc upkeep/partition_scan.cc upkeep/summary_build.cc
-          commands/transactions/key_trial.cc commands/chunks/voted_chunks.cc
+          commands/transactions/key_trial.cc commands/chunks/voted_chunks.cc commands/chunks/order_builds.cc
           upkeep/sync_page.cc upkeep/sync_row.cc upkeep/sync_server.cc upkeep/syncing.cc upkeep/tree_build.cc upkeep/tree_comparison.cc
           requests/key_count.cc upkeep/garbage_scan.cc upkeep/reaper_finding.cc upkeep/scrubber.cc upkeep/sweep.cc
           core_health.cc leader_choice.cc link_monitor.cc node_health.cc stall_window.cc

@@ -113,6 +113,8 @@ inline constexpr uint32_t kFormatOfOrderedMessages = 19;
 // Replicas list a colocated database without its tombstones. If only some did, their lists would
 // differ, and each tombstone would be read by itself.
 inline constexpr uint32_t kFormatOfLiveListings = 19;
+// A sorted set may have more members than a leader of version 0.4 could keep in order.
+inline constexpr uint32_t kFormatOfPackedOrders = 19;
 // Settings with the prefix "record/", the locks of restores, and their commands on items.
 inline constexpr uint32_t kFormatOfRecords = 19;
 

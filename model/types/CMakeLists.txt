@@ -4,7 +4,7 @@ eddy_library(eddy_types
   SOURCES commands/bit_fields.cc commands/bits.cc chunks/chunk_book.cc chunks/chunk_edit.cc chunks/chunked_key.cc chunks/chunks.cc collection.cc command.cc common_subsequence.cc commands/conditional.cc contents.cc edit_series.cc elements.cc expiry.cc commands/geo.cc commands/geo_search.cc geohash.cc commands/hashes.cc commands/hyperloglogs.cc key_steps.cc commands/keys.cc list_position.cc commands/lists.cc commands/locks.cc number.cc overlay.cc reach.cc registers.cc scores.cc commands/sets.cc
     commands/sorted_sets.cc stream.cc commands/stream_groups.cc commands/stream_infos.cc commands/streams.cc commands/strings.cc traits.cc transfer.cc verdicts.cc version.cc whole.cc score_order.cc chunks/chunked_stream.cc chunks/chunked_trim.cc chunks/chunked_slices.cc
     chunks/chunk_ranks.cc chunks/chunk_summary.cc
-    chunks/chunked_counting.cc
+    chunks/chunked_counting.cc packed_members.cc
     chunks/chunked_pending.cc
     chunks/chunked_changes.cc chunks/chunked_view.cc excerpt_edit.cc
     commands/items.cc commands/list_claims.cc string_notes.cc

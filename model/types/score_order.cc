@@ -3,40 +3,22 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
-#include <functional>
 #include <iterator>
 #include <limits>
 #include <map>
 #include <optional>
 #include <ranges>
-#include <unordered_map>
+#include <span>
 #include <utility>
 
-#include <ext/pb_ds/assoc_container.hpp>
-#include <ext/pb_ds/tree_policy.hpp>
+#include "model/types/packed_members.h"
 
 namespace eddy::types {
 
 struct ScoreOrder::Tree {
-  struct Entry {
-    double score;
-    std::string name;
-    uint64_t number;  // two records may hold the same, until that is settled
-
-    Ranked ranked() const { return {score, name}; }
-    // With its node, and its place in a row.
-    size_t bytes() const { return kBytesPerMember + name.size(); }
-    friend auto operator<=>(const Entry&, const Entry&) = default;
-  };
-  // libstdc++'s red-black tree whose nodes count what is below them.
-  using Entries =
-      __gnu_pbds::tree<Entry, __gnu_pbds::null_type, std::less<>, __gnu_pbds::rb_tree_tag,
-                       __gnu_pbds::tree_order_statistics_node_update>;
-  using Row = std::vector<Entries::iterator>;  // in order
-
   // For taking it back.
   struct Change {
-    enum class Kind : uint8_t { kAdded, kRemoved, kBegun };  // the last: all of its row is new
+    enum class Kind : uint8_t { kAdded, kRemoved, kBegun };  // the last: its chunk was empty
     Kind kind;
     std::string chunk;
     double score = 0;
@@ -58,50 +40,24 @@ struct ScoreOrder::Tree {
     deferred_members += known.members;
   }
 
-  void EndDeferral(const std::string& chunk) {
+  // Nullopt: the chunk was not deferred.
+  std::optional<Deferred> EndDeferral(const std::string& chunk) {
     const auto node = deferred.extract(chunk);
-    if (node.empty()) return;
+    if (node.empty()) return std::nullopt;
     const Deferred& known = node.mapped();
     by_lowest.erase({known.bounds.lowest, chunk});
     by_highest.erase({-known.bounds.highest, chunk});
     deferred_members -= known.members;
-    were_deferred.emplace_back(chunk, known);
+    return known;
   }
 
-  size_t CountBelow(double score) const { return entries.order_of_key({score, {}, 0}); }
-
-  static Ranked RankedOf(const Entries::iterator& entry) { return entry->ranked(); }
-
-  void Add(Row* row, const Ranked& member) {
-    const auto entry = entries.insert({member.score, std::string(member.name), ++made}).first;
-    bytes += entry->bytes();
-    row->insert(std::ranges::lower_bound(*row, member, {}, RankedOf), entry);
-  }
-
-  // The score that it had; nullopt: it was not there.
-  std::optional<double> Remove(Row* row, const Ranked& member) {
-    const auto is_it = [&](const Entries::iterator& entry) { return entry->name == member.name; };
-    auto place = std::ranges::lower_bound(*row, member, {}, RankedOf);
-    // A sum of increments may differ in its last digit, by the order of their dots.
-    if (place == row->end() || !is_it(*place)) place = std::ranges::find_if(*row, is_it);
-    if (place == row->end()) return std::nullopt;
-    const double score = (*place)->score;
-    bytes -= (*place)->bytes();
-    entries.erase(*place);
-    row->erase(place);
-    return score;
-  }
-
-  Entries entries;
-  std::unordered_map<std::string, Row> rows;  // lookup only
-  std::vector<Change> changes;                // since the last Keep
+  PackedMembers entries;
+  std::vector<Change> changes;  // since the last Keep
   std::map<std::string, Deferred> deferred;
   ChunksByScore by_lowest;
   ChunksByScore by_highest;  // negated
   size_t deferred_members = 0;
   std::vector<std::pair<std::string, Deferred>> were_deferred;  // at the last Keep
-  size_t bytes = 0;
-  uint64_t made = 0;
 };
 
 ScoreOrder::ScoreOrder() = default;
@@ -112,22 +68,22 @@ size_t ScoreOrder::size() const {
 }
 
 size_t ScoreOrder::bytes() const {
-  return tree_ == nullptr ? 0 : tree_->bytes + tree_->deferred.size() * Tree::kDeferredBytes;
+  return tree_ == nullptr ? 0 : tree_->entries.bytes() + tree_->deferred.size() * Tree::kDeferredBytes;
 }
 
 AtEnds ScoreOrder::Known() const {
   if (tree_ == nullptr || tree_->deferred.empty()) return {size(), size()};
   constexpr double kInfinity = std::numeric_limits<double>::infinity();
   const double highest = -tree_->by_highest.begin()->first;
-  AtEnds known{.low = tree_->CountBelow(tree_->by_lowest.begin()->first)};
+  AtEnds known{.low = tree_->entries.CountBelow(tree_->by_lowest.begin()->first)};
   if (highest < kInfinity) {
-    known.high = tree_->entries.size() - tree_->CountBelow(std::nextafter(highest, kInfinity));
+    known.high = tree_->entries.size() - tree_->entries.CountBelow(std::nextafter(highest, kInfinity));
   }
   return known;
 }
 
 Ranked ScoreOrder::FromLow(size_t place) const {
-  return tree_->entries.find_by_order(place)->ranked();
+  return tree_->entries.At(place);
 }
 
 Ranked ScoreOrder::FromHigh(size_t place) const {
@@ -154,16 +110,26 @@ std::optional<std::set<std::string>> ScoreOrder::NextDeferred(AtEnds chunks) con
   return helps ? std::optional(std::move(names)) : std::nullopt;
 }
 
+size_t ScoreOrder::deferred_chunks() const { return tree_ == nullptr ? 0 : tree_->deferred.size(); }
+
+std::string ScoreOrder::FirstDeferred() const {
+  return deferred_chunks() == 0 ? std::string() : tree_->deferred.begin()->first;
+}
+
+void ScoreOrder::Fill(const std::string& chunk, const std::vector<Ranked>& members) {
+  if (tree_ != nullptr && tree_->EndDeferral(chunk)) tree_->entries.Add(chunk, members);
+}
+
 bool ScoreOrder::Holds(const std::string& chunk) const {
-  return tree_ != nullptr && tree_->rows.contains(chunk);
+  return tree_ != nullptr && tree_->entries.Holds(chunk);
 }
 
 void ScoreOrder::Set(const std::string& chunk, const std::vector<Ranked>& members) {
-  if (tree_ != nullptr) tree_->EndDeferral(chunk);
-  std::vector<Ranked> before;
-  if (Holds(chunk)) {
-    std::ranges::transform(tree_->rows[chunk], std::back_inserter(before), Tree::RankedOf);
-  }
+  if (tree_ == nullptr) return Replace(chunk, {}, members);
+  if (const auto known = tree_->EndDeferral(chunk)) tree_->were_deferred.emplace_back(chunk, *known);
+  std::vector<Ranked> before = tree_->entries.Of(chunk);
+  if (before == members) return;
+  std::ranges::sort(before);
   Replace(chunk, before, members);
 }
 
@@ -176,21 +142,26 @@ void ScoreOrder::Replace(const std::string& chunk, const std::vector<Ranked>& be
   std::vector<Ranked> come;
   std::ranges::set_difference(before, after, std::back_inserter(gone));
   std::ranges::set_difference(after, before, std::back_inserter(come));
-  Tree::Row& row = tree_->rows[chunk];
+  // The names may be borrowed from the order, where a removal can move them.
+  std::vector<Tree::Change> removals;
+  removals.reserve(gone.size());
   for (const Ranked& member : gone) {
-    std::string name(member.name);  // which may be borrowed from the entry
-    if (const auto score = tree_->Remove(&row, member)) {
-      tree_->changes.push_back({kRemoved, chunk, *score, std::move(name)});
+    removals.push_back({kRemoved, chunk, member.score, std::string(member.name)});
+  }
+  for (Tree::Change& removal : removals) {
+    if (const auto score = tree_->entries.Remove(chunk, {removal.score, removal.name})) {
+      tree_->changes.emplace_back(std::move(removal)).score = *score;
     }
   }
-  // So a set that is being counted is not in memory twice.
-  const bool begins = row.empty();
-  if (begins) tree_->changes.push_back({kBegun, chunk});
-  for (const Ranked& member : come) {
-    tree_->Add(&row, member);
-    if (!begins) tree_->changes.push_back({kAdded, chunk, member.score, std::string(member.name)});
+  if (Holds(chunk)) {
+    for (const Ranked& member : come) {
+      tree_->changes.push_back({kAdded, chunk, member.score, std::string(member.name)});
+    }
+  } else {
+    // So a set that is being counted is not in memory twice.
+    tree_->changes.push_back({kBegun, chunk});
   }
-  if (row.empty()) tree_->rows.erase(chunk);
+  tree_->entries.Add(chunk, come);
 }
 
 void ScoreOrder::RemoveAll() {
@@ -203,11 +174,10 @@ void ScoreOrder::TakeBack() {
   if (tree_ == nullptr) return;
   using enum Tree::Change::Kind;
   for (const Tree::Change& change : std::views::reverse(tree_->changes)) {
-    Tree::Row& row = tree_->rows[change.chunk];
-    if (change.kind == kRemoved) tree_->Add(&row, {change.score, change.name});
-    if (change.kind == kAdded) tree_->Remove(&row, {change.score, change.name});
-    while (change.kind == kBegun && !row.empty()) tree_->Remove(&row, row.back()->ranked());
-    if (row.empty()) tree_->rows.erase(change.chunk);
+    const Ranked member{change.score, change.name};
+    if (change.kind == kRemoved) tree_->entries.Add(change.chunk, std::span(&member, 1));
+    if (change.kind == kAdded) tree_->entries.Remove(change.chunk, member);
+    if (change.kind == kBegun) tree_->entries.RemoveAllOf(change.chunk);
   }
   for (const auto& [chunk, known] : tree_->were_deferred) tree_->Defer(chunk, known);
   Keep();

@@ -4,6 +4,7 @@
 //
 // A chunk may be deferred: only its lowest and its highest score are known. The members beyond all
 // those bounds have their final ranks, so the ends of a set are known after reading a few chunks.
+// Invariant: each chunk is either deferred with true bounds, or wholly in the order.
 #pragma once
 
 #include <compare>
@@ -45,7 +46,9 @@ class ScoreOrder {
   size_t size() const;
   // About what it takes.
   size_t bytes() const;
-  static constexpr size_t kBytesPerMember = 104;  // and its name
+  // What the limit on members assumes for each, besides its name.
+  static constexpr size_t kBytesPerMember = 40;
+  static constexpr size_t kUnpackedBytesPerMember = 104;  // at a node of version 0.4
   // How many members have a known rank. All of them, at both ends, if no chunk is deferred.
   AtEnds Known() const;
   // In logarithmic time; good until the next change. Each counts from its end, and requires a
@@ -59,6 +62,12 @@ class ScoreOrder {
   // The deferred chunks that come next from each end. Nullopt: they begin at one score, so they
   // would make no more members known.
   std::optional<std::set<std::string>> NextDeferred(AtEnds chunks) const;
+  size_t deferred_chunks() const;
+  // By name; empty: there is none.
+  std::string FirstDeferred() const;
+  // Gives a deferred chunk its stored members. That is no change of the set, so TakeBack keeps
+  // them. Does nothing for any other chunk.
+  void Fill(const std::string& chunk, const std::vector<Ranked>& members);
 
   // Whether it knows a member of this record.
   bool Holds(const std::string& chunk) const;

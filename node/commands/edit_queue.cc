@@ -145,6 +145,21 @@ void EditQueue::PutBack(const std::string& key, std::vector<Edit> edits) {
   waiting.served = std::move(edits);
 }
 
+void EditQueue::MoveAhead(const std::string& key, const std::function<bool(const Edit&)>& passes) {
+  Waiting& waiting = waiting_.find(key)->second;
+  waiting.EraseTaken();
+  MoveEdits(&waiting.later, waiting.later.size(), &waiting.served);
+  for (Edit& edit : std::exchange(waiting.served, {})) {
+    std::vector<Edit>& line = passes(edit) ? waiting.served : waiting.later;
+    line.push_back(std::move(edit));
+  }
+}
+
+bool EditQueue::HasWaiters(const std::string& key) const {
+  const Waiting& waiting = waiting_.find(key)->second;
+  return waiting.served.size() > waiting.taken || !waiting.later.empty();
+}
+
 const EditQueue::Edit& EditQueue::Postpone(const std::string& key, std::vector<Edit> edits) {
   Hold(key);
   PutBack(key, std::move(edits));

@@ -9,6 +9,8 @@
 
 #include <compare>
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -49,6 +51,11 @@ class EditQueue {
       return node == other.node && lane == other.lane;
     }
   };
+  // Of the score order that a request builds (node/commands/chunks/order_builds.h).
+  struct OrderProgress {
+    uint32_t chunks_left = UINT32_MAX;  // when it last released its key
+    uint8_t restarts = 0;
+  };
   struct Edit {
     Coordination coordination;
     ParsedCommand words;   // of a program: its bytes, which need not be words
@@ -67,6 +74,7 @@ class EditQueue {
     std::string transaction = {};  // that wants to hold the key
     uint64_t dots = 0;             // that it takes at most; 0: not counted yet
     Place place = {};
+    OrderProgress order_progress = {};
     bool is_answered = false;  // and is about to be removed
 
     void Answer(OpContext& context, wire::ClientReply&& reply) const {
@@ -104,6 +112,10 @@ class EditQueue {
   void Hold(const std::string& key);
   // While it is held: some of what Take has given comes first in the next turn.
   void PutBack(const std::string& key, std::vector<Edit> edits);
+  // Both require a held key. `passes` is called once for each edit, in the order of the queue. Those for
+  // which it holds then come first, and the others follow. Release must end the hold, not PassOn.
+  void MoveAhead(const std::string& key, const std::function<bool(const Edit&)>& passes);
+  bool HasWaiters(const std::string& key) const;
   // Hold and PutBack in one, for edits that the same read serves later, after PassOn. Returns the
   // first of them, which is valid like the pointers of Add.
   const Edit& Postpone(const std::string& key, std::vector<Edit> edits);

@@ -253,11 +253,25 @@ void Executor::Proceed(OpContext& context, Run& run) {
   // A program has its keys and its chunks confirmed side by side.
   if (is_program && (run.keys_awaited() > 0 || run.reads.awaited > 0)) return;
   if (run.reads.error) return Refuse(context, run, *run.reads.error);
+  if (std::exchange(run.reads.orders, false) && order_builds_.YieldsAfterSlice(context, run)) {
+    return Yield(context, run);
+  }
   if (sliced_.PauseAfterReads(context, run)) return;
   if (run.stage == Run::Stage::kClearing) return Write(context, run);
   if (chunks_.Fetch(context, run)) return;
   if (!is_program) return RunCommands(context, run);
   if (growth_.Pass(run.id())) RunPrograms(context, run);
+}
+
+void Executor::Yield(OpContext& context, Run& run) {
+  if (run.kind == Run::Kind::kProgram) {
+    Release(context, run, false);
+    return OpenKeys(context, run);
+  }
+  collections_.PutBack(context, run);
+  order_builds_.LetOthersPass(run.keys().front().key);
+  // A new chunk index is kept only if the key's record names it.
+  Write(context, run);
 }
 
 void Executor::ResumeGated(OpContext& context) {

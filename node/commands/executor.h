@@ -24,6 +24,7 @@
 #include "node/commands/blocking/waiting_room.h"
 #include "node/commands/chunks/chunk_reader.h"
 #include "node/commands/chunks/collection_runs.h"
+#include "node/commands/chunks/order_builds.h"
 #include "node/commands/chunks/voted_chunks.h"
 #include "node/commands/commit/commits.h"
 #include "node/commands/edit_queue.h"
@@ -129,6 +130,8 @@ class Executor {
   // --- Run
   // The run has all that it has asked for so far.
   void Proceed(OpContext& context, Run& run);
+  // Lets others use the keys of a run that builds a score order. Its requests queue again.
+  void Yield(OpContext& context, Run& run);
   void RunPrograms(OpContext& context, Run& run);
   void Evaluate(OpContext& context, Run& run);
   void RunCommands(OpContext& context, Run& run);
@@ -168,6 +171,7 @@ class Executor {
   ProgramEvaluator programs_;
   LongScripts long_scripts_{node_};
   SlicedRuns sliced_;
+  OrderBuilds order_builds_{&queue_, &order_, &runs_};
   std::vector<Run::Request> ungrouped_;  // until BeginUngrouped
   std::vector<Spread> spread_;
 };

@@ -42,12 +42,21 @@ bool SlicedRuns::PauseAfterSlice(OpContext& context, Run& run) {
 void SlicedRuns::Pause(OpContext& context, Run& run, Step step) {
   run.reads.bytes_since_pause = 0;
   paused_.push_back({.run = run.id(), .step = step});
-  // The time that goes to other clients must not make it fail.
+  ExtendDeadlines(context, run);
+}
+
+void SlicedRuns::ExtendDeadlines(OpContext& context, Run& run) {
+  const MonotonicTime now = context.now.monotonic;
   const Duration usual = context.options.deadline_default;
-  if (run.coordination().deadline > context.now.monotonic + usual) return;
-  run.MoveDeadline(context.now.monotonic + 2 * usual);
-  for (const Run::Request& request : run.requests) {
-    if (const ToForwarder* const from = request.edit.coordination.origin.forwarder()) {
+  const bool is_run_due = run.coordination().deadline <= now + usual;
+  if (is_run_due) run.MoveDeadline(now + 2 * usual);
+  for (Run::Request& request : run.requests) {
+    Coordination& asked = request.edit.coordination;
+    const bool is_due =
+        asked.origin.patient && asked.deadline <= now + usual && !context.IsLate(asked);
+    if (is_due) asked.deadline = now + 2 * usual;
+    const ToForwarder* const from = asked.origin.forwarder();
+    if (from != nullptr && (is_due || is_run_due)) {
       context.Send(from->peer, wire::ForwardReply{.op = from->op, .queued_for = 2 * usual});
     }
   }

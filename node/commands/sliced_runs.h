@@ -26,6 +26,10 @@ class SlicedRuns {
   // Makes the next slice of its changes. False: all are made, and it can be written.
   bool PauseAfterSlice(OpContext& context, Run& run);
 
+  // The time that goes to other clients must not make the run fail, nor the commands that it puts
+  // back, unless their clients have set a timeout.
+  static void ExtendDeadlines(OpContext& context, Run& run);
+
   // Call it at every tick.
   std::vector<Paused> TakeDue() { return std::exchange(paused_, {}); }
 

@@ -31,6 +31,8 @@ class ConnectionOrder {
   void Postpone(OpContext& context, OpenedKey&& opened, std::vector<EditQueue::Edit> commands);
   // The command has run, or was refused. Does nothing for one that has not entered, or has left.
   void Leave(OpContext& context, EditQueue::Edit* command);
+  // Whether all earlier commands of its connection have left, or are ahead of it on its own key.
+  bool IsNext(const EditQueue::Edit& command) const;
 
  private:
   using Place = EditQueue::Place;
@@ -43,8 +45,6 @@ class ConnectionOrder {
   using Steps = std::map<Place, Step>;
 
   bool IsFirst(Steps::const_iterator step) const;
-  // Whether all earlier commands of its connection have left, or are ahead of it on its own key.
-  bool IsNext(const EditQueue::Edit& command) const;
   void ServeAgain(OpContext& context, OpenedKey&& opened);
 
   EditQueue& queue_;

@@ -26,6 +26,7 @@ constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {19, "exact and recorded restores, and restores into tables with a stream"},
     {19, "point_in_time on the bucket ~tables"},
     {19, "cheap listings after a flush"},
+    {19, "larger sorted sets"},
     {19, "ordered invalidations, resending of all published messages, and an isolated MOVE"},
     {19, "the last changes of a deleted table in its stream"},
     {19, "small votes in a replicated log while a member is slow or dead"},

@@ -70,16 +70,23 @@ bool ChunkedKey::ExtendOrder(AtEnds missing) {
                           ? std::nullopt
                           : book_->order().NextDeferred({ahead(missing.low), ahead(missing.high)});
   if (!chunks) {
-    book_->DropOrder();
-    lacking_.count = lacking_.order = lacking_.records = true;
+    lacking_.to_order = book_->order().FirstDeferred();
     return false;
   }
   const Reached by_commands = reached_;
   const bool has_all = HasAll(*chunks);
   reached_ = by_commands;
   if (!has_all) return false;
-  for (const std::string& chunk : *chunks) Recount(RowOf(chunk));
+  for (const std::string& chunk : *chunks) {
+    const lattice::Record& record = RowOf(chunk)->second.excerpt.ReadAll();
+    book_->order().Fill(chunk, ByScore(Elements(record, terms_.now)));
+  }
   return true;
+}
+
+void ChunkedKey::Order(const lattice::Record& record) {
+  book_->order().Fill(lacking_.to_order, ByScore(Elements(record, terms_.now)));
+  lacking_.to_order = book_->order().FirstDeferred();
 }
 
 void ChunkedKey::Count(const std::string& chunk, const ChunkSummary& summary) {
@@ -122,7 +129,7 @@ void ChunkedKey::Counted() {
     if (changed_uncounted_) book_->NoteChange();
   }
   if (lacking_.order) book_->BecomeOrdered();
-  lacking_.count = lacking_.order = lacking_.records = false;
+  lacking_.count = lacking_.order = false;
   // What was counted is stored. Earlier commands of this turn may have changed it since.
   for (const std::string& chunk : cleared_) book_->order().Set(chunk, {});
   for (Rows::value_type& row : rows_ | std::views::drop(1)) Recount(&row);

@@ -90,9 +90,10 @@ class ChunkedKey {
     std::set<std::string> chunks;
     bool count = false;    // all that there are are to be counted
     bool order = false;    // and the order of a sorted set is to be made of them
-    bool records = false;  // and for that their summaries do not suffice
+    // Not empty: the order needs the members of all its deferred chunks, and this one is next.
+    std::string to_order;
 
-    bool any() const { return count || !chunks.empty(); }
+    bool any() const { return count || !chunks.empty() || !to_order.empty(); }
   };
   const Lacking& lacking() const { return lacking_; }
   // Whether those chunks lie so close together that it is best to read all from the first on.
@@ -112,6 +113,8 @@ class ChunkedKey {
   void Count(const std::string& chunk, const lattice::Record& record);
   void Count(const std::string& chunk, const ChunkSummary& summary);
   void Counted();
+  // Takes the stored record of Lacking::to_order. The book keeps its members in any case.
+  void Order(const lattice::Record& record);
 
   // Whether a command has needed more than ChunkLimits::slice_elements.
   bool is_sliced() const { return is_sliced_; }

@@ -54,8 +54,10 @@ struct ChunkLimits {
   size_t deleted_directly_max = 16;
   // Such a key takes no new elements once it has so many chunks: a delete names each in one vote.
   size_t linearizable_chunks_max = size_t{1} << 16;
-  // A copy or a range removal works on so many elements at a time; 0: on all at once.
+  // A command on very many elements works on so many at a time; 0: on all at once.
   size_t slice_elements = 0;
+  // False: the next leader may be of version 0.4, which needs more memory for a score order.
+  bool all_pack_orders = true;
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }

@@ -58,6 +58,26 @@ void ReadAhead(const Run::Key& key, size_t most, std::vector<std::string>* reads
   }
 }
 
+// The chunks of one level have about the same size.
+uint32_t ChunksInOrderSlice(const types::ChunkBook& book, const std::string& from,
+                            const types::ChunkLimits& limits) {
+  // Ordering so many members takes about as long as changing one.
+  constexpr size_t kOrderedPerChanged = 6;
+  const auto first = book.chunks().find(from);
+  if (limits.slice_elements == 0 || first == book.chunks().end()) return wire::kSegmentRowsMax;
+  const size_t chunks = kOrderedPerChanged * limits.slice_elements / (first->second.siblings + 1);
+  return static_cast<uint32_t>(std::clamp<size_t>(chunks, 1, wire::kSegmentRowsMax));
+}
+
+void OrderChunksOf(const ChunkPage& page, types::ChunkedKey* chunked) {
+  const std::string& next = chunked->lacking().to_order;
+  while (!next.empty() && (page.next.empty() || next < page.next)) {
+    const auto found = page.records.find(next);
+    chunked->Order(found == page.records.end() ? lattice::Record()
+                                               : *storage::DecodeRecord(*found->second));
+  }
+}
+
 }  // namespace
 
 bool ChunkReader::IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits) const {
@@ -137,6 +157,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
   limits.chunks_consumers = true;
+  limits.all_pack_orders = node_.view.common_format >= storage::kFormatOfPackedOrders;
   limits.trims_unread = node_.MayClear(run.coordination());
   if (linearizable) AdaptToVotes(run, *key, &terms);
   if (run.coordination().logged && run.coordination().new_round) {
@@ -163,7 +184,7 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
 bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local, storage::Tier tier) const {
   LargeKey& large = *key->large;
   types::ChunkedKey& chunked = *large.chunked;
-  large.guesses &= !chunked.lacking().count && !chunked.lacking().chunks.empty() &&
+  large.guesses &= !chunked.lacking().count && chunked.lacking().to_order.empty() && !chunked.lacking().chunks.empty() &&
                    !chunked.is_sliced() && !WhyTooFar(chunked.reached());
   while (large.guesses && chunked.lacking().any()) {
     const std::string chunk = *chunked.lacking().chunks.begin();
@@ -189,6 +210,12 @@ bool ChunkReader::Fetch(OpContext& context, Run& run) {
   for (const Run::Key& key : run.keys()) {
     if (!key.large) continue;
     const auto& lacking = key.large->chunked->lacking();
+    run.reads.orders = !lacking.to_order.empty();
+    if (run.reads.orders) {
+      run.reads.counts = false;
+      BeginScan(context, run, key.key, lacking.to_order);
+      return true;
+    }
     // What this node has begun to write is not in a page yet. A read need not see it.
     const bool are_many = lacking.chunks.size() > kChunksByName && run.OnlyLooks();
     if (lacking.count || (are_many && key.large->chunked->LacksDensely())) {
@@ -294,10 +321,12 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
   const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
   // A summary does not tell its chunk's generation.
   const bool is_cleared = scan.logged && node_.logs.Of(scan.bucket).clearings().CoverChunksOf(key);
-  const bool summaries =
-      run.reads.counts && !is_cleared && !run.KeyOf(key).large->chunked->lacking().records;
-  auto& made = operations.Make<RangePage>(std::move(scan), RangeOfChunks(key, from, summaries), n,
-                                          node_.topology.layout().partition_bits());
+  RangePage::Range range = RangeOfChunks(key, from, run.reads.counts && !is_cleared);
+  if (run.reads.orders) {
+    range.rows_max = ChunksInOrderSlice(*run.KeyOf(key).large->book, from, node_.options.chunks);
+  }
+  auto& made = operations.Make<RangePage>(std::move(scan), std::move(range), n,
+node_.topology.layout().partition_bits());
   operations.Settle(id, made, made.Begin(context));
 }
 
@@ -382,6 +411,11 @@ bool ChunkReader::EndReads(OpContext& context, Run& run) {
   if (run.reads.error || !run.reads.page) return true;
   ChunkPage page = *std::exchange(run.reads.page, {});
   types::ChunkedKey& chunked = *run.KeyOf(page.key).large->chunked;
+  if (run.reads.orders) {
+    OrderChunksOf(page, &chunked);
+    // The run may release its key before the next page (node/commands/chunks/order_builds.h).
+    return true;
+  }
   if (run.reads.counts) {
     for (const auto& [chunk, record] : page.records) {
       if (types::IsSummary(*record)) {

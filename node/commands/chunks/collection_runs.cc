@@ -7,6 +7,7 @@
 #include "base/words.h"
 #include "model/types/command.h"
 #include "node/commands/chunks/large_command.h"
+#include "node/commands/chunks/order_builds.h"
 #include "node/requests/shown_record.h"
 
 namespace eddy::node {
@@ -95,6 +96,12 @@ bool CollectionRuns::Advance(OpContext& context, Run& run) {
     // The run is full. The rest waits for the next one, unless it is too much by itself.
     const bool is_first = &request == &run.requests.front();
     if (!is_first && chunked.reached().bytes > node_.options.chunks.reach_bytes) break;
+    if (!chunked.lacking().to_order.empty()) {
+      // The commands before it need not wait for the score order.
+      if (!is_first && OrderBuilds::MayYield(context, run)) break;
+      chunks_.Fetch(context, run);
+      return false;
+    }
     if (auto error = chunks_.WhyTooFar(chunked.reached()); error && is_first) {
       request.reply = wire::ClientReply{.error = *std::move(error)};
       break;

@@ -139,17 +139,15 @@ class ChunkedReplica {
   void Bring(ChunkedKey* key) {
     ++fetches;
     if (key->lacking().count) {
-      ++(key->lacking().records ? full_scans : counts);
+      ++counts;
       for (const auto& [chunk, record] : rows) {
         if (chunk.empty()) continue;
-        if (key->lacking().records) {
-          key->Count(chunk, record);
-        } else {
-          key->Count(chunk, *DecodeSummary(EncodeSummary(SummaryOfRecord(record))));
-        }
+        key->Count(chunk, *DecodeSummary(EncodeSummary(SummaryOfRecord(record))));
       }
       key->Counted();
     }
+    if (!key->lacking().to_order.empty()) ++full_scans;
+    while (!key->lacking().to_order.empty()) key->Order(rows[key->lacking().to_order]);
     for (const std::string& chunk : std::set<std::string>(key->lacking().chunks)) {
       key->Add(chunk, ExcerptOf(chunk));
       ++reads;
@@ -830,7 +828,7 @@ TEST(ChunkedKey, RanksWhatOneRecordWould) {
 }
 
 TEST(ChunkedKey, ASortedSetReadsNoChunkForARangeAndHasALimit) {
-  ChunkedReplica set(1, {.order_bytes = 1 << 20});
+  ChunkedReplica set(1, {.order_bytes = 400'000});
   int size = 0;
   while (size < 20'000 &&
          IntegerIn(set.Run({"ZADD", std::to_string(size), std::to_string(size)})) == 1)
@@ -844,6 +842,18 @@ TEST(ChunkedKey, ASortedSetReadsNoChunkForARangeAndHasALimit) {
   EXPECT_TRUE(SetOf(set.Run({"ZPOPMIN"})).contains("7000"));
   EXPECT_EQ(set.reads, 1u);
   EXPECT_EQ(IntegerIn(set.Run({"ZCARD"})), size - 1);
+}
+
+TEST(ChunkedKey, ASortedSetKeepsItsOldLimitUntilAllNodesPackItsOrder) {
+  ChunkedReplica set(1, {.order_bytes = 50'000, .all_pack_orders = false});
+  int size = 0;
+  const auto fill = [&] {
+    while (IntegerIn(set.Run({"ZADD", "1", "player:" + std::to_string(100'000 + size)})) == 1) ++size;
+    return size;
+  };
+  EXPECT_EQ(fill(), 50'000 / (104 + 13) + 1);
+  set.limits.all_pack_orders = true;
+  EXPECT_EQ(fill(), 50'000 / (40 + 13) + 1);
 }
 
 TEST(ChunkedKey, AFullHashTakesNoNewFieldAndAllElse) {
