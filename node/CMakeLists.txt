@@ -23,7 +23,7 @@ eddy_library(eddy_node
           core_failures.cc hang_detector.cc resend/batch_journal.cc resend/crash_recovery.cc resend/outcome_op.cc resend/receipts.cc
           resend/command_ids.cc resend/resender.cc resend/rollback_op.cc
           caches/caches.cc caches/evictor.cc caches/key_uses.cc caches/use_reports.cc caches/write_credit.cc requests/write_size.cc
-          log/clearing_sweeps.cc log/listings.cc log/log_pages.cc log/page_reads.cc resend/confirmations.cc
+          log/clearing_sweeps.cc log/cold_read.cc log/listings.cc log/log_pages.cc log/page_reads.cc resend/confirmations.cc
           log/append_op.cc log/connection_order.cc log/hot_collections.cc log/database_log.cc log/database_logs.cc log/log_entry.cc log/log_writer.cc
           commands/reply_gate.cc log/direct_messages.cc log/move_holds.cc
           log/log_expiry.cc log/log_messages.cc log/reply_records.cc log/vote_patches.cc

@@ -83,6 +83,8 @@ enum class Count : uint8_t {
   kMessageGaps,
   kLargeRepliesDelayed,
   kLogQuorumReads,
+  kLogDiskReads,
+  kLogDiskFallbacks,
   kLogPagesWritten,
   kLogPagesMissed,
 };
@@ -160,6 +162,8 @@ inline constexpr auto kCountNames = std::to_array<std::string_view>({
     "message_gaps",
     "large_replies_delayed",
     "log_quorum_reads",
+    "log_disk_reads",
+    "log_disk_fallbacks",
     "log_pages_written",
     "log_pages_missed",
 });

@@ -212,6 +212,9 @@ struct Coordination {
   bool one_order = false;
   // Instead of that: it is linearizable by a replicated log (node/log/), and has plain records.
   bool logged = false;
+  // Of a read by such a log's leader, whose disk has failed or is late. A majority stores every
+  // record that has left the log, so the read need not include this replica.
+  bool any_majority_suffices = false;
   // Of a write that was sent before and may have been done: when that was first.
   std::optional<MonotonicTime> repeats_since = {};
   uint64_t done_below = 0;  // as in wire::ClientRequest

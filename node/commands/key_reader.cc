@@ -1,6 +1,7 @@
 #include "node/commands/key_reader.h"
 
 #include <algorithm>
+#include <chrono>
 #include <ranges>
 #include <utility>
 
@@ -12,6 +13,10 @@ namespace eddy::node {
 void KeyReader::Read(OpContext& context, const Coordination& read, uint64_t run) {
   const std::optional<uint64_t> term = read.logged ? node_.logs.Read(context, read, run) : 0;
   if (!term) return;
+  if (read.logged) {
+    if (ReadOwnDisk(context, read, run)) return;
+    context.counters.Add(Count::kLogQuorumReads);
+  }
   // A lone read keeps finding out which replica is quick. But it may ask another one than the rest,
   // and then its edit takes a round of packets and log writes for itself.
   constexpr size_t kBusyTurnsPerLoneRead = 16;
@@ -20,6 +25,20 @@ void KeyReader::Read(OpContext& context, const Coordination& read, uint64_t run)
   if (is_lone || AskDigests(context, read, {.program = run, .term = *term}) == 0) {
     ReadFromQuorum(context, read, run, *term);
   }
+}
+
+bool KeyReader::ReadOwnDisk(OpContext& context, const Coordination& read, uint64_t run) {
+  // If the disk stays slow, few reads wait to find that out.
+  constexpr Duration kLateDiskPause = std::chrono::seconds(2);
+  Operations& operations = node_.operations;
+  const DatabaseLog& log = node_.logs.Of(read.bucket);
+  if (!log.has_all_records() || operations.full() ||
+      context.now.monotonic < disk_late_at_ + kLateDiskPause) {
+    return false;
+  }
+  const uint64_t id = operations.NextId();
+  operations.Make<ColdRead>(context, id, read, run, &log, &disk_late_at_);
+  return true;
 }
 
 uint64_t KeyReader::Check(OpContext& context, const Coordination& read) {
@@ -66,7 +85,9 @@ void KeyReader::Send(const Peers& peers, Effects* effects) {
 
 void KeyReader::ReadAlone(OpContext& context, Coordination read, uint64_t run) {
   const std::optional<uint64_t> term = read.logged ? node_.logs.Read(context, read, run) : 0;
-  if (term) ReadFromQuorum(context, std::move(read), run, *term);
+  if (!term) return;
+  if (read.logged) context.counters.Add(Count::kLogQuorumReads);
+  ReadFromQuorum(context, std::move(read), run, *term);
 }
 
 void KeyReader::ReadFromQuorum(OpContext& context, Coordination read, uint64_t run, uint64_t term) {
@@ -82,6 +103,7 @@ void KeyReader::ReadFromQuorum(OpContext& context, Coordination read, uint64_t r
   const uint64_t id = read.op = operations.NextId();
   // The read for a client's command also serves those behind it, so it has no limit.
   read.origin = {.to = ToEditQueue{run, term}, .since = context.now.monotonic};
+  read.any_majority_suffices = read.logged && node_.logs.Of(read.bucket).has_all_records();
   if (!read.one_order) {
     auto& made = operations.Make<GetOp>(std::move(read), wire::GetAction{.all_siblings = true});
     return operations.Settle(id, made, made.Begin(context));

@@ -1,7 +1,7 @@
-// Reads a key before commands run on it. This is the one place that chooses between a quorum read
-// and, for a linearizable bucket, a Paxos round. Quorum reads of one event-loop iteration share a
-// message where they can (node/requests/digest_read.h). Results arrive in Inbox::opened. Part of
-// the node, on its thread.
+// Reads a key before commands run on it. This is the one place that chooses between a quorum read,
+// a Paxos round for a linearizable bucket, and the own disk of a log's leader. Quorum reads of one
+// event-loop iteration share a message where they can (node/requests/digest_read.h). Results arrive
+// in Inbox::opened. Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -39,6 +39,8 @@ class KeyReader {
   void ReadSingly(bool singly) { reads_singly_ = singly; }
 
  private:
+  // Begins a node/log/cold_read.h. False: the key needs a quorum.
+  bool ReadOwnDisk(OpContext& context, const Coordination& read, uint64_t run);
   // As ReadAlone, past the log. `term`: for the result.
   void ReadFromQuorum(OpContext& context, Coordination read, uint64_t run, uint64_t term);
   // Adds the key to a digest read that has not left yet, and returns its id; 0: none can take it.
@@ -46,6 +48,7 @@ class KeyReader {
 
   const Services node_;
   bool reads_singly_ = false;
+  MonotonicTime disk_late_at_ = MonotonicTime::min();
   std::map<std::string, uint64_t> promised_rounds_;  // by key
   std::vector<uint64_t> unsent_;                     // digest reads of this iteration
   size_t turn_reads_ = 0;                            // in this iteration

@@ -169,7 +169,7 @@ bool ClearingSweeps::HaveOlderReadsEnded(Sweep& sweep) {
   if (!sweep.older_reads) sweep.older_reads = operations.table().Ids();
   return std::ranges::none_of(*sweep.older_reads, [&](uint64_t id) {
     return operations.Find<GetOp>(id) != nullptr || operations.Find<DigestRead>(id) != nullptr ||
-           operations.Find<RangePage>(id) != nullptr;
+           operations.Find<RangePage>(id) != nullptr || operations.Find<ColdRead>(id) != nullptr;
   });
 }
 

@@ -58,10 +58,7 @@ std::optional<uint64_t> DatabaseLogs::Read(OpContext& context, const Coordinatio
   DatabaseLog& log = Of(read.bucket);
   if (!log.MayRead(context, read, run)) return std::nullopt;
   std::optional<OpenedKey> opened = ReadHere(read.key, storage::Tier::kCache);
-  if (!opened) {
-    context.counters.Add(Count::kLogQuorumReads);
-    return log.term();
-  }
+  if (!opened) return log.term();
   opened->program = run;
   context.inbox.opened.push_back(*std::move(opened));
   return std::nullopt;

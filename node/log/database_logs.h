@@ -58,7 +58,7 @@ class DatabaseLogs {
   // Whether what was read of the encoded key in that term is still valid.
   bool IsCurrent(std::string_view key, uint64_t term);
   // Reads a key of such a database into Inbox::opened, now or after an election. Otherwise it has
-  // to be read from a quorum, and the result is the term of that read.
+  // to be read from a disk or a quorum, and the result is the term of that read.
   std::optional<uint64_t> Read(OpContext& context, const Coordination& read, uint64_t run);
   // Reads an encoded key without asking another node. Nullopt: that is not possible.
   std::optional<OpenedKey> ReadHere(const std::string& key, storage::Tier tier);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/log/append_op.h"
+#include "node/log/cold_read.h"
 #include "node/operation.h"
 #include "node/operation_table.h"
 #include "node/requests/digest_read.h"
@@ -40,7 +41,7 @@ class Operations {
  public:
   using Operation = std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead,
                                  ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
-                                 OutcomeOp, ServedOutcome, RollbackOp, AppendOp>;
+                                 OutcomeOp, ServedOutcome, RollbackOp, AppendOp, ColdRead>;
   // Called with an encoded key as soon as every read finds a write of this node there. Not for
   // the batch of a run, which knows better which of its keys are worth a look.
   using WriteListener = std::function<void(const std::string&)>;

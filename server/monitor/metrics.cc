@@ -53,7 +53,11 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"log_elections", "Times this node tried to become the leader of a database's replicated log."},
     {"log_votes", "Entries of replicated logs that this node proposed, empty ones included."},
     {"log_quorum_reads",
-     "Keys that this node, as a log's leader, read from a quorum instead of its own memory."},
+     "Keys that this node, as a log's leader, read from a quorum instead of its own replica."},
+    {"log_disk_reads", "Keys that this node, as a log's leader, read from its own disk alone."},
+    {"log_disk_fallbacks",
+     "Reads of a log's leader from its own disk that had to be repeated, mostly from a quorum, "
+     "because of damage, an error, a late disk or a new term."},
     {"message_gaps",
      "Times this node had missed messages, and closed its subscribers and tracking clients."},
     {"busy_connection_turns",

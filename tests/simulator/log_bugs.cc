@@ -179,4 +179,23 @@ void PlantInLogPage(PlantedBug bug, const storage::StoreVerb& scan, storage::Sto
   }
 }
 
+void OutdatedColdReads::NoteVerb(const storage::StoreVerb& verb) {
+  if (std::holds_alternative<storage::PromiseVerb>(verb.action) && storage::IsLogKey(verb.key)) {
+    ++elections_;
+  } else if (std::holds_alternative<storage::ReadVerb>(verb.action) &&
+             verb.id != node::kNobodyWaits && !storage::IsLogKey(verb.key) &&
+             missed_.erase(verb.key) > 0) {
+    reading_[verb.id] = verb.key;
+  }
+}
+
+void OutdatedColdReads::Falsify(storage::StoreResult* result) {
+  const auto key = reading_.extract(result->id);
+  if (key.empty() || !result->record) return;
+  const Read read{elections_, *result->record};
+  Read& last = last_reads_.try_emplace(key.mapped(), read).first->second;
+  if (last.elections != elections_) result->record = last.record;
+  last = read;
+}
+
 }  // namespace eddy::sim

@@ -2,7 +2,11 @@
 // of one node, so the code under test needs no switch.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "storage/verb.h"
@@ -23,5 +27,26 @@ std::vector<wire::Publication> PlantEarlyMessages(PlantedBug bug, const storage:
 void PlantInLogResult(PlantedBug bug, std::string_view key, storage::StoreResult* result);
 // Of a page of its records.
 void PlantInLogPage(PlantedBug bug, const storage::StoreVerb& scan, storage::StoreResult* page);
+
+// PlantedBug::kColdReadIgnoresTerm. A key's first read from the leader's own disk after an election
+// gets the result of the last one before it, as if that read had taken so long.
+class OutdatedColdReads {
+ public:
+  // The leader, which has all records, has not found the encoded key in memory.
+  void NoteMiss(std::string_view key) { missed_.emplace(key); }
+  void NoteVerb(const storage::StoreVerb& verb);
+  void Falsify(storage::StoreResult* result);
+
+ private:
+  struct Read {
+    uint64_t elections = 0;  // before it
+    std::string record;
+  };
+
+  uint64_t elections_ = 0;
+  std::set<std::string> missed_;
+  std::map<uint64_t, std::string> reading_;  // keys, by operation
+  std::map<std::string, Read> last_reads_;
+};
 
 }  // namespace eddy::sim

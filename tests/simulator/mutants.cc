@@ -33,6 +33,7 @@ constexpr auto kFocusedHunts = std::to_array<FocusedHunt>({
     {.bug = "votes-for-all", .focus = "split", .linearizable = true},
     {.bug = "commit-repeats", .focus = "none", .linearizable = true},
     {.bug = "log-applied-undecided", .focus = "split"},
+    {.bug = "cold-read-ignores-term", .focus = "reset"},
     {.bug = "log-promise-ignored", .focus = "split"},
     {.bug = "reply-in-later-entry", .focus = "power-loss"},
     {.bug = "row-keeps-replies", .focus = "none"},

@@ -265,6 +265,7 @@ enum class PlantedBug : uint8_t {
   kBatchFollowsPartial,     // a batch runs although its predecessor has stopped early
   kReplyInLaterEntry,       // a new leader finds an entry without its long replies
   kRowKeepsReplies,         // every vote carries all unconfirmed replies and messages
+  kColdReadIgnoresTerm,  // a record from the leader's disk counts after the next election
   kMessageBeforeDecision,   // a replica publishes an entry's messages when it votes
   kReadKeepsExpired,        // a read does not delete the expired key that it finds
   kPatchBaseLost,           // a crash keeps a stored patch, but not the row that it changes
@@ -526,6 +527,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "batch-follows-partial",
                         "reply-in-later-entry",
                         "row-keeps-replies",
+                        "cold-read-ignores-term",
                         "message-before-decision",
                         "read-keeps-expired",
                         "patch-base-lost",

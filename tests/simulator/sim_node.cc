@@ -157,7 +157,9 @@ bool SimNode::Start() {
     // In some runs, a changing quarter of the records is not in memory.
     const auto period =
         static_cast<uint64_t>(world_->now.time_since_epoch() / std::chrono::milliseconds(20));
-    const bool is_cold = setting_.plan->seed % 4 == 0 && Hash64(key, period) % 4 == 0;
+    const bool has_bug = setting_.bug == PlantedBug::kColdReadIgnoresTerm;
+    const bool is_cold = (has_bug || setting_.plan->seed % 4 == 0) && Hash64(key, period) % 4 == 0;
+    if (has_bug && is_cold) cold_reads_.NoteMiss(key);
     return is_cold && tier == storage::Tier::kCache ? std::nullopt : turns_->PeekExactly(key, tier);
   });
   // In some runs, half of the keys count as so large that a program reads them one by one.

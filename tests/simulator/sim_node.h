@@ -30,6 +30,7 @@
 #include "storage/turns.h"
 #include "tests/simulator/checkers/row_checker.h"
 #include "tests/simulator/clock.h"
+#include "tests/simulator/log_bugs.h"
 #include "tests/simulator/network.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/planted_bug.h"
@@ -418,6 +419,7 @@ class SimNode {
 
   // Of the planted bugs.
   RegionBugs region_bugs_{setting_.bug, setting_.plan, setting_.index};
+  OutdatedColdReads cold_reads_;
   std::optional<uint64_t> first_counter_;
   std::map<std::string, std::string> stale_records_;
   bool tree_misses_ = false;  // what the verb under way changes

@@ -40,6 +40,7 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   turns_->ReportSecondRound(verb);
+  if (setting_.bug == PlantedBug::kColdReadIgnoresTerm) cold_reads_.NoteVerb(verb);
   if (KnowsVersions()) {
     const TableSize old{"bytes of old replies and messages in a vote",
                         row_checker_.OldBytesIn(verb), setting_.plan->node.row_kept_bytes_max};
@@ -290,6 +291,7 @@ void SimNode::CompleteResults() {
     } else {
       result.chunk_changed &= setting_.bug != PlantedBug::kChunksUnnoticed &&
                               setting_.bug != PlantedBug::kBookMissesParcel;
+      if (setting_.bug == PlantedBug::kColdReadIgnoresTerm) cold_reads_.Falsify(&result);
       node_->Complete(ProcessNow(), std::move(result));
     }
   }

@@ -301,6 +301,7 @@ TEST(LogSeeds, KeepEveryPromise) {
   // Leaders come to do without quorum reads.
   EXPECT_LT(counters["log_quorum_reads"], counters["log_votes"]);
   EXPECT_GT(counters["log_quorum_reads"], 0u);
+  EXPECT_GT(counters["log_disk_reads"], 0u);
 }
 
 TEST(LogSeeds, KeepEveryPromiseWhileRequestsWaitForAdmission) {
