@@ -3,7 +3,7 @@ eddy_library(eddy_storage
           voted/chunk_log.cc
           chunk_summaries.cc undo/rewound_engine.cc
           undo/history_clock.cc undo/undo_page.cc undo/undo_state.cc undo/delete_counts.cc undo/undo_log.cc undo/undo_policy.cc store_undo.cc
-          record_sizes.cc log/clearings.cc log/log_outcomes.cc log/log_row.cc census/live_tokens.cc
+          record_sizes.cc record_sketch.cc log/clearings.cc log/log_outcomes.cc log/log_row.cc census/live_tokens.cc
           outbox_rows.cc resend_rows.cc
           voted/outcomes.cc record_patch.cc store.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc voted/voted.cc
           census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc census/partition_counts.cc lifetime.cc census/token_schedule.cc

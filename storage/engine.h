@@ -100,7 +100,7 @@ class Engine {
                                     const Visitor& visit) = 0;
 
   // Likewise in Space::kData, for a client that waits: what it reads is cached, and it can go from
-  // `to` down to `from`. Requires a `to`.
+  // `to` down to `from`, which requires a `to`.
   enum class Direction : uint8_t { kAscending, kDescending };
   [[nodiscard]] virtual Status Browse(std::string_view from, std::string_view to,
                                       Direction direction, const Visitor& visit) {

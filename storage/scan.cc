@@ -8,6 +8,7 @@
 #include "storage/hint_key.h"
 #include "storage/key.h"
 #include "storage/record_codec.h"
+#include "storage/record_sketch.h"
 #include "storage/voted/voted.h"
 
 namespace eddy::storage {
@@ -54,7 +55,9 @@ size_t AppendScannedRow(const ScanVerb& scan, std::string_view row_key, std::str
   }
   row.digest = RecordDigest(record);
   row.bytes = static_cast<uint32_t>(record.size());
-  if (!scan.digests_only && row.bytes <= scan.record_bytes_max) row.record = std::move(record);
+  if (!scan.digests_only) {
+    row.record = row.bytes <= scan.record_bytes_max ? std::move(record) : SketchOf(record);
+  }
   return key.size() + row.bytes;
 }
 
@@ -132,8 +135,11 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     scanned =
         engine->BrowseEach({scan.bucket, first_token, TokensOfScan(verb).last}, next_range, visit);
   } else {
+    // A page ends with a block of each file read ahead, which may be one large value. The next page
+    // of a listing then finds those in the cache.
+    const bool lists = scan.digests_only || scan.record_bytes_max != SIZE_MAX;
     for (auto range = next_range(); range && scanned; range = next_range()) {
-      scanned = engine->Scan(Space::kData, range->from, range->to, visit);
+      scanned = lists ? engine->Browse(range->from, range->to, Engine::Direction::kAscending, visit) : engine->Scan(Space::kData, range->from, range->to, visit);
     }
   }
   if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};

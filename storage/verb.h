@@ -180,7 +180,7 @@ struct ScanVerb {
   // where the store may lack a summary.
   enum class Summaries : uint8_t { kLeftOut, kToo, kInstead };
   Summaries summaries = Summaries::kLeftOut;
-  size_t record_bytes_max = SIZE_MAX;  // of a larger record, only the digest is shown
+  size_t record_bytes_max = SIZE_MAX;  // a larger one is shown as in storage/record_sketch.h
   // The range is of Space::kMeta, and each row's `record` is its unsealed value.
   bool meta = false;
   // Not empty: only the rows of this bucket are wanted. The store skips what its census rules out,

@@ -279,7 +279,7 @@ Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentReq
                                     request.first_leaf, request.last_leaf, from, request.records,
                                     request.durable, request.rows_max, bucket, request.chunks,
                                     request.n >> 8, end, request.descends, request.first_token,
-                                    request.last_token);
+                                    request.last_token, request.types);
 }
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
   const auto rows =
@@ -657,7 +657,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .end = std::string(end),
                         .descends = flat.descends(),
                         .first_token = flat.first_token(),
-                        .last_token = flat.last_token()};
+                        .last_token = flat.last_token(), .types = flat.types()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
   SegmentReply reply{.op = op,

@@ -238,6 +238,9 @@ struct SegmentRequest {
   // Only these tokens of the leaves. For nodes that have offered subtrees.
   uint64_t first_token = 0;
   uint64_t last_token = UINT64_MAX;
+  // Without `records`: small records, and sketches of the others (storage/record_sketch.h). Version
+  // 0.4 sends only digests.
+  bool types = false;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };

@@ -3,9 +3,8 @@
 // node, and whatever happens to the layouts meanwhile.
 //
 // A page may list deleted and expired keys, so the caller reads each key to see whether it exists.
-// If all r replicas hold the same small record and this node is one of them, the page can name the
-// key's type instead. A key that exists from the first page to the last is in one of the pages.
-// Pure.
+// If all r replicas hold the same record, the page can mostly name the key's type instead. A key
+// that exists from the first page to the last is in one of the pages. Pure.
 #pragma once
 
 #include <cstddef>
@@ -16,9 +15,6 @@
 #include "node/requests/range_page.h"
 
 namespace eddy::node {
-
-// Larger records are not typed, so that the pages of a walk hold little memory.
-inline constexpr size_t kTypedRecordBytesMax = 512;
 
 // The cursor from which the key with this token is listed.
 uint64_t ListCursorAt(uint64_t token);

@@ -64,13 +64,13 @@ bool RangePage::AskEnough(OpContext& context) {
 
 void RangePage::Ask(OpContext& context, size_t place) {
   const PeerIndex peer = coordination_.placement.replicas[place];
-  const bool brings_records = IsOfTable() && (with_records_ & asked_ & ~late_) == 0;
+  const bool is_typed = range_.kind == Kind::kTypedKeys;
+  const bool brings_records = (IsOfTable() || is_typed) && (with_records_ & asked_ & ~late_) == 0;
   if (brings_records) with_records_ |= PlaceBit(place);
   asked_ |= PlaceBit(place);
   asked_at_ = context.now.monotonic;
   if (peer == kSelf) {
     using Summaries = storage::ScanVerb::Summaries;
-    const bool is_typed = range_.kind == Kind::kTypedKeys;
     context.effects.verbs.push_back(storage::StoreVerb{
         .id = coordination_.op,
         .key = range_.from,
@@ -93,10 +93,10 @@ void RangePage::Ask(OpContext& context, size_t place) {
                                .partition = ring::PartitionOf({token}, partition_bits_).value,
                                .n = replicas_.tree(),
                                .from = range_.from,
-                               .records = brings_records,
+                               .records = brings_records && !is_typed,
                                .rows_max = range_.rows_max,
                                .bucket = coordination_.bucket,
-                               .chunks = IsOfChunks()};
+                               .chunks = IsOfChunks(), .types = brings_records && is_typed};
   if (IsOfTable()) {
     request.end = range_.end;
     request.descends = range_.descends;
@@ -266,7 +266,7 @@ bool RangePage::Finish(OpContext& context) {
     earlier_rows_ = listing_.rows.size();
     // A late list of this round would be mistaken for a list of the next one.
     failed_ |= asked_ & ~answered_;
-    asked_ = answered_ = late_ = 0;
+    asked_ = answered_ = late_ = with_records_ = 0;
     return Continue(context);
   } else {
     reply.result = KeyListOf(range_, std::move(listing_), context.now.wall);

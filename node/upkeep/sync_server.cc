@@ -89,6 +89,8 @@ class SyncServer::Segment final : public Errand {
       scan.descends = request_.descends;
     } else if (!scan.bucket.empty() && scan.digests_only) {
       scan.bytes_max = kKeyPageReadBytes;
+      scan.digests_only = !request_.types;
+      scan.record_bytes_max = kTypedRecordBytesMax;
     }
     context.effects.verbs.push_back(storage::StoreVerb{
         .id = id(),
@@ -145,7 +147,7 @@ class SyncServer::Segment final : public Errand {
                                  : key->bucket == request_.bucket;
       if (!asked_for) continue;
       // What is larger than a page is asked for by itself, within the other's budget.
-      const bool fits = row.bytes <= wire::kSegmentPageBytes;
+      const bool fits = row.record->size() <= wire::kSegmentPageBytes;
       reply_.rows.push_back({.key = std::move(row.key),
                              .digest = row.digest,
                              .bytes = row.bytes,

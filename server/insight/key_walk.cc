@@ -227,8 +227,15 @@ void KeyWalk::Find(wire::ClientReply read) {
   found_.push_back({.key = std::move(queue_.front().key), .read = std::move(read)});
   queue_.pop_front();
   ++found_count_;
-  // No cursor lies between two such keys, so the next walk would repeat this one.
-  if (full() && !queue_.empty() && CursorOfToken(queue_.front().token) == cursor) ++options_.count;
+  if (!full() || queue_.empty()) return;
+  if (options_.surplus_max > 0) {
+    --options_.surplus_max;
+    ++options_.count;
+    StopListing();
+  } else if (CursorOfToken(queue_.front().token) == cursor) {
+    // No cursor lies between two such keys, so the next walk would repeat this one.
+    ++options_.count;
+  }
 }
 
 std::optional<uint64_t> KeyWalk::cursor() const {

@@ -61,6 +61,8 @@ class KeyWalk {
     std::string type = {};  // with kType: only keys of this type; empty: any
     // The walk ends after this many keys. Keys that share a cursor stay together even then.
     size_t count = SIZE_MAX;
+    // So many more are found if they are listed already, so that the next walk need not list them.
+    size_t surplus_max = 0;
     // For a slow filter, in a walk over partitions: a round lists at most this many keys.
     size_t round_keys_max = SIZE_MAX;
   };

@@ -321,7 +321,7 @@ Status RocksEngine::Browse(std::string_view from, std::string_view to, Direction
         FilterOfFilesWith({BucketIn(from), TokenOfKey(from), TokenOfKey(from)}, kSkippedFilesMax);
   }
   options.iterate_lower_bound = &begin;
-  options.iterate_upper_bound = &end;
+  if (!to.empty()) options.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> row(db_->NewIterator(options, HandleOf(Space::kData)));
   const bool ascends = direction == Direction::kAscending;
   ascends ? row->Seek(begin) : row->SeekToLast();

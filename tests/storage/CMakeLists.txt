@@ -1,6 +1,6 @@
 eddy_test(storage_test IN core_test
   SOURCES census_test.cc change_log_test.cc hash_tree_test.cc identity_test.cc key_test.cc live_tokens_test.cc memory_engine_test.cc record_cache_test.cc
-          clearings_test.cc log_test.cc record_codec_test.cc record_patch_test.cc store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc
+          clearings_test.cc log_test.cc record_codec_test.cc record_sketch_test.cc record_patch_test.cc store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc
           chunk_log_test.cc
           chunk_summaries_test.cc
           record_sizes_test.cc staged_writes_test.cc subtrees_test.cc

@@ -60,6 +60,7 @@ struct Wanted {
   std::string pattern = "*";
   std::string type = {};  // empty: any
   size_t count = SIZE_MAX;
+  size_t surplus_max = 0;  // as in KeyWalk::Options
   std::function<bool(std::string_view key)> visible = {};  // to who asks; null: every key
   CursorRange range = {};
   size_t scanned_max = SIZE_MAX;
@@ -122,6 +123,7 @@ RespSteps WalkKeys(Way way, Wanted wanted, AnswerWalk answer) {
          .read = KeyWalk::Read::kType,
          .type = wanted.type,
          .count = wanted.count - walked.found,
+         .surplus_max = wanted.surplus_max,
          .round_keys_max = round_keys_max},
         KeyWalk::Partitions{.bits = way.front().layout().partition_bits(), .range = range});
     while (!walk.done()) {
@@ -529,6 +531,7 @@ static void RespRunScan(const RespCall& call) {
            Wanted{.pattern = scan->pattern,
                   .type = scan->type,
                   .count = scan->count.value_or(10),
+                  .surplus_max = scan->count.value_or(10),
                   .visible = RespVisible(call),
                   .range = {.begin = scan->cursor},
                   .scanned_max = kScannedMax,
