@@ -20,9 +20,7 @@ Ranked MemberInCell(std::string_view cells, size_t offset) {
 }
 
 size_t CellBytesOf(std::string_view name) {
-  size_t bytes = sizeof(double) + 1 + name.size();
-  for (size_t length = name.size(); length >= 0x80; length >>= 7) ++bytes;
-  return bytes;
+  return sizeof(double) + VarintBytes(name.size()) + name.size();
 }
 
 std::vector<Ranked> MembersInCells(std::string_view cells) {

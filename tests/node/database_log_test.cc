@@ -515,6 +515,107 @@ TEST_F(DatabaseLogTest, AProgramReadsItsLargeKeysInBatches) {
   EXPECT_EQ(batches, (std::vector<size_t>{2, 2, 1, 0}));
 }
 
+// The leader has all records, and none of them in memory.
+class ColdReadTest : public DatabaseLogTest {
+ protected:
+  void SetUp() override {
+    bench_.node().SetReplicaReader([](std::string_view, storage::Tier) { return std::nullopt; });
+    Increment();
+    Elect();
+    for (int step = 0; step < 100; ++step) {
+      bench_.Advance(std::chrono::milliseconds(20));
+      AgreeToAll();
+    }
+    quorum_reads_ = Counted("log_quorum_reads");
+  }
+
+  void AgreeToAll() {
+    bench_.Sync();
+    for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
+      for (const auto& asked : bench_.Sent<wire::TreeRequest>(peer)) {
+        bench_.Receive(peer, wire::TreeReply{.op = asked.op, .known = true, .same = true, .hashes = {}, .question = asked.question});
+      }
+      for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
+        const std::string record = storage::EncodeRecord(bench_.Stored(read.key));
+        bench_.Receive(peer, wire::ReadReply{.op = read.op, .record = record});
+      }
+      for (const auto& vote : bench_.Sent<wire::WriteRequest>(peer)) {
+        bench_.Receive(peer, wire::WriteReply{.op = vote.op});
+      }
+    }
+  }
+  // Returns the id of its disk read, which gets no result.
+  uint64_t BeginStuckIncrement() {
+    bench_.node().Submit(bench_.now(), kStuck, IncrementRequest());
+    Effects effects;
+    bench_.node().TakeEffects(&effects);
+    return effects.verbs.at(0).id;
+  }
+  uint64_t Counted(std::string_view name) {
+    const std::vector<wire::Counter> counters = bench_.node().Counters();
+    return std::ranges::find(counters, name, &wire::Counter::name)->value;
+  }
+  void ExpectFallback() {
+    for (int step = 0; step < 4; ++step) AgreeToAll();
+    EXPECT_EQ(NumberIn(kStuck), 2);
+    EXPECT_EQ(Counted("log_disk_fallbacks"), 1U);
+    EXPECT_GT(Counted("log_quorum_reads"), quorum_reads_);
+  }
+
+  static constexpr uint64_t kStuck = 1000;
+  uint64_t quorum_reads_ = 0;
+};
+
+TEST_F(ColdReadTest, AsksNoOtherReplicaAndStillWaitsForAVote) {
+  const uint64_t read = Get();
+  EXPECT_EQ(bench_.Reply(read), nullptr);
+  AgreeToAll();
+  ASSERT_NE(bench_.Reply(read), nullptr);
+  EXPECT_EQ(bench_.Reply(read)->siblings.at(0).value, "1");
+  const uint64_t write = Increment();
+  AgreeToAll();
+  EXPECT_EQ(NumberIn(write), 2);
+  EXPECT_EQ(Counted("log_disk_reads"), 2U);
+  EXPECT_EQ(Counted("log_quorum_reads"), quorum_reads_);
+}
+
+TEST_F(ColdReadTest, FallsBackToAQuorumAfterAnError) {
+  const uint64_t id = BeginStuckIncrement();
+  bench_.node().Complete(bench_.now(), {.id = id, .record = Fail(Code::kUnavailable, "damaged")});
+  ExpectFallback();
+}
+
+TEST_F(ColdReadTest, DoesWithoutALateDiskForAWhile) {
+  BeginStuckIncrement();
+  bench_.HoldStore();
+  const uint64_t edits = Counted("edits");
+  for (int step = 0; step < 25; ++step) {
+    bench_.Advance(std::chrono::milliseconds(20));
+    AgreeToAll();
+  }
+  EXPECT_GT(Counted("edits"), edits) << "it has run on the records of the other replicas";
+  bench_.ReleaseStore();
+  ExpectFallback();
+  bench_.Submit({.bucket = database_, .key = "other", .action = wire::GetAction{}});
+  EXPECT_EQ(Counted("log_disk_reads"), 0U);
+}
+
+TEST_F(ColdReadTest, DistrustsARecordFromAnEarlierTerm) {
+  const uint64_t id = BeginStuckIncrement();
+  // A flush begins a term at once, in which the leader still has all records.
+  bench_.node().SetProgramRunner([](const ProgramInput& input) {
+    EXPECT_TRUE(input.keys->Flush());
+    return ProgramOutput{"+OK\r\n"};
+  });
+  bench_.Submit({.bucket = database_,
+                 .key = "any",
+                 .action = wire::EditAction{PackWords(Words{kProgramCommand, "flush", "any"})}});
+  bench_.node().Complete(bench_.now(), {.id = id, .record = StringOfGeneration(INT64_MAX)});
+  for (int step = 0; step < 4; ++step) AgreeToAll();
+  EXPECT_EQ(NumberIn(kStuck), 1);
+  EXPECT_EQ(Counted("log_disk_fallbacks"), 1U);
+}
+
 TEST_F(DatabaseLogTest, ACacheIsCountedOnlyOnceItsAcknowledgedWritesAreApplied) {
   MakeSmallCache();
   const auto answer_count = [&] {

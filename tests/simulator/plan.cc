@@ -409,6 +409,8 @@ Plan DrawPlan(const PlanOptions& options) {
   if (plan.seed % 3 == 1) plan.node.chunks.deleted_directly_max = 0;
   // And that a turn has no room for all commands on one.
   if (options.seed % 11 < 5) plan.node.chunks.reach_bytes = 0;
+  // So that score orders are built, and commands on several elements run, in slices.
+  if (options.seed > kPinnedSeedsMax && options.seed % 7 == 3) plan.node.chunks.slice_elements = 2;
   plan.node.patch_bytes_min = 0;
   // Here a turn is one event, and seldom has a second read.
   plan.node.lone_reads = options.seed % 5 == 0 ? 1 : 0;

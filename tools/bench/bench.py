@@ -28,6 +28,7 @@ import bench_large
 import bench_limits
 import bench_moves
 import bench_order
+import bench_ranks
 import bench_redis_benchmark
 import bench_regions
 import bench_ring
@@ -41,7 +42,7 @@ from bench_servers import Eddy, Floor, Redis, settle
 # Measurements of another kind, each with options of its own.
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main, "--ring": bench_ring.main,
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
-          "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main,
+          "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main, "--ranks": bench_ranks.main,
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
           "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main,
           "--catch-up": bench_catch_up.main, "--fairness": bench_fairness.main, "--ycsb": bench_ycsb.main}
@@ -110,7 +111,7 @@ def parse_options(arguments):
 
 --commands measures instead what Redis's commands cost beside a SET, --one-order what a linearizable bucket costs, --scaling how the cost
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
-filled, --backup how fast import, backup and restore are, --large what large collections cost, --limits whether memory, disk and
+filled, --backup how fast import, backup and restore are, --large and --ranks what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
 --ring what many members cost, --catch-up how the replicas of a large logged database recover under writes,
 --fairness how long a quiet client waits beside busy ones, --ycsb the latency with more data than memory,

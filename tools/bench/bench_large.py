@@ -148,7 +148,7 @@ def first_commands(options: argparse.Namespace, servers: Eddy) -> list[dict[str,
 def main(arguments: list[str]) -> None:
     parser = parser_of("./dev bench --large", __doc__)
     parser.add_argument("--pending", type=positive, help="pending entries of the large stream [100000]")
-    parser.add_argument("--sets", type=positive, help="sorted sets of 25,000 members; a node's memory holds the order of 22 [90]")
+    parser.add_argument("--sets", type=positive, help="sorted sets of 25,000 members; a node's memory holds the order of about 45 [90]")
     parser.add_argument("--backlog", type=positive, help="elements of the long linearizable queue [50000]")
     parser.add_argument("--clients", type=positive, help="that are blocked on one list [5000]")
     parser.add_argument("--elements", type=positive, help="of the collections that are read after the restart [1000000]")

@@ -44,6 +44,11 @@ class Commands(unittest.TestCase):
         self.assertEqual([row["times"] > 0 for row in result["rows"]], [True] * 6)
         self.assertIn("HLEN", [row["command"] for row in result["first_commands"]])
 
+    def test_the_first_rank_after_a_failover_is_measured(self):
+        done = commands("--json", "--quick", kind="--ranks")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(json.loads(done.stdout)["bytes_per_member"], range(30, 70))
+
     def test_limits_are_measured(self):
         done = commands("--json", "--quick", "--cases", "counting,slow-reader", kind="--limits")
         self.assertEqual(done.returncode, 0, done.stderr)
