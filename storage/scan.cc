@@ -139,7 +139,8 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
     // of a listing then finds those in the cache.
     const bool lists = scan.digests_only || scan.record_bytes_max != SIZE_MAX;
     for (auto range = next_range(); range && scanned; range = next_range()) {
-      scanned = lists ? engine->Browse(range->from, range->to, Engine::Direction::kAscending, visit) : engine->Scan(Space::kData, range->from, range->to, visit);
+      scanned = lists ? engine->Browse(range->from, range->to, Engine::Direction::kAscending, visit)
+                      : engine->Scan(Space::kData, range->from, range->to, visit);
     }
   }
   if (!scanned) return {verb.id, Stage::kApplied, std::unexpected(scanned.error())};

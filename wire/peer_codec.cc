@@ -657,7 +657,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .end = std::string(end),
                         .descends = flat.descends(),
                         .first_token = flat.first_token(),
-                        .last_token = flat.last_token(), .types = flat.types()};
+                        .last_token = flat.last_token(),
+                        .types = flat.types()};
 }
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
   SegmentReply reply{.op = op,

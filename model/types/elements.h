@@ -181,6 +181,8 @@ class Elements {
   // Of a collection of this type, which the key has, or which it becomes.
   void Set(Type type, std::string_view name, std::string value,
            WallTime expires_at = lattice::Sibling::kNever);
+  // Makes room for so many calls of Set, and the key's expiry.
+  void Reserve(size_t elements) { added_.reserve(elements + 1); }
   // Writes a member of a set or sorted set again, unchanged (model/types/renewal.h).
   void Renew(const Element* element);
   // Adds to a number: the string, or an element.

@@ -68,7 +68,8 @@ size_t ScoreOrder::size() const {
 }
 
 size_t ScoreOrder::bytes() const {
-  return tree_ == nullptr ? 0 : tree_->entries.bytes() + tree_->deferred.size() * Tree::kDeferredBytes;
+  return tree_ == nullptr ? 0
+                          : tree_->entries.bytes() + tree_->deferred.size() * Tree::kDeferredBytes;
 }
 
 AtEnds ScoreOrder::Known() const {
@@ -77,14 +78,13 @@ AtEnds ScoreOrder::Known() const {
   const double highest = -tree_->by_highest.begin()->first;
   AtEnds known{.low = tree_->entries.CountBelow(tree_->by_lowest.begin()->first)};
   if (highest < kInfinity) {
-    known.high = tree_->entries.size() - tree_->entries.CountBelow(std::nextafter(highest, kInfinity));
+    known.high =
+        tree_->entries.size() - tree_->entries.CountBelow(std::nextafter(highest, kInfinity));
   }
   return known;
 }
 
-Ranked ScoreOrder::FromLow(size_t place) const {
-  return tree_->entries.At(place);
-}
+Ranked ScoreOrder::FromLow(size_t place) const { return tree_->entries.At(place); }
 
 Ranked ScoreOrder::FromHigh(size_t place) const {
   return FromLow(tree_->entries.size() - 1 - place);
@@ -126,7 +126,8 @@ bool ScoreOrder::Holds(const std::string& chunk) const {
 
 void ScoreOrder::Set(const std::string& chunk, const std::vector<Ranked>& members) {
   if (tree_ == nullptr) return Replace(chunk, {}, members);
-  if (const auto known = tree_->EndDeferral(chunk)) tree_->were_deferred.emplace_back(chunk, *known);
+  if (const auto known = tree_->EndDeferral(chunk))
+    tree_->were_deferred.emplace_back(chunk, *known);
   std::vector<Ranked> before = tree_->entries.Of(chunk);
   if (before == members) return;
   std::ranges::sort(before);

@@ -112,8 +112,9 @@ class EditQueue {
   void Hold(const std::string& key);
   // While it is held: some of what Take has given comes first in the next turn.
   void PutBack(const std::string& key, std::vector<Edit> edits);
-  // Both require a held key. `passes` is called once for each edit, in the order of the queue. Those for
-  // which it holds then come first, and the others follow. Release must end the hold, not PassOn.
+  // Both require a held key. `passes` is called once for each edit, in the order of the queue.
+  // Those for which it holds then come first, and the others follow. Release must end the hold, not
+  // PassOn.
   void MoveAhead(const std::string& key, const std::function<bool(const Edit&)>& passes);
   bool HasWaiters(const std::string& key) const;
   // Hold and PutBack in one, for edits that the same read serves later, after PassOn. Returns the

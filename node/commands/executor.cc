@@ -402,16 +402,18 @@ void Executor::Ungroup(OpContext& context, Run& run) {
 }
 
 void Executor::RunCommands(OpContext& context, Run& run) {
-  if (collections_.Advance(context, run)) Write(context, run);
+  if (collections_.Advance(context, run, &sliced_)) Write(context, run);
 }
 
 // --- Write, release and answer
 
 void Executor::Write(OpContext& context, Run& run) {
-  if (sliced_.PauseAfterSlice(context, run)) return;
+  if (sliced_.PauseAfterSlice(context, run, SlicedRuns::Step::kChange)) return;
   switch (run.commit().Write(context, run)) {
     case Commit::Next::kHoldKeys:
       return;
+    case Commit::Next::kPause:
+      return sliced_.Pause(context, run, SlicedRuns::Step::kChange);
     case Commit::Next::kReleaseKeys:
       return Release(context, run, false);
     case Commit::Next::kReleaseAll:

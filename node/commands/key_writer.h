@@ -19,9 +19,10 @@ namespace eddy::node {
 struct RecordChange {
   std::string key;  // encoded
   types::ChunkEdit edit;
-  OpenedKey base;                      // the record as the run has read it
-  types::ChunkedKey* large = nullptr;  // is told which dots the edit gets
-  bool is_cleared = false;             // `base` is the tombstone of what the run has read
+  OpenedKey base;                                // the record as the run has read it
+  types::ChunkedKey* large = nullptr;            // is told which dots the edit gets
+  bool is_cleared = false;                       // `base` is the tombstone of what the run has read
+  std::optional<Result<std::string>> made = {};  // the new record, by LogWriter::Make
 };
 
 // A command with an id that a batch serves, and its reply; nullopt: the batch is only a part of its

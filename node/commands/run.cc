@@ -37,7 +37,8 @@ bool Run::OnlyLooks() const {
 
 bool Run::IsSliced() const {
   return std::ranges::any_of(keys_, [](const Key& key) {
-    return key.large && key.large->chunked && key.large->chunked->is_sliced();
+    return key.large && key.large->chunked &&
+           (key.large->chunked->is_sliced() || key.large->chunked->is_bulk());
   });
 }
 

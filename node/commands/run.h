@@ -78,7 +78,7 @@ struct ChunkReads {
   std::string page_from = {};               // its first chunk
   std::vector<std::string> unapplied = {};  // chunks that the database's log held when it began
   bool counts = false;                      // that page is counted, not looked at
-  bool orders = false;  // or its members go into a score order
+  bool orders = false;                      // or its members go into a score order
   bool clears = false;                      // they are read to be emptied
   size_t cleared_bytes = 0;                 // that the tombstones replace
   types::ChunkedKey::Reached reached = {};

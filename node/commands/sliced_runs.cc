@@ -1,5 +1,6 @@
 #include "node/commands/sliced_runs.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 
@@ -9,30 +10,40 @@ namespace {
 
 // Reading so many bytes of chunks takes about as long as changing an element.
 constexpr size_t kReadBytesPerElement = 64;
+// Likewise if the chunks are not copied, but only checked.
+constexpr size_t kCheckedBytesPerElement = 512;
 
-// What a listing or a flush has seen includes keys that the run does not hold.
-bool MayRunInSlices(const Run& run) { return run.listings.empty() && !run.outcome.flushes; }
+bool CopiesChunks(const Run::Key& key) {
+  return key.large && key.large->chunked && key.large->chunked->is_sliced();
+}
 
 }  // namespace
 
 bool SlicedRuns::PauseAfterReads(OpContext& context, Run& run) {
-  const size_t slice_bytes = kReadBytesPerElement * context.options.chunks.slice_elements;
-  if (run.reads.bytes_since_pause <= slice_bytes || !run.IsSliced() || !MayRunInSlices(run)) {
+  const size_t slice = context.options.chunks.slice_elements;
+  const size_t bytes = run.reads.bytes_since_pause;
+  if (bytes <= kReadBytesPerElement * slice || !run.IsSliced() || !MayPause(run)) return false;
+  if (bytes <= kCheckedBytesPerElement * slice && std::ranges::none_of(run.keys(), CopiesChunks)) {
     return false;
   }
   Pause(context, run, Step::kRead);
   return true;
 }
 
-bool SlicedRuns::PauseAfterSlice(OpContext& context, Run& run) {
+bool SlicedRuns::PauseAfterSlice(OpContext& context, Run& run, Step step) {
   if (run.outcome.taken_back) return false;
   for (const Run::Key& key : run.keys()) {
     if (!key.large) continue;
     std::optional<types::ChunkedKey>& chunked = key.large->chunked;
+    if (chunked && chunked->WantsPause() && MayPause(run)) {
+      chunked->NotePause();
+      Pause(context, run, step);
+      return true;
+    }
     while (chunked && chunked->has_slices()) {
       chunked->RunSlice();
-      if (!MayRunInSlices(run)) continue;
-      Pause(context, run, Step::kChange);
+      if (!MayPause(run)) continue;
+      Pause(context, run, step);
       return true;
     }
   }

@@ -370,6 +370,22 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   room_.Change(opened->key);
 }
 
+Result<std::string> LogWriter::Make(OpContext& context, const Coordination& write,
+                                    RecordChange* change) {
+  const uint64_t dots = std::max<uint64_t>(change->edit.added.size(), 1);
+  auto verb = writer_.VerbOf(context, write, PackChunkEdit(change->edit), dots);
+  if (!verb) return std::unexpected(verb.error());
+  if (change->large != nullptr) change->large->Minted(storage::ChunkIn(change->key), verb->terms);
+  // The run has not read every chunk that it writes, and may hold a tombstone in its place.
+  std::string& before = change->base.record;
+  const std::string* const unapplied = node_.logs.Unapplied(change->key);
+  if (change->is_cleared || (unapplied != nullptr && *unapplied != before)) {
+    verb->others.push_back(std::exchange(before, unapplied != nullptr ? *unapplied : ""));
+  }
+  std::string unused;
+  return ApplyInMemory(*std::move(verb), before, &unused);
+}
+
 void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& write,
                       std::vector<RecordChange> changes, LogExpiry::Found found) {
   const auto refuse = [&](Error error) {
@@ -390,18 +406,8 @@ void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& wr
   std::vector<std::string> records;
   records.reserve(changes.size());
   for (RecordChange& change : changes) {
-    const uint64_t dots = std::max<uint64_t>(change.edit.added.size(), 1);
-    auto verb = writer_.VerbOf(context, write, PackChunkEdit(change.edit), dots);
-    if (!verb) return refuse(verb.error());
-    if (change.large != nullptr) change.large->Minted(storage::ChunkIn(change.key), verb->terms);
-    // The run has not read every chunk that it writes, and may hold a tombstone in its place.
-    std::string& before = change.base.record;
-    const std::string* const unapplied = log.Unapplied(change.key);
-    if (change.is_cleared || (unapplied != nullptr && *unapplied != before)) {
-      verb->others.push_back(std::exchange(before, unapplied != nullptr ? *unapplied : ""));
-    }
-    std::string unused;
-    auto record = ApplyInMemory(*std::move(verb), before, &unused);
+    Result<std::string> record =
+        change.made ? *std::move(change.made) : Make(context, write, &change);
     if (!record) return refuse(record.error());
     records.push_back(*std::move(record));
   }

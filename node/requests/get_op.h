@@ -114,7 +114,8 @@ class GetOp {
   // What edits before this read have written may be in this node's store alone yet, and the next
   // edit builds on it: then no other replica's answer will do.
   bool NeedsOwn() const {
-    return coordination_.origin.Is<ToEditQueue>() && !coordination_.any_majority_suffices && IsOwner(PlaceOf(kSelf));
+    return coordination_.origin.Is<ToEditQueue>() && !coordination_.any_majority_suffices &&
+           IsOwner(PlaceOf(kSelf));
   }
   // Zero: no limit. A read can be given up only before it writes back.
   uint32_t ReadBytesMax() const {

@@ -96,7 +96,8 @@ void RangePage::Ask(OpContext& context, size_t place) {
                                .records = brings_records && !is_typed,
                                .rows_max = range_.rows_max,
                                .bucket = coordination_.bucket,
-                               .chunks = IsOfChunks(), .types = brings_records && is_typed};
+                               .chunks = IsOfChunks(),
+                               .types = brings_records && is_typed};
   if (IsOfTable()) {
     request.end = range_.end;
     request.descends = range_.descends;

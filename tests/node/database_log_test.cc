@@ -533,7 +533,11 @@ class ColdReadTest : public DatabaseLogTest {
     bench_.Sync();
     for (const NodeId peer : {Bench::Peer(2), Bench::Peer(3)}) {
       for (const auto& asked : bench_.Sent<wire::TreeRequest>(peer)) {
-        bench_.Receive(peer, wire::TreeReply{.op = asked.op, .known = true, .same = true, .hashes = {}, .question = asked.question});
+        bench_.Receive(peer, wire::TreeReply{.op = asked.op,
+                                             .known = true,
+                                             .same = true,
+                                             .hashes = {},
+                                             .question = asked.question});
       }
       for (const auto& read : bench_.Sent<wire::ReadRequest>(peer)) {
         const std::string record = storage::EncodeRecord(bench_.Stored(read.key));

@@ -25,7 +25,8 @@ class SlicedCommandsTest : public ::testing::TestWithParam<bool> {
   }
   static BucketTable Databases() {
     BucketTable buckets;
-    EXPECT_TRUE(buckets.Set("redis", {.log_databases = GetParam(), .conflict = Conflict::kLastWriter}));
+    EXPECT_TRUE(
+        buckets.Set("redis", {.log_databases = GetParam(), .conflict = Conflict::kLastWriter}));
     return buckets;
   }
   static std::string Pack(const Words& words) {
@@ -53,12 +54,14 @@ class SlicedCommandsTest : public ::testing::TestWithParam<bool> {
   }
 
   uint64_t Write(const std::string& key, const Words& words, uint64_t connection = 0) {
-    wire::ClientRequest request{.bucket = bucket_, .key = key, .action = wire::EditAction{Pack(words)}};
+    wire::ClientRequest request{
+        .bucket = bucket_, .key = key, .action = wire::EditAction{Pack(words)}};
     request.connection = connection;
     return bench_.Submit(std::move(request));
   }
   uint64_t Read(const std::string& key, const Words& words) {
-    return bench_.Submit({.bucket = bucket_, .key = key, .action = wire::GetAction{.words = Pack(words)}});
+    return bench_.Submit(
+        {.bucket = bucket_, .key = key, .action = wire::GetAction{.words = Pack(words)}});
   }
   void Step() {
     bench_.ExecuteHeld();

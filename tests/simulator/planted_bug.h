@@ -265,7 +265,7 @@ enum class PlantedBug : uint8_t {
   kBatchFollowsPartial,     // a batch runs although its predecessor has stopped early
   kReplyInLaterEntry,       // a new leader finds an entry without its long replies
   kRowKeepsReplies,         // every vote carries all unconfirmed replies and messages
-  kColdReadIgnoresTerm,  // a record from the leader's disk counts after the next election
+  kColdReadIgnoresTerm,     // a record from the leader's disk counts after the next election
   kMessageBeforeDecision,   // a replica publishes an entry's messages when it votes
   kReadKeepsExpired,        // a read does not delete the expired key that it finds
   kPatchBaseLost,           // a crash keeps a stored patch, but not the row that it changes

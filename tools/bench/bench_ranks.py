@@ -7,11 +7,12 @@ import random
 import socket
 import time
 import urllib.request
+from typing import cast
 
 from bench_clients import PATIENCE_SECONDS, packed
 from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show, show_json
 from bench_servers import RESP_PORT, Eddy, settle
-from local_cluster import HTTP, Node
+from local_cluster import HTTP, Cluster, Node
 
 DATABASE = 1
 BATCH = 30_000  # each command rewrites most chunks, so few large ones fill the set soonest
@@ -41,7 +42,7 @@ def longest_wait_ms(node: Node, rank: concurrent.futures.Future[None]) -> float:
 
 
 def measure(options: argparse.Namespace, servers: Eddy) -> dict[str, int]:
-    nodes, scores = list(servers.group.nodes), random.Random(1)
+    nodes, scores = list(cast(Cluster, servers.group).nodes), random.Random(1)
     say(options, f"adding {options.members} members")
     for first in range(0, options.members, BATCH):
         numbers = range(first, min(first + BATCH, options.members))

@@ -61,7 +61,7 @@ WallTime ExpiryOfLastField(const std::vector<Sibling>& siblings) {
 }  // namespace
 
 void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
-  auto& [excerpt, contents, dropped, expiry_changes] = row->second;
+  auto& [excerpt, contents, dropped, expiry_changes, number] = row->second;
   Record& record = excerpt.record();
   changed_ = true;
   std::vector<size_t> places;
@@ -176,43 +176,66 @@ bool ChunkedKey::MoveElements() {
   return true;
 }
 
-void ChunkedKey::Scatter(bool cleared, std::span<const lattice::ExpiryChange> expiry_changes) {
-  ChangesOf changes;
-  if (cleared) {
+ChunkedKey::Scattering ChunkedKey::BeginScatter(Elements* key) {
+  // While there are chunks, the index counts removals, which saves writing the key's own record.
+  terms_.marks_removals = marks_removals_ && key->size() <= root().contents.siblings;
+  if (marks_removals_ && key->needs_removal_mark() && book_ != nullptr) book_->NoteChange();
+  key->Finish(&view_);
+  Scattering scattering{.cleared = key->cleared(), .elements = key->expiry_changes().size()};
+  if (scattering.cleared) {
     ClearAll();
   } else {
     auto left = view_.siblings().begin();
+    auto last = scattering.changes.end();  // neighbouring dots mostly share a row
     for (const auto& [dot, row] : origins_) {
       while (left != view_.siblings().end() && left->dot < dot) ++left;
-      if (left == view_.siblings().end() || left->dot != dot) changes[row].dropped.push_back(dot);
+      if (left != view_.siblings().end() && left->dot == dot) continue;
+      last = scattering.changes.try_emplace(last, row);
+      last->second.dropped.push_back(dot);
+      ++scattering.elements;
     }
-    for (const lattice::ExpiryChange& change : expiry_changes) {
+    for (const lattice::ExpiryChange& change : key->expiry_changes()) {
       for (const auto& [dot, row] : std::ranges::equal_range(
                origins_, change.dot, {}, [](const auto& origin) { return origin.first; })) {
-        changes[row].expiry_changes.push_back(change);
+        scattering.changes[row].expiry_changes.push_back(change);
       }
     }
   }
-  std::vector<const Sibling*> added;
   for (const Sibling& sibling : view_.siblings()) {
     const Dot& dot = sibling.dot;
     if (dot.actor == terms_.author.actor && dot.counter >= terms_.first_counter) {
-      added.push_back(&sibling);
+      scattering.added.push_back(&sibling);
+      scattering.bytes_left += BytesOf(sibling);
     }
   }
+  // An element that is replaced counts once.
+  scattering.elements = std::max(scattering.elements, scattering.added.size());
   // Chunks of pending entries fill in the order of ids, which RESTORE does not keep.
   const auto pending = std::ranges::stable_partition(
-      added, [](const Sibling* sibling) { return !IsPendingEntry(sibling->field); });
+      scattering.added, [](const Sibling* sibling) { return !IsPendingEntry(sibling->field); });
   std::ranges::sort(pending, {}, &Sibling::field);
-  for (const Sibling* sibling : added) {
-    Changes& place = changes[PlaceOf(*sibling, cleared, changes)];
-    place.added.push_back(*sibling);
-    place.bytes += BytesOf(*sibling);
+  scattering.has_pending_entries = !pending.empty();
+  terms_.first_counter += terms_.dots;
+  return scattering;
+}
+
+bool ChunkedKey::Scatter(Scattering* scattering, size_t elements) {
+  ChangesOf& changes = scattering->changes;
+  size_t done = 0;
+  for (; done < elements && scattering->placed < scattering->added.size(); ++done) {
+    const Sibling& sibling = *scattering->added[scattering->placed++];
+    Changes& place = changes[PlaceOf(sibling, scattering->cleared, changes)];
+    place.added.push_back(sibling);
+    place.bytes += BytesOf(sibling);
   }
-  for (auto& [row, change] : changes) {
-    if (!pending.empty()) std::ranges::sort(change.added, {}, &Sibling::dot);
+  for (; done < elements && !changes.empty(); changes.erase(changes.begin())) {
+    auto& [row, change] = *changes.begin();
+    done += 1 + std::max(change.added.size(), change.dropped.size()) + change.expiry_changes.size();
+    scattering->bytes_left -= change.bytes;
+    if (scattering->has_pending_entries) std::ranges::sort(change.added, {}, &Sibling::dot);
     Change(row, std::move(change));
   }
+  return changes.empty();
 }
 
 bool ChunkedKey::HasRoom(const Rows::value_type& row, size_t elements,
@@ -250,7 +273,9 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
       return &*row;
     }
   }
-  const bool is_large = Total().siblings >= kLargeFromRecords * limits_.elements;
+  const size_t siblings =
+      book_->whole() ? own->second.contents.siblings + book_->totals().siblings : Total().siblings;
+  const bool is_large = siblings >= kLargeFromRecords * limits_.elements;
   if (HasRoom(*own, limits_.elements / (is_large ? kLargeRootPart : 1), changes)) return own;
   for (unsigned level = 1;; ++level) {
     Rows::value_type* const row = RowOf(ChunkOf(name, level));

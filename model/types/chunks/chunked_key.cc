@@ -40,7 +40,8 @@ size_t OrderBytesOf(const Contents& total, bool is_packed) {
   constexpr size_t kAroundName = 16 + 1 + 8;
   const size_t sibling_bytes = total.bytes / std::max<size_t>(total.siblings, 1);
   const size_t name_bytes = sibling_bytes - std::min(sibling_bytes, kAroundName);
-  const size_t around = is_packed ? ScoreOrder::kBytesPerMember : ScoreOrder::kUnpackedBytesPerMember;
+  const size_t around =
+      is_packed ? ScoreOrder::kBytesPerMember : ScoreOrder::kUnpackedBytesPerMember;
   return total.counts[Type::kSortedSet] * (around + name_bytes);
 }
 
@@ -111,6 +112,12 @@ ChunkedKey::Rows::value_type* ChunkedKey::Need(const std::string& chunk) {
     reached_.bytes += BytesIn(chunk);
   }
   return nullptr;
+}
+
+ChunkedKey::Rows::value_type* ChunkedKey::RowOf(const std::string& chunk) {
+  const auto [row, is_new] = rows_.try_emplace(chunk);
+  if (is_new) row->second.number = ++rows_made_;
+  return &*row;
 }
 
 size_t ChunkedKey::BytesIn(const std::string& chunk) const {
@@ -214,12 +221,9 @@ void ChunkedKey::Foresee(std::span<const std::string_view> words) {
   if (levels_ == 0) return;
   const Reach reach = ReachOf(words, 0);
   if (!MayRunUncounted(reach) && !HasCounts()) return;
-  for (const std::string_view name : reach.names) {
-    for (unsigned level = 1; level <= levels_; ++level) {
-      const std::string chunk = ChunkOf(name, level);
-      if (reached_.bytes + BytesIn(chunk) > limits_.reach_bytes) return;
-      Need(chunk);
-    }
+  for (const std::string& chunk : ChunksOfNames(reach.names, levels_)) {
+    if (reached_.bytes + BytesIn(chunk) > limits_.reach_bytes) return;
+    Need(chunk);
   }
 }
 
@@ -283,6 +287,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   if (reach.kind == Reach::Kind::kRanks && !HasOrder()) return std::nullopt;
   std::vector<std::string> for_view = SkipListEnds(words, &reach);
   std::vector<Seen> seen;
+  const bool names_many = NoteElements(reach.names.size());
   if (!Gather(reach, random, &seen)) return std::nullopt;
   // What is not here may be all that there is, or of another type.
   if (book_ == nullptr && seen.empty() && !total.counts.any()) return std::nullopt;
@@ -291,6 +296,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   terms_.random = random;
   terms_.dots = DotsFor(words);
   Elements key(view_, terms_, beyond_, next_page_);
+  if (names_many && adds) key.Reserve(reach.names.size());
   if (reach.figures != 0) for_view = WordsForView(words, reach, skipped_);
   const std::vector<std::string_view> instead(for_view.begin(), for_view.end());
   const bool looks = MannerOf(words) == Manner::kLooks;
@@ -304,7 +310,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   if (key.type() != Type::kNone && key.size() > total.counts[key.type()]) {
     if (const auto why = WhyNoMore(key)) return RefusalOf(*why);
   }
-  Finish(&key);
+  FinishInSlices(&key);
   ClearTrimmed();
   return reply;
 }
@@ -318,7 +324,8 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
         "spread them over several keys",
         limits_.named_max);
   }
-  if (type == Type::kSortedSet && OrderBytesOf(Total(), limits_.all_pack_orders) > limits_.order_bytes) {
+  if (type == Type::kSortedSet &&
+      OrderBytesOf(Total(), limits_.all_pack_orders) > limits_.order_bytes) {
     return fmt::format(
         "the order of this sorted set takes {} MiB, a quarter of its key leader's memory_limit: "
         "remove members, spread them over several keys, or raise the limit",
@@ -329,12 +336,19 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
 
 void ChunkedKey::Finish(Elements* key) {
   if (key->is_abandoned()) return;
-  // While there are chunks, the index counts removals, which saves writing the key's own record.
-  terms_.marks_removals = marks_removals_ && key->size() <= root().contents.siblings;
-  if (marks_removals_ && key->needs_removal_mark() && book_ != nullptr) book_->NoteChange();
-  key->Finish(&view_);
-  Scatter(key->cleared(), key->expiry_changes());
-  terms_.first_counter += terms_.dots;
+  Scattering scattering = BeginScatter(key);
+  Scatter(&scattering, SIZE_MAX);
+}
+
+void ChunkedKey::FinishInSlices(Elements* key) {
+  if (key->is_abandoned()) return;
+  Scattering scattering = BeginScatter(key);
+  if (NoteElements(scattering.elements)) {
+    changed_ = true;
+    scattering_ = std::move(scattering);
+  } else {
+    Scatter(&scattering, SIZE_MAX);
+  }
 }
 
 std::optional<std::string> ChunkedKey::RunByRanks(std::span<const std::string_view> words,

@@ -88,8 +88,8 @@ class ChunkedKey {
 
   struct Lacking {
     std::set<std::string> chunks;
-    bool count = false;    // all that there are are to be counted
-    bool order = false;    // and the order of a sorted set is to be made of them
+    bool count = false;  // all that there are are to be counted
+    bool order = false;  // and the order of a sorted set is to be made of them
     // Not empty: the order needs the members of all its deferred chunks, and this one is next.
     std::string to_order;
 
@@ -116,11 +116,16 @@ class ChunkedKey {
   // Takes the stored record of Lacking::to_order. The book keeps its members in any case.
   void Order(const lattice::Record& record);
 
-  // Whether a command has needed more than ChunkLimits::slice_elements.
+  // Whether a copy or a range removal has needed more than ChunkLimits::slice_elements.
   bool is_sliced() const { return is_sliced_; }
+  // Whether another command has named or changed more than half as many.
+  bool is_bulk() const { return is_bulk_; }
+  // Whether commands have handled more than a slice since the last NotePause.
+  bool WantsPause() const { return ExceedsSlice(elements_since_pause_); }
+  void NotePause() { elements_since_pause_ = 0; }
   // Whether the last command has changes left to make. They need no further chunk. The next command
   // and Edits make them first; `cleared`, `changed` and EditedChunks know only those made so far.
-  bool has_slices() const { return !slices_.empty(); }
+  bool has_slices() const { return !slices_.empty() || scattering_.has_value(); }
   // Requires has_slices.
   void RunSlice();
 
@@ -164,6 +169,7 @@ class ChunkedKey {
     Contents contents = {};                  // of all of it
     std::vector<lattice::Dot> dropped = {};  // of those that it came with
     std::vector<lattice::ExpiryChange> expiry_changes = {};
+    size_t number = 0;  // in the order in which the rows were made
 
     const lattice::Record& record() const { return excerpt.record(); }
   };
@@ -187,7 +193,24 @@ class ChunkedKey {
     size_t bytes = 0;  // of those
     std::vector<lattice::ExpiryChange> expiry_changes = {};
   };
-  using ChangesOf = std::map<Rows::value_type*, Changes>;
+  // Not by address, on which the slices of a command must not depend.
+  struct RowOrder {
+    bool operator()(const Rows::value_type* a, const Rows::value_type* b) const {
+      return a->second.number < b->second.number;
+    }
+  };
+  using ChangesOf = std::map<Rows::value_type*, Changes, RowOrder>;
+  // What a command has made of the view, on its way into the rows. First every added sibling gets
+  // its row, and then the rows change.
+  struct Scattering {
+    bool cleared = false;  // all that was there before has gone
+    bool has_pending_entries = false;
+    size_t elements = 0;  // that are added, dropped or get another expiry
+    std::vector<const lattice::Sibling*> added = {};  // in the view
+    size_t placed = 0;                                // of those
+    size_t bytes_left = 0;                            // of those that no row has yet
+    ChangesOf changes = {};
+  };
 
   const Row& root() const { return rows_.begin()->second; }
   // What there is, wherever it lies. Until the book is whole, what is here.
@@ -275,6 +298,8 @@ class ChunkedKey {
   std::optional<std::string> WhyNoMore(const Elements& key) const;
   // Makes the changes of a command that has run on the view.
   void Finish(Elements* key);
+  // Likewise, but very many changes are left for RunSlice. Until then the view must stay.
+  void FinishInSlices(Elements* key);
   // One element that several rows hold, as replicas that were apart have made it, is in one again.
   bool Settle();
 
@@ -293,6 +318,8 @@ class ChunkedKey {
   // --- Commands on very many elements (chunked_slices.cc).
 
   bool ExceedsSlice(size_t elements) const;
+  // A command names or changes so many elements. True: that makes it a bulk command.
+  bool NoteElements(size_t elements);
   bool MayDumpByChunks(const Contents& total);
   void PrepareDump(const std::string& chunk, lattice::Excerpt record);
   // `seen`: the elements of the key's own record that belong among those of the chunk.
@@ -311,8 +338,10 @@ class ChunkedKey {
 
   // --- What they change (chunked_changes.cc).
 
-  // Gives the rows what was made of the view. `cleared`: and all that was there before has gone.
-  void Scatter(bool cleared, std::span<const lattice::ExpiryChange> expiry_changes);
+  // Requires a key that is not abandoned.
+  Scattering BeginScatter(Elements* key);
+  // Handles about so many elements. True: the rows have all changes.
+  bool Scatter(Scattering* scattering, size_t elements);
   void ClearAll();
   void ClearChunks();
   // In a linearizable bucket: moves some elements to chunks if the key's own record has far too
@@ -321,7 +350,7 @@ class ChunkedKey {
   Rows::value_type* PlaceOf(const lattice::Sibling& added, bool cleared, const ChangesOf& changes);
   bool HasRoom(const Rows::value_type& row, size_t elements, const ChangesOf& changes) const;
   Rows::value_type* own_row() { return &*rows_.begin(); }
-  Rows::value_type* RowOf(const std::string& chunk) { return &*rows_.try_emplace(chunk).first; }
+  Rows::value_type* RowOf(const std::string& chunk);
   void Change(Rows::value_type* row, Changes changes);
   void Mark();
 
@@ -334,6 +363,7 @@ class ChunkedKey {
   bool discards_chunks_ = false;
   bool suspects_ = false;
   Rows rows_;
+  size_t rows_made_ = 0;
   std::optional<RootIndex> root_index_;
   Lacking lacking_;
   Reached reached_;
@@ -351,6 +381,9 @@ class ChunkedKey {
   bool changed_ = false;
 
   bool is_sliced_ = false;
+  bool is_bulk_ = false;
+  size_t elements_since_pause_ = 0;
+  std::optional<Scattering> scattering_;
   bool awaits_dump_ = false;
   PreparedDump dump_;
   std::vector<std::string> slices_;  // packed commands, the next one last

@@ -1,9 +1,9 @@
 // Commands on very many elements work in slices, between which the node serves other keys. A dump
 // is made from each chunk as it arrives. A load and a removal know their reply at once, and leave
-// their changes for later.
+// their changes for later. Any other command runs at once on its view, so that it succeeds or fails
+// as a whole, and its changes then reach the chunks in slices.
 #include <algorithm>
 #include <array>
-#include <unordered_set>
 #include <utility>
 
 #include "base/bytes.h"
@@ -64,6 +64,15 @@ ChunkedKey::DumpPart DumpPartOf(const lattice::Record& record, WallTime now) {
 bool ChunkedKey::ExceedsSlice(size_t elements) const {
   return limits_.slice_elements > 0 && elements > limits_.slice_elements && !limits_.linearizable &&
          limits_.elements > 0 && book_ != nullptr;
+}
+
+bool ChunkedKey::NoteElements(size_t elements) {
+  // A pause lasts until the next tick, which would slow down a pipeline of small commands.
+  constexpr size_t kCountedFromPart = 32;
+  if (ExceedsSlice(kCountedFromPart * elements)) elements_since_pause_ += elements;
+  const bool is_bulk = ExceedsSlice(2 * elements);
+  is_bulk_ |= is_bulk;
+  return is_bulk;
 }
 
 // --- Dumps
@@ -174,14 +183,7 @@ bool ChunkedKey::RemoveInSlices(std::span<const std::string_view> removal) {
   }
   is_sliced_ = true;
   bool has_all = true;
-  // The chunk on the last level determines the others.
-  std::unordered_set<std::string> known;  // lookup only
-  for (const std::string_view name : names) {
-    if (!known.insert(ChunkOf(name, kChunkLevelsMax)).second) continue;
-    for (unsigned level = 1; level <= levels_; ++level) {
-      has_all &= Need(ChunkOf(name, level)) != nullptr;
-    }
-  }
+  for (const std::string& chunk : ChunksOfNames(names, levels_)) has_all &= Need(chunk) != nullptr;
   if (!has_all) return false;
   slices_ = CutIntoSlices(removal.first(1), Type::kSet, names, limits_.slice_elements);
   terms_.has_read = true;
@@ -200,6 +202,11 @@ void ChunkedKey::RemoveSlice(std::span<const std::string_view> words) {
 }
 
 void ChunkedKey::RunSlice() {
+  if (scattering_) {
+    // Each element is handled twice: it is placed, and its row changes.
+    if (Scatter(&*scattering_, 2 * limits_.slice_elements)) scattering_.reset();
+    return;
+  }
   const std::string packed = std::move(slices_.back());
   slices_.pop_back();
   const std::vector<std::string_view> words =
@@ -210,7 +217,7 @@ void ChunkedKey::RunSlice() {
 }
 
 size_t ChunkedKey::bytes_added() const {
-  size_t bytes = bytes_added_;
+  size_t bytes = bytes_added_ + (scattering_ ? scattering_->bytes_left : 0);
   for (const std::string& slice : slices_) bytes += slice.size();
   return bytes;
 }

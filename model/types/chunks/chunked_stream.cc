@@ -99,7 +99,7 @@ std::optional<std::string> ChunkedKey::RunOnEntries(std::span<const std::string_
       if (!trim && key.trim().range) unseen = SkipEntries(trim.emplace(*key.trim().range));
       continue;
     }
-    if (MannerOf(words) != Manner::kLooks) Finish(&key);
+    if (MannerOf(words) != Manner::kLooks) FinishInSlices(&key);
     if (!key.is_abandoned()) ClearTrimmed();
     return reply;
   }

@@ -1,11 +1,11 @@
 // What a command sees of a collection that lies in several records: the siblings that it reaches
 // for, put together as one record.
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <map>
 #include <ranges>
 #include <tuple>
-#include <unordered_set>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -20,6 +20,44 @@ namespace eddy::types {
 
 using lattice::Record;
 using lattice::Sibling;
+
+namespace {
+
+// The elements that a command names, which it borrows. Every element of their chunks is looked
+// up, and a std::unordered_set would follow pointers for each.
+class NamedElements {
+ public:
+  explicit NamedElements(std::span<const std::string_view> names)
+      : names_(names), slots_(std::bit_ceil(2 * names.size())) {
+    for (uint32_t i = 0; i < names.size(); ++i) {
+      const uint64_t hash = Hash64(names[i]);
+      slots_[SlotOf(names[i], hash)] = {static_cast<uint32_t>(hash), i + 1};
+    }
+  }
+
+  bool contains(std::string_view name) const {
+    return slots_[SlotOf(name, Hash64(name))].name != 0;
+  }
+
+ private:
+  struct Slot {
+    uint32_t hash = 0;
+    uint32_t name = 0;  // counted from 1
+  };
+
+  size_t SlotOf(std::string_view name, uint64_t hash) const {
+    for (size_t at = hash;; ++at) {
+      const Slot& slot = slots_[at &= slots_.size() - 1];
+      if (slot.name == 0) return at;
+      if (slot.hash == static_cast<uint32_t>(hash) && names_[slot.name - 1] == name) return at;
+    }
+  }
+
+  std::span<const std::string_view> names_;
+  std::vector<Slot> slots_;
+};
+
+}  // namespace
 
 bool ChunkedKey::Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen) {
   switch (reach.kind) {
@@ -108,15 +146,11 @@ bool ChunkedKey::GatherName(std::string_view name, std::vector<Seen>* seen) {
 bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
   if (names.empty()) return true;
   if (names.size() == 1) return GatherName(names.front(), seen);
-  std::set<std::string> chunks;
-  for (const std::string_view name : names) {
-    for (unsigned level = 1; level <= levels_; ++level) chunks.insert(ChunkOf(name, level));
-  }
-  const std::unordered_set<std::string_view> named(names.begin(), names.end());  // lookup only
-  if (!HasAll(chunks)) return false;
-  chunks.emplace();
-  for (const std::string& chunk : chunks) {
-    Rows::value_type* const row = RowOf(chunk);
+  std::vector<Rows::value_type*> rows = {own_row()};
+  for (const std::string& chunk : ChunksOfNames(names, levels_)) rows.push_back(Need(chunk));
+  if (std::ranges::count(rows, nullptr) > 0) return false;
+  const NamedElements named(names);
+  for (Rows::value_type* const row : rows) {
     row->second.excerpt.Read(
         [&](const auto& each) { return named.contains(each.field.substr(1)); });
     for (const Sibling& sibling : row->second.record().siblings()) {

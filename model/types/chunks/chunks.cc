@@ -47,6 +47,24 @@ std::string ChunkOf(std::string_view element, unsigned level) {
                      static_cast<uint32_t>(Hash64(element) >> (64 - kBitsOfLevel[level - 1])));
 }
 
+std::vector<std::string> ChunksOfNames(std::span<const std::string_view> elements,
+                                       unsigned levels) {
+  std::vector<uint64_t> hashes(elements.size());
+  std::ranges::transform(elements, hashes.begin(),
+                         [](std::string_view name) { return Hash64(name); });
+  std::ranges::sort(hashes);
+  std::vector<std::string> chunks;
+  for (unsigned level = 1; level <= levels; ++level) {
+    uint32_t last = UINT32_MAX;
+    for (const uint64_t hash : hashes) {
+      const auto number = static_cast<uint32_t>(hash >> (64 - kBitsOfLevel[level - 1]));
+      if (number != last) chunks.push_back(NameOfChunk(static_cast<uint8_t>(level), number));
+      last = number;
+    }
+  }
+  return chunks;
+}
+
 uint32_t BranchOf(std::string_view chunk) {
   static_assert(kChunkBranches == 1U << kBitsOfLevel[0]);
   ByteReader reader(chunk);

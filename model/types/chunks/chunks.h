@@ -20,6 +20,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -77,6 +78,8 @@ lattice::CausalContext ContextOfLevels(unsigned levels);
 
 // The names of chunks: the rest of a record key, behind its kind. `level`: from 1 on.
 std::string ChunkOf(std::string_view element, unsigned level);
+// Those of all these elements on so many levels, each once, in order.
+std::vector<std::string> ChunksOfNames(std::span<const std::string_view> elements, unsigned levels);
 // The number of the first level's chunk that has the same elements as this one, or more.
 inline constexpr uint32_t kChunkBranches = 512;
 uint32_t BranchOf(std::string_view chunk);

@@ -184,8 +184,9 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
 bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local, storage::Tier tier) const {
   LargeKey& large = *key->large;
   types::ChunkedKey& chunked = *large.chunked;
-  large.guesses &= !chunked.lacking().count && chunked.lacking().to_order.empty() && !chunked.lacking().chunks.empty() &&
-                   !chunked.is_sliced() && !WhyTooFar(chunked.reached());
+  large.guesses &= !chunked.lacking().count && chunked.lacking().to_order.empty() &&
+                   !chunked.lacking().chunks.empty() && !chunked.is_sliced() &&
+                   !WhyTooFar(chunked.reached());
   while (large.guesses && chunked.lacking().any()) {
     const std::string chunk = *chunked.lacking().chunks.begin();
     // An excerpt borrows its bytes, so they go to their final place first.
@@ -326,7 +327,7 @@ void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key
     range.rows_max = ChunksInOrderSlice(*run.KeyOf(key).large->book, from, node_.options.chunks);
   }
   auto& made = operations.Make<RangePage>(std::move(scan), std::move(range), n,
-node_.topology.layout().partition_bits());
+                                          node_.topology.layout().partition_bits());
   operations.Settle(id, made, made.Begin(context));
 }
 

@@ -67,14 +67,14 @@ Run* CollectionRuns::BeginLook(OpContext& context, const LargeRequest& request) 
   return &run;
 }
 
-bool CollectionRuns::Advance(OpContext& context, Run& run) {
+bool CollectionRuns::Advance(OpContext& context, Run& run, SlicedRuns* sliced) {
   Run::Key& key = run.keys().front();
   if (!key.large) chunks_.Open(context, run, &key);
   types::ChunkedKey& chunked = *key.large->chunked;
   for (Run::Request& request : run.requests) {
     if (!request.reply) {
-      // It takes the next run, because it would make all those changes at once.
-      if (chunked.has_slices()) break;
+      // The command would make all changes at once that the last one has left.
+      if (sliced->PauseAfterSlice(context, run, SlicedRuns::Step::kRead)) return false;
       const size_t reached = chunked.reached().bytes;
       request.reply = RunOnLargeKey(run.time, key, request);
       const bool lacks = !request.reply;

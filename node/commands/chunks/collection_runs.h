@@ -9,6 +9,7 @@
 #include "node/commands/commit/commits.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/run.h"
+#include "node/commands/sliced_runs.h"
 #include "node/operation_table.h"
 #include "node/requests/inbox.h"
 #include "node/services.h"
@@ -27,8 +28,8 @@ class CollectionRuns {
   // For a read of a few named elements, which need not hold the key. Null: it is no such read.
   Run* BeginLook(OpContext& context, const LargeRequest& request);
   // Runs the commands that have no reply yet. True: the run is ready for its write. Otherwise it
-  // waits for chunks, or was erased.
-  bool Advance(OpContext& context, Run& run);
+  // waits for chunks or in `sliced`, or was erased.
+  bool Advance(OpContext& context, Run& run, SlicedRuns* sliced);
   // Commands for which the run had no room come first in the next one.
   void PutBack(OpContext& context, Run& run);
 

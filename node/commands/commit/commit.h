@@ -56,6 +56,7 @@ class Commit {
   // What the executor does after Write.
   enum class Next : uint8_t {
     kHoldKeys,      // until the read or write that has begun ends
+    kPause,         // it has prepared a slice of the write, and Write is due at the next tick
     kReleaseKeys,   // the next group of programs still waits for the write
     kReleaseAll,    // nothing waits for the write, except the run's own replies
     kEnd,           // the replies wait for no write

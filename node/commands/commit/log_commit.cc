@@ -1,8 +1,10 @@
 #include "node/commands/commit/log_commit.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "node/commands/sliced_runs.h"
 #include "node/log/database_logs.h"
 #include "storage/key.h"
 
@@ -53,13 +55,49 @@ bool LogCommit::MayShareWrite(const OpContext& context, Run& group) const {
   return !log_writer_.IsFull(context, group.coordination());
 }
 
+bool LogCommit::MakeSlice(OpContext& context, const Run& run, Batch* batch) {
+  // Copying so many bytes of a record takes about as long as adding or dropping an element.
+  constexpr size_t kCopiedBytesPerElement = 256;
+  constexpr size_t kMadePerSlicedElement = 3;
+  if (!run.IsSliced() || !SlicedRuns::MayPause(run) || run.stage != Run::Stage::kWriting)
+    return false;
+  const storage::Clearings& clearings = node().logs.Of(run.coordination().bucket).clearings();
+  const auto meets_clearing = [&](const Run::Key& key) {
+    return (key.large && key.large->clearing) || clearings.CoverChunksOf(key.key);
+  };
+  if (std::ranges::any_of(run.keys(), meets_clearing)) return false;
+  const size_t slice = kMadePerSlicedElement * node().options.chunks.slice_elements;
+  size_t elements = 0;
+  // Store makes the last record, and so notices if the database has lost its log meanwhile.
+  while (elements < slice && batch->made + 1 < batch->changes.size()) {
+    RecordChange& change = batch->changes[batch->made++];
+    elements += 1 + change.edit.added.size() + change.edit.dropped.size() +
+                change.base.record.size() / kCopiedBytesPerElement;
+    // Making a record takes the edit's values, whose sizes the limits on a run still need.
+    types::ChunkEdit edit = change.edit;
+    change.made = log_writer_.Make(context, run.coordination(), &change);
+    change.edit = std::move(edit);
+  }
+  return elements >= slice;
+}
+
 Commit::Next LogCommit::Write(OpContext& context, Run& run) {
-  LogExpiry::Found found = log_writer_.expiry().FindIn(run);
-  auto changes = NextBatch(context, run);
-  if (!changes) return Next::kHoldKeys;
+  Batch batch;
+  if (auto paused = paused_.extract(run.id())) {
+    batch = std::move(paused.mapped());
+  } else {
+    batch.found = log_writer_.expiry().FindIn(run);
+    auto changes = NextBatch(context, run);
+    if (!changes) return Next::kHoldKeys;
+    batch.changes = *std::move(changes);
+  }
+  if (MakeSlice(context, run, &batch)) {
+    paused_.emplace(run.id(), std::move(batch));
+    return Next::kPause;
+  }
   // Even a run that has only read waits for a vote.
-  const Coordination write = BeginBatch(context, run, *changes);
-  log_writer_.Store(context, run, write, *std::move(changes), std::move(found));
+  const Coordination write = BeginBatch(context, run, batch.changes);
+  log_writer_.Store(context, run, write, std::move(batch.changes), std::move(batch.found));
   if (run.stage == Run::Stage::kClearing) return Next::kHoldKeys;
   parts().blocking.NoteTaken(run);
   for (const Run::Key& key : run.keys()) {

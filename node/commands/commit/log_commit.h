@@ -3,6 +3,11 @@
 // command finds their changes in the log. Part of the node, on its thread.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
 #include "node/commands/commit/commit.h"
 #include "node/log/log_writer.h"
 
@@ -22,7 +27,17 @@ class LogCommit final : public Commit {
   bool Finish(OpContext& context, Run& run, const wire::ClientReply& written) override;
 
  private:
+  struct Batch {
+    std::vector<RecordChange> changes;
+    LogExpiry::Found found;
+    size_t made = 0;  // of the changes, in earlier slices
+  };
+
+  // Makes the next records of a very large batch. False: the rest is to be stored at once.
+  bool MakeSlice(OpContext& context, const Run& run, Batch* batch);
+
   LogWriter log_writer_;
+  std::map<uint64_t, Batch> paused_;  // by run
 };
 
 }  // namespace eddy::node

@@ -60,7 +60,7 @@ struct Wanted {
   std::string pattern = "*";
   std::string type = {};  // empty: any
   size_t count = SIZE_MAX;
-  size_t surplus_max = 0;  // as in KeyWalk::Options
+  size_t surplus_max = 0;                                  // as in KeyWalk::Options
   std::function<bool(std::string_view key)> visible = {};  // to who asks; null: every key
   CursorRange range = {};
   size_t scanned_max = SIZE_MAX;

@@ -55,3 +55,7 @@ class ScanReadsTest(unittest.TestCase):
                     # If a replica is late, the third one is asked too.
                     self.assertLess(file_bytes_read(cluster) - before, 3.2 * KEYS * VALUE_BYTES)
                     self.assertEqual(sum(node.counter("gets") for node in cluster.nodes), gets)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -848,7 +848,8 @@ TEST(ChunkedKey, ASortedSetKeepsItsOldLimitUntilAllNodesPackItsOrder) {
   ChunkedReplica set(1, {.order_bytes = 50'000, .all_pack_orders = false});
   int size = 0;
   const auto fill = [&] {
-    while (IntegerIn(set.Run({"ZADD", "1", "player:" + std::to_string(100'000 + size)})) == 1) ++size;
+    while (IntegerIn(set.Run({"ZADD", "1", "player:" + std::to_string(100'000 + size)})) == 1)
+      ++size;
     return size;
   };
   EXPECT_EQ(fill(), 50'000 / (104 + 13) + 1);
@@ -1142,6 +1143,7 @@ ChunkedReplica CollectionOfNumbers(std::string_view group, int size, const Chunk
     turn.push_back({"XREADGROUP", "s", "g", "c", ">", "20", "ACK"});
   }
   replica.RunTurn(turn);
+  replica.slices = 0;
   return replica;
 }
 
@@ -1289,6 +1291,43 @@ TEST(ChunkedKey, ARangeIsRemovedInSlicesThatNoCommandSees) {
   EXPECT_EQ(IntegerIn(sliced.Run({"ZREMRANGEBYRANK", "0", "-1"})), 200);
   EXPECT_EQ(sliced.edits, 1U) << "a clearing deletes the chunks";
   EXPECT_EQ(IntegerIn(sliced.Run({"ZCARD"})), 0);
+}
+
+TEST(ChunkedKey, BulkCommandsChangeTheirChunksInSlices) {
+  const auto with_names = [](Words words, const Words& before, const Words& after = {}) {
+    for (int name = 201; name <= 400; ++name) {
+      words.insert(words.end(), before.begin(), before.end());
+      words.push_back(std::to_string(name));
+      words.insert(words.end(), after.begin(), after.end());
+    }
+    return words;
+  };
+  const std::vector<std::pair<std::string_view, Words>> commands = {
+      {"hash", with_names({"HSET"}, {}, {"new"})},
+      {"hash", with_names({"HDEL"}, {})},
+      {"hash", with_names({"HEXPIRE", "9", "FIELDS", "200"}, {})},
+      {"hash", with_names({"HGETDEL", "FIELDS", "200"}, {})},
+      {"set", with_names({"SADD"}, {})},
+      {"set", with_names({"SREM"}, {})},
+      {"sorted-set", with_names({"ZADD", "CH"}, {"7"})},
+      {"sorted-set", with_names({"GEOADD"}, {"5", "40"})},
+      {"sorted-set", with_names({"ZREM"}, {})},
+      {"list", with_names({"LPUSH"}, {})},
+      {"list", Words{"RPOP", "200"}},
+      {"stream", with_names({"XDEL", "s"}, {})}};
+  for (const auto& [group, words] : commands) {
+    SCOPED_TRACE(words.front());
+    ChunkedReplica sliced = CollectionOfNumbers(group, 350, kSlicedLimits);
+    ChunkedReplica whole = CollectionOfNumbers(group, 350, {.elements = 0});
+    const std::vector<Words> twice = {words, words};
+    EXPECT_EQ(sliced.RunTurn(twice, /*is_written=*/false), whole.RunTurn(twice, false));
+    EXPECT_EQ(sliced.Run(words), whole.Run(words));
+    EXPECT_GE(sliced.slices, 2U);
+    EXPECT_EQ(sliced.Run({"ZRANGE", "0", "-1"}), whole.Run({"ZRANGE", "0", "-1"}));
+    sliced.ForgetBook();
+    EXPECT_EQ(ValuesOf(sliced.Run({"EDDY.DUMP"}), group == "list"),
+              ValuesOf(whole.Run({"EDDY.DUMP"}), group == "list"));
+  }
 }
 
 TEST(ChunkedKey, AClearingAlsoDeletesTheChunksThatADumpHasRead) {

@@ -70,7 +70,8 @@ class ModelledOrder {
     }
     std::ranges::sort(all);
     const AtEnds known = order_.Known();
-    bool agrees = order_.size() == all.size() && (!now_.deferred.empty() || known.low == all.size());
+    bool agrees =
+        order_.size() == all.size() && (!now_.deferred.empty() || known.low == all.size());
     for (size_t i = 0; agrees && i < known.low; ++i) agrees = order_.FromLow(i) == all[i];
     std::ranges::reverse(all);
     for (size_t i = 0; agrees && i < known.high; ++i) agrees = order_.FromHigh(i) == all[i];
