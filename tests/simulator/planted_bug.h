@@ -12,7 +12,7 @@
 
 namespace eddy::sim {
 
-enum class PlantedBug : uint8_t {
+enum class PlantedBug : uint16_t {
   kNone,
   kAckBeforeSync,       // what was only committed is called durable
   kForgetHistory,       // after a crash the history goes on as if nothing could have been forgotten
