@@ -6,6 +6,7 @@ eddy_library(eddy_node
           requests/get_answer.cc requests/get_op.cc requests/key_list.cc requests/lost_data.cc requests/operations.cc requests/put_op.cc
           requests/parked_requests.cc requests/recent_requests.cc requests/served_op.cc requests/writes.cc
           commands/transactions/ask.cc commands/blocking/blocked_clients.cc commands/blocking/blocking.cc commands/chunks/chunk_books.cc commands/chunks/chunk_reader.cc
+          commands/reads/read_run.cc commands/reads/read_runs.cc
           commands/blocking/blocking_runs.cc commands/chunks/collection_runs.cc commands/lock_waits.cc
           commands/commit/commit.cc commands/commit/log_commit.cc commands/commit/quorum_commit.cc commands/commit/vote_commit.cc
           commands/chunks/large_request.cc commands/long_scripts.cc commands/program_evaluator.cc commands/program_queues.cc commands/paced_reads.cc commands/sliced_runs.cc

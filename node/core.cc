@@ -223,6 +223,11 @@ void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Ro
       if (is_resendable) router.Identify(kSelf, target, request, &origin, &routing);
       router.Keep(origin, request, deadline);
     }
+    if (bucket.log && IsReadRun(request)) {
+      return commands_.read_runs().Begin(context, origin, std::move(request), deadline);
+    }
+  } else if (IsReadRun(request)) {
+    return commands_.read_runs().Begin(context, origin, std::move(request), deadline);
   } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
     return refuse(here.error());
   } else if (!*here) {

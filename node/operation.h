@@ -45,6 +45,8 @@ inline constexpr uint32_t kListingIds = 6U << 28;
 inline constexpr uint32_t kClusterIds = 7U << 28;
 // Of node/log/clearing_sweeps.h.
 inline constexpr uint32_t kSweepIds = 12U << 28;
+// Of node/commands/reads/read_runs.h.
+inline constexpr uint32_t kReadRunIds = 15U << 28;
 inline bool IsAmongIds(uint64_t id, uint32_t ids) {
   return (static_cast<uint32_t>(id) >> 28) == ids >> 28;
 }

@@ -440,6 +440,7 @@ void Listeners::Follow(const cluster::View& view) {
   view_ = view;
   if (view.layouts) native_.SetCluster(view.layouts->origin());
   resp_clients_.common_format = view.common_format;
+  resp_clients_.sends_read_runs = view.common_format >= storage::kFormatOfReadRuns;
 }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {

@@ -117,6 +117,8 @@ inline constexpr uint32_t kFormatOfLiveListings = 19;
 inline constexpr uint32_t kFormatOfPackedOrders = 19;
 // Settings with the prefix "record/", the locks of restores, and their commands on items.
 inline constexpr uint32_t kFormatOfRecords = 19;
+// Nodes answer runs of reads (node/commands/reads/read_run.h).
+inline constexpr uint32_t kFormatOfReadRuns = 19;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/figures.h"
 #include "base/words.h"
+#include "node/commands/reads/read_run.h"
 #include "node/log/database_logs.h"
 #include "node/requests/operations.h"
 #include "node/requests/write_size.h"
@@ -341,6 +342,16 @@ void Caches::NoteUse(OpContext& context, const wire::ClientRequest& request, rin
                      const Placement& placement, const BucketProperties& bucket) {
   if (std::holds_alternative<wire::DeleteAction>(request.action)) return;
   reports_.Note(context.now.wall, token, placement, bucket.replicas());
+  if (IsReadRun(request)) {
+    for (const KeyOfReadRun& each : KeysOfReadRun(request)) {
+      const ring::Token other = ring::TokenOf(request.bucket, each.key);
+      if (ring::SlotOf(other) == ring::SlotOf(token)) {
+        reports_.Note(context.now.wall, other, placement, bucket.replicas());
+      } else if (const auto placed = setting_.topology.Place(other, bucket, {})) {
+        reports_.Note(context.now.wall, other, placed->placement, bucket.replicas());
+      }
+    }
+  }
   if (!RunsProgram(request)) return;
   const auto words = UnpackWords(std::get<wire::EditAction>(request.action).words);
   if (!words || words->size() < 2) return;

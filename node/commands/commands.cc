@@ -143,7 +143,7 @@ void Commands::TakeInbox(OpContext& context) {
     if (inbox.opened.empty()) continue;
     OpenedKey opened = std::move(inbox.opened.back());
     inbox.opened.pop_back();
-    if (sweeps_.Take(opened)) continue;
+    if (read_runs_.Take(context, opened) || sweeps_.Take(opened)) continue;
     if (!node_.logs.Take(context, opened)) executor_.Take(context, std::move(opened));
   }
 }

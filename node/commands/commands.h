@@ -15,6 +15,7 @@
 #include "node/commands/blocking/blocking.h"
 #include "node/commands/blocking/waiting_room.h"
 #include "node/commands/executor.h"
+#include "node/commands/reads/read_runs.h"
 #include "node/commands/transactions/transaction_pause.h"
 #include "node/commands/transactions/transactions.h"
 #include "node/commands/transactions/unsettled_keys.h"
@@ -67,6 +68,7 @@ class Commands {
 
   Executor& executor() { return executor_; }
   const Executor& executor() const { return executor_; }
+  ReadRuns& read_runs() { return read_runs_; }
   Transactions& transactions() { return transactions_; }
   Blocking& blocking() { return blocking_; }
   const Blocking& blocking() const { return blocking_; }
@@ -86,6 +88,7 @@ class Commands {
   Blocking blocking_;
   UnsettledKeys unsettled_;
   ClearingSweeps sweeps_{node_, &executor_.reader(), &room_};
+  ReadRuns read_runs_{node_, &executor_};
   TransactionPause pause_;
   uint64_t scripts_begun_ = 0;  // and transactions
 };

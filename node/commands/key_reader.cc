@@ -46,6 +46,10 @@ uint64_t KeyReader::Check(OpContext& context, const Coordination& read) {
   return busy_turns_ == 0 ? 0 : AskDigests(context, read, {.is_check = true});
 }
 
+bool KeyReader::ReadIfAgreed(OpContext& context, const Coordination& read, uint64_t run) {
+  return !context.peers.Silent(kSelf) && AskDigests(context, read, {.program = run}) != 0;
+}
+
 bool KeyReader::IsStale(const OpenedKey& opened) const {
   return opened.term != 0 && !node_.logs.IsCurrent(opened.key, opened.term);
 }
@@ -61,7 +65,8 @@ uint64_t KeyReader::AskDigests(OpContext& context, const Coordination& read,
   Operations& operations = node_.operations;
   if (reads_singly_ || operations.full()) return 0;
   const auto choice = DigestRead::ChoiceFor(context, read);
-  if (!choice) return 0;
+  // For a command, a read of the only replica costs no more by itself, and can wait for the disk.
+  if (!choice || (choice->needed == 0 && !IsAmongIds(purpose.program, kReadRunIds))) return 0;
   for (const uint64_t id : std::views::reverse(unsent_)) {
     auto* const others = operations.Find<DigestRead>(id);
     if (others == nullptr || !others->Takes(read.epoch, *choice)) continue;

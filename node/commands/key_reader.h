@@ -26,6 +26,9 @@ class KeyReader {
   // Asks the other replicas again for a key whose read is under way, if that costs little. Returns
   // the id of the operation, or 0.
   uint64_t Check(OpContext& context, const Coordination& read);
+  // Like Read, but the key comes back `unread` unless a quorum has the same record in memory. False:
+  // it does not come back, because such a read is not possible now.
+  bool ReadIfAgreed(OpContext& context, const Coordination& read, uint64_t run);
   // Whether the key was read in a term of its database's log that has ended.
   bool IsStale(const OpenedKey& opened) const;
   // The next Paxos round for the key exceeds this one, which some replica has promised.
@@ -37,6 +40,7 @@ class KeyReader {
   bool has_reads() const { return turn_reads_ > 0 || !unsent_.empty(); }
   // Gives every key messages of its own, so that a trace can follow them.
   void ReadSingly(bool singly) { reads_singly_ = singly; }
+  bool reads_singly() const { return reads_singly_; }
 
  private:
   // Begins a node/log/cold_read.h. False: the key needs a quorum.

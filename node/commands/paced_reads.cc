@@ -5,7 +5,7 @@
 namespace eddy::node {
 
 void PacedReads::Read(OpContext& context, Run& run, const Coordination& read) {
-  const bool is_large = run.keys().size() > 1 && estimate_ && estimate_(read.key) > 0;
+  const bool is_large = run.keys().size() > 1 && IsLarge(read.key);
   is_large ? run.unread.push_back(read.key) : reader_.Read(context, read);
 }
 

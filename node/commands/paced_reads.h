@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "node/commands/edit_queue.h"
@@ -24,6 +25,7 @@ class PacedReads {
   PacedReads(const EditQueue* queue, KeyReader* reader) : queue_(*queue), reader_(*reader) {}
 
   void SetSizeEstimator(SizeEstimator estimate) { estimate_ = std::move(estimate); }
+  bool IsLarge(std::string_view key) const { return estimate_ && estimate_(key) > 0; }
 
   // Begins a read that the queue has asked for, or keeps it for a batch if the key is large.
   void Read(OpContext& context, Run& run, const Coordination& read);

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/words.h"
+#include "node/commands/reads/read_run.h"
 #include "node/requests/write_size.h"
 
 namespace eddy::node {
@@ -25,6 +26,11 @@ std::string_view MoveMarkIn(const wire::ClientRequest& request) {
 }
 
 std::vector<std::string_view> KeysThatAwaitMoves(const wire::ClientRequest& request) {
+  if (IsReadRun(request)) {
+    std::vector<std::string_view> keys;
+    for (const KeyOfReadRun& each : KeysOfReadRun(request)) keys.push_back(each.key);
+    return keys;
+  }
   if (const auto* const get = std::get_if<wire::GetAction>(&request.action)) {
     // The MOVE itself reads with these.
     const std::string_view command = FirstWord(get->words);

@@ -33,7 +33,8 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
   for (const PeerIndex owner : well) {
     if (usual(owner) <= slow_from) choice.able.push_back(owner);
   }
-  if (choice.needed == 0 || choice.able.size() < choice.needed) return {};
+  if (choice.needed == 0 && placement.replicas.size() > 1) return {};
+  if (choice.able.size() < choice.needed) return {};
   return choice;
 }
 
@@ -67,7 +68,13 @@ void DigestRead::Add(std::string_view key, Purpose purpose, MonotonicTime deadli
   give_up_at_ = std::min(give_up_at_, begun_at_ + (deadline - begun_at_) / 3);
 }
 
+void DigestRead::Glance(Effects* effects) const {
+  effects->verbs.push_back(
+      storage::StoreVerb{.id = op_, .action = storage::GlanceVerb{.keys = keys_, .records = true}});
+}
+
 void DigestRead::Send(const Peers& peers, Effects* effects) const {
+  if (partners_.empty()) Glance(effects);
   for (const PeerIndex partner : partners_) {
     effects->sends.emplace_back(peers.IdOf(partner), wire::DigestRequest{.op = op_, .keys = keys_});
   }
@@ -90,12 +97,12 @@ bool DigestRead::OnDigestReply(OpContext& context, PeerIndex from, wire::DigestR
   digests_ = std::move(reply.digests);
   if (awaited_ != 0) return false;
   // Last, so that the records are still in the processor's cache when the edits run.
-  context.effects.verbs.push_back(
-      storage::StoreVerb{.id = op_, .action = storage::GlanceVerb{.keys = keys_, .records = true}});
+  Glance(&context.effects);
   return false;
 }
 
 bool DigestRead::OnStore(OpContext& context, storage::StoreResult&& result) {
+  if (partners_.empty()) digests_ = result.hashes;
   ByteReader keys(keys_);
   for (size_t i = 0; i < purposes_.size(); ++i) {
     OpenedKey& opened = context.inbox.opened.emplace_back();

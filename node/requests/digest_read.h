@@ -58,6 +58,7 @@ class DigestRead {
  private:
   // Of `awaited_`; 0 for one who is not awaited.
   PlaceMask BitOf(PeerIndex peer) const;
+  void Glance(Effects* effects) const;
   // All keys are opened as unread.
   bool GiveUp(OpContext& context) { return OnStore(context, {}); }
 

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/ordered_bucket.h"
+#include "node/commands/reads/read_run.h"
 #include "node/program.h"
 #include "server/admin/admin_backups.h"
 #include "server/admin/admin_calls.h"
@@ -186,6 +187,7 @@ std::string NameOfMember(const cluster::Cluster& cluster, NodeId id) {
 }
 
 std::string_view ShownCommand(std::string_view command) {
+  if (command == node::kReadRunCommand) return "pipelined reads";
   return command == node::kProgramCommand ? "EXEC, EVAL" : command;
 }
 

@@ -13,6 +13,7 @@
 #include "model/types/key_steps.h"
 #include "model/types/run.h"
 #include "node/bucket.h"
+#include "node/commands/reads/read_run.h"
 #include "node/log/database_logs.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
@@ -95,9 +96,10 @@ Status MayAsk(const wire::ClientRequest& request) {
     return {};
   }
   if (Status ok = BucketTable::IsForClients(request.bucket); !ok) return ok;
-  // Its reply names other keys than the request's.
+  // Their replies show other keys than the request's.
   if (const auto* const get = std::get_if<wire::GetAction>(&request.action);
-      get != nullptr && !get->words.empty() && FirstWord(get->words) == node::kAwaitApplyCommand) {
+      get != nullptr && !get->words.empty() &&
+      (FirstWord(get->words) == node::kAwaitApplyCommand || node::IsReadRun(request))) {
     return Fail(Code::kUnsupported, "nothing done: only nodes use this command");
   }
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);

@@ -24,6 +24,7 @@ constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {19, "CONFIG SET lua-time-limit"},
     {19, "moving eventually consistent keys away from a slow or avoided node"},
     {19, "exact and recorded restores, and restores into tables with a stream"},
+    {19, "faster pipelined reads"},
     {19, "point_in_time on the bucket ~tables"},
     {19, "cheap listings after a flush"},
     {19, "larger sorted sets"},

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/words.h"
+#include "node/commands/reads/read_run.h"
 
 namespace eddy::server {
 
@@ -25,12 +26,17 @@ uint64_t KeySamples::Take(const wire::ClientRequest& request, MonotonicTime now)
   // The key of a listing is a placeholder.
   if (std::holds_alternative<wire::ListAction>(request.action)) return kNone;
   if (count_ == 0) first_at_ = second_ = now;
+  // One key of a run stands for all of them.
+  const auto run =
+      node::IsReadRun(request) ? node::KeysOfReadRun(request) : std::vector<node::KeyOfReadRun>();
+  const std::string_view key = run.empty() ? request.key : run[random_.Below(run.size())].key;
+  const auto keys = static_cast<uint32_t>(std::max<size_t>(run.size(), 1));
   samples_.push_back({.at = now,
                       .bucket = request.bucket,
-                      .key = request.key.substr(0, kKeyShown),
-                      .key_bytes = request.key.size(),
+                      .key = std::string(key.substr(0, kKeyShown)),
+                      .key_bytes = key.size(),
                       .bytes = 0,
-                      .stands_for = every_,
+                      .stands_for = every_ * keys,
                       .write = request.IsWrite()});
   if (samples_.size() > kSamplesMax) samples_.pop_front();
   stood_for_ += every_;
@@ -40,7 +46,9 @@ uint64_t KeySamples::Take(const wire::ClientRequest& request, MonotonicTime now)
     every_ = std::min(every_ * 2, kEveryMax);
   }
   DrawNext();
-  return ++count_;
+  ++count_;
+  // The size of a run's reply says nothing about that key.
+  return run.empty() ? count_ : kNone;
 }
 
 void KeySamples::Ended(uint64_t sample, uint64_t bytes) {

@@ -149,6 +149,7 @@ class RespClients {
   // Those that accept only reads and deletes. Their logs take no messages either.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> closed_databases;
   RespBatchLimits batch_limits;
+  bool sends_read_runs = false;  // all members know them
   CountingLimit counting_limit;
   // Of a logged database. They live as long as this object.
   const RespBatchLimits* BatchingOf(uint32_t database) {

@@ -5,6 +5,9 @@
 #include <ranges>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/words.h"
+#include "node/bucket.h"
 #include "node/requests/write_size.h"
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_error.h"
@@ -80,10 +83,11 @@ bool RespOrder::Advance() {
 bool RespOrder::SendNext() {
   Command& next = commands_[sent_];
   if (requests_ > 0) {
-    const bool joins_run = !commands_.front().writes && next.is_plain_read() &&
-                           requests_ < reads_max_ && host_.MaySend(requests_);
-    if (joins_run) SendRequest();
-    return joins_run;
+    if (commands_.front().writes || next.writes || sent_ >= reads_max_ || !host_.MaySend(sent_))
+      return false;
+    if (SendRun()) return true;
+    if (next.is_plain_read()) SendRequest();
+    return next.is_plain_read();
   }
   // The leader does not record a batch of reads, so it could run again behind a successor.
   const auto has_no_successor = [](const Batch& batch) { return batch.reply || !batch.writes; };
@@ -96,6 +100,7 @@ bool RespOrder::SendNext() {
     return true;
   }
   if (!batches_.empty()) return false;
+  if (SendRun()) return true;
   if (next.program == nullptr) {
     SendRequest();
     return true;
@@ -114,8 +119,8 @@ size_t RespOrder::CountForBatch() const {
   bool only_reads = true;
   for (const Command& each : std::views::drop(commands_, static_cast<std::ptrdiff_t>(sent_))) {
     if (!each.may_batch || Refuses(each.place)) break;
-    if (each.is_plain_read() && usual_read_bytes_ > kBatchedReadBytesMax) break;
-    only_reads &= each.is_plain_read();
+    if (each.is_plain_read() && pacer_.usual_bytes() > kBatchedReadBytesMax) break;
+    only_reads &= each.is_plain_read() || (each.may_join_run && pacer_.KeysMax(each.place) > 1);
     bytes += each.bytes;
     if (++count >= std::min(parts_max_, limits_->parts_max) || bytes >= limits_->bytes_max) break;
   }
@@ -129,8 +134,33 @@ size_t RespOrder::CountForBatch() const {
   return has_company || limits_->takes_all_writes ? 1 : 0;
 }
 
+bool RespOrder::SendRun() {
+  const auto first = commands_.begin() + static_cast<std::ptrdiff_t>(sent_);
+  const size_t keys_max = pacer_.KeysMax(first->place);
+  auto end = first;
+  size_t keys = 0;
+  for (; keys_max > 1 && end != commands_.end() && end->may_join_run && !Refuses(end->place);
+       ++end) {
+    const size_t more = end->program == nullptr ? 1 : end->program->keys.size();
+    if (keys > 0 && keys + more > keys_max) break;
+    keys += more;
+  }
+  if (keys < 2) return false;
+  static const std::string kMGet = PackWords(std::array<std::string_view, 1>{"MGET"});
+  node::ReadRunBuilder run;
+  for (const Command& each : std::ranges::subrange(first, end)) {
+    each.program == nullptr ? run.Add(each.request) : run.Add(kMGet, each.program->keys);
+  }
+  first->run = static_cast<size_t>(end - first);
+  sent_ += first->run;
+  ++requests_;
+  host_.Send(first->place, std::move(run).Finish(node::BucketTable::RedisBucket(database_)));
+  return true;
+}
+
 void RespOrder::SendRequest() {
   Command& command = commands_[sent_++];
+  command.run = 0;
   // The first request cannot overtake another one, so it is never repeated.
   if (requests_++ == 0) return host_.Send(command.place, std::move(command.request));
   host_.Send(command.place, wire::ClientRequest(command.request));
@@ -195,10 +225,30 @@ void RespOrder::OnReply(uint64_t place, wire::ClientReply&& reply) {
 void RespOrder::EndRequest(uint64_t place, wire::ClientReply&& reply) {
   --requests_;
   if (place == commands_.front().place && !Refuses(place)) {
-    reads_max_ = std::min(reads_max_ + 1, kReadsMax);
+    const size_t run = commands_.front().run;
+    reads_max_ = std::min(reads_max_ + 1 + run, kReadsMax);
+    return run > 0 ? EndRun(std::move(reply)) : SettleFirst(std::move(reply));
+  }
+  if (std::exchange(rewinds_, true)) return;
+  reads_max_ = std::max<size_t>(sent_ / 4, 1);
+  // A run does not wait at the leader for an earlier read of a cold key.
+  pacer_.NoteFailure(commands_[sent_ - 1].place);
+}
+
+void RespOrder::EndRun(wire::ClientReply&& reply) {
+  size_t left = commands_.front().run;
+  if (reply.error && FailsEveryPart(*reply.error, left)) {
+    rewinds_ = true;
     return SettleFirst(std::move(reply));
   }
-  if (!std::exchange(rewinds_, true)) reads_max_ = std::max<size_t>(sent_ / 4, 1);
+  for (ByteReader results(reply.result); left > 0 && !reply.error; --left) {
+    const std::string_view result = results.Bytes();
+    if (result.empty()) break;
+    SettleFirst({.result = std::string(result)}, SentAs::kPartOfRun);
+  }
+  if (left == 0) return pacer_.NoteSuccess();
+  rewinds_ = true;
+  pacer_.NoteFailure(commands_[sent_ - 1].place);
 }
 
 void RespOrder::EndBatch(size_t count, bool writes, wire::ClientReply&& reply) {
@@ -218,7 +268,8 @@ void RespOrder::EndBatch(size_t count, bool writes, wire::ClientReply&& reply) {
   if (is_behind_failure || reply.result == kRespTooEarly) return;
   if (reply.error && FailsEveryPart(*reply.error, count)) return SettleFirst(std::move(reply));
   for (size_t i = 0; i < done; ++i) {
-    SettleFirst({.answered = reply.answered, .result = std::string(results[i])}, /*is_part=*/true);
+    SettleFirst({.answered = reply.answered, .result = std::string(results[i])},
+                SentAs::kPartOfBatch);
   }
   if (done > 0) parts_max_ = 2 * (rewinds_ ? done : std::min(parts_max_, limits_->parts_max));
   if (!rewinds_) return;
@@ -237,13 +288,13 @@ void RespOrder::Unbatch(size_t count) {
   for (Command& command : commands) command.may_batch = has_programs && !is_program(command);
 }
 
-void RespOrder::SettleFirst(wire::ClientReply&& reply, bool is_part) {
+void RespOrder::SettleFirst(wire::ClientReply&& reply, SentAs sent_as) {
   if (commands_.front().is_plain_read()) {
     const size_t bytes =
         reply.siblings.empty() ? reply.result.size() : reply.siblings.front().value.size();
-    usual_read_bytes_ = (3 * usual_read_bytes_ + bytes) / 4;
+    pacer_.NoteReply(bytes);
   }
-  host_.Settle(commands_.front(), std::move(reply), is_part);
+  host_.Settle(commands_.front(), std::move(reply), sent_as);
   commands_.pop_front();
   --sent_;
 }

@@ -3,7 +3,8 @@
 // however the nodes delay, refuse or resend requests, because only one of these is in flight:
 //
 //   one command       as a request, or as steps
-//   a run of reads    a reply that overtakes another one is dropped, and its read is repeated
+//   some reads        singly or in runs; a reply that overtakes another one is dropped, and its
+//                     reads are repeated
 //   some batches      each runs only after its predecessor (server/resp/programs/resp_batch.h)
 //
 // After a temporary failure, the commands that have arrived behind it are refused.
@@ -22,6 +23,7 @@
 #include <vector>
 
 #include "server/resp/programs/resp_batch.h"
+#include "server/resp/read_run_pacer.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_writer.h"
 #include "wire/client_message.h"
@@ -50,12 +52,16 @@ class RespOrder {
     size_t bytes = 0;
     bool writes = false;
     bool may_batch = false;
+    bool may_join_run = false;         // it is a plain read or an MGET
+    size_t run = 0;                    // commands in the run that was sent with it as the first
     bool overlaps = false;             // it arrived while others were in flight; set by Add
     wire::ClientRequest request = {};  // unless it has a program
     std::unique_ptr<RespOrderedProgram> program = nullptr;
 
     bool is_plain_read() const { return !writes && program == nullptr; }
   };
+
+  enum class SentAs : uint8_t { kRequest, kPartOfBatch, kPartOfRun };
 
   class Host {
    public:
@@ -70,8 +76,8 @@ class RespOrder {
     virtual bool IsFirst(uint64_t place) const = 0;
     // EndSteps has to follow, perhaps from inside.
     virtual void RunSteps(uint64_t place, RespOrderedProgram* program) = 0;
-    // `is_part`: the result is that of a part of a batch. Calls Fail for a temporary error.
-    virtual void Settle(const Command& command, wire::ClientReply&& reply, bool is_part) = 0;
+    // Calls Fail for a temporary error.
+    virtual void Settle(const Command& command, wire::ClientReply&& reply, SentAs sent_as) = 0;
   };
 
   // Borrows the host.
@@ -133,13 +139,16 @@ class RespOrder {
   bool SendNext();
   // How many of the unsent commands leave as a batch; 0: the first one leaves by itself.
   size_t CountForBatch() const;
+  // False: the first unsent command begins no run.
+  bool SendRun();
   void SendRequest();
   void SendBatch(size_t count);
   void EndRequest(uint64_t place, wire::ClientReply&& reply);
+  void EndRun(wire::ClientReply&& reply);
   void EndBatch(size_t count, bool writes, wire::ClientReply&& reply);
   // The first so many commands have not run as a batch, which may be due to any of them.
   void Unbatch(size_t count);
-  void SettleFirst(wire::ClientReply&& reply, bool is_part = false);
+  void SettleFirst(wire::ClientReply&& reply, SentAs sent_as = SentAs::kRequest);
 
   static constexpr size_t kReadsMax = 256;
 
@@ -160,7 +169,7 @@ class RespOrder {
   // These two follow the numbers that get through.
   size_t parts_max_ = SIZE_MAX;
   size_t reads_max_ = kReadsMax;
-  size_t usual_read_bytes_ = 0;
+  ReadRunPacer pacer_;
 };
 
 }  // namespace eddy::server

@@ -244,6 +244,14 @@ void RespPipeline::Open(RespGather gather, size_t operations, RespRender render)
   if (gather != RespGather::kOne) place.results.resize(operations);
 }
 
+bool RespPipeline::MayJoinRun(const wire::ClientRequest& request) const {
+  constexpr size_t kReadBytesMax = 1024;
+  return allows_runs_ && std::holds_alternative<wire::GetAction>(request.action) &&
+         BytesOf(request) + std::get<wire::GetAction>(request.action).words.size() <=
+             kReadBytesMax &&
+         command_->group != "eddy";
+}
+
 void RespPipeline::Add(wire::ClientRequest&& request) {
   const uint64_t number = end_place_ - 1;
   Place& place = PlaceAt(number);
@@ -252,7 +260,8 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
   held_bytes_ += bytes;
 
   const uint32_t part = place.operations++;
-  if (!has_log()) return BeginOperation(number, part, std::move(request));
+  const bool may_join_run = MayJoinRun(request);
+  if (!has_log()) return BeginOperation(number, part, std::move(request), may_join_run);
   CHECK(part == 0);
   // A lock needs a round of its own, and a cache has to see what a short command adds.
   const bool may_batch = MayBatch(bytes) && command_->group != "eddy" &&
@@ -262,6 +271,7 @@ void RespPipeline::Add(wire::ClientRequest&& request) {
                .bytes = bytes + batching_->bytes_of_command,
                .writes = request.IsWrite(),
                .may_batch = may_batch,
+               .may_join_run = may_join_run,
                .request = std::move(request)},
               client_->database, batching_);
 }
@@ -330,10 +340,14 @@ void RespPipeline::RunInOrder(RespOrderedProgram program, bool writes) {
   held_bytes_ += place.held_bytes;
   // Many of them would take the credit of one write (node/caches/write_credit.h).
   const bool may_batch = !program.part.empty() && !(batching_->is_cache && program.may_grow);
+  const bool may_join_run = allows_runs_ && program.keys.size() > 1 &&
+                            program.keys.size() <= node::kReadRunKeysMax &&
+                            command_->name == "MGET";
   order().Add({.place = end_place_ - 1,
                .bytes = bytes,
                .writes = writes,
                .may_batch = may_batch,
+               .may_join_run = may_join_run,
                .program = std::make_unique<RespOrderedProgram>(std::move(program))},
               client_->database, batching_);
 }
@@ -355,6 +369,7 @@ bool RespPipeline::MaySend(size_t reads) {
 
 void RespPipeline::Send(uint64_t place, wire::ClientRequest&& request) {
   const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
+  if (node::IsReadRun(request)) request.connection = client_->id;
   front_->Submit(std::move(request), [anchor = anchor_, place](wire::ClientReply&& reply) {
     RespPipeline* const pipeline = *anchor;
     if (pipeline == nullptr || pipeline->closed_) return;
@@ -384,19 +399,24 @@ void RespPipeline::RunSteps(uint64_t place, RespOrderedProgram* program) {
 }
 
 void RespPipeline::Settle(const RespOrder::Command& command, wire::ClientReply&& reply,
-                          bool is_part) {
+                          RespOrder::SentAs sent_as) {
+  using enum RespOrder::SentAs;
   Place& place = PlaceAt(command.place);
   if (command.program != nullptr) {
     if (command.place == alone_place_) is_alone_ = false;
+    if (sent_as == kPartOfRun) {
+      const std::string values = std::exchange(reply.result, {});
+      reply.result.reserve(2 * values.size());
+      RespWriter writer(&reply.result, place.version);
+      RespWriteReply(values, &writer);
+    }
     if (command.program->on_reply) command.program->on_reply(&reply.result);
     place.held_bytes += reply.result.size();
     held_bytes_ += reply.result.size();
     place.bytes = std::exchange(reply.result, {});
-  } else if (is_part) {
-    // In a batch, GET and SET answer like any other command.
-    if (place.reply_of->group == "string") place.render = nullptr;
-  } else if (!command.writes) {
-    outlet_->NoteReply(BytesOf(reply));
+  } else {
+    if (sent_as != kRequest) place.TakeResultOfPart();
+    if (sent_as != kPartOfBatch && !command.writes) outlet_->NoteReply(BytesOf(reply));
   }
   TakeReply(command.place, 0, command.writes, std::move(reply));
 }
@@ -431,7 +451,8 @@ RespPipeline::Access RespPipeline::AccessOf(const wire::ClientRequest& request) 
   return std::holds_alternative<wire::EditAction>(request.action) ? Access::kEdit : Access::kWrite;
 }
 
-void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request) {
+void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
+                                  bool may_join_run) {
   const uint32_t index = NewOperation();
   Operation& added = operations_[index];
   added.place = place;
@@ -440,6 +461,7 @@ void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientReq
   if (lanes_ != nullptr) __builtin_prefetch(&(*lanes_)[added.lane]);
   if (free_ != kNone) PrefetchObject(operations_[free_]);
   added.access = AccessOf(request);
+  added.may_join_run = may_join_run && pacer_.KeysMax(place) > 1;
   added.request = std::move(request);
   added.request.connection = client_ == nullptr ? 0 : client_->id;
   EnterLane(index);
@@ -476,12 +498,14 @@ bool RespPipeline::MaySubmit(uint32_t index) {
 }
 
 void RespPipeline::SubmitReady() {
-  while (!closed_ && ready_.first != kNone && MaySubmit(ready_.first)) Submit(PopFirst(&ready_));
+  while (!closed_ && ready_.first != kNone && MaySubmit(ready_.first)) {
+    if (!SubmitRun()) Submit(PopFirst(&ready_));
+  }
   if (order_ != nullptr && !order_->empty() && order_->Advance() && Flush()) outlet_->Wake();
 }
 
 void RespPipeline::Start(uint32_t index) {
-  if (ready_.first == kNone && MaySubmit(index)) {
+  if (ready_.first == kNone && !operations_[index].may_join_run && MaySubmit(index)) {
     Submit(index);
   } else {
     Append(&ready_, index);
@@ -504,10 +528,71 @@ void RespPipeline::OnReply(uint32_t index, wire::ClientReply&& reply) {
   --operations_submitted_;
   if (operations_[index].access == Access::kRead) {
     --reads_submitted_;
-    outlet_->NoteReply(BytesOf(reply));
+    const size_t bytes = BytesOf(reply);
+    outlet_->NoteReply(bytes);
+    pacer_.NoteReply(bytes);
   }
   if (closed_) return;
   End(index, std::move(reply));
+  Continue();
+}
+
+bool RespPipeline::SubmitRun() {
+  const Operation& first = operations_[ready_.first];
+  const auto joins = [&](uint32_t index) {
+    return index != kNone && operations_[index].may_join_run &&
+           operations_[index].request.bucket == first.request.bucket;
+  };
+  if (!first.may_join_run || !joins(first.next)) return false;
+  size_t room =
+      std::min(pacer_.KeysMax(first.place), limits_.operations_max - operations_submitted_);
+  if (room < 2) return false;
+  Queue run;
+  node::ReadRunBuilder reads;
+  for (; room > 0 && joins(ready_.first); --room) {
+    reads.Add(operations_[ready_.first].request);
+    Append(&run, PopFirst(&ready_));
+    ++operations_submitted_;
+    ++reads_submitted_;
+  }
+  const InputAge::Scope scope(input_age_, PlaceAt(first.place).arrival);
+  front_->Submit(std::move(reads).Finish(first.request.bucket),
+                 [anchor = anchor_, run](wire::ClientReply&& reply) {
+                   if (RespPipeline* pipeline = *anchor)
+                     pipeline->OnReplyOfRun(run, std::move(reply));
+                 });
+  return true;
+}
+
+void RespPipeline::OnReplyOfRun(Queue run, wire::ClientReply&& reply) {
+  if (closed_) return;
+  const uint64_t last_place = operations_[run.last].place;
+  Queue unread;
+  size_t keys = 0;
+  size_t read = 0;
+  for (ByteReader results(reply.result); run.first != kNone; ++keys) {
+    const uint32_t index = PopFirst(&run);
+    --operations_submitted_;
+    --reads_submitted_;
+    // An error may concern only one key, so each gets its own.
+    const std::string_view result = results.Bytes();
+    if (reply.error || result.empty()) {
+      operations_[index].may_join_run = false;
+      Append(&unread, index);
+      continue;
+    }
+    ++read;
+    outlet_->NoteReply(result.size());
+    pacer_.NoteReply(result.size());
+    PlaceAt(operations_[index].place).TakeResultOfPart();
+    End(index, {.result = std::string(result)});
+  }
+  4 * read >= 3 * keys ? pacer_.NoteSuccess() : pacer_.NoteFailure(last_place);
+  // They go first, because the replies of later reads would pile up behind them.
+  if (unread.first != kNone) {
+    operations_[unread.last].next = ready_.first;
+    ready_ = {unread.first, ready_.first == kNone ? unread.last : ready_.last};
+  }
   Continue();
 }
 

@@ -29,6 +29,7 @@
 #include "server/front.h"
 #include "server/net/input_age.h"
 #include "server/net/session.h"
+#include "server/resp/read_run_pacer.h"
 #include "server/resp/resp_command.h"
 #include "server/resp/resp_order.h"
 #include "server/resp/resp_writer.h"
@@ -79,8 +80,10 @@ class RespPipeline final : RespOrder::Host {
   // Keeps nothing for commands to come. Requires that none is awaited.
   void Rest();
   // Submits the operations that were waiting, as far as the limits and the outlet allow. Commands
-  // for a replicated log wait for this call, so that those which arrive together share a batch.
+  // for a replicated log, and reads that may form a run, wait for this call, so that those which
+  // arrive together share a request.
   void SubmitReady();
+  void AllowReadRuns(bool allowed) { allows_runs_ = allowed; }
 
   // For the commands that follow; those before keep theirs.
   RespVersion version() const { return version_; }
@@ -229,6 +232,11 @@ class RespPipeline final : RespOrder::Host {
     const RespCommand* command = nullptr;  // that takes since then; null: nobody asks how long
     MonotonicTime since;
     std::string sketch;  // of its words (server/resp/resp_times.h)
+
+    // In a batch or a run, GET and SET answer like any other command.
+    void TakeResultOfPart() {
+      if (reply_of->group == "string") render = nullptr;
+    }
   };
 
   enum class Access : uint8_t { kRead, kWrite, kEdit };
@@ -239,6 +247,7 @@ class RespPipeline final : RespOrder::Host {
     uint32_t next = kNone;  // in a lane's queue, in ready_, or in the free list
     uint16_t lane = 0;
     Access access = Access::kRead;
+    bool may_join_run = false;
     wire::ClientRequest request;
   };
 
@@ -264,7 +273,9 @@ class RespPipeline final : RespOrder::Host {
   uint32_t PopFirst(Queue* queue);
 
   static Access AccessOf(const wire::ClientRequest& request);
-  void BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request);
+  bool MayJoinRun(const wire::ClientRequest& request) const;
+  void BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
+                      bool may_join_run = false);
   bool MayEnter(const Lane& lane, Access access) const;
   void EnterLane(uint32_t index);
   void LeaveLane(uint16_t number);
@@ -272,6 +283,9 @@ class RespPipeline final : RespOrder::Host {
   void Start(uint32_t index);
   void Submit(uint32_t index);
   void OnReply(uint32_t index, wire::ClientReply&& reply);
+  // False: the first ready operation begins no run.
+  bool SubmitRun();
+  void OnReplyOfRun(Queue run, wire::ClientReply&& reply);
   void End(uint32_t index, wire::ClientReply&& reply);
   void TakeReply(uint64_t number, uint32_t part, bool writes, wire::ClientReply&& reply);
   // Sends the replies and requests that have waited for a reply of the node.
@@ -302,7 +316,8 @@ class RespPipeline final : RespOrder::Host {
   uint64_t NewBatchId() override;
   bool IsFirst(uint64_t place) const override { return place == first_place_; }
   void RunSteps(uint64_t place, RespOrderedProgram* program) override;
-  void Settle(const RespOrder::Command& command, wire::ClientReply&& reply, bool is_part) override;
+  void Settle(const RespOrder::Command& command, wire::ClientReply&& reply,
+              RespOrder::SentAs sent_as) override;
 
   Front* const front_;
   Outlet* const outlet_;
@@ -344,6 +359,8 @@ class RespPipeline final : RespOrder::Host {
   size_t reads_submitted_ = 0;
   Queue ready_;                   // have entered their lanes, and wait for MaySubmit
   std::unique_ptr<Lanes> lanes_;  // null until there is an operation
+  bool allows_runs_ = false;
+  ReadRunPacer pacer_;
 
   const RespBatchLimits* batching_ = nullptr;
   bool has_successor_ = false;

@@ -217,6 +217,7 @@ class RespSession final : public Session {
   void Run(const RespCommand* command, std::span<const std::string_view> words) {
     client_.active_at = front_->now().monotonic;
     clients_->CountCommand();
+    pipeline_.AllowReadRuns(clients_->sends_read_runs);
     pipeline_.set_silent(std::exchange(client_.skips_reply, false) || client_.replies_off);
     command == nullptr ? RunUnknown(words) : RunKnown(command, words);
     pipeline_.EndCommand();

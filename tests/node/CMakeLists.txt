@@ -1,5 +1,6 @@
 eddy_test(node_test IN node_test
   SOURCES background_budget_test.cc bucket_test.cc edit_queue_test.cc edit_test.cc forward_test.cc get_test.cc gossip_test.cc
+          read_run_test.cc
           handover_test.cc hint_test.cc layout_log_test.cc layout_stage_test.cc layout_vote_test.cc lease_test.cc machines_test.cc move_holds_test.cc
           membership_test.cc put_test.cc read_choice_test.cc reaper_test.cc recent_requests_test.cc release_expired_test.cc
           restore_test.cc session_test.cc settings_test.cc slow_replicas_test.cc staleness_test.cc sync_test.cc topology_test.cc

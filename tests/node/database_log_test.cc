@@ -12,6 +12,7 @@
 #include "model/types/chunks/chunks.h"
 #include "model/types/reply.h"
 #include "node/commands/paced_reads.h"
+#include "node/commands/reads/read_run.h"
 #include "node/requests/write_lanes.h"
 #include "node/resend/confirmations.h"
 #include "storage/log/log_row.h"
@@ -161,6 +162,48 @@ TEST_F(DatabaseLogTest, AReplyWaitsForAMajorityAndTheRecordsForTheNextVote) {
   EXPECT_FALSE(bench_.node().runs_commands());
   bench_.Advance(std::chrono::milliseconds(200));
   EXPECT_TRUE(storage::DecodeLogRow(RowIn(AnswerVote()))->changes.empty());
+}
+
+// The leader has the key "n" in memory, and no other.
+class LoggedReadRunTest : public DatabaseLogTest {
+ protected:
+  LoggedReadRunTest() {
+    Increment();
+    Elect();
+    AnswerVote();
+  }
+  uint64_t Read(const std::vector<std::vector<std::string>>& reads) {
+    ReadRunBuilder run;
+    for (const auto& keys : reads) run.Add(PackWords(Words{"MGET"}), keys);
+    return bench_.Submit(std::move(run).Finish(database_));
+  }
+};
+
+TEST_F(LoggedReadRunTest, ItWaitsForAVoteAndEndsBeforeTheFirstReadWithAColdKey) {
+  const uint64_t ticket = Read({{"n"}, {"n", "n", "n"}, {"n", "cold", "n"}, {"n"}});
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  AnswerVote();
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  std::string one;
+  types::ReplyWriter(&one).Bulk("1");
+  std::string three;
+  types::ReplyWriter(&three).Array(3);
+  three += one + one + one;
+  EXPECT_EQ(bench_.Reply(ticket)->result, PackWords(Words{one, three}));
+}
+
+TEST_F(LoggedReadRunTest, OneThatReadsNothingNeedsNoVote) {
+  const uint64_t ticket = Read({{"cold"}, {"n"}});
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(*bench_.Reply(ticket), wire::ClientReply());
+}
+
+TEST_F(LoggedReadRunTest, ADeposedLeaderShowsNothing) {
+  const uint64_t ticket = Read({{"n"}, {"n"}});
+  AnswerVote(superseded_);
+  bench_.Advance(std::chrono::milliseconds(5));
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->result, "");
 }
 
 TEST_F(DatabaseLogTest, AnElectionOutbidsARefusalAndTakesNoLateReplyForAPromise) {

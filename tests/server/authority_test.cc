@@ -450,6 +450,8 @@ TEST_F(AuthorityTest, NobodyReachesWhatNodesKeepForThemselves) {
   EXPECT_EQ(may("carts", wire::PutAction{.value = "v"}), "");
   EXPECT_THAT(may("~transactions", wire::PutAction{.value = "v"}), HasSubstr("Eddy's own"));
   EXPECT_THAT(may("~transactions", wire::GetAction{}), HasSubstr("Eddy's own"));
+  EXPECT_THAT(may("carts", wire::GetAction{.words = edit({"EDDY.READS"}).words}),
+              HasSubstr("only nodes"));
   EXPECT_EQ(may("money", edit({"INCR"})), "");
   for (const char* word : {"EDDY.HOLD", "EDDY.SETTLE", "EDDY.ROUND", "EDDY.TEND", "EDDY.JOIN",
                            "EDDY.CHUNK", "EDDY.ALL", "EDDY.RUN", "EDDY.RESTORED"}) {

@@ -25,6 +25,7 @@ eddy_library(eddy_sim
           checkers/cache_judge.cc
           checkers/range_judge.cc
           checkers/connection_judge.cc checkers/listener_checker.cc checkers/register_checker.cc connection_faults.cc connection_plan.cc
+          read_run_bugs.cc
           checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc
           leader_bugs.cc log_bugs.cc region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
           checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc region_schedules.cc

@@ -274,6 +274,8 @@ enum class PlantedBug : uint16_t {
   kLateReadTrusted,      // the reply of a read counts although it has overtaken an earlier read
   kFailedWatchIgnored,   // EXEC commits after a WATCH that has failed
   kMoveUnconditional,    // MOVE copies and deletes, whatever happens in between
+  kRunSkipsVote,         // a node answers a run of reads from its own replica
+  kRunHidesUnread,       // a key that a run has not read counts as absent
   kMessageGapIgnored,    // subscribers stay connected after their node has missed messages
   kInvalidationLate,     // invalidations take a slower path than messages
   kLeaderUnwatched,      // subscribers stay connected to a node that is cut off
@@ -535,6 +537,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "late-read-trusted",
                         "failed-watch-ignored",
                         "move-unconditional",
+                        "run-skips-vote",
+                        "run-hides-unread",
                         "message-gap-ignored",
                         "invalidation-late",
                         "leader-unwatched",

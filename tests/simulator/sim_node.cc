@@ -213,6 +213,10 @@ void SimNode::MakeServer() {
       SimServer::Setting{.node = node_.get(),
                          .buckets = &buckets_,
                          .changes = &*changes_,
+                         .read_replica =
+                             [this](std::string_view key, storage::Tier tier) {
+                               return turns_->PeekExactly(key, tier).value_or("");
+                             },
                          .now = [this] { return ProcessNow(); },
                          .send =
                              [this](NodeId to, AdminMessage message) {

@@ -13,6 +13,7 @@
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/resp_session.h"
 #include "storage/identity.h"
+#include "tests/simulator/read_run_bugs.h"
 #include "tests/simulator/redis_protocol.h"
 
 namespace eddy::sim {
@@ -84,6 +85,8 @@ SimServer::SimServer(Setting setting, Random random)
         node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
       }) {
   clients_.named_script_bytes_min = 0;
+  // The other seeds read as during an upgrade.
+  clients_.sends_read_runs = setting_.plan->seed % 3 != 0;
   // So that short pipelines take several batches, some of which stop early.
   if (setting_.plan->seed % 4 != 0) clients_.batch_limits = {.parts_max = 3, .reply_bytes_max = 11};
   for (uint32_t database = 0; database < node::BucketTable::kRedisDatabases; ++database) {
@@ -273,6 +276,7 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
   const auto* put = std::get_if<wire::PutAction>(&request->action);
   if (setting_.bug == PlantedBug::kEvictedReturns && put != nullptr)
     first_puts_.emplace(request->key, *request);
+  PlantInReadRun(setting_.bug, *request, setting_.read_replica, now().wall, done);
   if (setting_.bug == PlantedBug::kLanesIgnored) request->connection = 0;
   if (setting_.bug == PlantedBug::kWriteBehind && put != nullptr && random_.Chance(1, 4)) {
     held_back_.emplace_back(std::move(*request), std::move(*done));

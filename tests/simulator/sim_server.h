@@ -37,6 +37,7 @@ class SimServer final : public server::Front, server::ChangeHost {
     node::Node* node = nullptr;
     const node::BucketTable* buckets = nullptr;
     storage::ChangeLog* changes = nullptr;
+    node::LocalReader read_replica;  // for injected bugs
     std::function<Now()> now;
     std::function<void(NodeId to, AdminMessage message)> send;
     TableFaults* table_faults = nullptr;
