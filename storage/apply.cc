@@ -116,17 +116,40 @@ Result<lattice::Excerpt> OpenForEdit(const EditVerb& edit, std::string_view stor
   return lattice::Excerpt(*std::move(record));
 }
 
+Result<lattice::Excerpt> BeginEdit(EditVerb* edit, std::string_view stored,
+                                   uint64_t remembered_since) {
+  Result<lattice::Excerpt> key = OpenForEdit(*edit, stored);
+  types::EditTerms& terms = edit->terms;
+  if (key.has_value() &&
+      key->record().context().LastOf(terms.author.actor).last >= terms.first_counter) {
+    key = HasTwin();
+  }
+  terms.author.history.begin = std::max(terms.author.history.begin, remembered_since);
+  return key;
+}
+
+// `only_joins`: what the edit joins is decided already, so it cannot be refused.
+Result<std::string> EncodeEdited(lattice::Excerpt* key, std::string_view stored, bool only_joins,
+                                 std::string* patch) {
+  std::optional<std::string> change = EncodePatch(*key, stored);
+  std::string encoded = change ? ApplyOwnPatch(*change, stored) : EncodeRecord(key->ReadAll());
+  if (change && patch != nullptr) *patch = *std::move(change);
+  if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size() && !only_joins) {
+    return Fail(Code::kTooLarge,
+                fmt::format("the key would have {} bytes, and a key may have {}: spread what is in "
+                            "it over several keys",
+                            encoded.size(), kWrittenRecordBytesMax));
+  }
+  return encoded;
+}
+
 // `*patch`: is set where one makes the result of `stored`.
 Result<std::string> RunEdit(EditVerb* edit, std::span<const std::string_view> words,
                             std::string_view stored, uint64_t remembered_since, std::string* reply,
                             std::string* patch = nullptr) {
-  Result<lattice::Excerpt> key = OpenForEdit(*edit, stored);
+  Result<lattice::Excerpt> key = BeginEdit(edit, stored, remembered_since);
   if (!key.has_value()) return std::unexpected(key.error());
-  types::EditTerms& terms = edit->terms;
-  if (key->record().context().LastOf(terms.author.actor).last >= terms.first_counter) {
-    return HasTwin();
-  }
-  terms.author.history.begin = std::max(terms.author.history.begin, remembered_since);
+  const types::EditTerms& terms = edit->terms;
   if (words.front() == kJoinCommand) {
     const Result<Record> joined = DecodeRecord(words.back());
     if (!joined.has_value()) return Fail(Code::kInvalidArgument, joined.error().text);
@@ -139,18 +162,8 @@ Result<std::string> RunEdit(EditVerb* edit, std::span<const std::string_view> wo
   } else {
     *reply = types::EditExcerpt(words, terms, &*key);
   }
-  std::optional<std::string> change = EncodePatch(*key, stored);
-  std::string encoded = change ? ApplyOwnPatch(*change, stored) : EncodeRecord(key->ReadAll());
-  if (change && patch != nullptr) *patch = *std::move(change);
-  // What such an edit joins is decided already, so it cannot be refused.
   const bool only_joins = words.front() == types::kChunkEdit && types::DotsOfChunkEdit(words) == 0;
-  if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size() && !only_joins) {
-    return Fail(Code::kTooLarge,
-                fmt::format("the key would have {} bytes, and a key may have {}: spread what is in "
-                            "it over several keys",
-                            encoded.size(), kWrittenRecordBytesMax));
-  }
-  return encoded;
+  return EncodeEdited(&*key, stored, only_joins, patch);
 }
 
 // Nobody is shown any of it any more, nor could anybody bring it back.
@@ -640,6 +653,15 @@ std::string RaiseOwnPut(const Dot& put, Timestamp timestamp, std::string encoded
 }
 
 }  // namespace
+
+Result<std::string> ApplyChunkEdit(types::ChunkEdit* change, EditVerb* verb,
+                                   std::string_view stored) {
+  Result<lattice::Excerpt> key = BeginEdit(verb, stored, /*remembered_since=*/0);
+  if (!key.has_value()) return std::unexpected(key.error());
+  const bool only_joins = change->added.empty() && !change->spends_dot;
+  types::EditChunk(change, verb->terms, &*key);
+  return EncodeEdited(&*key, stored, only_joins, nullptr);
+}
 
 Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored, const Dot& newest) {
   Applied ignored;

@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "model/record/dot.h"
 #include "model/record/record.h"
+#include "model/types/chunks/chunk_edit.h"
 #include "storage/verb.h"
 #include "storage/voted/voted.h"
 
@@ -36,6 +37,10 @@ struct Applied {
 [[nodiscard]] Result<std::string> Apply(StoreVerb* verb, std::string_view stored,
                                         uint64_t remembered_since, const lattice::Dot& newest,
                                         Applied* applied);
+
+// As Apply for a verb without a round whose words are the packed change. Takes the change's values.
+[[nodiscard]] Result<std::string> ApplyChunkEdit(types::ChunkEdit* change, EditVerb* verb,
+                                                 std::string_view stored);
 
 [[nodiscard]] Result<std::string> ApplyJoin(JoinVerb* join, std::string_view stored,
                                             const lattice::Dot& newest);

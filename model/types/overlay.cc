@@ -142,6 +142,7 @@ std::vector<std::string> Overlay::Names() const {
 std::vector<std::pair<std::string_view, ChunkEdit>> Overlay::Changes() {
   std::vector<std::pair<std::string_view, ChunkEdit>> changes;
   if (taken_back_) return changes;
+  changes.reserve(used_.size());
   for (auto& [key, used] : used_) {
     if (!used.dots_before) continue;
     used.series.Finish();

@@ -26,8 +26,8 @@ class KeyReader {
   // Asks the other replicas again for a key whose read is under way, if that costs little. Returns
   // the id of the operation, or 0.
   uint64_t Check(OpContext& context, const Coordination& read);
-  // Like Read, but the key comes back `unread` unless a quorum has the same record in memory. False:
-  // it does not come back, because such a read is not possible now.
+  // Like Read, but the key comes back `unread` unless a quorum has the same record in memory.
+  // False: it does not come back, because such a read is not possible now.
   bool ReadIfAgreed(OpContext& context, const Coordination& read, uint64_t run);
   // Whether the key was read in a term of its database's log that has ended.
   bool IsStale(const OpenedKey& opened) const;

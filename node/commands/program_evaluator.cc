@@ -111,7 +111,9 @@ Result<std::vector<ProgramEvaluator::GuessedKey>> ProgramEvaluator::Evaluate(
   // But a script that uses every listed key must end, however quickly other clients add more.
   const bool lists = !run.listings.empty() && run.rounds() < Run::kRoundsMax / 4;
   if (overlay.has_flushed() || lists) run.outcome.is_guess = false;
-  for (auto& [key, edit] : overlay.Changes()) {
+  auto changes = overlay.Changes();
+  run.outcome.changes.reserve(changes.size());
+  for (auto& [key, edit] : changes) {
     run.outcome.changes.emplace_back(key, std::move(edit));
   }
   for (const Run::Key& key : run.keys()) {

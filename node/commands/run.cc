@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include <fmt/core.h>
@@ -89,7 +90,11 @@ Run::Key& Run::KeyOf(std::string_view encoded) {
 }
 
 Run::Key& Run::KeyNamed(std::string_view client_key) {
-  if (keys_.front().client_key == client_key) return keys_.front();
+  // Comparing so many names costs less than encoding one.
+  constexpr size_t kSearchedKeysMax = 24;
+  for (Key& key : std::span(keys_).first(keys_.size() <= kSearchedKeysMax ? keys_.size() : 1)) {
+    if (key.client_key == client_key) return key;
+  }
   return keys_[places_.at(Encode(client_key))];
 }
 

@@ -373,7 +373,7 @@ void LogWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
 Result<std::string> LogWriter::Make(OpContext& context, const Coordination& write,
                                     RecordChange* change) {
   const uint64_t dots = std::max<uint64_t>(change->edit.added.size(), 1);
-  auto verb = writer_.VerbOf(context, write, PackChunkEdit(change->edit), dots);
+  auto verb = writer_.VerbOf(context, write, {}, dots);
   if (!verb) return std::unexpected(verb.error());
   if (change->large != nullptr) change->large->Minted(storage::ChunkIn(change->key), verb->terms);
   // The run has not read every chunk that it writes, and may hold a tombstone in its place.
@@ -382,8 +382,7 @@ Result<std::string> LogWriter::Make(OpContext& context, const Coordination& writ
   if (change->is_cleared || (unapplied != nullptr && *unapplied != before)) {
     verb->others.push_back(std::exchange(before, unapplied != nullptr ? *unapplied : ""));
   }
-  std::string unused;
-  return ApplyInMemory(*std::move(verb), before, &unused);
+  return storage::ApplyChunkEdit(&change->edit, &*verb, before);
 }
 
 void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& write,

@@ -171,6 +171,7 @@ void RespOrder::SendBatch(size_t count) {
   program.database = database_;
   program.parts.reserve(count);
   std::vector<std::string> keys;
+  keys.reserve(count + 1);
   if (!batches_.empty()) {
     program.after = batches_.back().id;
     // At the leader, programs with the same first key wait in one queue.

@@ -54,7 +54,7 @@ std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
   while (reader.ok() && !reader.AtEnd()) {
     const lattice::Dot dot = ReadEditedDot(&reader);
     const WallTime::duration expiry(static_cast<WallTime::rep>(reader.U64()));
-    edit.expiry_changes.push_back({dot, std::max(WallTime(expiry), WallTime())});
+    edit.expiry_changes.push_back({dot, WallTime(expiry)});
   }
   return reader.AtEnd() && edit.levels <= kChunkLevelsMax ? std::optional(std::move(edit))
                                                           : std::nullopt;
@@ -141,12 +141,21 @@ uint64_t DotsOfChunkEdit(std::span<const std::string_view> words) {
 void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
                lattice::Excerpt* excerpt) {
   auto edit = words.size() == 3 ? ReadChunkEdit(words[2]) : std::nullopt;
-  if (!edit || edit->added.size() > terms.dots) return;
-  if (edit->empty() && DotsOfChunkEdit(words) > 0) return SpendDot(terms, &excerpt->ReadAll());
+  if (!edit) return;
+  edit->spends_dot = DotsOfChunkEdit(words) > edit->added.size();
+  EditChunk(&*edit, terms, excerpt);
+}
+
+void EditChunk(ChunkEdit* edit, const EditTerms& terms, lattice::Excerpt* excerpt) {
+  if (edit->added.size() > terms.dots) return;
+  if (std::exchange(edit->spends_dot, false) && edit->empty())
+    return SpendDot(terms, &excerpt->ReadAll());
   std::ranges::sort(edit->dropped);
   const bool adds = std::ranges::any_of(edit->added, &ChunkEdit::Added::adds);
   if (!edit->expiry_changes.empty()) {
-    for (const auto& change : edit->expiry_changes) excerpt->ReadAll().ChangeExpiry(change);
+    for (const auto& [dot, expires_at] : edit->expiry_changes) {
+      excerpt->ReadAll().ChangeExpiry({dot, std::max(expires_at, WallTime())});
+    }
   } else if (adds || !edit->dropped.empty()) {
     excerpt->Read([&](const lattice::SiblingView& sibling) {
       const auto is_of = [&](const ChunkEdit::Added& each) { return each.field == sibling.field; };

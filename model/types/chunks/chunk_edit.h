@@ -55,5 +55,7 @@ std::string PackChunkEdit(const ChunkEdit& edit);
 uint64_t DotsOfChunkEdit(std::span<const std::string_view> words);
 void EditChunk(std::span<const std::string_view> words, const EditTerms& terms,
                lattice::Excerpt* excerpt);
+// The same for an edit that has not been packed, whose values it takes.
+void EditChunk(ChunkEdit* edit, const EditTerms& terms, lattice::Excerpt* excerpt);
 
 }  // namespace eddy::types

@@ -31,10 +31,10 @@ std::string CommandOfRequest(const wire::ClientRequest& request) {
     return get->words.empty() ? PackWords(std::array<std::string_view, 1>{"GET"}) : get->words;
   }
   const auto& put = std::get<wire::PutAction>(request.action);
+  if (put.expires_at == lattice::Sibling::kNever)
+    return PackWords(std::array<std::string_view, 2>{"SET", put.value});
   const std::string until = std::to_string(put.expires_at.time_since_epoch().count());
-  std::vector<std::string_view> words = {"SET", put.value};
-  if (put.expires_at != lattice::Sibling::kNever) words.insert(words.end(), {"PXAT", until});
-  return PackWords(words);
+  return PackWords(std::array<std::string_view, 4>{"SET", put.value, "PXAT", until});
 }
 
 bool BatchIsAsWatched(const RespProgram& batch, types::Overlay* keys) {
@@ -77,18 +77,18 @@ std::optional<node::ProgramOutput> RunBatchedProgram(const RespProgramHost& host
 std::optional<node::ProgramOutput> RunBatchPart(const RespProgramHost& host,
                                                 const node::ProgramInput& input,
                                                 const RespProgram& batch, std::string_view packed) {
-  const auto part = UnpackWords(packed);
-  if (!part) return std::nullopt;
-  if (part->size() == 1) return RunBatchedProgram(host, input, batch, part->front());
-  const std::string_view key = part->front();
-  const auto words = UnpackWords(part->back());
+  ByteReader part(packed);
+  const std::string_view key = part.Bytes();
+  if (part.AtEnd()) return RunBatchedProgram(host, input, batch, /*packed=*/key);
+  const std::string_view command = part.Bytes();
+  const auto words = UnpackWords(command);
   if (!words || types::FindCommand(words->front()) == nullptr) return std::nullopt;
   node::ProgramOutput output;
   if (!batch.may_grow && types::MannerOf(*words) == types::Manner::kGrows) {
     types::ReplyWriter(&output.reply).Error(kRespOverLimit);
     return output;
   }
-  output.reply = input.keys->Run(key, part->back());
+  output.reply = input.keys->Run(key, command);
   if (const RespEvents& events = host.clients->events(); events.any()) {
     const wire::ClientRequest done = RespSteps::Way::Command(batch.database, key, *words);
     // Only the batches of MOVE have a condition.

@@ -236,20 +236,32 @@ class ProgramRun final : LuaHost {
   }
 
  private:
-  // Most calls only pass their words to a key, and nothing else has to see them.
-  bool NeedsNoRequest(const RespCommand& command) const {
-    return command.handler == RespRunOnKey && (command.flags & RespCommand::kBlocks) == 0 &&
-           client_.database == program_.database && program_.may_grow &&
+  // Whether nothing but the keys has to see the program's commands.
+  bool NeedsNoRequests() const {
+    return client_.database == program_.database && program_.may_grow &&
            !host_.clients->events().any();
+  }
+
+  // Most calls only pass their words to a key.
+  static bool IsPassedToKey(const RespCommand& command, Words words) {
+    if (command.handler == RespRunOnKey) return (command.flags & RespCommand::kBlocks) == 0;
+    if (words.size() == 3) return command.name == "SET";
+    return words.size() == 2 &&
+           (command.name == "GET" || command.name == "DEL" || command.name == "EXISTS");
   }
 
   std::string RunCommand(const RespCommand& command, Words words, RespVersion version) {
     door_.pipeline().set_version(version);
     const RespCall call{command, words, door_, door_.pipeline(), client_, *host_.clients, options_};
-    if (NeedsNoRequest(command)) {
+    if (IsPassedToKey(command, words) && NeedsNoRequests()) {
       RespWriter writer = door_.pipeline().Answer();
       const std::string_view key = words[static_cast<size_t>(command.first_key)];
       RespWriteReply(keys_.Run(key, RespWordsOnKey(call)), &writer);
+    } else if (command.name == "MSET" && words.size() % 2 == 1 && NeedsNoRequests()) {
+      for (size_t at = 1; at < words.size(); at += 2) {
+        keys_.Run(words[at], PackWords(std::array<std::string_view, 2>{"SET", words[at + 1]}));
+      }
+      call.Ok();
     } else if (RespWalksKeys(command)) {
       RunOnListed(call);
     } else if (command.name.ends_with("PUBLISH")) {
