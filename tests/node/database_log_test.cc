@@ -192,6 +192,20 @@ TEST_F(LoggedReadRunTest, ItWaitsForAVoteAndEndsBeforeTheFirstReadWithAColdKey) 
   EXPECT_EQ(bench_.Reply(ticket)->result, PackWords(Words{one, three}));
 }
 
+TEST_F(LoggedReadRunTest, AKeyThatItRepeatsExpiresOnce) {
+  wire::ClientRequest expire = IncrementRequest();
+  expire.action = wire::EditAction{PackWords(Words{"PEXPIRE", "1"})};
+  bench_.Submit(std::move(expire));
+  AnswerVote();
+  bench_.Advance(std::chrono::milliseconds(3));
+  const uint64_t ticket = Read({{"n"}, {"n"}});
+  AnswerVote();
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(bench_.Reply(ticket)->result, PackWords(Words{"_", "_"}));
+  const auto counters = bench_.node().Counters();
+  EXPECT_EQ(std::ranges::find(counters, "keys_expired", &wire::Counter::name)->value, 1U);
+}
+
 TEST_F(LoggedReadRunTest, OneThatReadsNothingNeedsNoVote) {
   const uint64_t ticket = Read({{"cold"}, {"n"}});
   ASSERT_NE(bench_.Reply(ticket), nullptr);

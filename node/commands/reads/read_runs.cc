@@ -11,6 +11,7 @@
 #include "node/staleness.h"
 #include "ring/token.h"
 #include "storage/key.h"
+#include "storage/lifetime.h"
 #include "storage/record_codec.h"
 
 namespace eddy::node {
@@ -23,6 +24,23 @@ constexpr size_t kReadRunRecordBytesMax = size_t{1} << 20;
 size_t BytesAllowedInReadRun(const Origin& origin) {
   if (origin.read_bytes_max == 0) return kReadRunBytesMax;
   return std::min<size_t>(origin.read_bytes_max, kReadRunBytesMax);
+}
+
+// The first key has just expired, and must not do so again where the run repeats it.
+void ShareTombstone(std::span<OpenedKey> records) {
+  for (OpenedKey& later : records.subspan(1)) {
+    if (later.key == records.front().key) later.record = records.front().record;
+  }
+}
+
+// So that this node's next write is newer than what its clients have read.
+void ObserveTimestamps(OpContext& context, std::string_view record) {
+  if (storage::LifetimeOf(record, /*is_chunk=*/false).written_at < context.now.wall) return;
+  const auto view = storage::ViewRecord(record);
+  if (!view) return;
+  for (const lattice::SiblingView& sibling : view->siblings) {
+    context.clock.Observe(sibling.timestamp, context.now.wall);
+  }
 }
 
 void CountReadRun(OpContext& context, size_t keys, size_t read) {
@@ -83,7 +101,9 @@ void ReadRuns::ReadLog(OpContext& context, const Origin& origin, const wire::Cli
   }
   std::string result;
   const auto append_result = [&](size_t at) {
+    const size_t bytes = records[at].record.size();
     expiry_.BeforeCommand(context, log, &records[at]);
+    if (records[at].record.size() != bytes) ShareTombstone(std::span(records).subspan(at));
     expiry_.AfterRead(context, log, records[at].record);
     return AppendResultOfRead(keys[at].command, records[at].record, log.TimeAt(context.now.wall),
                               node_.random.Next(), &result);
@@ -146,6 +166,7 @@ bool ReadRuns::Take(OpContext& context, const OpenedKey& opened) {
   if (!opened.unread && run.bytes < BytesAllowedInReadRun(run.origin) &&
       AppendResultOfRead(run.keys[at].command, opened.record, context.now.wall, node_.random.Next(),
                          &result)) {
+    ObserveTimestamps(context, opened.record);
     if (run.replicas > 1) context.staleness.Compared(run.request.bucket, {});
     run.bytes += result.size();
     if (run.bytes <= BytesAllowedInReadRun(run.origin)) run.results[at] = std::move(result);

@@ -114,6 +114,33 @@ class OrderTest(unittest.TestCase):
                     found = answer(types.SimpleNamespace(ask=lambda *_: client.receive()), words)
                     self.assertEqual(found, answer(redis, words), commands[max(place - 20, 0):place + 1])
 
+    @needs_redis_7_0
+    def test_runs_of_reads_get_the_replies_of_redis_on_both_ports(self):
+        draw = random.Random(int(os.environ.get("EDDY_SEED", "1")))
+        cluster = self.start()
+        writes = [("SET", "text", "v"), ("SET", "empty", ""), ("INCR", "number"), ("HSET", "hash", "f", "v"), ("SET", "gone", 1), ("DEL", "gone"),
+                  ("SET", "large", "v" * 300_000), ("RPUSH", "chunks", *range(2000))]
+        small = ["text", "empty", "number", "hash", "gone", "absent"]
+        reads = [("GET",), ("MGET", "text", "hash"), ("HGETALL",), ("LLEN",), ("TTL",), ("EXISTS",)]
+
+        def compare_and_count(keys, counter):
+            for client in clients:
+                commands = [[name, draw.choice(keys), *more] for name, *more in draw.choices(reads, k=100)]
+                for words in commands:
+                    client.send(*words)
+                for words in commands:
+                    self.assertEqual(answer(types.SimpleNamespace(ask=lambda *_: client.receive()), words), answer(redis, words), words)
+            return sum(node.counter(counter) for node in cluster.nodes)
+
+        for port in (STANDALONE, harness.RESP):
+            clients = [self.enterContext(node.resp(port)) for node in cluster.nodes]
+            with RedisServer() as redis:
+                for words in writes:
+                    self.assertEqual(clients[0].ask(*words), redis.ask(*words))
+                for keys, counter in ((small, "run_keys_read"), ([*small, "large", "chunks"], "run_keys_returned")):
+                    before = sum(node.counter(counter) for node in cluster.nodes)
+                    wait_until(lambda: compare_and_count(keys, counter) > before, counter, SECONDS)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
