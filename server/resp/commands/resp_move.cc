@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "server/resp/programs/resp_program.h"
 #include "server/resp/programs/resp_steps.h"
 #include "server/resp/resp_handlers.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -30,10 +32,17 @@ class MovedKey {
 
   // `token`: as in node::MoveHolds; 0: the database's leader holds no keys.
   MovedKey(const RespCall& call, uint32_t database, uint64_t token)
-      : front_(&call.front), database_(database), key_(call.arguments[1]), token_(token) {}
+      : front_(&call.front),
+        database_(database),
+        key_(call.arguments[1]),
+        token_(token),
+        has_conditions_(std::make_shared<bool>(call.clients.common_format >=
+                                               storage::kFormatOfOrderedMessages)) {}
 
   uint32_t database() const { return database_; }
   bool is_held() const { return token_ != 0; }
+  // Whether the conditions of all its writes were checked. Nodes of version 0.4 ignore them.
+  bool has_conditions() const { return *has_conditions_; }
   // For the commands that pass a hold.
   Reply Read(std::string_view command) const {
     Reply reply;
@@ -82,14 +91,17 @@ class MovedKey {
     Reply future;
     wire::ClientRequest batch = BatchOf(step, request, state);
     front_->Submit(
-        std::move(batch), [front = front_, is_held = token_ != 0, request = std::move(request),
+        std::move(batch), [front = front_, is_held = token_ != 0, has_conditions = has_conditions_,
+                           request = std::move(request),
                            resolve = future.Callback()](wire::ClientReply&& reply) mutable {
           // Beyond the limits of a transaction, and in a closed bucket, it has no condition.
           const bool needs_request = reply.error ? reply.error->code == Code::kTooLarge ||
                                                        reply.error->code == Code::kInvalidArgument
                                                  : reply.result.starts_with('-');
-          if (needs_request && !is_held)
+          if (needs_request && !is_held) {
+            *has_conditions = false;
             return front->Submit(std::move(request), std::move(resolve));
+          }
           // With a log, that could delete an acknowledged write.
           if (needs_request && !reply.error) {
             reply.error = Error{Code::kTooLarge, "the key is too large to move; copy it in parts"};
@@ -105,6 +117,7 @@ class MovedKey {
   uint32_t database_;
   std::string key_;
   uint64_t token_;
+  std::shared_ptr<bool> has_conditions_;  // shared with the callbacks of its requests
 };
 
 // A copy may list its elements in another order than the original.
@@ -156,8 +169,9 @@ RespSteps MoveHeldKey(RespSteps::Way way, MovedKey from, MovedKey to) {
     if (deleted.result != kRespBatchAborted && NumberIn(deleted) != 0) co_return way.Integer(1);
     const wire::ClientReply copy_revision = co_await to.Read(kRevision);
     const wire::ClientReply copy = co_await to.Read(kDump);
-    // Once the hold is over, a client may have written the same content there.
-    const bool is_own = !to.is_held() || way.front().now().monotonic < hidden_until;
+    // Otherwise another MOVE, or a client after the hold, may have written the same content there.
+    const bool is_own =
+        to.has_conditions() && (!to.is_held() || way.front().now().monotonic < hidden_until);
     if (is_own && !copy_revision.error && !copy.error &&
         ContentOfDump(copy) == ContentOfDump(dump)) {
       const wire::ClientReply undone = co_await to.DeleteIfAt(copy_revision);
