@@ -126,9 +126,9 @@ TEST_P(SlicedCommandsTest, AWritePassesAProgramThatBuildsTheOrder) {
 
 TEST_P(SlicedCommandsTest, NoCommandPassesAnEarlierOneOfItsConnection) {
   FillWithoutOrder();
-  const uint64_t range = Write("board", {"ZREMRANGEBYRANK", "500", "501"}, /*connection=*/7);
+  const uint64_t range = Write("board", {"ZREMRANGEBYRANK", "100", "101"}, /*connection=*/7);
   AwaitFirstSlice();
-  EXPECT_EQ(Await(Write("board", {"ZREM", "1500"}, /*connection=*/7)), 0);
+  EXPECT_EQ(Await(Write("board", {"ZREM", "1100"}, /*connection=*/7)), 0);
   EXPECT_EQ(Await(range), 2);
 }
 

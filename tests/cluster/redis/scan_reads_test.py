@@ -38,7 +38,7 @@ class ScanReadsTest(unittest.TestCase):
                 with cluster.nodes[0].resp(port) as client:
                     for key in keys:
                         client.ask("SET", key, os.urandom(VALUE_BYTES))
-            repaired = cluster.nodes[0].ctl("repair", "--wait")
+            repaired = cluster.nodes[0].ctl("repair", "--all", "--wait")
             self.assertEqual(repaired.returncode, harness.OK, repaired)
             # A restart moves the values into files, and empties the caches.
             for node in cluster.nodes:
