@@ -118,8 +118,8 @@ class OrderTest(unittest.TestCase):
     def test_runs_of_reads_get_the_replies_of_redis_on_both_ports(self):
         draw = random.Random(int(os.environ.get("EDDY_SEED", "1")))
         cluster = self.start()
-        writes = [("SET", "text", "v"), ("SET", "empty", ""), ("INCR", "number"), ("HSET", "hash", "f", "v"), ("SET", "gone", 1), ("DEL", "gone"),
-                  ("SET", "large", "v" * 300_000), ("RPUSH", "chunks", *range(2000))]
+        writes = [("SET", "text", "v"), ("SET", "empty", ""), ("INCR", "number"), ("HSET", "hash", "f", "v"), ("SET", "gone", 1),
+                  ("DEL", "gone"), ("SET", "large", "v" * 300_000), ("RPUSH", "chunks", *range(2000))]
         small = ["text", "empty", "number", "hash", "gone", "absent"]
         reads = [("GET",), ("MGET", "text", "hash"), ("HGETALL",), ("LLEN",), ("TTL",), ("EXISTS",)]
 
