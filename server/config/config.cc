@@ -386,12 +386,16 @@ std::string FormatErrors(const std::vector<ConfigError>& errors) {
 static void FitMemoryLimit(Config* config, uint64_t machine_memory_bytes) {
   const uint64_t given = *config->memory_limit_bytes;
   if (machine_memory_bytes == 0 || given < machine_memory_bytes) return;
-  const uint64_t half_mib = (machine_memory_bytes / 2) >> 20;
-  config->memory_limit_bytes = half_mib << 20;
+  constexpr uint64_t kStepBytes = uint64_t{1} << 20;
+  uint64_t& limit = *config->memory_limit_bytes;
+  limit = machine_memory_bytes / 2 / kStepBytes * kStepBytes;
+  while (limit + kStepBytes < machine_memory_bytes && !PlanMemory(NeedsOf(*config))) {
+    limit += kStepBytes;
+  }
   config->memory_warning = fmt::format(
       "the machine or container has only {} MiB, so memory_limit is lowered from {} MiB to {} MiB: "
       "give it more memory, or set a lower memory_limit",
-      machine_memory_bytes >> 20, given >> 20, half_mib);
+      machine_memory_bytes >> 20, given >> 20, limit >> 20);
 }
 
 std::vector<ConfigError> CompleteConfig(Config* config, uint64_t machine_memory_bytes) {

@@ -466,6 +466,7 @@ TEST(MemoryLimitInAContainer, IsLoweredToFitOrElseRefused) {
   EXPECT_EQ(errors_with(200), "");
   EXPECT_EQ(config.memory_limit_bytes, uint64_t{100} << 20);
   EXPECT_THAT(config.memory_warning, HasSubstr("from 256 MiB to 100 MiB"));
+  EXPECT_EQ(errors_with(100), "");  // half would be too little
   EXPECT_THAT(errors_with(40), HasSubstr("has only 40 MiB"));
 }
 
