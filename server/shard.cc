@@ -8,8 +8,10 @@
 
 #include <fmt/core.h>
 
+#include "base/bytes.h"
 #include "base/prefetch.h"
 #include "node/cluster/cluster.h"
+#include "node/commands/reads/read_run.h"
 #include "node/operation.h"
 #include "node/requests/lost_data.h"
 #include "node/requests/write_size.h"
@@ -82,6 +84,14 @@ storage::Identity WithTrees(storage::Identity identity, storage::Engine* engine,
                             storage::TreeKeeper* trees) {
   identity.trees = storage::RestoreTrees(engine, trees);
   return identity;
+}
+
+// For the metrics, each read of a run is a request. An unread one counts when it comes again.
+size_t CommandsAnsweredBy(const wire::ClientReply& reply, const OperationSketch& request) {
+  if (reply.error || request.command.shown() != node::kReadRunCommand) return 1;
+  size_t reads = 0;
+  for (ByteReader results(reply.result); results.ok();) reads += results.Bytes().empty() ? 0U : 1U;
+  return reads;
 }
 
 }  // namespace
@@ -559,8 +569,10 @@ void Shard::Answer(node::ClientAnswer&& answer) {
   admission_.Ended(
       clock(), ticket,
       answer.reply.error ? std::nullopt : std::optional<size_t>(BytesOf(answer.reply)));
-  latencies_.Ended(asked.operation, EndingOf(answer.reply.error), asked.since);
-  bucket_requests_.Count(asked.sketch.bucket.shown(), answer.reply.error.has_value());
+  for (size_t left = CommandsAnsweredBy(answer.reply, asked.sketch); left > 0; --left) {
+    latencies_.Ended(asked.operation, EndingOf(answer.reply.error), asked.since);
+    bucket_requests_.Count(asked.sketch.bucket.shown(), answer.reply.error.has_value());
+  }
   LookAtEnded(asked, answer.reply, answer.awaited);
   if (asked.sample != KeySamples::kNone) {
     keys_.Ended(asked.sample, asked.sketch.bytes + BytesOf(answer.reply));
