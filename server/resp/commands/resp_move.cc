@@ -151,8 +151,6 @@ RespSteps MoveHeldKey(RespSteps::Way way, MovedKey from, MovedKey to) {
     const wire::ClientReply dump = co_await from.Read(kDump);
     if (way.Failed(dump)) co_return;
     if (IsDumpOfNoKey(dump)) co_return way.Integer(0);
-    const MonotonicTime hidden_until =
-        way.front().now().monotonic + node::MoveHolds::kHoldAfterWrite;
     // The copy comes first, so that an interruption leaves two keys instead of none.
     const wire::ClientReply created = co_await to.CreateIfAbsent(dump);
     if (created.result == kRespBatchAborted) co_return way.Integer(0);
@@ -167,15 +165,15 @@ RespSteps MoveHeldKey(RespSteps::Way way, MovedKey from, MovedKey to) {
     }
     // A deletion without a condition finds nothing if another MOVE was first.
     if (deleted.result != kRespBatchAborted && NumberIn(deleted) != 0) co_return way.Integer(1);
-    const wire::ClientReply copy_revision = co_await to.Read(kRevision);
-    const wire::ClientReply copy = co_await to.Read(kDump);
-    // Otherwise another MOVE, or a client after the hold, may have written the same content there.
-    const bool is_own =
-        to.has_conditions() && (!to.is_held() || way.front().now().monotonic < hidden_until);
-    if (is_own && !copy_revision.error && !copy.error &&
-        ContentOfDump(copy) == ContentOfDump(dump)) {
-      const wire::ClientReply undone = co_await to.DeleteIfAt(copy_revision);
-      if (!undone.error && undone.result != kRespBatchAborted) continue;
+    // Another MOVE, or a client of a new leader, may have written the same content there. With a
+    // log, the holds make it rare that the source changes, so no such write is risked.
+    if (to.has_conditions() && !to.is_held()) {
+      const wire::ClientReply copy_revision = co_await to.Read(kRevision);
+      const wire::ClientReply copy = co_await to.Read(kDump);
+      if (!copy_revision.error && !copy.error && ContentOfDump(copy) == ContentOfDump(dump)) {
+        const wire::ClientReply undone = co_await to.DeleteIfAt(copy_revision);
+        if (!undone.error && undone.result != kRespBatchAborted) continue;
+      }
     }
     co_return way.TemporaryError(
         "EDDYUNKNOWN the key changed while it was moved, and may be in both databases; read both");

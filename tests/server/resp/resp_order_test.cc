@@ -87,12 +87,12 @@ TEST_F(RespOrderTest, NoKindOfCommandRunsBehindAnyThatIsRefused) {
 
 TEST_F(RespOrderTest, AStalledMoveDeletesNoWriteToEitherDatabase) {
   FakeConnection other(&front_, Standalone());
-  // In the second case a change of leader has ended the hold. In the third, a leader of version
-  // 0.4 has let another MOVE write its copy too.
+  // Time or a change of leader has ended the hold. In the last case, a leader of version 0.4 has
+  // let another MOVE write its copy too.
   constexpr uint32_t kFormat = storage::kFormatOfOrderedMessages;
   for (const auto& [write, seconds, format] :
        {std::tuple("SET k old", 5, kFormat), std::tuple("EXPIRE k 99", 0, kFormat),
-        std::tuple("SET k old", 0, kFormat - 1)}) {
+        std::tuple("SET k old", 0, kFormat), std::tuple("SET k old", 0, kFormat - 1)}) {
     clients_.common_format = format;
     Send(&other, "SELECT 1\r\nDEL k\r\nSELECT 0\r\nSET k old\r\n");
     // Two holds, two reads and the copy come before the deletion.
