@@ -26,29 +26,36 @@ uint64_t KeySamples::Take(const wire::ClientRequest& request, MonotonicTime now)
   // The key of a listing is a placeholder.
   if (std::holds_alternative<wire::ListAction>(request.action)) return kNone;
   if (count_ == 0) first_at_ = second_ = now;
-  // One key of a run stands for all of them.
-  const auto run =
-      node::IsReadRun(request) ? node::KeysOfReadRun(request) : std::vector<node::KeyOfReadRun>();
-  const std::string_view key = run.empty() ? request.key : run[random_.Below(run.size())].key;
-  const auto keys = static_cast<uint32_t>(std::max<size_t>(run.size(), 1));
-  samples_.push_back({.at = now,
-                      .bucket = request.bucket,
-                      .key = std::string(key.substr(0, kKeyShown)),
-                      .key_bytes = key.size(),
-                      .bytes = 0,
-                      .stands_for = every_ * keys,
-                      .write = request.IsWrite()});
-  if (samples_.size() > kSamplesMax) samples_.pop_front();
-  stood_for_ += every_;
+  const auto add = [&](std::string_view key, size_t keys) {
+    samples_.push_back({.at = now,
+                        .bucket = request.bucket,
+                        .key = std::string(key.substr(0, kKeyShown)),
+                        .key_bytes = key.size(),
+                        .bytes = 0,
+                        .stands_for = every_ * static_cast<uint32_t>(keys),
+                        .write = request.IsWrite()});
+    if (samples_.size() > kSamplesMax) samples_.pop_front();
+    stood_for_ += every_;
+    ++taken_;
+    ++count_;
+  };
+  const bool is_run = node::IsReadRun(request);
+  if (is_run) {
+    // Fewer samples of a long run would make their keys look hot.
+    const auto run = node::KeysOfReadRun(request);
+    const size_t step = 1 + run.size() / kPerSecond;
+    for (size_t at = random_.Below(step); at < run.size(); at += step) add(run[at].key, step);
+  } else {
+    add(request.key, 1);
+  }
   // So many more than there should be: this second is busier than the last one.
-  if (++taken_ > 2 * kPerSecond) {
+  if (taken_ > 2 * kPerSecond) {
     taken_ = kPerSecond;
     every_ = std::min(every_ * 2, kEveryMax);
   }
   DrawNext();
-  ++count_;
-  // The size of a run's reply says nothing about that key.
-  return run.empty() ? count_ : kNone;
+  // The size of a run's reply says nothing about one key.
+  return is_run ? kNone : count_;
 }
 
 void KeySamples::Ended(uint64_t sample, uint64_t bytes) {

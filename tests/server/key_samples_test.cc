@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "base/words.h"
+#include "node/commands/reads/read_run.h"
 
 namespace eddy::server {
 namespace {
@@ -38,6 +39,15 @@ class KeySamplesTest : public testing::Test {
 TEST_F(KeySamplesTest, AListingIsNoHotKey) {
   samples_.Begin({.bucket = "b", .key = "*", .action = wire::ListAction{}}, now_);
   EXPECT_TRUE(samples_.Loads(now_ + seconds(1), 10).keys.empty());
+}
+
+TEST_F(KeySamplesTest, NoKeyOfALongRunLooksHot) {
+  node::ReadRunBuilder run;
+  for (int key = 0; key < 600; ++key) run.Add(SampledGet(std::to_string(key)));
+  samples_.Begin(std::move(run).Finish("b"), now_);
+  const KeyLoads loads = samples_.Loads(now_ + seconds(1), 1);
+  EXPECT_NEAR(static_cast<double>(loads.requests), 600, 10);
+  EXPECT_LT(loads.keys.at(0).reads, 10U);
 }
 
 TEST_F(KeySamplesTest, SeesEveryRequestOfAQuietNode) {
