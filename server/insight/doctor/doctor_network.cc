@@ -110,8 +110,8 @@ void ExamineNetwork(Diagnosis* diagnosis, std::string& good) {
   if (answers == 0) return;
   diagnosis->Warning(fmt::format("{} got {} answers to probes by TCP only since {} started",
                                  Listed(by_tcp), answers, by_tcp.size() == 1 ? "it" : "they"),
-                     "if this number grows, UDP is blocked on the peer port: open it, so that "
-                     "failed nodes are detected sooner");
+                     "if this number grows, packets are lost or UDP is blocked: check the network, "
+                     "and that the peer port is open for UDP");
 }
 
 void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
@@ -175,9 +175,8 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
         one_way ? Advice("no other node finds it slow: check the network between {} and {}", first,
                          name)
                 : Advice("clients wait for it when it leads their key or a quorum needs it; check "
-                         "its disk, load "
-                         "and network, and if that does not help, move data to other nodes: {}",
-                         Command("eddyctl cluster set-weight {} 50", name)));
+                         "its disk, load and packet loss, and meanwhile let other nodes lead: {}",
+                         Command("eddyctl leader avoid {}", std::string(ring::MachineOf(name)))));
   }
 }
 

@@ -92,6 +92,14 @@ ExitCode ListLeaders(const GlobalOptions& global) {
   for (const std::string& name : settings->avoided) {
     output.Advice(fmt::format("{0} is avoided; 'eddyctl leader reset {0}' undoes that", name));
   }
+  const auto has_penalty = [](const insight::NodeView& view) {
+    return !view.status || view.status->penalty != wire::Penalty::kNone;
+  };
+  if (!settings->avoided.empty() && std::ranges::all_of(*views, has_penalty)) {
+    output.Advice(
+        "every node is avoided, unreachable or has a penalty, so even a slow one may lead; reset a "
+        "healthy node");
+  }
   return ExitCode::kOk;
 }
 

@@ -106,8 +106,8 @@ Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
   }
   return Fail(Code::kUnknownOutcome,
               "the change was not committed in time, which needs a majority of the members. Start "
-              "the nodes that are down ('eddyctl members'), then check with 'eddyctl settings "
-              "show' whether it took effect");
+              "the nodes that are down ('eddyctl members'), or ask another node if this one is "
+              "slow. The change may still take effect, which 'eddyctl settings show' tells");
 }
 
 Status WaitForSettings(const GlobalOptions& global, uint64_t version, bool locks_out) {
