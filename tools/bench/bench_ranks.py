@@ -52,7 +52,7 @@ def measure(options: argparse.Namespace, servers: Eddy) -> dict[str, int]:
     leader = max(nodes, key=order_bytes)
     leader.kill()
     nodes.remove(leader)
-    servers.processes.remove(leader.process)
+    servers.processes[:] = [each for each in servers.processes if each is not leader.process]
     ask(nodes[0], "ZCARD", "board")
     settle(servers)
 
