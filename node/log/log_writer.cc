@@ -446,7 +446,13 @@ void LogWriter::Store(OpContext& context, node::Run& run, const Coordination& wr
                           &entry);
     if (each.output.id != 0) log.programs().Add(each.program_id());
   }
-  entry.replies.push_back({write.origin,
+  // Like a single command, the run waits for a large vote unless a client has set a deadline.
+  Origin origin = write.origin;
+  origin.patient = std::ranges::all_of(run.requests, [](const node::Run::Request& each) {
+    return each.edit.coordination.origin.patient ||
+           each.edit.coordination.origin.forwarder() != nullptr;
+  });
+  entry.replies.push_back({origin,
                            {},
                            write.deadline,
                            has_effect || is_recorded ? Effect::kInThisEntry : Effect::kNone});

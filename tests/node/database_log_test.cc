@@ -517,6 +517,24 @@ TEST_F(DatabaseLogTest, AScriptWithManyKeysGetsMoreTimeAfterTheOthersAreTold) {
   EXPECT_EQ(bench_.Reply(script)->result, "-ERR stopped\r\n");
 }
 
+TEST_F(DatabaseLogTest, AScriptWaitsForALargeVoteUnlessItsClientHasSetADeadline) {
+  bench_.node().SetProgramRunner([](const ProgramInput&) { return ProgramOutput{"+OK\r\n"}; });
+  Increment();
+  Elect();
+  AnswerVote();
+  const wire::PutAction large{.value = std::string(size_t{9} << 20, 'v')};
+  bench_.Submit({.bucket = database_, .key = "n", .action = large});
+  AnswerVote();  // applies the increment
+  wire::ClientRequest script = IncrementRequest();
+  script.action = wire::EditAction{PackWords(Words{kProgramCommand, "program", "n"})};
+  const uint64_t hurried = bench_.Submit(script);
+  script.deadline = {};
+  const uint64_t patient = bench_.Submit(script);
+  for (int step = 0; step < 30; ++step) bench_.Advance(std::chrono::milliseconds(100));
+  EXPECT_NE(bench_.Reply(hurried), nullptr);
+  EXPECT_EQ(bench_.Reply(patient), nullptr);
+}
+
 TEST_F(DatabaseLogTest, AProgramOfAnEarlierTermIsNoPredecessor) {
   constexpr uint64_t kId = 7;
   std::vector<bool> found;
