@@ -414,7 +414,11 @@ Result<bool> WasEditDone(const EditVerb& edit, const tables::ItemHeader& header,
   const std::optional<uint8_t> receipted = receipts.AttemptOf(header.invocation);
   if (!done.has_value()) {
     // A node has resent the command, whose outcome leaves the reply to the receipt.
-    if (receipted != header.attempt || list->Find(edit.request->id) == nullptr) return done;
+    // A floor does not show that it has run, and the receipt may then be of an earlier request.
+    const Outcome* const own = list->Find(edit.request->id);
+    if (receipted != header.attempt || own == nullptr || own->state == Outcome::State::kFloor) {
+      return done;
+    }
     return ReplayReceipt(receipts, header.invocation, edit, before, reply);
   }
   if (const Outcome* const recorded = list->Find(header.invocation);

@@ -64,7 +64,8 @@ class ItemEditTest : public testing::Test {
     return command;
   }
 
-  Result<ItemReply> TryRun(const ItemCommand& command) {
+  Result<ItemReply> TryRun(const ItemCommand& command,
+                           std::optional<storage::EditVerb::Request> request = {}) {
     const std::string header = command.header.Encode();
     const std::string body = command.EncodeBody();
     counter_ += 10;
@@ -78,6 +79,7 @@ class ItemEditTest : public testing::Test {
                       .random = counter_,
                       .writes_receipts = writes_receipts_},
             .round = kRound}};
+    std::get<storage::EditVerb>(verb.action).request = std::move(request);
     storage::Applied applied;
     Result<std::string> row = storage::Apply(&verb, row_, 0, {kLeader, counter_ + 5}, &applied);
     if (!row) return std::unexpected(row.error());
@@ -112,6 +114,20 @@ class ItemEditTest : public testing::Test {
   uint64_t counter_ = 0;
   uint64_t stamps_ = 0;
 };
+
+TEST_F(ItemEditTest, ACommandBelowItsSendersFloorGetsNoReceiptOfAnotherRequest) {
+  writes_receipts_ = true;
+  const auto command = [](uint64_t sequence) {
+    return storage::EditVerb::Request{
+        .id = {7, sequence}, .sent_at = {}, .done_below = sequence, .is_command = true};
+  };
+  ASSERT_TRUE(TryRun(Increment(1), command(1)));
+  ASSERT_TRUE(TryRun(Increment(2), command(3)));
+  // A new request that repeats the first invocation id, and has never run.
+  const Result<ItemReply> reply = TryRun(Increment(1), command(2));
+  ASSERT_FALSE(reply);
+  EXPECT_EQ(reply.error().code, Code::kUnknownOutcome);
+}
 
 TEST_F(ItemEditTest, AWriteWaitsForItsEntryAndThenInheritsIt) {
   const ItemCommand first = Prepared(Put("{id:1,city:'Oslo'}"));
