@@ -54,7 +54,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"log_elections", "Times this node tried to become the leader of a database's replicated log."},
     {"run_keys_read", "Keys of pipelined reads and MGET that this node read in a shared request."},
     {"run_keys_returned",
-     "Keys of such requests that needed one of their own, because they were cold, large or busy."},
+     "Keys of pipelined reads and MGET that needed their own request: cold, large or busy ones."},
     {"log_votes", "Entries of replicated logs that this node proposed, empty ones included."},
     {"log_quorum_reads",
      "Keys that this node, as a log's leader, read from a quorum instead of its own replica."},
