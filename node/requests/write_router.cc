@@ -7,6 +7,8 @@
 #include <variant>
 
 #include "base/hash.h"
+#include "base/words.h"
+#include "model/types/key_steps.h"
 #include "node/requests/forward_op.h"
 #include "ring/token.h"
 #include "storage/log/log_outcomes.h"
@@ -54,6 +56,19 @@ uint64_t OrderOf(const WriteRouter::Target& target, std::string_view key, uint64
   if (target.logged)
     return Hash64({}, ring::SlotOf({target.token}) ^ (connection << ring::kSlotBits));
   return Hash64(key, target.token ^ connection);
+}
+
+// OrderOf the key that records the request's outcome. For a transaction that is the key of its
+// first step, which need not be the one that it is routed by.
+uint64_t RecordingKeyOf(const WriteRouter::Target& target, const wire::ClientRequest& request) {
+  const auto* const edit = std::get_if<wire::EditAction>(&request.action);
+  if (!target.logged && edit != nullptr && FirstWord(edit->words) == types::kStepsCommand) {
+    if (const auto steps = types::UnpackSteps(edit->words)) {
+      const types::KeyStep& first = steps->front();
+      return Hash64(first.key, ring::TokenOf(first.bucket, first.key).value);
+    }
+  }
+  return OrderOf(target, request.key);
 }
 
 bool WasTakenHere(const WriteRouter::Target& target) {
@@ -286,7 +301,7 @@ void WriteRouter::Identify(PeerIndex to, const Target& target, const wire::Clien
                            Origin* origin, Routing* routing) {
   routing->is_recorded = target.linearizable;
   routing->leader_life = leadership_.LifeOf(to);
-  const uint64_t order = target.linearizable ? OrderOf(target, request.key) : 0;
+  const uint64_t order = target.linearizable ? RecordingKeyOf(target, request) : 0;
   if (target.logged) confirmations_.NoteLeader(order, request.bucket, to);
   if (origin->command) return;
   origin->command = target.linearizable ? command_ids_.Open(order) : command_ids_.Next();

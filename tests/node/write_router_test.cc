@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/words.h"
+#include "model/types/key_steps.h"
 #include "node/placement.h"
 #include "node/requests/write_lanes.h"
 #include "tests/node/bench.h"
@@ -274,6 +275,18 @@ TEST_F(LinearizableRouting, RaisesTheKeysFloorAboveACommandWhoseResendWasLost) {
 }
 
 // A write in a round that another node has outbid would have an unknown outcome.
+TEST_F(LinearizableRouting, ATransactionConfirmsNoOpenCommandOfTheKeyThatRecordsItsOutcome) {
+  bench_.Submit(Push("a"));
+  const wire::CommandId open = SentTo(0).at(0).command;
+
+  // The hash tag gives it the same leader.
+  const std::string other = "{" + key_ + "}other";
+  const std::vector<types::KeyStep> steps = {{"b", key_, {"RPUSH", "b"}},
+                                             {"b", other, {"RPUSH", "b"}}};
+  bench_.Submit({.bucket = "b", .key = other, .action = wire::EditAction{types::PackSteps(steps)}});
+  EXPECT_EQ(SentTo(0).at(0).command.done_below, open.id.sequence);
+}
+
 class LinearizableLeader : public WriteRouting {
  protected:
   LinearizableLeader() : WriteRouting(LinearizableBucket()) {
