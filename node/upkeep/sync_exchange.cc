@@ -21,6 +21,7 @@ void SyncExchange::ContinueComparing(OpContext& context) {
     context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
     return;
   }
+  if (has_read_all_) return EndIfComplete(context);
   // Waiting in every partition would delay the repair of a node that has missed many writes.
   const bool rechecks =
       (setting_.was_unequal || trees_.has_used_subtrees()) && !setting_.catches_up;
@@ -100,9 +101,23 @@ void SyncExchange::NextRange() {
   segment_open_ = true;
 }
 
+// Usually the next exchange verifies a repair, with one question. But an overloaded replica misses
+// new writes all the time, so every exchange finds something else to repair.
+bool SyncExchange::ShouldRecheckRepairs() const {
+  // These need only the records, and a failed question would void their transfer.
+  if (setting_.is_needed || setting_.is_far) return false;
+  return setting_.keeps_differing && any_row_ && !has_rechecked_repairs_ &&
+         trees_.has_lasting_difference();
+}
+
 void SyncExchange::EndIfComplete(OpContext& context) {
   if (outcome_ || !has_read_all_ || rows_.size() + rows_under_way_ + pages_under_way_ > 0) return;
   if (row_failed_) return End(Outcome::kFailed);
+  if (ShouldRecheckRepairs()) {
+    has_rechecked_repairs_ = true;
+    trees_.BeginRecheckOfRepaired();
+    return ContinueComparing(context);
+  }
   is_verified_ = !trees_.has_lasting_difference() && !peer_is_filling_ && !setting_.catches_up;
   End(any_row_ ? Outcome::kLevelled : is_verified_ ? Outcome::kEqual : Outcome::kFruitless);
   if (!is_verified_) return;

@@ -50,7 +50,8 @@ class SyncExchange final : public Errand {
     std::optional<ring::RegionId> catches_up = {};  // the peer's region, if that is the purpose
     bool is_far = false;                            // the peer is in another region
     bool is_needed = false;                         // something here waits for the peer's records
-    bool was_unequal = false;  // the roots differed last time, so clients may be writing
+    bool was_unequal = false;      // the roots differed last time, so clients may be writing
+    bool keeps_differing = false;  // several exchanges in a row have not verified the replicas
     std::optional<uint64_t> partition_bytes = {};  // here; nullopt: not counted yet
   };
 
@@ -86,8 +87,8 @@ class SyncExchange final : public Errand {
   MonotonicTime began_at() const { return began_at_; }
   bool has_found_difference() const { return any_row_; }
   bool had_equal_roots() const { return had_equal_roots_; }
-  // Both replicas have all that either had at the beginning, and only leaves that were being
-  // written differed. Under constant writes, replicas never get closer than that.
+  // Both replicas have all that either had at the beginning, and each leaf that differed was being
+  // written or has been repaired. Under constant writes, replicas never get closer than that.
   bool is_verified() const { return is_verified_; }
   // What both sides have read and found equal.
   size_t equal_rows() const { return equal_rows_; }
@@ -116,6 +117,7 @@ class SyncExchange final : public Errand {
   void ContinueComparing(OpContext& context);
   uint64_t FineGapMax() const;
   void NextRange();
+  bool ShouldRecheckRepairs() const;
   void EndIfComplete(OpContext& context);
 
   Syncing& syncing_;
@@ -148,6 +150,7 @@ class SyncExchange final : public Errand {
   bool is_verified_ = false;
   bool any_row_ = false;
   bool row_failed_ = false;
+  bool has_rechecked_repairs_ = false;
 };
 
 }  // namespace eddy::node

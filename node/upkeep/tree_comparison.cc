@@ -60,6 +60,14 @@ bool TreeComparison::has_lasting_difference() const {
   });
 }
 
+void TreeComparison::BeginRecheckOfRepaired() {
+  for (Question& each : questions_) {
+    std::erase_if(each.differences, [](const Difference& leaf) { return leaf.has_changed; });
+  }
+  has_seen_change_ = true;
+  BeginRecheck();
+}
+
 storage::LeafTokens TreeComparison::TokensOf(const TreeNode& node) const {
   const uint32_t first = node.leaf ? *node.leaf : node.inner.value_or(0) * HashTree::kFan;
   const uint32_t leaves = node.leaf ? 1 : node.inner ? HashTree::kFan : HashTree::kLeaves;

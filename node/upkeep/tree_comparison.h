@@ -48,6 +48,8 @@ class TreeComparison {
   bool has_used_subtrees() const { return has_used_subtrees_; }
   // Whether a leaf differs although no write to it was seen.
   bool has_lasting_difference() const;
+  // Begins a round for those leaves alone, after the caller has repaired their records.
+  void BeginRecheckOfRepaired();
 
   // The nodes that this round has yet to compare: their number, and the tokens from the first to
   // the last. The latter requires one.

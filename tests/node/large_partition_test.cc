@@ -118,6 +118,29 @@ TEST_F(LargePartition, ARepairEndsAlthoughOneKeyAlwaysDiffers) {
   EXPECT_EQ(Counter("sync_pulled"), 1U);
 }
 
+TEST_F(LargePartition, AReplicaThatKeepsMissingWritesIsVerifiedOnceTheEarlierOnesAreRepaired) {
+  Load();
+  each_step_ = [this, next = 0]() mutable { Write(&here_, next++, 2); };
+  Repair();
+  Run(std::chrono::seconds(2));
+  EXPECT_EQ(here_.Stored(KeyOf(0)), there_.Stored(KeyOf(0)));
+  EXPECT_TRUE(IsVerified(&here_));
+  EXPECT_TRUE(IsVerified(&there_));
+}
+
+TEST_F(LargePartition, RepairsOfOtherLeavesDoNotHideAWrongTree) {
+  Load();
+  each_step_ = [this, next = 0]() mutable { Write(&here_, next++, 2); };
+  edit_reply_ = [](wire::TreeReply* reply) {
+    const bool is_subtree = reply->hashes.size() > storage::HashTree::kFan;
+    if (is_subtree) reply->hashes.front() = storage::RecordDigest("wrong");
+  };
+  Repair();
+  Run(std::chrono::seconds(2));
+  EXPECT_GT(Counter("syncs_levelled"), 2U);
+  EXPECT_FALSE(IsVerified(&here_));
+}
+
 TEST_F(LargePartition, AReplicaThatHasOnlyRecentWritesCopiesPages) {
   Load(/*step_here=*/10);
   Repair();

@@ -191,6 +191,12 @@ TEST(PinnedSeeds, HealWhenAReplicationFactorChangesWhileANodeReceivesItsData) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
+TEST(PinnedSeeds, VerifyAnOverloadedReplicaThatKeepsMissingWrites) {
+  RunOptions options;
+  options.plan.seed = 920'000'293;
+  EXPECT_EQ(RunWorld(options).violation, "");
+}
+
 TEST(PinnedSeeds, KeepTheTimeLimitOfASmallWriteAmongLargeOnes) {
   for (const uint64_t seed : {67'270'101U, 67'270'182U, 67'270'234U}) {
     RunOptions options;
