@@ -9,6 +9,7 @@
 
 #include "base/words.h"
 #include "model/types/key_steps.h"
+#include "node/leadership.h"
 #include "node/placement.h"
 #include "node/requests/write_lanes.h"
 #include "tests/node/bench.h"
