@@ -119,7 +119,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
      "system (os), or at once (memory)."},
     {"storage", "memory_limit",
      "Memory budget of the process. Defaults to a quarter of the machine's or cgroup's memory, at "
-     "least 256MiB but at most half of that memory."},
+     "least 256MiB but at most half of that memory. A node with 256 partitions needs at least "
+     "67MiB for each core."},
     {"storage", "reader_threads",
      "Disk reads that each core runs at a time. Use 16 on network disks."},
     {"storage", "disk_reserve_percent",

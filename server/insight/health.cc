@@ -91,9 +91,9 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
       health->advice.push_back(fmt::format("{}: {}.", trees->text, trees->advice));
     }
     if (!view.status) {
-      health->advice.push_back(fmt::format(
-          "{} ({}:{}): {}. If it is down, restart it; it catches up by itself.", view.member.name,
-          view.member.doors.host, view.member.doors.native, view.status.error().text));
+      health->advice.push_back(
+          fmt::format("{}: {}. If it is down, restart it; it catches up by itself.",
+                      view.member.name, view.status.error().text));
     } else if (!view.ready()) {
       health->advice.push_back(
           fmt::format("{} is not ready: {}.", view.member.name, view.status->reason));

@@ -88,9 +88,7 @@ std::string SayUpgrade(const Upgrade& upgrade) {
           ? fmt::format("held at format {}: any node can return to the previous release",
                         upgrade.common_format)
           : "not held: nodes can return to the previous release only until all run the new one";
-  if (const auto features = WaitingFeatures(upgrade); !features.empty()) {
-    text += fmt::format(". These features wait for the finish: {}", fmt::join(features, "; "));
-  }
+  if (!WaitingFeatures(upgrade).empty()) text += ". Some features wait for the finish";
   return text;
 }
 

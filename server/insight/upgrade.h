@@ -25,7 +25,7 @@ struct Upgrade {
 
 Upgrade UpgradeOf(const std::vector<NodeView>& members);
 
-// One paragraph: the state, whether nodes can go back, and what waits for the finish.
+// One paragraph: the state, whether nodes can go back, and whether features wait for the finish.
 std::string SayUpgrade(const Upgrade& upgrade);
 // The operator's next step. Requires that the upgrade is not finished.
 std::string AdviseOnUpgrade(const Upgrade& upgrade);

@@ -337,7 +337,7 @@ std::vector<std::string> BucketSettings::DifferencesFrom(const BucketSettings& n
       found.push_back(text(today));
     }
     if (wanted.empty()) continue;
-    differences.push_back(fmt::format("[{}] {}, and is {} here", SectionOf(name),
+    differences.push_back(fmt::format("[{}] {}, but {} here", SectionOf(name),
                                       fmt::join(wanted, ", "), fmt::join(found, ", ")));
   }
   return differences;

@@ -49,6 +49,7 @@ class UpgradeHoldTest(unittest.TestCase):
             self.assertIn(b"held at format 18", b" ".join(self.n2.ctl(command).stdout.split()), command)
         shown = self.upgrade(self.n2, "status")
         self.assertTrue(shown["can_roll_back"] and shown["waiting_features"], shown)
+        self.assertIn(f"\n  - {shown['waiting_features'][0]}\n", self.n2.ctl("upgrade", "status").stdout.decode())
         self.assertEqual(shown["members_without_hold"], [])
         with self.n1.resp() as client:
             self.assertRaisesRegex(harness.RespError, "upgrade is finished", client.ask, "CONFIG", "SET", "lua-time-limit", 9000)

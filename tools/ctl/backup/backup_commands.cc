@@ -100,11 +100,10 @@ ExitCode ReportCreation(const Output& output, const BackupCreation& creation,
         "{}: {} of cluster {}, {}, {} of it fetched{}", creation.path(),
         Plural(manifest.nodes.size(), "node"), manifest.cluster, FormatBytes(manifest.bytes()),
         FormatBytes(fetched),
-        rows ? fmt::format("; {} rows, every checksum {}", FormatCount(rows->records + rows->hints),
-                           flaws.empty() ? "right" : "right except those below")
-             : output.Typed("; the rows were not read: eddyctl backup "
-                            "verify ") +
-                   location.Words() + " does"));
+        rows
+            ? fmt::format("; {} rows, every checksum {}", FormatCount(rows->records + rows->hints),
+                          flaws.empty() ? "right" : "right except those below")
+            : output.Typed("; to check the rows, run: eddyctl backup verify ") + location.Words()));
     for (const BackupFlaw& flaw : flaws) {
       output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
     }

@@ -241,7 +241,7 @@ std::string RestoreReport::SayCounts() const {
   add(keys_.counts.newer, "kept because they are newer");
   add(keys_.counts.deleted, "deleted since the backup and not restored");
   add(keys_.later.count(KeyOutcome::kNewer),
-      flags_.options.exact ? "deleted because the backup lacks them" : "created later and kept");
+      flags_.options.exact ? "deleted to match the backup" : "created later and kept");
   add(keys_.counts.tombstones, "deleted in the backup");
   add(keys_.withheld, "withheld because of their regions");
   add(keys_.refused_items, "in tables that were not restored");

@@ -91,6 +91,11 @@ ExitCode ShowUpgrade(const GlobalOptions& global) {
     return ExitCode::kOk;
   }
   output.Paragraph(fmt::format("The upgrade is {}.", insight::SayUpgrade(upgrade)));
+  if (upgrade.is_under_way()) {
+    for (const nlohmann::ordered_json& feature : json.at("waiting_features")) {
+      output.Line("  - " + feature.get<std::string>());
+    }
+  }
   for (const std::string& line : FormatTable(rows)) output.Line(line);
   if (upgrade.is_held && !without_hold.empty()) {
     output.Advice(
