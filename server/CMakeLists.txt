@@ -31,7 +31,7 @@ eddy_library(eddy_process_figures SOURCES memory/allocator.cc monitor/process_fi
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
 eddy_library(eddy_resp
   SOURCES resp/resp_access.cc resp/commands/resp_acl.cc resp/resp_call.cc resp/pubsub/resp_channels.cc resp/resp_clients.cc resp/commands/resp_cluster.cc resp/resp_command.cc resp/commands/resp_connection.cc resp/commands/resp_data.cc
-          resp/programs/resp_batch.cc resp/resp_order.cc resp/pubsub/leader_watch.cc
+          resp/programs/resp_batch.cc resp/resp_lanes.cc resp/resp_order.cc resp/pubsub/leader_watch.cc
           resp/programs/resp_atomic.cc resp/commands/resp_list_move.cc
           resp/pubsub/shard_interest.cc resp/pubsub/subscriber_counts.cc resp/pubsub/field_expiries.cc field_timers.cc spilled_timers.cc timer_queue.cc resp/pubsub/held_events.cc resp/commands/replica_waits.cc
           resp/commands/resp_eddy.cc resp/resp_error.cc resp/commands/resp_info.cc resp/commands/resp_introspection.cc resp/commands/resp_keyspace.cc resp/commands/resp_many.cc

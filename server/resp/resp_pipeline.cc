@@ -31,12 +31,6 @@ constexpr size_t kUnsentMax = 32 * 1024 * 1024;
 // A larger array of values is sent as they arrive.
 constexpr size_t kGatheredBytesMax = 4 * 1024 * 1024;
 
-size_t BytesOf(const wire::ClientReply& reply) {
-  size_t bytes = reply.context.size() + reply.result.size();
-  for (const wire::ShownSibling& sibling : reply.siblings) bytes += sibling.value.size();
-  return bytes;
-}
-
 size_t BytesOf(const wire::ClientRequest& request) {
   const auto* put = std::get_if<wire::PutAction>(&request.action);
   const auto* edit = std::get_if<wire::EditAction>(&request.action);
@@ -68,23 +62,21 @@ RespPipeline::RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimit
       input_age_(outlet->input_age()),
       limits_(limits),
       anchor_(std::make_shared<RespPipeline*>(this)),
-      places_(1) {}
+      places_(1),
+      lanes_(this, {.submitted_max = limits.operations_max, .kept_max = limits.commands_max}) {}
 
 RespPipeline::~RespPipeline() { *anchor_ = nullptr; }
 
 bool RespPipeline::HasRoom() const {
   return !ending_ && !closed_ && !is_alone_ && !(awaits_replies_ && Awaits()) &&
-         end_place_ - first_place_ < limits_.commands_max &&
-         operations_open_ < limits_.commands_max && held_bytes_ < limits_.held_bytes_max &&
-         !(Awaits() && outlet_->crowded());
+         end_place_ - first_place_ < limits_.commands_max && lanes_.size() < limits_.commands_max &&
+         held_bytes_ < limits_.held_bytes_max && !(Awaits() && outlet_->crowded());
 }
 
 void RespPipeline::Rest() {
-  if (Awaits() || operations_open_ > 0) return;
+  if (Awaits() || lanes_.size() > 0) return;
   std::vector<Place>(1).swap(places_);
-  std::vector<Operation>().swap(operations_);
-  free_ = kNone;
-  lanes_.reset();
+  lanes_.FreeMemory();
   if (!has_failed()) order_.reset();
 }
 
@@ -328,7 +320,7 @@ void RespPipeline::Handle::NoteFailure(std::string_view error) const {
 // --- Commands for a replicated log
 
 RespOrder& RespPipeline::order() {
-  if (order_ == nullptr) order_ = std::make_unique<RespOrder>(static_cast<Host*>(this));
+  if (order_ == nullptr) order_ = std::make_unique<RespOrder>(static_cast<RespOrder::Host*>(this));
   return *order_;
 }
 
@@ -363,7 +355,7 @@ void RespPipeline::RefuseQueued(std::string_view why) {
 }
 
 bool RespPipeline::MaySend(size_t reads) {
-  return !closed_ && operations_open_ == 0 && reads < limits_.operations_max &&
+  return !closed_ && lanes_.size() == 0 && reads < limits_.operations_max &&
          outlet_->MayStart(reads);
 }
 
@@ -416,184 +408,41 @@ void RespPipeline::Settle(const RespOrder::Command& command, wire::ClientReply&&
     place.bytes = std::exchange(reply.result, {});
   } else {
     if (sent_as != kRequest) place.TakeResultOfPart();
-    if (sent_as != kPartOfBatch && !command.writes) outlet_->NoteReply(BytesOf(reply));
+    if (sent_as != kPartOfBatch && !command.writes) outlet_->NoteReply(RespBytesOfReply(reply));
   }
   TakeReply(command.place, 0, command.writes, std::move(reply));
 }
 
 // --- Operations
 
-uint32_t RespPipeline::NewOperation() {
-  ++operations_open_;
-  if (free_ == kNone) {
-    operations_.emplace_back();
-    return static_cast<uint32_t>(operations_.size() - 1);
-  }
-  return std::exchange(free_, operations_[free_].next);
-}
-
-void RespPipeline::Append(Queue* queue, uint32_t index) {
-  operations_[index].next = kNone;
-  if (queue->first == kNone) {
-    queue->first = index;
-  } else {
-    operations_[queue->last].next = index;
-  }
-  queue->last = index;
-}
-
-uint32_t RespPipeline::PopFirst(Queue* queue) {
-  return std::exchange(queue->first, operations_[queue->first].next);
-}
-
-RespPipeline::Access RespPipeline::AccessOf(const wire::ClientRequest& request) {
-  if (!request.IsWrite()) return Access::kRead;
-  return std::holds_alternative<wire::EditAction>(request.action) ? Access::kEdit : Access::kWrite;
-}
-
 void RespPipeline::BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
                                   bool may_join_run) {
-  const uint32_t index = NewOperation();
-  Operation& added = operations_[index];
-  added.place = place;
-  added.part = part;
-  added.lane = static_cast<uint16_t>(Hash64(request.key) % kLanes);
-  if (lanes_ != nullptr) __builtin_prefetch(&(*lanes_)[added.lane]);
-  if (free_ != kNone) PrefetchObject(operations_[free_]);
-  added.access = AccessOf(request);
-  added.may_join_run = may_join_run && pacer_.KeysMax(place) > 1;
-  added.request = std::move(request);
-  added.request.connection = client_ == nullptr ? 0 : client_->id;
-  EnterLane(index);
-}
-
-bool RespPipeline::MayEnter(const Lane& lane, Access access) const {
-  return lane.entered == 0 || lane.access == access;
-}
-
-void RespPipeline::EnterLane(uint32_t index) {
-  if (lanes_ == nullptr) lanes_ = std::make_unique<Lanes>();
-  Lane& lane = (*lanes_)[operations_[index].lane];
-  const Access access = operations_[index].access;
-  if (lane.waiting.first != kNone || !MayEnter(lane, access)) return Append(&lane.waiting, index);
-  ++lane.entered;
-  lane.access = access;
-  Start(index);
-}
-
-void RespPipeline::LeaveLane(uint16_t number) {
-  Lane& lane = (*lanes_)[number];
-  --lane.entered;
-  while (lane.waiting.first != kNone && MayEnter(lane, operations_[lane.waiting.first].access)) {
-    const uint32_t index = PopFirst(&lane.waiting);
-    ++lane.entered;
-    lane.access = operations_[index].access;
-    Start(index);
-  }
-}
-
-bool RespPipeline::MaySubmit(uint32_t index) {
-  if (operations_submitted_ >= limits_.operations_max) return false;
-  return outlet_->MayStart(operations_[index].access == Access::kRead ? reads_submitted_ : 0);
+  request.connection = client_ == nullptr ? 0 : client_->id;
+  lanes_.Add({place, part}, std::move(request), may_join_run);
 }
 
 void RespPipeline::SubmitReady() {
-  while (!closed_ && ready_.first != kNone && MaySubmit(ready_.first)) {
-    if (!SubmitRun()) Submit(PopFirst(&ready_));
-  }
+  while (!closed_ && lanes_.SubmitNext()) continue;
   if (order_ != nullptr && !order_->empty() && order_->Advance() && Flush()) outlet_->Wake();
 }
 
-void RespPipeline::Start(uint32_t index) {
-  if (ready_.first == kNone && !operations_[index].may_join_run && MaySubmit(index)) {
-    Submit(index);
-  } else {
-    Append(&ready_, index);
-  }
+void RespPipeline::Submit(uint64_t place, wire::ClientRequest&& request, RespLanes::Queue sent) {
+  const InputAge::Scope scope(input_age_, PlaceAt(place).arrival);
+  front_->Submit(std::move(request), [anchor = anchor_, sent](wire::ClientReply&& reply) {
+    RespPipeline* const pipeline = *anchor;
+    if (pipeline == nullptr || pipeline->closed_) return;
+    pipeline->lanes_.OnReply(sent, std::move(reply));
+    pipeline->Continue();
+  });
 }
 
-void RespPipeline::Submit(uint32_t index) {
-  ++operations_submitted_;
-  if (operations_[index].access == Access::kRead) ++reads_submitted_;
-  const InputAge::Scope scope(input_age_, PlaceAt(operations_[index].place).arrival);
-  front_->Submit(std::move(operations_[index].request),
-                 [anchor = anchor_, index](wire::ClientReply&& reply) {
-                   if (RespPipeline* pipeline = *anchor) pipeline->OnReply(index, std::move(reply));
-                 });
-}
-
-void RespPipeline::OnReply(uint32_t index, wire::ClientReply&& reply) {
-  PrefetchObject(PlaceAt(operations_[index].place));
-  __builtin_prefetch(&(*lanes_)[operations_[index].lane]);
-  --operations_submitted_;
-  if (operations_[index].access == Access::kRead) {
-    --reads_submitted_;
-    const size_t bytes = BytesOf(reply);
-    outlet_->NoteReply(bytes);
-    pacer_.NoteReply(bytes);
-  }
-  if (closed_) return;
-  End(index, std::move(reply));
-  Continue();
-}
-
-bool RespPipeline::SubmitRun() {
-  const Operation& first = operations_[ready_.first];
-  const auto joins = [&](uint32_t index) {
-    return index != kNone && operations_[index].may_join_run &&
-           operations_[index].request.bucket == first.request.bucket;
-  };
-  if (!first.may_join_run || !joins(first.next)) return false;
-  size_t room =
-      std::min(pacer_.KeysMax(first.place), limits_.operations_max - operations_submitted_);
-  if (room < 2) return false;
-  Queue run;
-  node::ReadRunBuilder reads;
-  for (; room > 0 && joins(ready_.first); --room) {
-    reads.Add(operations_[ready_.first].request);
-    Append(&run, PopFirst(&ready_));
-    ++operations_submitted_;
-    ++reads_submitted_;
-  }
-  const InputAge::Scope scope(input_age_, PlaceAt(first.place).arrival);
-  front_->Submit(std::move(reads).Finish(first.request.bucket),
-                 [anchor = anchor_, run](wire::ClientReply&& reply) {
-                   if (RespPipeline* pipeline = *anchor)
-                     pipeline->OnReplyOfRun(run, std::move(reply));
-                 });
-  return true;
-}
-
-void RespPipeline::OnReplyOfRun(Queue run, wire::ClientReply&& reply) {
-  if (closed_) return;
-  const uint64_t last_place = operations_[run.last].place;
-  Queue unread;
-  size_t keys = 0;
-  size_t read = 0;
-  for (ByteReader results(reply.result); run.first != kNone; ++keys) {
-    const uint32_t index = PopFirst(&run);
-    --operations_submitted_;
-    --reads_submitted_;
-    // An error may concern only one key, so each gets its own.
-    const std::string_view result = results.Bytes();
-    if (reply.error || result.empty()) {
-      operations_[index].may_join_run = false;
-      Append(&unread, index);
-      continue;
-    }
-    ++read;
-    outlet_->NoteReply(result.size());
-    pacer_.NoteReply(result.size());
-    PlaceAt(operations_[index].place).TakeResultOfPart();
-    End(index, {.result = std::string(result)});
-  }
-  4 * read >= 3 * keys ? pacer_.NoteSuccess() : pacer_.NoteFailure(last_place);
-  // They go first, because the replies of later reads would pile up behind them.
-  if (unread.first != kNone) {
-    operations_[unread.last].next = ready_.first;
-    ready_ = {unread.first, ready_.first == kNone ? unread.last : ready_.last};
-  }
-  Continue();
+void RespPipeline::SettlePart(RespLanes::Part part, wire::ClientReply&& reply,
+                              RespLanes::SentAs sent_as) {
+  PrefetchObject(PlaceAt(part.place));
+  const bool writes = sent_as == RespLanes::SentAs::kWrite;
+  if (!writes) outlet_->NoteReply(RespBytesOfReply(reply));
+  if (sent_as == RespLanes::SentAs::kPartOfRun) PlaceAt(part.place).TakeResultOfPart();
+  TakeReply(part.place, part.number, writes, std::move(reply));
 }
 
 void RespPipeline::Continue() {
@@ -623,7 +472,7 @@ void RespPipeline::TakeReply(uint64_t number, uint32_t part, bool writes,
   } else if (place->gather == RespGather::kValues && place->failed > 0 && !place->streamed) {
     // The reply is the error.
   } else if (place->render != nullptr) {
-    bytes = BytesOf(reply);
+    bytes = RespBytesOfReply(reply);
     place->reply = std::move(reply);
   } else {
     bytes = reply.result.size();
@@ -631,21 +480,6 @@ void RespPipeline::TakeReply(uint64_t number, uint32_t part, bool writes,
   }
   place->held_bytes += bytes;
   held_bytes_ += bytes;
-}
-
-void RespPipeline::End(uint32_t index, wire::ClientReply&& reply) {
-  Operation& operation = operations_[index];
-  const bool writes = operation.access != Access::kRead;
-  TakeReply(operation.place, operation.part, writes, std::move(reply));
-
-  const uint16_t lane = operation.lane;
-  operation.next = std::exchange(free_, index);
-  --operations_open_;
-  LeaveLane(lane);
-  if (operations_open_ == 0 && operations_.size() > limits_.commands_max) {
-    std::vector<Operation>().swap(operations_);
-    free_ = kNone;
-  }
 }
 
 void RespPipeline::Fail(Place* place, const wire::ClientReply& reply) {

@@ -2,16 +2,13 @@
 // in any order, and yet
 //   - replies leave in the order of the commands;
 //   - on any one key, the commands of the connection act one after another, as they would in Redis:
-//     a pipeline of SET, APPEND, GET finds its own writes. Reads of a key may be under way
-//     together, and so may plain writes, and edits: the node keeps their order
-//     (node/requests/write_lanes.h). One kind waits for the other in the lane of its key;
+//     a pipeline of SET, APPEND, GET finds its own writes (server/resp/resp_lanes.h);
 //   - in a database with a replicated log, server/resp/resp_order.h sends the commands instead, and
 //     none overtakes another one, whatever their keys.
 // A command is one place in the reply order; it has one operation per key. Bounded by its limits.
 // Loop thread only.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -29,8 +26,8 @@
 #include "server/front.h"
 #include "server/net/input_age.h"
 #include "server/net/session.h"
-#include "server/resp/read_run_pacer.h"
 #include "server/resp/resp_command.h"
+#include "server/resp/resp_lanes.h"
 #include "server/resp/resp_order.h"
 #include "server/resp/resp_writer.h"
 #include "wire/client_message.h"
@@ -59,7 +56,7 @@ struct RespPipelineLimits {
   size_t held_bytes_max = 4 * kValueBytesMax;
 };
 
-class RespPipeline final : RespOrder::Host {
+class RespPipeline final : RespOrder::Host, RespLanes::Host {
  public:
   RespPipeline(Front* front, Outlet* outlet, const RespPipelineLimits& limits);
   ~RespPipeline() override;
@@ -74,8 +71,7 @@ class RespPipeline final : RespOrder::Host {
   bool ending() const { return ending_; }  // since AnswerAndClose
   // Commands and replies that are held, and what is kept for those to come.
   size_t memory_bytes() const {
-    return held_bytes_ + places_.capacity() * sizeof(Place) +
-           operations_.capacity() * sizeof(Operation) + (lanes_ == nullptr ? 0 : sizeof(Lanes));
+    return held_bytes_ + places_.capacity() * sizeof(Place) + lanes_.memory_bytes();
   }
   // Keeps nothing for commands to come. Requires that none is awaited.
   void Rest();
@@ -203,9 +199,6 @@ class RespPipeline final : RespOrder::Host {
                 uint64_t places);
 
  private:
-  static constexpr uint32_t kNone = UINT32_MAX;
-  static constexpr size_t kLanes = 256;
-
   struct Place {
     RespGather gather = RespGather::kOne;
     RespVersion version = RespVersion::k2;
@@ -239,54 +232,12 @@ class RespPipeline final : RespOrder::Host {
     }
   };
 
-  enum class Access : uint8_t { kRead, kWrite, kEdit };
-
-  struct Operation {
-    uint64_t place = 0;
-    uint32_t part = 0;      // of its command
-    uint32_t next = kNone;  // in a lane's queue, in ready_, or in the free list
-    uint16_t lane = 0;
-    Access access = Access::kRead;
-    bool may_join_run = false;
-    wire::ClientRequest request;
-  };
-
-  // Operations by index, linked through `next`.
-  struct Queue {
-    uint32_t first = kNone;
-    uint32_t last = kNone;
-  };
-
-  // The keys of one hash. Strangers may share a lane: they wait for one another in vain, but never
-  // for ever, since whoever has entered a lane depends on nobody.
-  struct Lane {
-    Access access = Access::kRead;  // of those that have entered
-    uint32_t entered = 0;
-    Queue waiting;
-  };
-  using Lanes = std::array<Lane, kLanes>;
-
   Place& PlaceAt(uint64_t number) { return places_[number & (places_.size() - 1)]; }
   Place& PushPlace();
-  uint32_t NewOperation();
-  void Append(Queue* queue, uint32_t index);
-  uint32_t PopFirst(Queue* queue);
 
-  static Access AccessOf(const wire::ClientRequest& request);
   bool MayJoinRun(const wire::ClientRequest& request) const;
   void BeginOperation(uint64_t place, uint32_t part, wire::ClientRequest&& request,
                       bool may_join_run = false);
-  bool MayEnter(const Lane& lane, Access access) const;
-  void EnterLane(uint32_t index);
-  void LeaveLane(uint16_t number);
-  bool MaySubmit(uint32_t index);
-  void Start(uint32_t index);
-  void Submit(uint32_t index);
-  void OnReply(uint32_t index, wire::ClientReply&& reply);
-  // False: the first ready operation begins no run.
-  bool SubmitRun();
-  void OnReplyOfRun(Queue run, wire::ClientReply&& reply);
-  void End(uint32_t index, wire::ClientReply&& reply);
   void TakeReply(uint64_t number, uint32_t part, bool writes, wire::ClientReply&& reply);
   // Sends the replies and requests that have waited for a reply of the node.
   void Continue();
@@ -309,6 +260,12 @@ class RespPipeline final : RespOrder::Host {
   uint64_t PlacesBeforePush();
   // The reply of an open place has come.
   void Fill(uint64_t number, const Write& write);
+
+  // RespLanes::Host.
+  bool MaySubmit(size_t reads) override { return outlet_->MayStart(reads); }
+  void Submit(uint64_t place, wire::ClientRequest&& request, RespLanes::Queue sent) override;
+  void SettlePart(RespLanes::Part part, wire::ClientReply&& reply,
+                  RespLanes::SentAs sent_as) override;
 
   // RespOrder::Host.
   bool MaySend(size_t reads) override;
@@ -352,15 +309,8 @@ class RespPipeline final : RespOrder::Host {
   size_t held_bytes_ = 0;
   std::map<uint64_t, std::string> pushed_;  // by PushBehind, for places that have not left
 
-  std::vector<Operation> operations_;
-  uint32_t free_ = kNone;
-  size_t operations_open_ = 0;
-  size_t operations_submitted_ = 0;
-  size_t reads_submitted_ = 0;
-  Queue ready_;                   // have entered their lanes, and wait for MaySubmit
-  std::unique_ptr<Lanes> lanes_;  // null until there is an operation
+  RespLanes lanes_;
   bool allows_runs_ = false;
-  ReadRunPacer pacer_;
 
   const RespBatchLimits* batching_ = nullptr;
   bool has_successor_ = false;
