@@ -3,26 +3,13 @@
 #pragma once
 
 #include <chrono>
-#include <ctime>
 
 #include "base/time.h"
 #include "node/cluster/cluster_clock.h"
 #include "server/net/fault_table.h"
+#include "server/system_clocks.h"
 
 namespace eddy::server {
-
-inline MonotonicTime Moment() {
-  return MonotonicTime(
-      std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
-}
-
-// Zero if the system does not measure it.
-inline Duration CpuTimeOfThread() {
-  timespec used{};
-  if (clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) != 0) return {};
-  return std::chrono::duration_cast<Duration>(std::chrono::seconds(used.tv_sec) +
-                                              std::chrono::nanoseconds(used.tv_nsec));
-}
 
 class TurnClock {
  public:

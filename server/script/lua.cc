@@ -3,7 +3,6 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <ctime>
 #include <functional>
 #include <utility>
 
@@ -15,6 +14,7 @@
 #include "server/script/lua_internals.h"
 #include "server/script/lua_replies.h"
 #include "server/script/lua_sandbox.h"
+#include "server/system_clocks.h"
 
 namespace eddy::server {
 
@@ -83,12 +83,6 @@ std::string WhyStopped(LuaLimit limit, const LuaScript& script) {
       return "has a table with too many keys of the same hash; use other keys";
   }
   std::unreachable();
-}
-
-MonotonicTime ReadLuaClock(clockid_t clock) {
-  timespec time{};
-  clock_gettime(clock, &time);
-  return MonotonicTime(std::chrono::seconds(time.tv_sec) + Duration(time.tv_nsec / 1000));
 }
 
 }  // namespace
@@ -213,8 +207,8 @@ class LuaInterpreter::Lease {
 };
 
 LuaInterpreter::LuaInterpreter()
-    : timing_{.clock = [] { return ReadLuaClock(CLOCK_MONOTONIC); },
-              .cpu_clock = [] { return ReadLuaClock(CLOCK_THREAD_CPUTIME_ID); },
+    : timing_{.clock = Moment,
+              .cpu_clock = [] { return MonotonicTime(CpuTimeOfThread()); },
               .has_alarm = true} {}
 LuaInterpreter::LuaInterpreter(Timing timing) : timing_(std::move(timing)) {}
 LuaInterpreter::~LuaInterpreter() = default;
