@@ -38,8 +38,9 @@ void AppendBytes(std::string* out, std::string_view bytes) {
 
 ByteReader::ParsedVarint ByteReader::ParseVarint(std::string_view bytes) {
   uint64_t value = 0;
-  const size_t bytes_max = std::min(bytes.size(), kVarintBytesMax);
-  for (size_t i = 0; i < bytes_max; ++i) {
+#pragma GCC unroll 10
+  for (size_t i = 0; i < kVarintBytesMax; ++i) {
+    if (i == bytes.size()) break;
     const auto byte = static_cast<uint8_t>(bytes[i]);
     value |= uint64_t{byte & 0x7fU} << (7 * i);
     if (byte >= 0x80) continue;
