@@ -131,7 +131,7 @@ Result<lattice::Excerpt> BeginEdit(EditVerb* edit, std::string_view stored,
 // `only_joins`: what the edit joins is decided already, so it cannot be refused.
 Result<std::string> EncodeEdited(lattice::Excerpt* key, std::string_view stored, bool only_joins,
                                  std::string* patch) {
-  std::optional<std::string> change = EncodePatch(*key, stored);
+  std::optional<std::string> change = EncodePatch(*key, stored, /*names_base=*/patch != nullptr);
   std::string encoded = change ? ApplyOwnPatch(*change, stored) : EncodeRecord(key->ReadAll());
   if (change && patch != nullptr) *patch = *std::move(change);
   if (encoded.size() > kWrittenRecordBytesMax && encoded.size() > stored.size() && !only_joins) {

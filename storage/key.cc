@@ -63,9 +63,11 @@ Result<RecordKey> DecodeKey(std::string_view encoded) {
 }
 
 std::string KeyOfChunk(std::string_view encoded, std::string_view chunk) {
-  std::string key(encoded);
-  key.back() = static_cast<char>(RecordKind::kChunk);
-  return key.append(chunk);
+  std::string key;
+  key.reserve(encoded.size() + chunk.size());
+  key.append(encoded).back() = static_cast<char>(RecordKind::kChunk);
+  key.append(chunk);
+  return key;
 }
 
 std::string KeyBehindChunks(std::string_view encoded) {

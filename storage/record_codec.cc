@@ -227,6 +227,30 @@ class SiblingCursor {
   bool Next(SiblingView* next) {
     return Next([&](const SiblingView& sibling, std::string_view /*bytes*/) { *next = sibling; });
   }
+  // Calls `take(const SiblingView&)` for the usual elements that continue the last sibling's
+  // interval of dots, and returns their bytes. Most of a collection is like that, and needs fewer
+  // checks. Anything else is left to Next. Requires that Next has just passed a sibling with a
+  // field.
+  template <class Take>
+  std::string_view NextUsual(Take take) {
+    Interval dots = walk_.left();
+    std::string_view ahead = rest_;
+    for (; left_ > 0; --left_) {
+      const lattice::UsualSibling usual = lattice::MeasureUsualSibling(ahead);
+      if (usual.bytes == 0 || static_cast<uint8_t>(*ahead.data()) != actor_index_) break;
+      SiblingView sibling = lattice::ViewOfUsual(usual, ahead);
+      if (sibling.field.empty() || usual.counter <= dots.after || usual.counter > dots.last) break;
+      dots.after = usual.counter;
+      sibling.dot.actor = dots.actor;
+      take(sibling);
+      ahead = {ahead.data() + usual.bytes, ahead.size() - usual.bytes};
+    }
+    const std::string_view passed(rest_.data(), ahead.data());
+    if (!passed.empty()) sound_ = walk_.Reach({dots.actor, dots.after});
+    rest_ = ahead;
+    return passed;
+  }
+
   // Past one that has a field, and is known to have so many bytes. False: there is no more.
   bool Skip(size_t bytes) {
     if (left_ == 0) return false;
@@ -291,6 +315,38 @@ template <class Take>
 [[gnu::flatten]] std::optional<std::vector<Mark>> ReadSiblings(const RecordHead& head, Take take) {
   SiblingCursor cursor(head);
   while (cursor.Next(take)) continue;
+  return cursor.End();
+}
+
+// As ReadSiblings, into views.
+[[gnu::flatten]] std::optional<std::vector<Mark>> ViewSiblings(const RecordHead& head,
+                                                               std::vector<SiblingView>* views) {
+  SiblingCursor cursor(head);
+  for (SiblingView next; cursor.Next(&next);) {
+    views->push_back(next);
+    if (next.field.empty()) continue;
+    cursor.NextUsual([&](const SiblingView& usual) { views->push_back(usual); });
+  }
+  return cursor.End();
+}
+
+// Likewise, into the two parts of an excerpt.
+[[gnu::flatten]] std::optional<std::vector<Mark>> ExcerptSiblings(
+    const RecordHead& head, std::vector<Sibling>* read, std::vector<Excerpt::Run>* unread) {
+  SiblingCursor cursor(head);
+  bool has_field = false;
+  const auto take = [&](const SiblingView& sibling, std::string_view bytes) {
+    has_field = !sibling.field.empty();
+    has_field ? Excerpt::Append(sibling.dot, bytes, unread) : sibling.CopyTo(&read->emplace_back());
+  };
+  while (cursor.Next(take)) {
+    if (!has_field) continue;
+    size_t count = 0;
+    const std::string_view more = cursor.NextUsual([&](const SiblingView& /*usual*/) { ++count; });
+    Excerpt::Run& run = unread->back();
+    run.bytes = {run.bytes.data(), run.bytes.size() + more.size()};
+    run.siblings += count;
+  }
   return cursor.End();
 }
 
@@ -503,8 +559,7 @@ Result<RecordView> ViewRecord(std::string_view encoded) {
   if (!head.has_value()) return std::unexpected(head.error());
   std::vector<SiblingView> siblings;
   siblings.reserve(head->siblings);
-  auto marks = ReadSiblings(
-      *head, [&](const SiblingView& sibling, std::string_view) { siblings.push_back(sibling); });
+  auto marks = ViewSiblings(*head, &siblings);
   if (!marks) return Malformed();
   return RecordView{std::move(siblings), *std::move(marks)};
 }
@@ -519,16 +574,14 @@ Result<Excerpt> DecodeExcerpt(std::string_view encoded) {
   if (!head.has_value()) return std::unexpected(head.error());
   std::vector<Sibling> read;
   std::vector<Excerpt::Run> unread;
-  auto marks = ReadSiblings(*head, [&](const SiblingView& sibling, std::string_view bytes) {
-    sibling.field.empty() ? sibling.CopyTo(&read.emplace_back())
-                          : Excerpt::Append(sibling.dot, bytes, &unread);
-  });
+  auto marks = ExcerptSiblings(*head, &read, &unread);
   if (!marks) return Malformed();
   return Excerpt(*Record::FromParts(std::move(head->context), std::move(read), *std::move(marks)),
                  std::move(unread));
 }
 
-std::optional<std::string> EncodePatch(const Excerpt& excerpt, std::string_view encoded) {
+std::optional<std::string> EncodePatch(const Excerpt& excerpt, std::string_view encoded,
+                                       bool names_base) {
   if (excerpt.whole()) return std::nullopt;
   const CausalContext& context = excerpt.record().context();
   const uint8_t format = FormatFor(context, false);
@@ -537,7 +590,7 @@ std::optional<std::string> EncodePatch(const Excerpt& excerpt, std::string_view 
   size_t siblings = read.size();
   for (const Excerpt::Run& run : excerpt.unread()) siblings += run.siblings;
 
-  PatchWriter patch(encoded);
+  PatchWriter patch(encoded, names_base ? RecordDigest(encoded) : Digest());
   std::string fresh;
   fresh.reserve(context.intervals().size() * kIntervalBytesUsual + BytesMaxOf(read));
   AppendRecordHead(&fresh, format, context, siblings);

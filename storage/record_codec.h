@@ -52,8 +52,10 @@ struct RecordView {
 };
 [[nodiscard]] Result<RecordView> ViewRecord(std::string_view encoded);
 // The patch (storage/record_patch.h) that makes of `encoded` what an excerpt of it has become.
-// nullopt: nothing of it can stay as it is.
-std::optional<std::string> EncodePatch(const lattice::Excerpt& excerpt, std::string_view encoded);
+// nullopt: nothing of it can stay as it is. Without `names_base`, which saves hashing the record,
+// only ApplyOwnPatch accepts the patch.
+std::optional<std::string> EncodePatch(const lattice::Excerpt& excerpt, std::string_view encoded,
+                                       bool names_base = true);
 
 // Nearly every write follows what is stored, and to see that takes no decoding.
 struct Succession {

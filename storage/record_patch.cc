@@ -74,11 +74,12 @@ class PatchedRecord {
 
 }  // namespace
 
-PatchWriter::PatchWriter(std::string_view base) : at_(base.data()) {
+PatchWriter::PatchWriter(std::string_view base) : PatchWriter(base, RecordDigest(base)) {}
+
+PatchWriter::PatchWriter(std::string_view base, Digest digest) : at_(base.data()) {
   constexpr size_t kBytesUsual = 127;
   patch_.reserve(kBytesUsual);
   patch_.push_back(kPatchFormat);
-  const Digest digest = RecordDigest(base);
   AppendU64(&patch_, digest.high);
   AppendU64(&patch_, digest.low);
 }

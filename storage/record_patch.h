@@ -32,6 +32,8 @@ class PatchWriter {
  public:
   // Borrows the base.
   explicit PatchWriter(std::string_view base);
+  // The patch names its base by `digest`.
+  PatchWriter(std::string_view base, Digest digest);
 
   // Requires that `kept` lies in the base, behind what was kept before.
   void Add(std::string_view fresh, std::string_view kept);

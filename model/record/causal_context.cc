@@ -1,6 +1,7 @@
 #include "model/record/causal_context.h"
 
 #include <algorithm>
+#include <bit>
 #include <limits>
 
 #include "base/check.h"
@@ -95,24 +96,27 @@ void CausalContext::Join(const CausalContext& other) {
 
 void CausalContext::AppendTo(std::string* out) const {
   size_t actors = 0;
+  // A tight bound, because callers reserve only what a usual context takes.
+  size_t bytes_max = 0;
   for (size_t i = 0; i < intervals_.size(); ++i) {
     actors += i == 0 || intervals_[i].actor != intervals_[i - 1].actor;
+    bytes_max += VarintBytes(intervals_[i].after) + VarintBytes(intervals_[i].last);
   }
-  AppendVarint(out, actors);
-  for (auto begin = intervals_.begin(); begin != intervals_.end();) {
-    const auto end = std::find_if(begin, intervals_.end(), [&](const Interval& interval) {
-      return interval.actor != begin->actor;
-    });
-    AppendBigEndian64(out, begin->actor.high);
-    AppendBigEndian64(out, begin->actor.low);
-    AppendVarint(out, static_cast<uint64_t>(end - begin));
-    uint64_t position = 0;
-    for (; begin != end; ++begin) {
-      AppendVarint(out, begin->after - position);
-      AppendVarint(out, begin->last - begin->after);
-      position = begin->last;
+  bytes_max += actors * sizeof(ActorId) + (1 + actors) * VarintBytes(intervals_.size());
+  AppendAtMost(out, bytes_max, [&](ByteWriter* writer) {
+    writer->Varint(actors);
+    for (auto begin = intervals_.begin(), end = begin; begin != intervals_.end();) {
+      while (end != intervals_.end() && end->actor == begin->actor) ++end;
+      writer->U64(std::byteswap(begin->actor.high));
+      writer->U64(std::byteswap(begin->actor.low));
+      writer->Varint(static_cast<uint64_t>(end - begin));
+      for (uint64_t position = 0; begin != end; ++begin) {
+        writer->Varint(begin->after - position);
+        writer->Varint(begin->last - begin->after);
+        position = begin->last;
+      }
     }
-  }
+  });
 }
 
 Result<CausalContext> CausalContext::ReadFrom(ByteReader* reader) {

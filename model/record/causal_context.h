@@ -78,6 +78,9 @@ class DotWalk {
     return true;
   }
 
+  // The dots behind the last one in its interval. Reach accepts any of them.
+  const Interval& left() const { return left_; }
+
  private:
   Interval left_;  // of the interval that the last dot was in
   std::span<const Interval> ahead_;

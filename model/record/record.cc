@@ -106,6 +106,7 @@ void Record::Edit(const Author& author, std::span<const size_t> dropped,
   }
   if (added.empty()) return;
   Extend(author, added.front().dot.counter, added.back().dot.counter);
+  if (siblings_.empty()) return siblings_.swap(added);
   const auto place = std::ranges::lower_bound(siblings_, added.front().dot, {}, &Sibling::dot);
   siblings_.insert(place, std::make_move_iterator(added.begin()),
                    std::make_move_iterator(added.end()));

@@ -102,6 +102,19 @@ struct UsualSibling {
   return {chain + 1, value, field, counter};
 }
 
+// Of the usual sibling that `bytes` begins with, without its actor.
+[[gnu::always_inline]] inline SiblingView ViewOfUsual(const UsualSibling& usual,
+                                                      std::string_view bytes) {
+  const char* const at = bytes.data();
+  uint64_t timestamp = 0;
+  std::memcpy(&timestamp, at + usual.value - 2 - sizeof(timestamp), sizeof(timestamp));
+  return {.dot = {{}, usual.counter},
+          .timestamp = {timestamp},
+          .expires_at = Sibling::kNever,
+          .value = {at + usual.value, usual.field - 1 - usual.value},
+          .field = {at + usual.field, usual.bytes - 1 - usual.field}};
+}
+
 // Calls `take(size_t bytes, uint64_t actor_index, SiblingView)` with the members of what
 // ParseAnySibling returns. A result that both ways shared would pass through memory.
 template <class Take>
@@ -112,15 +125,8 @@ template <class Take>
     const ParsedSibling any = ParseAnySibling(bytes, has_fields);
     return take(any.bytes, any.actor_index, any.view);
   }
-  const char* const at = bytes.data();
-  uint64_t timestamp = 0;
-  std::memcpy(&timestamp, at + usual.value - 2 - sizeof(timestamp), sizeof(timestamp));
-  return take(usual.bytes, uint64_t{static_cast<uint8_t>(at[0])},
-              SiblingView{.dot = {{}, usual.counter},
-                          .timestamp = {timestamp},
-                          .expires_at = Sibling::kNever,
-                          .value = {at + usual.value, usual.field - 1 - usual.value},
-                          .field = {at + usual.field, usual.bytes - 1 - usual.field}});
+  return take(usual.bytes, uint64_t{static_cast<uint8_t>(*bytes.data())},
+              ViewOfUsual(usual, bytes));
 }
 
 inline ParsedSibling ParseSibling(std::string_view bytes, bool has_fields) {

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
+#include "base/short_less.h"
 #include "storage/key.h"
 #include "storage/lifetime.h"
 
@@ -30,7 +31,8 @@ std::optional<size_t> IndexOfBucket(const std::vector<CensusSettings::Bucket>& b
                                     std::string_view name) {
   // Usually the first, which is Redis's database 0.
   if (!buckets.empty() && buckets.front().name == name) return 0;
-  const auto found = std::ranges::lower_bound(buckets, name, {}, &CensusSettings::Bucket::name);
+  const auto found =
+      std::ranges::lower_bound(buckets, name, ShortLess(), &CensusSettings::Bucket::name);
   if (found == buckets.end() || found->name != name) return std::nullopt;
   return static_cast<size_t>(found - buckets.begin());
 }

@@ -92,10 +92,12 @@ std::string EncodeLogRow(const LogRow& row) {
   encoded.reserve(encoded.size() + kVarintBytesMax + value_bytes);
   AppendVarint(&encoded, value_bytes);
   encoded += head;
-  for (const auto& [key, record] : row.changes) {
-    AppendBytes(&encoded, key);
-    AppendBytes(&encoded, record);
-  }
+  AppendAtMost(&encoded, value_bytes - head.size(), [&](ByteWriter* writer) {
+    for (const auto& [key, record] : row.changes) {
+      writer->Bytes(key);
+      writer->Bytes(record);
+    }
+  });
   return encoded;
 }
 

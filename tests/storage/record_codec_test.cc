@@ -10,6 +10,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/bytes.h"
+#include "model/types/chunks/chunk_summary.h"
 #include "storage/voted/voted.h"
 #include "tests/model/record/generators.h"
 
@@ -108,6 +109,52 @@ RC_GTEST_PROP(RecordCodec, AcceptsNoBytesThatItWouldNotHaveWritten, (const Recor
       RC_ASSERT(DecodeExcerpt(changed).has_value() == sound);
     }
   }
+}
+
+// Runs of usual elements, which end at another actor, a gap in the dots, and each unusual sibling.
+Record CollectionWithEveryKindOfSibling() {
+  Record record;
+  for (const ActorId actor : {Actor(1), Actor(2)}) {
+    for (uint64_t counter = 120; counter < 140; ++counter) {
+      if (counter == 123) continue;
+      std::vector<Sibling> added(1);
+      added[0].dot = {actor, counter};
+      if (counter != 126) added[0].field = "hfield" + std::to_string(actor.low * counter);
+      if (counter == 130) added[0].expires_at = WallTime(std::chrono::seconds(1));
+      if (counter == 133) added[0].chain = counter;
+      if (counter == 136) added[0].value.resize(128);
+      record.Edit({actor, {.begin = counter}}, {}, std::move(added));
+    }
+  }
+  return record;
+}
+
+TEST(RecordCodec, ExcerptsViewsAndSummariesOfACollectionAgreeWithDecodingWhateverBitIsChanged) {
+  const std::string encoded = EncodeRecord(CollectionWithEveryKindOfSibling());
+  size_t accepted = 0;
+  for (size_t bit = 8; bit < 8 * encoded.size(); ++bit) {
+    std::string changed = encoded;
+    changed[bit / 8] = static_cast<char>(changed[bit / 8] ^ (1 << bit % 8));
+    const Result<Record> record = DecodeRecord(changed);
+    Result<lattice::Excerpt> excerpt = DecodeExcerpt(changed);
+    const Result<RecordView> view = ViewRecord(changed);
+    ASSERT_EQ(excerpt.has_value(), record.has_value()) << bit;
+    ASSERT_EQ(view.has_value(), record.has_value()) << bit;
+    if (!record) continue;
+    ++accepted;
+    size_t counted = excerpt->record().siblings().size();
+    for (const auto& run : excerpt->unread()) counted += run.siblings;
+    ASSERT_EQ(counted, record->siblings().size()) << bit;
+    ASSERT_TRUE(excerpt->ReadAll() == *record) << bit;
+    std::vector<Sibling> viewed;
+    for (const auto& sibling : view->siblings) sibling.CopyTo(&viewed.emplace_back());
+    ASSERT_TRUE(viewed == record->siblings()) << bit;
+    // Some changes give two siblings the same field.
+    ASSERT_TRUE(types::SummaryOf(view->siblings, view->marks).contents ==
+                types::ContentsOf(viewed, WallTime::min()))
+        << bit;
+  }
+  EXPECT_GT(accepted, encoded.size());
 }
 
 // A replica that stores what it was sent, since it follows what it has, stores what joining both
