@@ -16,6 +16,7 @@
 
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
+#include "base/short_less.h"
 #include "base/status.h"
 #include "node/bucket_regions.h"
 #include "node/caches/eviction_policy.h"
@@ -196,7 +197,7 @@ class BucketTable {
   static bool HasHome(std::string_view bucket, const BucketProperties& properties);
   const BucketProperties& Find(std::string_view bucket) const;
   const BucketProperties& defaults() const { return default_; }
-  const std::map<std::string, BucketProperties, std::less<>>& named() const { return named_; }
+  const std::map<std::string, BucketProperties, ShortLess>& named() const { return named_; }
   // The numbers of replicas count from the layout `since` on. Before it these buckets had others;
   // by the empty name, all that had no properties of their own. Some of them had other `regions`
   // too.
@@ -270,7 +271,7 @@ class BucketTable {
   bool uses_regions_ = false;
   BucketProperties default_;
   BucketProperties database_;  // what the other Redis databases inherit from kRedisBucket
-  std::map<std::string, BucketProperties, std::less<>> named_;
+  std::map<std::string, BucketProperties, ShortLess> named_;
   // By suffix, one for each linearizable bucket, with its replicas.
   std::map<std::string, BucketProperties, std::less<>> transactions_of_;
   BucketProperties transactions_{.consistency = Consistency::kLinearizable};

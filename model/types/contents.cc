@@ -57,7 +57,7 @@ class Fields {
 };
 
 template <class Sibling>
-Contents CountContents(std::span<const Sibling> siblings, WallTime now) {
+Contents CountContents(std::span<const Sibling> siblings, WallTime now, bool has_distinct_names) {
   Contents contents;
   const auto count = [&](const Field<Sibling>& field) {
     const auto& [first, base] = field;
@@ -71,18 +71,23 @@ Contents CountContents(std::span<const Sibling> siblings, WallTime now) {
     }
   };
   Fields<Sibling> fields(siblings.size());
+  const auto take_of_stream = [&](const Sibling& sibling) {
+    if (IsStreamConsumer(sibling.field)) return;
+    contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
+    if (!IsStreamEntry(sibling.field)) return fields.Take(sibling);
+    count({.first = &sibling, .base = sibling.chain == 0 ? &sibling : nullptr});
+  };
   for (const Sibling& sibling : siblings) {
-    if (!IsElementField(sibling.field)) continue;
     const Type type = CollectionOf(sibling.field);
-    const bool is_consumer = type == Type::kNone && IsStreamConsumer(sibling.field);
-    if (type == Type::kNone && !is_consumer) {
-      contents.last_entry = std::max(contents.last_entry, IdOfEntry(sibling.field));
-    }
-    if (type == Type::kList || IsStreamEntry(sibling.field)) {
-      // Each sibling is an element, even if another one has the same field.
-      count({.first = &sibling, .base = sibling.chain == 0 ? &sibling : nullptr});
-    } else if (!is_consumer) {
+    if (type == Type::kNone) {
+      if (!IsElementField(sibling.field)) continue;
+      take_of_stream(sibling);
+    } else if (type != Type::kList && !has_distinct_names) {
       fields.Take(sibling);
+    } else if (sibling.chain != 0 || sibling.expires_at > now) {
+      // Each sibling of a list is an element, even if another one has the same field.
+      ++contents.counts[type];
+      if (sibling.chain == 0) contents.until = std::min(contents.until, sibling.expires_at);
     }
     ++contents.siblings;
     contents.bytes += kBytesAroundSibling + sibling.field.size() + sibling.value.size();
@@ -168,7 +173,7 @@ void Contents::Add(const Contents& more) {
   siblings += more.siblings;
   bytes += more.bytes;
   state += more.state;
-  pending.Add(more.pending);
+  if (!more.pending.empty()) pending.Add(more.pending);
 }
 
 void Contents::Subtract(const Contents& less) {
@@ -178,15 +183,19 @@ void Contents::Subtract(const Contents& less) {
   siblings -= std::min(siblings, less.siblings);
   bytes -= std::min(bytes, less.bytes);
   state -= less.state;
-  pending.Subtract(less.pending);
+  if (!less.pending.empty()) pending.Subtract(less.pending);
 }
 
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now) {
-  return CountContents(siblings, now);
+  // Most commands see one element and the key's expiry.
+  const bool are_distinct =
+      siblings.size() < 2 || (siblings.size() == 2 && siblings[0].field != siblings[1].field);
+  return CountContents(siblings, now, are_distinct);
 }
 
-Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now) {
-  return CountContents(siblings, now);
+Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now,
+                         bool has_distinct_names) {
+  return CountContents(siblings, now, has_distinct_names);
 }
 
 }  // namespace eddy::types

@@ -87,7 +87,10 @@ struct Contents {
 // Of the elements of hashes, sets, sorted sets and lists, and the entries, pending entries and
 // consumers of streams, among them.
 Contents ContentsOf(std::span<const lattice::Sibling> siblings, WallTime now);
-Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now);
+// `has_distinct_names`: the caller knows that no element of a hash, set or sorted set has several
+// siblings, which saves grouping them.
+Contents ContentsOfViews(std::span<const lattice::SiblingView> siblings, WallTime now,
+                         bool has_distinct_names);
 
 // What a sibling adds to `state`.
 uint64_t StateOf(const lattice::Dot& dot);

@@ -28,6 +28,9 @@ constexpr auto kTags = std::to_array<std::pair<char, Type>>({{'h', Type::kHash},
                                                              {'l', Type::kList},
                                                              {'p', Type::kHyperLogLog},
                                                              {'x', Type::kStream}});
+// So few elements are searched without a table. A string has one, and so have most views of a large
+// collection.
+constexpr size_t kSearchedElementsMax = 4;
 // Until it has a dot.
 constexpr uint64_t kNewChain = UINT64_MAX;
 // Far longer than any write can be in flight.
@@ -45,7 +48,8 @@ std::string FieldOf(Type type, std::string_view name) {
   if (type == Type::kString) return field;
   field.reserve(name.size() + 1);
   field.push_back(TagOf(type));
-  return field.append(name);
+  field.append(name);
+  return field;
 }
 
 // What a value counts as when something is added to it; nullopt: it is no number.
@@ -188,7 +192,9 @@ void Elements::FindType(std::span<const bool> empty) {
 void Elements::ReadElements(char tag) {
   const std::vector<Sibling>& siblings = record_.siblings();
   next_.assign(siblings.size(), kNone);
-  if (tag != 'l') slots_.assign(std::bit_ceil(4 * siblings.size() + 4), 0);
+  if (tag != 'l' && siblings.size() > kSearchedElementsMax) {
+    slots_.assign(std::bit_ceil(4 * siblings.size() + 4), 0);
+  }
   uint32_t named = 0;
   // Backwards, so that siblings of one field are in the order of their dots.
   for (size_t place = siblings.size(); place-- > 0;) {
@@ -203,13 +209,16 @@ void Elements::ReadElements(char tag) {
       continue;
     }
     const std::string_view name = std::string_view(sibling.field).substr(tag == '\0' ? 0 : 1);
-    if (tag != 'l') {
+    if (!slots_.empty()) {
       uint32_t& slot = slots_[SlotOf(name)];
       if (slot != 0) {
         next_[place] = std::exchange(elements_[slot - 1].place, place);
         continue;
       }
       slot = ++named;
+    } else if (Element* const known = Seek(name)) {
+      next_[place] = std::exchange(known->place, place);
+      continue;
     }
     Element& element = elements_.emplace_back();
     element.name = name;
@@ -317,11 +326,19 @@ size_t Elements::SlotOf(std::string_view name) const {
 }
 
 Elements::Element* Elements::Seek(std::string_view name) const {
-  const uint32_t found = slots_.empty() ? 0 : slots_[SlotOf(name)];
+  if (type_ == Type::kList) return nullptr;
+  if (slots_.empty()) {
+    for (const Element& element : elements_) {
+      if (element.name == name) return const_cast<Element*>(&element);
+    }
+    return nullptr;
+  }
+  const uint32_t found = slots_[SlotOf(name)];
   return found == 0 ? nullptr : const_cast<Element*>(&elements_[found - 1]);
 }
 
 void Elements::Index(size_t element) {
+  if (slots_.empty() && element < kSearchedElementsMax) return;
   if (2 * elements_.size() >= slots_.size()) {
     slots_.assign(std::max<size_t>(16, 2 * slots_.size()), 0);
     for (size_t i = 0; i < element; ++i) Index(i);
@@ -437,7 +454,7 @@ void Elements::Begin(Type type) {
 }
 
 Elements::Element& Elements::Make(std::string_view name) {
-  if (Element* const known = type_ == Type::kList ? nullptr : Seek(name)) {
+  if (Element* const known = Seek(name)) {
     if (!known->gone) return *known;
     const std::string_view same = known->name;
     *known = Element();

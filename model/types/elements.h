@@ -268,9 +268,10 @@ class Elements {
   std::pmr::monotonic_buffer_resource arena_{room_.data(), room_.size()};
   std::pmr::deque<Element> elements_{&arena_};
   size_t size_ = 0;
-  std::pmr::vector<size_t> next_{&arena_};     // by place: the next sibling of the same field
-  std::pmr::vector<uint32_t> slots_{&arena_};  // by the hash of a name: the element, counted from 1
-  std::pmr::vector<size_t> hidden_{&arena_};   // places
+  std::pmr::vector<size_t> next_{&arena_};  // by place: the next sibling of the same field
+  // By the hash of a name: the element, counted from 1. Empty for a list, and for a few elements.
+  std::pmr::vector<uint32_t> slots_{&arena_};
+  std::pmr::vector<size_t> hidden_{&arena_};    // places
   std::pmr::vector<size_t> expiries_{&arena_};  // places
   std::pmr::vector<StreamRange> asked_for_{&arena_};
   std::vector<PendingRange> asked_for_pending_;

@@ -58,17 +58,22 @@ void Overlay::PrepareLoad(std::string_view key, size_t words) {
 }
 
 std::string Overlay::Run(std::string_view key, std::string_view packed_words) {
-  if (!refusal_.empty()) return ErrorReply(refusal_);
   const auto words = UnpackWords(packed_words);
   CHECK(words.has_value());
-  const Manner manner = MannerOf(*words);
+  return Run(key, packed_words, *words);
+}
+
+std::string Overlay::Run(std::string_view key, std::string_view packed_words,
+                         std::span<const std::string_view> words) {
+  if (!refusal_.empty()) return ErrorReply(refusal_);
+  const Manner manner = MannerOf(words);
   grows_ |= manner == Manner::kGrows;
-  if (enlarge_ && words->front() == "EDDY.LOAD") PrepareLoad(key, words->size());
+  if (enlarge_ && words.front() == "EDDY.LOAD") PrepareLoad(key, words.size());
   const auto large = large_.find(key);
   const bool is_large = large != large_.end();
   if (is_large && manner == Manner::kGrows) added_bytes_ += std::ssize(packed_words);
-  std::string reply = is_large ? RunOnLarge(key, large->second, *words)
-                               : RunOnSmall(key, *words, packed_words, manner);
+  std::string reply = is_large ? RunOnLarge(key, large->second, words)
+                               : RunOnSmall(key, words, packed_words, manner);
   if (std::cmp_greater(added_bytes_, added_bytes_max_) || edits_bytes_ > added_bytes_max_) {
     TakeBack();
     refusal_ = fmt::format(

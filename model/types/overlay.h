@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/short_less.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
@@ -25,7 +26,7 @@ namespace eddy::types {
 
 class Overlay {
  public:
-  using Records = std::map<std::string, lattice::Record, std::less<>>;
+  using Records = std::map<std::string, lattice::Record, ShortLess>;
 
   struct Edit {
     std::string key;
@@ -71,6 +72,9 @@ class Overlay {
   // (model/types/command.h). A key that was not given is noted as lacking, and is absent unless
   // there is a guess for it.
   std::string Run(std::string_view key, std::string_view packed_words);
+  // The same, for a caller that has unpacked the words already.
+  std::string Run(std::string_view key, std::string_view packed_words,
+                  std::span<const std::string_view> words);
 
   // For a caller that can delete all keys of the database at once.
   void AllowFlush() { may_flush_ = true; }
@@ -129,7 +133,7 @@ class Overlay {
   Guess guess_;
   GuessChunks guess_chunks_;
   Enlarge enlarge_;
-  std::map<std::string_view, Used> used_;  // by key, of `records_`
+  std::map<std::string_view, Used, ShortLess> used_;  // by key, of `records_`
   std::map<std::string, ChunkedKey*, std::less<>> large_;
   EditTerms terms_;
   Random random_;

@@ -178,8 +178,9 @@ bool EditQueue::PassOn(const std::string& key) {
 const Coordination* EditQueue::Release(const std::string& key) {
   const auto found = waiting_.find(key);
   found->second.held = false;
+  const bool has_edits = !found->second.served.empty() || !found->second.later.empty();
   Serve(found);
-  return Next(key);
+  return has_edits ? Next(key) : nullptr;
 }
 
 void EditQueue::SetAside(const std::string& key, Edit edit) {

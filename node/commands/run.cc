@@ -7,6 +7,8 @@
 
 #include <fmt/core.h>
 
+#include "base/check.h"
+#include "base/hash.h"
 #include "base/limits.h"
 #include "ring/token.h"
 #include "storage/key.h"
@@ -60,10 +62,15 @@ std::string Run::Encode(std::string_view client_key) const {
   return storage::EncodeKey({token.value, coordination_.bucket, client_key});
 }
 
+size_t Run::PlaceOf(std::string_view client_key, uint64_t hash) const {
+  return places_.Find(hash, [&](size_t place) { return keys_[place].client_key == client_key; });
+}
+
 Status Run::AddKey(std::string_view client_key) {
   if (Status ok = CheckKey(coordination_.bucket, client_key); !ok) return ok;
+  const uint64_t hash = Hash64(client_key);
+  if (PlaceOf(client_key, hash) != HashIndex::kAbsent) return {};
   std::string key = Encode(client_key);
-  if (places_.contains(key)) return {};
   if (keys_.size() >= keys_max()) {
     return Fail(Code::kTooLarge,
                 fmt::format("a transaction or script has {} keys at most", keys_max()));
@@ -72,7 +79,7 @@ Status Run::AddKey(std::string_view client_key) {
       ring::SlotOf(ring::Token{storage::TokenOfKey(coordination_.key)})) {
     return Fail(Code::kInvalidArgument, std::string(kCrossSlot), Reason::kCrossSlot);
   }
-  places_.emplace(key, keys_.size());
+  places_.Add(hash, keys_.size());
   keys_.push_back({.client_key = std::string(client_key), .key = std::move(key)});
   return {};
 }
@@ -81,21 +88,23 @@ void Run::TakeRequestsOf(Run* other) {
   coordination_.deadline = std::min(coordination_.deadline, other->coordination_.deadline);
   std::ranges::move(other->requests, std::back_inserter(requests));
   for (Key& key : other->keys_) {
-    if (places_.try_emplace(key.key, keys_.size()).second) keys_.push_back(std::move(key));
+    const uint64_t hash = Hash64(key.client_key);
+    if (PlaceOf(key.client_key, hash) != HashIndex::kAbsent) continue;
+    places_.Add(hash, keys_.size());
+    keys_.push_back(std::move(key));
   }
 }
 
 Run::Key& Run::KeyOf(std::string_view encoded) {
-  return keys_[places_.at(storage::KeyWithoutChunk(encoded))];
+  const auto decoded = storage::DecodeKey(encoded);
+  CHECK(decoded.has_value());
+  return KeyNamed(decoded->key);
 }
 
 Run::Key& Run::KeyNamed(std::string_view client_key) {
-  // Comparing so many names costs less than encoding one.
-  constexpr size_t kSearchedKeysMax = 24;
-  for (Key& key : std::span(keys_).first(keys_.size() <= kSearchedKeysMax ? keys_.size() : 1)) {
-    if (key.client_key == client_key) return key;
-  }
-  return keys_[places_.at(Encode(client_key))];
+  const size_t place = PlaceOf(client_key, Hash64(client_key));
+  CHECK(place != HashIndex::kAbsent);
+  return keys_[place];
 }
 
 Coordination Run::For(const Key& key) const {
@@ -108,7 +117,9 @@ Coordination Run::For(const Key& key) const {
 }
 
 bool Run::Opened(OpenedKey&& opened) {
-  Key& key = keys_[places_.at(opened.key)];
+  // Keys that are in memory are opened in their order.
+  const bool is_next = held_ < keys_.size() && keys_[held_].key == opened.key;
+  Key& key = is_next ? keys_[held_] : KeyOf(opened.key);
   key.held = true;
   held_bytes_ += opened.record.size();
   if (held_bytes_ > record_bytes_max && held_ > 0) {

@@ -13,10 +13,11 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "base/hash_index.h"
+#include "base/short_less.h"
 #include "model/types/chunks/chunked_key.h"
 #include "node/commands/edit_queue.h"
 #include "node/commands/key_writer.h"
@@ -41,7 +42,7 @@ inline Error KeyIsBeingRestored() {
 
 // A key with chunks (model/types/chunks/chunks.h), as far as a run has read and changed it.
 struct LargeKey {
-  using Records = std::map<std::string, std::string, std::less<>>;  // encoded, by chunk
+  using Records = std::map<std::string, std::string, ShortLess>;  // encoded, by chunk
 
   types::ChunkBook* book = nullptr;  // null: the run only looks up elements by name
   std::optional<types::ChunkedKey> chunked = {};
@@ -151,7 +152,10 @@ class Run {
 
   // kInvalidArgument for a key of another hash slot, kTooLarge for too many. Ignores a known key.
   Status AddKey(std::string_view client_key);
-  void ReserveKeys(size_t more) { keys_.reserve(keys_.size() + more); }
+  void ReserveKeys(size_t more) {
+    keys_.reserve(keys_.size() + more);
+    places_.Reserve(keys_.size() + more);
+  }
   // Takes over the requests and keys of a run with the same first key, and its deadline if that is
   // earlier. Requires that neither has opened a key.
   void TakeRequestsOf(Run* other);
@@ -196,17 +200,14 @@ class Run {
  private:
   static constexpr size_t kKeysMax = 50'000;
 
-  struct KeyHash {
-    size_t operator()(const std::string& key) const { return storage::HashOfKey(key); }
-  };
-
+  // In keys_, or HashIndex::kAbsent.
+  size_t PlaceOf(std::string_view client_key, uint64_t hash) const;
   std::string Encode(std::string_view client_key) const;
 
   Coordination coordination_;
   Commit* commit_;
   std::vector<Key> keys_;
-  // In keys_, by encoded key.
-  std::unordered_map<std::string, size_t, KeyHash> places_;  // lookup only
+  HashIndex places_;  // in keys_, by Hash64 of the client key
   size_t held_ = 0;
   size_t held_bytes_ = 0;
   std::optional<Error> error_;

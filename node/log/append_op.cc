@@ -7,15 +7,37 @@
 
 #include "node/requests/batch_write.h"
 #include "node/requests/inbox.h"
+#include "storage/key.h"
 #include "storage/log/last_log_row.h"
 #include "storage/log/log_row.h"
 #include "storage/record_codec.h"
 
 namespace eddy::node {
 
+namespace {
+
+// Moves each row only once. A key begins with its token, which decides most comparisons.
+std::vector<AppendOp::Row> RowsSortedByKey(std::vector<AppendOp::Row> rows) {
+  if (std::ranges::is_sorted(rows, {}, &AppendOp::Row::key)) return rows;
+  using TokenAndRow = std::pair<uint64_t, AppendOp::Row*>;
+  std::vector<TokenAndRow> order;
+  order.reserve(rows.size());
+  for (AppendOp::Row& row : rows) order.emplace_back(storage::TokenOfKey(row.key), &row);
+  std::ranges::sort(order, [](const TokenAndRow& a, const TokenAndRow& b) {
+    return a.first != b.first ? a.first < b.first : a.second->key < b.second->key;
+  });
+  std::vector<AppendOp::Row> sorted;
+  sorted.reserve(rows.size());
+  for (const auto& [token, row] : order) sorted.push_back(std::move(*row));
+  return sorted;
+}
+
+}  // namespace
+
 AppendOp::AppendOp(Terms terms, std::vector<Row> rows)
-    : terms_(std::move(terms)), rows_(std::move(rows)), awaited_(placement().replicas.size()) {
-  std::ranges::sort(rows_, {}, &Row::key);
+    : terms_(std::move(terms)),
+      rows_(RowsSortedByKey(std::move(rows))),
+      awaited_(placement().replicas.size()) {
   for (const std::vector<Row>* each : {&rows_, &terms_.backlog}) {
     for (const Row& row : *each) bytes_ += row.key.size() + row.record.size();
   }
@@ -87,6 +109,7 @@ void AppendOp::Ask(OpContext& context, PlaceMask places) {
 void AppendOp::Send(OpContext& context, PlaceMask places, Form form) {
   if (places == 0) return;
   std::vector<const Row*> rows;
+  rows.reserve(rows_.size() + terms_.backlog.size());
   for (const Row& row : rows_) rows.push_back(&row);
   if ((places & terms_.behind) != 0) {
     for (const Row& row : terms_.backlog) rows.push_back(&row);
@@ -114,6 +137,7 @@ void AppendOp::Send(OpContext& context, PlaceMask places, Form form) {
                         .durability = static_cast<uint8_t>(terms_.durability),
                         .budget = context.Left(terms_.deadline),
                         .uses_reserve = true});
+    if (bytes_ <= BatchWrite::kMessageBytesMax) messages.back().more.reserve(rows.size() - 1);
     bytes = row.key.size() + record.size();
   }
   for (const PeerIndex peer : peers) awaited_[placement().PlaceOf(peer)] = messages.size();

@@ -3,14 +3,16 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
+#include <cstdint>
+#include <memory>
 #include <ranges>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/hash.h"
+#include "base/hash_index.h"
 
 namespace eddy::node {
 
@@ -29,36 +31,39 @@ class ChangedRecords {
   ChangedRecords(ChangedRecords&&) = default;
   ChangedRecords& operator=(ChangedRecords&&) = default;
 
-  // The change of the encoded key. Only a new one takes `before`.
-  Change& Add(std::string key, std::string before) {
-    const auto [change, is_new] = by_key_.try_emplace(std::move(key));
-    if (is_new) in_order_.emplace_back(&*change)->second.other = std::move(before);
-    return change->second;
+  // Not the key's token, which the chunks of a collection share.
+  static uint64_t HashOf(std::string_view key) { return Hash64(key); }
+
+  // The change of the encoded key, which keeps its address. Only a new one takes `before`.
+  Change& Add(std::string&& key, std::string&& before) {
+    const uint64_t hash = HashOf(key);
+    if (Change* const known = Seek(key, hash)) return *known;
+    index_.Add(hash, in_order_.size());
+    Entry& entry = *in_order_.emplace_back(std::make_unique<Entry>(std::move(key), Change()));
+    entry.second.other = std::move(before);
+    return entry.second;
   }
   // Null: the key has none.
-  const Change* Find(std::string_view key) const {
-    if (empty()) return nullptr;
-    const auto change = by_key_.find(key);
-    return change == by_key_.end() ? nullptr : &change->second;
-  }
+  const Change* Find(std::string_view key) const { return Seek(key, HashOf(key)); }
+  const Change* Find(std::string_view key, uint64_t hash) const { return Seek(key, hash); }
   // Pairs of key and change, in the order in which the keys were first added.
   auto All() const {
-    return std::views::transform(in_order_, [](auto* change) -> auto& { return *change; });
+    return std::views::transform(in_order_, [](const auto& change) -> auto& { return *change; });
   }
 
   size_t size() const { return in_order_.size(); }
   bool empty() const { return in_order_.empty(); }
 
  private:
-  // Not the key's token, which the chunks of a collection share.
-  struct KeyHash {
-    using is_transparent = void;
-    size_t operator()(std::string_view key) const { return Hash64(key); }
-  };
-  using ByKey = std::unordered_map<std::string, Change, KeyHash, std::equal_to<>>;  // lookup only
+  using Entry = std::pair<const std::string, Change>;
 
-  ByKey by_key_;
-  std::vector<ByKey::value_type*> in_order_;
+  Change* Seek(std::string_view key, uint64_t hash) const {
+    const size_t found = index_.Find(hash, [&](size_t at) { return in_order_[at]->first == key; });
+    return found == HashIndex::kAbsent ? nullptr : &in_order_[found]->second;
+  }
+
+  std::vector<std::unique_ptr<Entry>> in_order_;
+  HashIndex index_;
 };
 
 }  // namespace eddy::node

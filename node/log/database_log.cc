@@ -105,8 +105,11 @@ bool DatabaseLog::MayRead(OpContext& context, const Coordination& read, uint64_t
 }
 
 const std::string* DatabaseLog::Unapplied(std::string_view key) const {
+  std::optional<uint64_t> hash;
   const auto find = [&](const LogEntry& entry) -> const std::string* {
-    const ChangedRecords::Change* const change = entry.changes.Find(key);
+    if (entry.changes.empty()) return nullptr;
+    if (!hash) hash = ChangedRecords::HashOf(key);
+    const ChangedRecords::Change* const change = entry.changes.Find(key, *hash);
     return change == nullptr ? nullptr : &change->record;
   };
   for (const LogEntry& entry : std::views::reverse(open_)) {
@@ -482,6 +485,7 @@ std::string DatabaseLog::NextRow(const LogEntry& entry, uint64_t last_entry) {
   row.clearings = cleared;
   row.pages = pages_.ForRow();
   pages_.NoteVote(last_entry);
+  row.changes.reserve(decided_.changes.size() + entry.changes.size());
   decided_.AppendTo(&row);
   entry.AppendTo(&row);
   row_has_changes_ = !row.changes.empty();

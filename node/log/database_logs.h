@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/short_less.h"
 #include "node/leadership.h"
 #include "node/log/database_log.h"
 #include "node/log/key_events.h"
@@ -48,7 +49,7 @@ class DatabaseLogs {
   WallTime TimeFor(const OpContext& context, const Coordination& command) {
     return command.logged ? Of(command.bucket).TimeAt(context.now.wall) : context.now.wall;
   }
-  std::map<std::string, DatabaseLog, std::less<>>& all() { return logs_; }
+  std::map<std::string, DatabaseLog, ShortLess>& all() { return logs_; }
   // storage::Clearings::Apply, for an encoded key of any bucket.
   void ApplyClearings(std::string_view key, std::string* record) const;
   // Whether this node's replica shows an open clearing. False if its row is not in memory.
@@ -113,7 +114,7 @@ class DatabaseLogs {
   Background& background_;
   ReplicaReader read_replica_;
   KeyEvents* key_events_ = nullptr;
-  std::map<std::string, DatabaseLog, std::less<>> logs_;  // by database
+  std::map<std::string, DatabaseLog, ShortLess> logs_;  // by database
   // By database, the ticket of the first later command (node/leadership.h).
   std::map<std::string, uint64_t, std::less<>> conversions_;
   std::set<std::string, std::less<>> dispensable_;  // see MayLoseLog

@@ -34,8 +34,10 @@ class LogWriter {
 
   // A read or a command on one small key, which leaves its result in `opened`.
   void Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opened);
-  // The record that a change leaves, for RecordChange::made. Until Store the run has to hold the
-  // key, and no clearing may cover it, because a sweep could change the record.
+  // The record that a change leaves, for RecordChange::made. It takes the values out of
+  // `change->edit`, so a change can be made only once, and it may replace `change->base.record`
+  // with the log's version. Until Store the run has to hold the key, and no clearing may cover it,
+  // because a sweep could change the record.
   Result<std::string> Make(OpContext& context, const Coordination& write, RecordChange* change);
   // Logs the changes of a run, which may be none, takes its messages, and answers `write.origin`.
   void Store(OpContext& context, node::Run& run, const Coordination& write,

@@ -77,8 +77,8 @@ void ChunkBook::Set(const std::string& chunk, const Contents& contents) {
 Contents ChunkBook::Replace(Chunks::iterator entry, const Contents& contents) {
   const std::string& chunk = entry->first;
   const bool is_of_stream = IsOfStream(chunk);
-  expiring_.erase(chunk);
-  overlapping_.erase(chunk);
+  if (!expiring_.empty()) expiring_.erase(chunk);
+  if (!overlapping_.empty()) overlapping_.erase(chunk);
   Contents before = std::exchange(entry->second, contents);
   totals_.Subtract(before);
   if (ranks_) ranks_->Change(chunk, before.counts, contents.counts);

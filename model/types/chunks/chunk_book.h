@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/short_less.h"
 #include "base/time.h"
 #include "model/record/dot.h"
 #include "model/types/chunks/chunk_ranks.h"
@@ -25,7 +26,7 @@ namespace eddy::types {
 
 class ChunkBook {
  public:
-  using Chunks = std::map<std::string, Contents, std::less<>>;
+  using Chunks = std::map<std::string, Contents, ShortLess>;
 
   explicit ChunkBook(std::string id) : id_(std::move(id)) {}
 

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/hash_index.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/number.h"
@@ -40,6 +41,16 @@ PendingCounts ReadPendingCounts(ByteReader* reader) {
     }
   }
   return pending;
+}
+
+[[gnu::flatten]] bool FingerprintsDiffer(std::span<const uint32_t> fingerprints) {
+  HashIndex earlier;
+  earlier.Reserve(fingerprints.size());
+  for (size_t i = 0; i < fingerprints.size(); ++i) {
+    if (earlier.HasHash(fingerprints[i])) return false;
+    earlier.Add(fingerprints[i], i);
+  }
+  return true;
 }
 
 using Views = std::span<const lattice::SiblingView* const>;
@@ -94,13 +105,15 @@ uint32_t FingerprintOf(std::string_view field) { return static_cast<uint32_t>(Ha
 
 ChunkSummary SummaryOf(std::span<const lattice::SiblingView> siblings,
                        std::span<const lattice::Mark> marks) {
-  ChunkSummary summary{.contents = ContentsOfViews(siblings, WallTime::min())};
+  ChunkSummary summary{};
   for (const lattice::SiblingView& sibling : siblings) {
     const Type type = CollectionOf(sibling.field);
     if (type == Type::kNone || type == Type::kList) continue;
     if (summary.fingerprints.empty()) summary.fingerprints.reserve(siblings.size());
     summary.fingerprints.push_back(FingerprintOf(sibling.field));
   }
+  summary.contents =
+      ContentsOfViews(siblings, WallTime::min(), FingerprintsDiffer(summary.fingerprints));
   if (const size_t members = summary.contents.counts[Type::kSortedSet]; members > 0) {
     summary.scores = ScoreBoundsOf(siblings, marks, members);
   }

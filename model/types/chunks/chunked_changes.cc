@@ -84,7 +84,7 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
     }
     AddToRecordContents(ContentsOf(changes.added, terms_.now), &contents);
   }
-  const Record before = excerpt.whole() ? Record() : record;
+  const Record before = excerpt.whole() || record.siblings().empty() ? Record() : record;
   record.Edit(terms_.author, places, std::move(changes.added));
   for (const lattice::ExpiryChange& change : changes.expiry_changes) {
     record.ChangeExpiry(change);
@@ -105,14 +105,16 @@ void ChunkedKey::Change(Rows::value_type* row, Changes changes) {
 
   // What was not read counts as it did.
   const Contents after = ContentsOf(record.siblings(), terms_.now);
-  contents.Subtract(ContentsOf(before.siblings(), terms_.now));
+  const bool has_read_any = !before.siblings().empty();
+  if (has_read_any) contents.Subtract(ContentsOf(before.siblings(), terms_.now));
   AddToRecordContents(after, &contents);
   if (HasSeveralTypes(contents.counts)) return Recount(row);
   book_->Set(row->first, contents);
   if (!book_->ordered()) return;
   if (book_->order().size() == 0 && after.counts[Type::kSortedSet] == 0) return;
-  book_->order().Replace(row->first, ByScore(Elements(before, terms_.now)),
-                         ByScore(Elements(record, terms_.now)));
+  book_->order().Replace(
+      row->first, has_read_any ? ByScore(Elements(before, terms_.now)) : std::vector<Ranked>(),
+      ByScore(Elements(record, terms_.now)));
 }
 
 void ChunkedKey::ClearAll() {
@@ -266,7 +268,7 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
   const std::string_view name = NameIn(added);
   // It stays where it is.
   for (unsigned level = 0; level <= levels_ && !cleared && !is_moving_; ++level) {
-    if (level == 0 && std::ranges::count(root_index().names, Hash64(name)) == 0) continue;
+    if (level == 0 && !root_index().names.HasHash(Hash64(name))) continue;
     const auto row = level == 0 ? rows_.begin() : rows_.find(ChunkOf(name, level));
     const auto is_same = [&](const Sibling& there) { return there.field == added.field; };
     if (row != rows_.end() && std::ranges::any_of(row->second.record().siblings(), is_same)) {

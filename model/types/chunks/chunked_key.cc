@@ -175,32 +175,41 @@ void ChunkedKey::Recount(Rows::value_type* row) {
   if (row != own_row() && book_->whole()) Book(row->first, record, row->second.contents);
 }
 
+const Contents* ChunkedKey::IndexedContents(const std::string& chunk,
+                                            const lattice::Excerpt& record) const {
+  if (book_ == nullptr || !book_->whole()) return nullptr;
+  static const Contents kOfAbsentChunk;
+  const auto known = book_->chunks().find(chunk);
+  const Contents& indexed = known == book_->chunks().end() ? kOfAbsentChunk : known->second;
+  return indexed.AreOf(record, terms_.now) ? &indexed : nullptr;
+}
+
 void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt record) {
+  const Contents* const indexed = IndexedContents(chunk, record);
+  Add(chunk, std::move(record), indexed);
+}
+
+bool ChunkedKey::AddIfAsIndexed(const std::string& chunk, lattice::Excerpt record) {
+  const Contents* const indexed = IndexedContents(chunk, record);
+  if (indexed != nullptr) Add(chunk, std::move(record), indexed);
+  return indexed != nullptr;
+}
+
+void ChunkedKey::Add(const std::string& chunk, lattice::Excerpt&& record, const Contents* indexed) {
   lacking_.chunks.erase(chunk);
   Rows::value_type* const row = RowOf(chunk);
   lattice::Excerpt& excerpt = row->second.excerpt = std::move(record);
   if (book_ == nullptr) return;
   if (awaits_dump_) PrepareDump(chunk, excerpt);
+  if (book_->whole() && indexed == nullptr) {
+    if (book_->foreign() != nullptr) book_->NoteForeignChange(chunk);
+    dump_.may_have_duplicates = true;
+  }
   // Mostly it is as this node has left it.
-  const auto known = book_->chunks().find(chunk);
-  if (book_->whole() && book_->foreign() != nullptr && !IsAsIndexed(chunk, excerpt)) {
-    book_->NoteForeignChange(chunk);
-  }
-  if (!book_->whole() || known == book_->chunks().end() ||
-      !known->second.AreOf(excerpt, terms_.now) || !excerpt.record().marks().empty()) {
-    dump_.may_have_duplicates |= book_->whole() && !IsAsIndexed(chunk, excerpt);
+  if (indexed == nullptr || indexed->empty() || !excerpt.record().marks().empty())
     return Recount(row);
-  }
-  row->second.contents = known->second;
-  if (IsOfList(chunk) || IsOfStream(chunk) || HasSeveralTypes(known->second.counts)) {
-    excerpt.ReadAll();
-  }
-}
-
-bool ChunkedKey::IsAsIndexed(const std::string& chunk, const lattice::Excerpt& record) const {
-  if (book_ == nullptr || !book_->whole()) return false;
-  const auto known = book_->chunks().find(chunk);
-  return (known == book_->chunks().end() ? Contents() : known->second).AreOf(record, terms_.now);
+  row->second.contents = *indexed;
+  if (IsOfList(chunk) || IsOfStream(chunk) || HasSeveralTypes(indexed->counts)) excerpt.ReadAll();
 }
 
 // --- Commands

@@ -19,7 +19,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash_index.h"
 #include "base/limits.h"
+#include "base/short_less.h"
 #include "base/status.h"
 #include "model/record/excerpt.h"
 #include "model/record/record.h"
@@ -107,8 +109,9 @@ class ChunkedKey {
   const Reached& reached() const { return reached_; }
   // What a quorum holds of a chunk that was lacking. What it borrows stays until Edits.
   void Add(const std::string& chunk, lattice::Excerpt record);
-  // Whether the index is whole, and has counted just the siblings of this record for the chunk.
-  bool IsAsIndexed(const std::string& chunk, const lattice::Excerpt& record) const;
+  // The same, but only if the index is whole and has counted just the siblings of this record for
+  // the chunk. Returns whether that is so.
+  bool AddIfAsIndexed(const std::string& chunk, lattice::Excerpt record);
   // Of a chunk, in the order of their names; then that these were all.
   void Count(const std::string& chunk, const lattice::Record& record);
   void Count(const std::string& chunk, const ChunkSummary& summary);
@@ -173,7 +176,7 @@ class ChunkedKey {
 
     const lattice::Record& record() const { return excerpt.record(); }
   };
-  using Rows = std::map<std::string, Row, std::less<>>;  // by chunk
+  using Rows = std::map<std::string, Row, ShortLess>;  // by chunk
   // A sibling that a command sees.
   struct Seen {
     const lattice::Sibling* sibling;
@@ -181,11 +184,11 @@ class ChunkedKey {
   };
   // Of the key's own record, which every command looks into; made anew when that changes.
   struct RootIndex {
-    std::vector<Seen> others;     // that are no elements, and consumers
-    std::vector<uint64_t> names;  // the hashes of those that have one
-    std::vector<Seen> ends;       // of a list: the first and the last
-    uint64_t renewals = 0;    // by how much the fingerprints of its elements exceed their states
-    bool is_ordered = false;  // its members were given to the order of the sorted set
+    std::vector<Seen> others;  // that are no elements, and consumers
+    HashIndex names;           // the hashes of those that have one
+    std::vector<Seen> ends;    // of a list: the first and the last
+    uint64_t renewals = 0;     // by how much the fingerprints of its elements exceed their states
+    bool is_ordered = false;   // its members were given to the order of the sorted set
   };
   struct Changes {
     std::vector<lattice::Dot> dropped = {};
@@ -222,6 +225,9 @@ class ChunkedKey {
   bool HasCounts();
   // By the book; 0 without one.
   size_t BytesIn(const std::string& chunk) const;
+  // What a whole index has counted for the chunk; null unless that is just this record's siblings.
+  const Contents* IndexedContents(const std::string& chunk, const lattice::Excerpt& record) const;
+  void Add(const std::string& chunk, lattice::Excerpt&& record, const Contents* indexed);
   void Book(const std::string& chunk, const lattice::Record& record, const Contents& contents);
   // Reads all of it for that.
   void Recount(Rows::value_type* row);

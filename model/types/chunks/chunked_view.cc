@@ -9,8 +9,10 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/hash_index.h"
 #include "base/inline_vector.h"
 #include "base/random.h"
+#include "base/short_less.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/reach.h"
@@ -27,34 +29,23 @@ namespace {
 // up, and a std::unordered_set would follow pointers for each.
 class NamedElements {
  public:
-  explicit NamedElements(std::span<const std::string_view> names)
-      : names_(names), slots_(std::bit_ceil(2 * names.size())) {
-    for (uint32_t i = 0; i < names.size(); ++i) {
+  explicit NamedElements(std::span<const std::string_view> names) : names_(names) {
+    index_.Reserve(names.size());
+    for (size_t i = 0; i < names.size(); ++i) {
       const uint64_t hash = Hash64(names[i]);
-      slots_[SlotOf(names[i], hash)] = {static_cast<uint32_t>(hash), i + 1};
+      if (!Has(names[i], hash)) index_.Add(hash, i);
     }
   }
 
-  bool contains(std::string_view name) const {
-    return slots_[SlotOf(name, Hash64(name))].name != 0;
-  }
+  bool contains(std::string_view name) const { return Has(name, Hash64(name)); }
 
  private:
-  struct Slot {
-    uint32_t hash = 0;
-    uint32_t name = 0;  // counted from 1
-  };
-
-  size_t SlotOf(std::string_view name, uint64_t hash) const {
-    for (size_t at = hash;; ++at) {
-      const Slot& slot = slots_[at &= slots_.size() - 1];
-      if (slot.name == 0) return at;
-      if (slot.hash == static_cast<uint32_t>(hash) && names_[slot.name - 1] == name) return at;
-    }
+  bool Has(std::string_view name, uint64_t hash) const {
+    return index_.Find(hash, [&](size_t i) { return names_[i] == name; }) != HashIndex::kAbsent;
   }
 
   std::span<const std::string_view> names_;
-  std::vector<Slot> slots_;
+  HashIndex index_;
 };
 
 }  // namespace
@@ -105,12 +96,13 @@ bool ChunkedKey::GatherAll(std::vector<Seen>* seen) {
 const ChunkedKey::RootIndex& ChunkedKey::root_index() {
   if (root_index_) return *root_index_;
   RootIndex& index = root_index_.emplace(RootIndex{});
-  index.names.reserve(root().record().siblings().size());
+  size_t names = 0;
   for (const Sibling& sibling : root().record().siblings()) {
     if (IsStreamEntry(sibling.field)) continue;
     const Seen one{&sibling, own_row()};
     if (HasName(sibling)) {
-      index.names.push_back(Hash64(NameIn(sibling)));
+      if (names == 0) index.names.Reserve(root().record().siblings().size());
+      index.names.Add(Hash64(NameIn(sibling)), names++);
       index.renewals += FingerprintOf(sibling) - StateOf(sibling.dot);
     } else if (HasPosition(sibling)) {
       index.ends.push_back(one);
@@ -133,7 +125,7 @@ bool ChunkedKey::GatherName(std::string_view name, std::vector<Seen>* seen) {
       if (HasName(sibling) && NameIn(sibling) == name) seen->push_back({&sibling, row});
     }
   };
-  if (std::ranges::count(root_index().names, Hash64(name)) > 0) take(own_row());
+  if (root_index().names.HasHash(Hash64(name))) take(own_row());
   for (Rows::value_type* const row : rows) {
     if (lattice::Excerpt& excerpt = row->second.excerpt; excerpt.MayHold(name)) {
       excerpt.Read([&](const auto& sibling) { return sibling.field.substr(1) == name; });
@@ -162,12 +154,20 @@ bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vecto
 
 void ChunkedKey::KeepEnds(size_t left, size_t right, std::vector<Seen>* list) {
   if (left + right >= list->size()) return;
-  const auto place = [](const Seen& one) { return std::tie(one.sibling->field, one.sibling->dot); };
+  const auto precedes = [](const Seen& a, const Seen& b) {
+    if (ShortLess()(a.sibling->field, b.sibling->field)) return true;
+    return !ShortLess()(b.sibling->field, a.sibling->field) && a.sibling->dot < b.sibling->dot;
+  };
+  const auto follows = [&](const Seen& one, const Seen& other) { return precedes(other, one); };
+  const auto bring_forward = [](auto begin, auto middle, auto end, auto order) {
+    // A push or pop wants only one, which needs no heap.
+    if (middle - begin == 1) return std::iter_swap(begin, std::min_element(begin, end, order));
+    if (middle != begin) std::partial_sort(begin, middle, end, order);
+  };
   const auto first = list->begin() + static_cast<std::ptrdiff_t>(left);
   const auto last = list->end() - static_cast<std::ptrdiff_t>(right);
-  std::ranges::partial_sort(*list, first, {}, place);
-  std::ranges::partial_sort(list->rbegin(), std::reverse_iterator(last),
-                            std::reverse_iterator(first), std::ranges::greater(), place);
+  bring_forward(list->begin(), first, list->end(), precedes);
+  bring_forward(list->rbegin(), std::reverse_iterator(last), std::reverse_iterator(first), follows);
   list->erase(first, last);
 }
 

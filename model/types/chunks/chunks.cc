@@ -21,10 +21,9 @@ constexpr uint8_t kListChunk = 'l';
 constexpr unsigned kChunkNumberBits = 32;
 
 std::string NameOfChunk(uint8_t level, uint32_t number) {
-  std::string chunk;
-  AppendU8(&chunk, level);
-  AppendBigEndian32(&chunk, number);
-  return chunk;
+  return {static_cast<char>(level), static_cast<char>(number >> 24),
+          static_cast<char>(number >> 16), static_cast<char>(number >> 8),
+          static_cast<char>(number)};
 }
 
 // Its length and its bytes without leading zeros, which sort as the numbers do.

@@ -194,12 +194,8 @@ bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local, storage::T
         read_local(storage::KeyOfChunk(key->key, chunk), tier);
     auto record = storage::DecodeExcerpt(bytes);
     // Any other record would change the index before a quorum has confirmed it.
-    large.guesses = record && chunked.IsAsIndexed(chunk, *record);
-    if (large.guesses) {
-      chunked.Add(chunk, *std::move(record));
-    } else {
-      large.guessed.erase(chunk);
-    }
+    large.guesses = record && chunked.AddIfAsIndexed(chunk, *std::move(record));
+    if (!large.guesses) large.guessed.erase(chunk);
   }
   return large.guesses;
 }
@@ -462,7 +458,9 @@ void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
     LargeKey& large = *key.large;
     if (run.outcome.taken_back) continue;
     large.written = true;
-    for (auto& [chunk, edit] : large.chunked->Edits()) {
+    std::vector<types::ChunkedKey::Edit> edits = large.chunked->Edits();
+    if (edits.size() > changes->size()) changes->reserve(changes->size() + edits.size());
+    for (auto& [chunk, edit] : edits) {
       auto tombstone = large.tombstones.extract(chunk);
       std::string& base = tombstone       ? tombstone.mapped()
                           : chunk.empty() ? key.opened.record
