@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/short_less.h"
 #include "base/words.h"
 #include "node/bucket.h"
 #include "node/requests/write_size.h"
@@ -170,12 +171,12 @@ void RespOrder::SendBatch(size_t count) {
   RespProgram program;
   program.database = database_;
   program.parts.reserve(count);
-  std::vector<std::string> keys;
+  std::vector<std::string_view> keys;
   keys.reserve(count + 1);
   if (!batches_.empty()) {
     program.after = batches_.back().id;
     // At the leader, programs with the same first key wait in one queue.
-    keys.push_back(batches_.back().first_key);
+    keys.emplace_back(batches_.back().first_key);
   }
   Batch batch{.id = host_.NewBatchId(), .place = commands_[sent_].place, .commands = count};
   bool needs_room = !limits_->is_cache;
@@ -184,22 +185,22 @@ void RespOrder::SendBatch(size_t count) {
     batch.writes |= command.writes;
     if (command.program == nullptr) {
       program.parts.push_back(RespBatchPartOf(command.request));
-      keys.push_back(command.request.key);
+      keys.emplace_back(command.request.key);
       needs_room = needs_room || node::MayGrow(command.request);
       continue;
     }
     program.parts.push_back(command.program->part);
     for (const std::string& key : command.program->keys) {
-      if (key != kRespAnyKey) keys.push_back(key);
+      if (key != kRespAnyKey) keys.emplace_back(key);
     }
     needs_room |= command.program->may_grow;
   }
   if (keys.empty()) keys.emplace_back(kRespAnyKey);
-  std::sort(keys.begin() + 1, keys.end());
+  std::sort(keys.begin() + 1, keys.end(), ShortLess());
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   batch.first_key = keys.front();
   if (batch.writes) program.id = batch.id;
-  wire::ClientRequest request = RespRequestOf(program, keys);
+  wire::ClientRequest request = RespRequestOfViews(program, keys);
   if (!needs_room) node::ForbidGrowth(&request);
   host_.Send(batches_.emplace_back(std::move(batch)).place, std::move(request));
 }

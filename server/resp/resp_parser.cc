@@ -22,15 +22,9 @@ Error ProtocolError(std::string text) {
 // What stands between position + 1 and CR LF, when that is there.
 struct HeaderLine {
   std::optional<std::string_view> text;
+  std::optional<int64_t> length = {};  // nullopt: the text is no number
   bool too_long = false;
 };
-
-HeaderLine FindHeader(std::string_view input, size_t position) {
-  const std::string_view line = input.substr(position, kHeaderBytesMax);
-  const size_t end = line.find('\n');
-  if (end == line.npos) return {.text = std::nullopt, .too_long = line.size() == kHeaderBytesMax};
-  return {.text = line.substr(1, end - 1)};
-}
 
 std::optional<int64_t> ParseLength(std::string_view text) {
   if (!text.ends_with('\r')) return std::nullopt;
@@ -39,6 +33,24 @@ std::optional<int64_t> ParseLength(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return value;
+}
+
+HeaderLine FindHeader(std::string_view input, size_t position) {
+  const std::string_view line = input.substr(position, kHeaderBytesMax);
+  // Nearly all lengths are a few digits, and one pass both finds and parses those.
+  constexpr size_t kUsualDigitsMax = 9;
+  int64_t length = 0;
+  for (size_t at = 1; at <= kUsualDigitsMax && at + 2 < line.size(); ++at) {
+    if (line[at] < '0' || line[at] > '9') break;
+    length = 10 * length + (line[at] - '0');
+    if (line[at + 1] == '\r' && line[at + 2] == '\n') {
+      return {.text = line.substr(1, at + 1), .length = length};
+    }
+  }
+  const size_t end = line.find('\n');
+  if (end == line.npos) return {.text = std::nullopt, .too_long = line.size() == kHeaderBytesMax};
+  const std::string_view text = line.substr(1, end - 1);
+  return {.text = text, .length = ParseLength(text)};
 }
 
 bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
@@ -133,7 +145,7 @@ Result<bool> RespParser::ReadArrayHeader(std::string_view input) {
   const HeaderLine header = FindHeader(input, position_);
   if (header.too_long) return std::unexpected(ProtocolError("too big mbulk count string"));
   if (!header.text) return false;
-  const auto count = ParseLength(*header.text);
+  const auto count = header.length;
   if (!count) return std::unexpected(ProtocolError("invalid multibulk length"));
   if (*count > static_cast<int64_t>(limits_.arguments_max)) {
     return std::unexpected(ProtocolError(fmt::format(
@@ -153,7 +165,7 @@ Result<bool> RespParser::ReadBulkHeader(std::string_view input) {
   const HeaderLine header = FindHeader(input, position_);
   if (header.too_long) return std::unexpected(ProtocolError("too big bulk count string"));
   if (!header.text) return false;
-  const auto size = ParseLength(*header.text);
+  const auto size = header.length;
   if (!size || *size < 0) return std::unexpected(ProtocolError("invalid bulk length"));
   if (*size > static_cast<int64_t>(limits_.bulk_bytes_max)) {
     return std::unexpected(ProtocolError(fmt::format(

@@ -24,8 +24,10 @@ constexpr size_t kLoggedBytesMax = 2 * kValueBytesMax;
 constexpr Duration kDeadlineOfManyKeys = std::chrono::seconds(30);
 
 std::vector<std::string> KeysOfCall(const RespCall& call) {
+  const std::vector<RespKey> named = RespKeysOf(call.command, call.arguments);
   std::vector<std::string> keys;
-  for (const RespKey& key : RespKeysOf(call.command, call.arguments)) keys.emplace_back(key.key);
+  keys.reserve(named.size());
+  for (const RespKey& key : named) keys.emplace_back(key.key);
   return keys;
 }
 
@@ -91,15 +93,15 @@ bool RespCanRunAtomically(const RespCall& call) {
   if (!call.pipeline.has_log() && RespNeedsNoRoom(call)) return false;
   size_t bytes = 0;
   for (const std::string_view word : call.arguments) bytes += word.size();
-  const std::vector<std::string> keys = KeysOfCall(call);
+  const std::vector<RespKey> keys = RespKeysOf(call.command, call.arguments);
   if (keys.size() < 2 && !CallSortsByPattern(call)) return false;
   if (call.pipeline.has_log() && (RespNeedsNoRoom(call) || !CallIsForCache(call))) {
-    for (const std::string& key : keys) bytes += key.size();
+    for (const RespKey& key : keys) bytes += key.key.size();
     return keys.size() <= kLoggedKeysMax && bytes <= kLoggedBytesMax;
   }
   if (keys.size() > kAtomicKeysMax || bytes > kValueBytesMax) return false;
   const bool is_eventual = call.clients.eventual_databases.contains(call.client.database);
-  return !is_eventual || RespLieTogether(call.client.database, keys);
+  return !is_eventual || RespLieTogether(call.client.database, KeysOfCall(call));
 }
 
 void RespRunAtomically(const RespCall& call, RespPipeline::Steps stepwise) {

@@ -25,8 +25,7 @@ namespace {
 
 constexpr std::string_view kBatchReplyMark = "=";
 
-std::string CommandOfRequest(const wire::ClientRequest& request) {
-  if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) return edit->words;
+std::string CommandOfGetOrPut(const wire::ClientRequest& request) {
   if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
     return get->words.empty() ? PackWords(std::array<std::string_view, 1>{"GET"}) : get->words;
   }
@@ -88,7 +87,7 @@ std::optional<node::ProgramOutput> RunBatchPart(const RespProgramHost& host,
     types::ReplyWriter(&output.reply).Error(kRespOverLimit);
     return output;
   }
-  output.reply = input.keys->Run(key, command);
+  output.reply = input.keys->Run(key, command, *words);
   if (const RespEvents& events = host.clients->events(); events.any()) {
     const wire::ClientRequest done = RespSteps::Way::Command(batch.database, key, *words);
     // Only the batches of MOVE have a condition.
@@ -106,7 +105,10 @@ std::string RespBatchPartOf(const RespProgram& program) {
 }
 
 std::string RespBatchPartOf(const wire::ClientRequest& request) {
-  const std::string command = CommandOfRequest(request);
+  if (const auto* edit = std::get_if<wire::EditAction>(&request.action)) {
+    return PackWords(std::array<std::string_view, 2>{request.key, edit->words});
+  }
+  const std::string command = CommandOfGetOrPut(request);
   return PackWords(std::array<std::string_view, 2>{request.key, command});
 }
 

@@ -372,9 +372,17 @@ bool RespLieTogether(uint32_t database, const std::vector<std::string>& keys) {
 
 wire::ClientRequest RespRequestOf(const RespProgram& program,
                                   const std::vector<std::string>& keys) {
+  return RespRequestOfViews(program, std::vector<std::string_view>(keys.begin(), keys.end()));
+}
+
+wire::ClientRequest RespRequestOfViews(const RespProgram& program,
+                                       std::span<const std::string_view> keys) {
   const std::string packed = program.Pack();
-  std::vector<std::string_view> words = {node::kProgramCommand, packed, keys[0]};
-  words.insert(words.end(), keys.begin() + 1, keys.end());
+  std::vector<std::string_view> words;
+  words.reserve(2 + keys.size());
+  words.push_back(node::kProgramCommand);
+  words.emplace_back(packed);
+  for (const std::string_view key : keys) words.push_back(key);
   return RespSteps::Way::Command(program.database, keys[0], words);
 }
 

@@ -120,6 +120,8 @@ RespProgram RespProgramOf(const RespCall& call, RespProgram program);
 bool RespLieTogether(uint32_t database, const std::vector<std::string>& keys);
 // What brings it to the first owner of its keys.
 wire::ClientRequest RespRequestOf(const RespProgram& program, const std::vector<std::string>& keys);
+wire::ClientRequest RespRequestOfViews(const RespProgram& program,
+                                       std::span<const std::string_view> keys);
 
 // Whether a command may be part of a transaction or a script: what is about keys, and a few others.
 bool RespIsForPrograms(const RespCommand& command);

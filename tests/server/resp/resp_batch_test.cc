@@ -119,6 +119,19 @@ TEST_F(RespBatchTest, CommandsTransactionsAndScriptsShareOneRequestAndKeepTheirR
   EXPECT_EQ(front_.requests().size(), 1U);
 }
 
+TEST_F(RespBatchTest, AnMSetAScriptAndAPipelineOfWritesAreOneRequestEach) {
+  EXPECT_EQ(Exchange("MSET a 1 b 2 c 3\r\n"), "+OK\r\n");
+  EXPECT_EQ(front_.requests().size(), 1U);
+  EXPECT_EQ(Exchange(RespArray(
+                {"EVAL", "for i = 1, 3 do redis.call('INCR', KEYS[i]) end", "3", "a", "b", "c"})),
+            "$-1\r\n");
+  EXPECT_EQ(front_.requests().size(), 2U);
+  EXPECT_EQ(
+      Exchange("MSET a 1 b 2\r\nINCR c\r\nHSET h f v\r\nSADD s m\r\nLPUSH l e\r\nZADD z 1 m\r\n"),
+      "+OK\r\n:5\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
+  EXPECT_EQ(front_.requests().size(), 3U);
+}
+
 TEST_F(RespBatchTest, PlainCommandsFormABatchUnlessTheyAreAloneOrOnlyRead) {
   EXPECT_EQ(Exchange("SET a 1\r\nGET b\r\nINCR c\r\n"), "+OK\r\n$-1\r\n:1\r\n");
   EXPECT_EQ(ProgramIn(0).parts.size(), 3U);
