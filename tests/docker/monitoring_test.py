@@ -53,6 +53,7 @@ class MonitoringTest(unittest.TestCase):
             file.write(PASSWORD)
         services = shipped("secure.yml")["services"]
         for node in cls.cluster.nodes:
+            node.region = "eu" if node in cls.cluster.nodes[:3] else "us"  # only regions have the metrics of their lag
             certify("node", node.name, "--host", node.address)
             settings = services[node.name]["environment"] | {"EDDY_FIRST_USER_NAME": "admin"}
             node.environment = {name: text.replace("/etc/eddy/secrets", cls.cluster.folder) for name, text in settings.items()}
