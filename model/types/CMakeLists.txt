@@ -5,7 +5,7 @@ eddy_library(eddy_types
     commands/sorted_sets.cc stream.cc commands/stream_groups.cc commands/stream_infos.cc commands/streams.cc commands/strings.cc traits.cc transfer.cc verdicts.cc version.cc whole.cc score_order.cc chunks/chunked_stream.cc chunks/chunked_trim.cc chunks/chunked_slices.cc
     chunks/chunk_ranks.cc chunks/chunk_summary.cc
     chunks/chunked_counting.cc packed_members.cc
-    chunks/chunked_pending.cc
+    chunks/chunked_listing.cc chunks/chunked_pending.cc
     chunks/chunked_changes.cc chunks/chunked_view.cc excerpt_edit.cc
     commands/items.cc commands/list_claims.cc string_notes.cc
   LINKS eddy_replies eddy_base eddy_items eddy_lattice fmt::fmt)

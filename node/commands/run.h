@@ -47,6 +47,7 @@ struct LargeKey {
   types::ChunkBook* book = nullptr;  // null: the run only looks up elements by name
   std::optional<types::ChunkedKey> chunked = {};
   Records records = {};     // what a quorum holds
+  Records paged = {};       // what pages have brought for a read; `chunked` borrows them
   Records guessed = {};     // what the programs have seen instead; it counts if `records` agrees
   bool guesses = true;      // until this node's replica has lacked a chunk
   Records tombstones = {};  // what the chunks of an ended collection are to become

@@ -289,8 +289,9 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
   if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;
   if (reach.search && !NarrowSearch(&reach)) return std::nullopt;
-  if (reach.kind == Reach::Kind::kAll && levels_ > 0 && total.bytes > kWholeBytesMax) {
-    return RefusalOf(TooLargeText(total));
+  if (reach.kind == Reach::Kind::kAll && levels_ > 0) {
+    if (total.bytes > kWholeBytesMax) return RefusalOf(TooLargeText(total));
+    if (auto listed = ListWithoutView(words, total)) return listed;
   }
   if (reach.kind == Reach::Kind::kEntries) return RunOnEntries(words, random);
   if (reach.kind == Reach::Kind::kRanks && !HasOrder()) return std::nullopt;

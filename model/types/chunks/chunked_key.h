@@ -277,6 +277,10 @@ class ChunkedKey {
   // --- Commands.
 
   bool Tend();
+  // The reply of HGETALL and the like, if each element is one live sibling without increments
+  // (chunked_listing.cc). Requires a book. nullopt: the command needs a view, or lacks chunks.
+  std::optional<std::string> ListWithoutView(std::span<const std::string_view> words,
+                                             const Contents& total);
   // On the view and the order of a sorted set; as Run.
   std::optional<std::string> RunByRanks(std::span<const std::string_view> words, uint64_t random);
   // Of a stream (chunked_stream.cc); as Run.

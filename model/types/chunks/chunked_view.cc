@@ -6,6 +6,7 @@
 #include <map>
 #include <ranges>
 #include <tuple>
+#include <utility>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -89,7 +90,7 @@ bool ChunkedKey::GatherRows(const std::set<std::string>& chunks, bool with_root,
 
 bool ChunkedKey::GatherAll(std::vector<Seen>* seen) {
   std::set<std::string> chunks;
-  for (const auto& [chunk, contents] : book_->chunks()) chunks.insert(chunk);
+  for (const auto& [chunk, contents] : book_->chunks()) chunks.insert(chunks.end(), chunk);
   return GatherRows(chunks, true, seen, IsElement);
 }
 
@@ -296,7 +297,9 @@ void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& 
   Rows::value_type* const own = own_row();
   std::set<Rows::value_type*> rows = {own};
   seen.reserve(seen.size() + root_index().others.size());
-  for (const Seen& one : seen) rows.insert(one.row);
+  for (const Rows::value_type* last = own; const Seen& one : seen) {
+    if (std::exchange(last, one.row) != one.row) rows.insert(one.row);
+  }
   std::ranges::copy_if(root_index().others, std::back_inserter(seen), [&](const Seen& one) {
     return !consumer || !IsStreamConsumer(one.sibling->field) || NameIn(*one.sibling) == *consumer;
   });

@@ -78,6 +78,24 @@ void OrderChunksOf(const ChunkPage& page, types::ChunkedKey* chunked) {
   }
 }
 
+// Takes their records out of the page. A chunk that is in no page does not exist.
+void AddLackingChunksOf(ChunkPage* page, LargeKey* large) {
+  types::ChunkedKey& chunked = *large->chunked;
+  const std::set<std::string>& lacking = chunked.lacking().chunks;
+  while (!lacking.empty() && (page->next.empty() || *lacking.begin() < page->next)) {
+    const std::string chunk = *lacking.begin();
+    const auto found = page->records.find(chunk);
+    std::string record = found == page->records.end() ? std::string() : *std::move(found->second);
+    // These would be decoded at once anyway.
+    if (types::IsOfList(chunk) || types::IsOfStream(chunk)) {
+      chunked.Add(chunk, lattice::Excerpt(*storage::DecodeRecord(record)));
+    } else {
+      const auto kept = large->paged.insert_or_assign(large->paged.end(), chunk, std::move(record));
+      chunked.Add(chunk, *storage::DecodeExcerpt(kept->second));
+    }
+  }
+}
+
 }  // namespace
 
 bool ChunkReader::IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits) const {
@@ -407,7 +425,8 @@ bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
 bool ChunkReader::EndReads(OpContext& context, Run& run) {
   if (run.reads.error || !run.reads.page) return true;
   ChunkPage page = *std::exchange(run.reads.page, {});
-  types::ChunkedKey& chunked = *run.KeyOf(page.key).large->chunked;
+  LargeKey& large = *run.KeyOf(page.key).large;
+  types::ChunkedKey& chunked = *large.chunked;
   if (run.reads.orders) {
     OrderChunksOf(page, &chunked);
     // The run may release its key before the next page (node/commands/chunks/order_builds.h).
@@ -423,15 +442,7 @@ bool ChunkReader::EndReads(OpContext& context, Run& run) {
     }
     if (page.next.empty()) chunked.Counted();
   } else {
-    // A chunk that is in no page does not exist.
-    const std::set<std::string> lacking = chunked.lacking().chunks;
-    for (const std::string& chunk : lacking) {
-      if (!page.next.empty() && chunk >= page.next) break;
-      const auto found = page.records.find(chunk);
-      const std::string record =
-          found == page.records.end() ? std::string() : *std::move(found->second);
-      chunked.Add(chunk, lattice::Excerpt(*storage::DecodeRecord(record)));
-    }
+    AddLackingChunksOf(&page, &large);
   }
   const bool continues = !page.next.empty() && (run.reads.counts || chunked.lacking().any());
   if (continues) BeginScan(context, run, page.key, page.next);

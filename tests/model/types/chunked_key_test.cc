@@ -1274,6 +1274,64 @@ TEST(ChunkedKey, ACopyInSlicesEqualsOneThatIsMadeAtOnce) {
   }
 }
 
+// The reply that the command gives on one record with the siblings of all chunks.
+std::string ReplyOfOneRecord(const ChunkedReplica& replica, const Words& words) {
+  lattice::CausalContext context;
+  std::vector<lattice::Sibling> siblings;
+  for (const auto& [chunk, record] : replica.rows) {
+    context.Join(record.context());
+    siblings.insert(siblings.end(), record.siblings().begin(), record.siblings().end());
+  }
+  std::ranges::sort(siblings, {}, &lattice::Sibling::dot);
+  const Record whole = *Record::FromParts(std::move(context), std::move(siblings), {});
+  Elements key(whole, kChunkedNow);
+  return RunOn(Views(words), &key, 0);
+}
+
+void ExpectListingsOfOneRecord(ChunkedReplica* replica) {
+  for (const char* const command : {"HGETALL", "HKEYS", "HVALS", "SMEMBERS"}) {
+    const std::string reply = replica->Run({command});
+    EXPECT_EQ(reply, ReplyOfOneRecord(*replica, {command})) << command;
+  }
+}
+
+TEST(ChunkedKey, AWholeHashOrSetIsListedAsFromOneRecord) {
+  const std::vector<std::pair<std::string_view, Words>> changes = {
+      {"hash", Words{"HSET", "7", "new"}},
+      {"hash", Words{"HDEL", "1", "300"}},
+      {"hash", Words{"HINCRBY", "300", "5"}},
+      {"hash", Words{"HINCRBY", "counter", "5"}},
+      {"hash", Words{"HEXPIRE", "9", "FIELDS", "1", "300"}},
+      {"hash", Words{"PEXPIRE", "5000"}},
+      {"set", Words{"SADD", "7", "new"}},
+      {"set", Words{"SPOP", "100"}}};
+  for (const auto& [group, change] : changes) {
+    SCOPED_TRACE(change.front());
+    ChunkedReplica replica = CollectionOfNumbers(group, 600, kFew);
+    replica.Run(change);
+    ExpectListingsOfOneRecord(&replica);
+  }
+}
+
+TEST(ChunkedKey, AWholeHashShowsOneOfTwoConcurrentValues) {
+  ChunkedReplica here = CollectionOfNumbers("hash", 600, kFew);
+  ChunkedReplica there(2);
+  there.Join(here, nullptr);
+  here.Run({"HSET", "300", "here"});
+  there.Run({"HSET", "300", "there"});
+  here.Join(there, nullptr);
+  ExpectListingsOfOneRecord(&here);
+  EXPECT_EQ(IntegerIn(here.Run({"HGETALL"})), 600);
+}
+
+TEST(ChunkedKey, AWholeHashShowsTheEarlierChangesOfItsTurn) {
+  ChunkedReplica hash = CollectionOfNumbers("hash", 600, kFew);
+  const Words all = {"HGETALL"};
+  const auto replies = hash.RunTurn({all, Words{"HSET", "7", "new"}, Words{"HDEL", "300"}, all});
+  EXPECT_EQ(IntegerIn(replies.back()), 599);
+  EXPECT_EQ(ValuesOf(replies.back(), false), ValuesOf(ReplyOfOneRecord(hash, all), false));
+}
+
 TEST(ChunkedKey, ARangeIsRemovedInSlicesThatNoCommandSees) {
   ChunkedReplica sliced = CollectionOfNumbers("sorted-set", 600, kSlicedLimits);
   ChunkedReplica whole = CollectionOfNumbers("sorted-set", 600, {.elements = 0});
