@@ -137,7 +137,7 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
   } else {
     // A page ends with a block of each file read ahead, which may be one large value. The next page
     // of a listing then finds those in the cache.
-    const bool lists = scan.digests_only || scan.record_bytes_max != SIZE_MAX;
+    const bool lists = IsKeyListing(scan);
     for (auto range = next_range(); range && scanned; range = next_range()) {
       scanned = lists ? engine->Browse(range->from, range->to, Engine::Direction::kAscending, visit)
                       : engine->Scan(Space::kData, range->from, range->to, visit);
@@ -148,6 +148,11 @@ StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb
 }
 
 }  // namespace
+
+bool IsKeyListing(const ScanVerb& scan) {
+  return !scan.bucket.empty() && !scan.is_strict &&
+         (scan.digests_only || scan.record_bytes_max != SIZE_MAX);
+}
 
 TokenSpan TokensOfScan(const StoreVerb& verb) {
   const std::string& end = std::get<ScanVerb>(verb.action).end;

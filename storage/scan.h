@@ -14,6 +14,9 @@ namespace eddy::storage {
 // of the engine is the result's.
 StoreResult ScanPage(Engine* engine, const StoreVerb& verb);
 
+// Whether it is a page of SCAN or KEYS, which reads values but does not return them.
+bool IsKeyListing(const ScanVerb& scan);
+
 // Those that the rows of a scan of Space::kData can have.
 TokenSpan TokensOfScan(const StoreVerb& verb);
 // Where a table's bucket can have rows among these tokens: its share of each hash slot.

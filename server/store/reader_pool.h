@@ -24,15 +24,30 @@ class ReaderPool {
   // Runs `job` on one of the threads, from the next Wake on. The caller bounds how many it has
   // asked for.
   void Run(Job job);
+  // Likewise for a page of a key listing, which can read megabytes. Pages get half of the threads,
+  // or the only one, so that reads of single keys pass them. Neighbouring pages also share blocks,
+  // which each of them would read if they ran at the same time.
+  void RunListing(Job job);
   // Once for many jobs: to wake a thread costs as much as to read a row that the kernel has.
   void Wake();
 
  private:
+  struct Queued {
+    uint64_t number = 0;  // in the order of arrival
+    Job job;
+  };
+
+  void Enqueue(std::deque<Queued>* queue, Job job);
+  // The queue with the oldest job that may begin, or null. Requires mutex_.
+  std::deque<Queued>* NextQueue();
   void Serve();
 
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::deque<Job> jobs_;  // guarded by mutex_, as is what follows
+  std::deque<Queued> jobs_;  // guarded by mutex_, as is what follows
+  std::deque<Queued> listings_;
+  unsigned free_listing_threads_;
+  uint64_t arrivals_ = 0;
   bool stopping_ = false;
 
   bool asked_ = false;  // since the last Wake; the caller's

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "base/check.h"
+#include "storage/scan.h"
 
 namespace eddy::server {
 
@@ -76,11 +77,14 @@ node::StoreState StoreRunner::StateAt(MonotonicTime now) const {
 void StoreRunner::BeginReads() {
   if (readers_ == nullptr) return;  // closed: nobody reads any more
   for (DiskRead& next : turns_.TakeReads()) {
-    readers_->Run([this, read = std::move(next)] mutable {
+    const bool lists =
+        next.scan && storage::IsKeyListing(std::get<storage::ScanVerb>(next.scan->action));
+    ReaderPool::Job job = [this, read = std::move(next)] mutable {
       AwaitRoom();
       read.Run(engine_);
       Post(std::move(read));
-    });
+    };
+    lists ? readers_->RunListing(std::move(job)) : readers_->Run(std::move(job));
   }
   readers_->Wake();
 }

@@ -1,6 +1,7 @@
 #include "storage/rocks/rocks_options.h"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 
 #include <rocksdb/cache.h>
@@ -52,6 +53,15 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> CompactRunsOfDeletes()
 }
 
 constexpr double kBloomBitsPerKey = 10;
+
+// RocksDB would make shards as small as 512 KiB. Large values then evict each other from a cache
+// that is nearly empty, and a listing reads them twice. Only a few threads share the shards' locks.
+std::shared_ptr<rocksdb::Cache> MakeBlockCache(size_t bytes) {
+  constexpr size_t kShardBytesMin = 8 * kMiB;
+  constexpr size_t kShardsMax = 64;
+  const size_t shards = std::bit_floor(std::clamp<size_t>(bytes / kShardBytesMin, 1, kShardsMax));
+  return rocksdb::NewLRUCache(bytes, std::countr_zero(shards));
+}
 
 rocksdb::DBOptions MakeDatabaseOptions(size_t memory_limit_bytes, const FileSizes& sizes,
                                        const std::shared_ptr<rocksdb::Cache>& cache) {
@@ -143,7 +153,7 @@ rocksdb::ColumnFamilyOptions MakeSpaceOptions(size_t memtable_bytes, const FileS
 
 RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const FileSizes& sizes) {
   memory_limit_bytes = sizes.memory_bytes.value_or(memory_limit_bytes);
-  const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(memory_limit_bytes);
+  const std::shared_ptr<rocksdb::Cache> cache = MakeBlockCache(memory_limit_bytes);
   RocksOptions options;
   options.database = MakeDatabaseOptions(memory_limit_bytes, sizes, cache);
   const auto space = [&](Space which) -> rocksdb::ColumnFamilyOptions& {

@@ -9,7 +9,7 @@ eddy_test(server_test IN server_test
           resp_steps_test.cc store_runner_test.cc sync_thread_test.cc task_test.cc tcp_test.cc watchdog_test.cc
           admission_stage_test.cc reply_memory_test.cc announcement_test.cc
           call_relay_test.cc large_reads_test.cc resolver_test.cc socket_batch_test.cc
-          memory_governor_test.cc
+          memory_governor_test.cc reader_pool_test.cc
           http_reader_test.cc expiry_timers_test.cc held_events_test.cc route_policy_test.cc
           table_streams_test.cc undo_keeper_test.cc
   LINKS eddy_server)

@@ -69,6 +69,18 @@ WriteBatch Row(const std::string& key, const std::string& value) {
   return {{Space::kData, key, value}};
 }
 
+TEST(RocksEngine, ASmallCacheKeepsTheLargeRowAtWhichAListingHasStopped) {
+  const TempDir directory;
+  const auto engine = RocksEngine::Open(
+      {.path = directory.path() / "data", .memory_limit_bytes = RocksEngine::kMemoryLimitBytesMin});
+  ASSERT_TRUE(engine.has_value());
+  ASSERT_TRUE((*engine)->Write(Row("large", std::string(1 << 20, 'v')), Logging::kLogged));
+  ASSERT_TRUE((*engine)->Flush());
+  ASSERT_TRUE((*engine)->Browse("a", "z", Engine::Direction::kAscending,
+                                [](std::string_view, std::string_view) { return false; }));
+  EXPECT_EQ((*engine)->Get(Space::kData, "large", Tier::kCache, nullptr), Presence::kFound);
+}
+
 TEST(RocksEngine, ReopensWithEverythingAfterAStop) {
   TempDir directory;
   {
