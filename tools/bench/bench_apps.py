@@ -111,9 +111,8 @@ def start_stores(options: argparse.Namespace, running: contextlib.ExitStack) -> 
     for folder in options.build:
         other_build = argparse.Namespace(**{**vars(options), "bin": folder})
         check_programs(other_build, "eddyd", "eddyctl")
-        stores[f"eddy in {folder}"] = start_eddy(other_build, running, "")[0]
-        if "linearizable" in options.store:
-            stores[f"linearizable in {folder}"] = start_eddy(other_build, running, LINEARIZABLE)[0]
+        for name in [name for name in PROPERTIES if name in options.store] or ["eddy"]:
+            stores[f"{name} in {folder}"] = start_eddy(other_build, running, PROPERTIES[name])[0]
     for properties in options.bucket:
         stores[properties] = start_eddy(options, running, properties)[0]
     return stores
@@ -197,7 +196,7 @@ def main(arguments: list[str]) -> None:
     parser.add_argument("--rounds", type=positive, help="how often each row is measured [3]")
     parser.add_argument("--seconds", type=positive, default=2, help="of a measurement [2]")
     parser.add_argument("--build", metavar="DIR", action="append", default=[],
-                        help="also measure the build whose eddyd and eddyctl are in DIR; may be repeated")
+                        help="also measure the build whose eddyd and eddyctl are in DIR, as eddy, log or linearizable; may be repeated")
     parser.add_argument("--bucket", metavar="PROPERTIES", action="append", default=[],
                         help="also measure a database with these properties, such as 'n=1 r=1 w=1'; may be repeated")
     options = parser.parse_args(arguments)

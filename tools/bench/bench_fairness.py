@@ -91,11 +91,11 @@ def run_case(options: argparse.Namespace, address: Address, case: str) -> dict[s
         work = {connection: prepare(connection, case, f"{case}{k}") for k, connection in enumerate(busy)}
         pool = opened.enter_context(concurrent.futures.ThreadPoolExecutor(options.clients))
 
-        def rate_of(connection: socket.socket) -> float:
-            return work[connection][0].commands / statistics.mean(repeat(connection, work[connection], options.seconds))
+        def rate_of(connection: socket.socket, seconds: int) -> float:
+            return work[connection][0].commands / statistics.mean(repeat(connection, work[connection], seconds))
 
-        alone = sum(pool.map(rate_of, busy))
-        rates = pool.map(rate_of, busy)
+        alone = sum(pool.map(rate_of, busy, itertools.repeat(options.alone_seconds)))
+        rates = pool.map(rate_of, busy, itertools.repeat(options.seconds))
         latencies = sorted(repeat(quiet, set_and_get("quiet", 100), options.seconds, PAUSE_SECONDS))
     return {"p50_ms": 1000 * statistics.median(latencies), "p99_ms": 1000 * latencies[len(latencies) * 99 // 100],
             "alone_per_s": alone, "busy_per_s": sum(rates)}
@@ -123,9 +123,11 @@ def main(arguments: list[str]) -> None:
     parser.add_argument("--case", type=list_of(str, CASES), default=list(CASES), help=f"{','.join(CASES)} [all]")
     parser.add_argument("--clients", type=positive, default=4, help="busy clients [4]")
     parser.add_argument("--seconds", type=positive, help="of each measurement [10; with --quick 1]")
+    parser.add_argument("--alone-seconds", type=positive, help="of each measurement without the quiet client [--seconds]")
     parser.add_argument("--rounds", type=positive, help="how often each row is measured [3; with --quick 1]")
     options = parser.parse_args(arguments)
     options.seconds = options.seconds or (1 if options.quick else 10)
+    options.alone_seconds = options.alone_seconds or options.seconds
     options.rounds = options.rounds or (1 if options.quick else 3)
     check_programs(options, "eddyd", "eddyctl")
     if not all(shutil.which(program) for program in ("redis-server", "redis-cli")):

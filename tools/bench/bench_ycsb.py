@@ -11,14 +11,19 @@ CPU time and written bytes are those of all three servers for one request. The t
 The kernel's page cache is not limited, so reads reach the disk only if three copies of the data exceed this machine's memory."""
 
 import argparse
+import base64
 import contextlib
+import random
 import shutil
+import socket
 import statistics
 from pathlib import Path
 from typing import Any
 
 from bench_apps import PROPERTIES, Store, start_eddy
+from bench_clients import PATIENCE_SECONDS, packed
 from bench_console import check_programs, count, fail, list_of, parser_of, positive, say, show, show_json
+from bench_fairness import OK, Exchange, perform
 from bench_load import load
 from bench_redis_benchmark import start_kvrocks
 from bench_servers import REDIS_PORT, RESP_PORT, settle
@@ -39,6 +44,17 @@ def start(options: argparse.Namespace, running: contextlib.ExitStack, name: str)
                              "--rocksdb.write_buffer_size", str(min(mebibytes // 8, 64)))
     limited = argparse.Namespace(**{**vars(options), "eddyd": [f"--memory-limit={mebibytes}MiB", *options.eddyd]})
     return start_eddy(limited, running, PROPERTIES["log"])[0]
+
+
+def fill_in_batches(store: Store, keys: int, value_bytes: int) -> None:
+    """Writes the keys of `eddyctl bench`, whose own SETs would cost Kvrocks a sync each."""
+    batch = max(MIB // 8 // value_bytes, 1)
+    with socket.create_connection((store.host, REDIS_PORT), PATIENCE_SECONDS) as connection:
+        for first in range(0, keys, batch):
+            words = ["MSET"]
+            for key in range(first, min(first + batch, keys)):
+                words += [f"key:{key:012}", base64.b64encode(random.randbytes(value_bytes)).decode()[:value_bytes]]
+            perform(connection, Exchange(packed(words), len(OK)))
 
 
 def written_bytes(store: Store) -> int:
@@ -63,7 +79,9 @@ def measure(options: argparse.Namespace, name: str) -> list[dict[str, Any]]:
         flags = {"door": "standalone", "node": f"{store.host}:{RESP_PORT if name == 'spread' else REDIS_PORT}", "keys": keys,
                  "value_bytes": options.value_bytes, "rate": options.rate, "timeout": "30s"}
         say(options, f"{name}: writing {count(keys)} keys")
-        load(store.servers, fill=True, workload="c", duration="1s", **flags)
+        if name == "kvrocks":
+            fill_in_batches(store, keys, options.value_bytes)
+        load(store.servers, fill=name != "kvrocks", workload="c", duration="1s", **flags)
         settle(store.servers)
         for number in range(1, options.rounds + 1):
             for workload, rounds in samples.items():
