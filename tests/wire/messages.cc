@@ -291,7 +291,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                             std::string(op % 5, 'e'),
                             op % 3 == 0,
                             op / 2,
-                            op};
+                            op,
+                            op % 7 < 3};
     case 12: {
       JoinRequest request{op, {}, MakeText(random), random->Chance(1, 2)};
       request.member.id = random->NextId<NodeId>();
