@@ -25,7 +25,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"puts", "Client writes of a whole value that this node coordinated."},
     {"deletes", "Client deletes that this node coordinated."},
     {"edits",
-     "Read-modify-write operations, such as INCR or HSET, that this node ran as key leader."},
+     "Writes that this node ran as leader: commands such as INCR or HSET, the records that scripts "
+     "and transactions changed, and all writes to a database with a replicated log."},
     {"restores", "Records from a backup that this node wrote as coordinator."},
     {"forwards", "Client requests that this node forwarded to a replica of the key."},
     {"not_done",

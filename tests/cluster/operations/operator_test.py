@@ -276,6 +276,7 @@ class OperatorTest(unittest.TestCase):
                 for line in top.stdout:
                     if any(node["per_second"]["puts"] for node in json.loads(line)["nodes"]):
                         break
+                self.assertTrue(any(node["per_second"]["edits"] is not None for node in json.loads(line)["nodes"]))
                 top.send_signal(signal.SIGINT)
                 self.assertEqual(top.wait(harness.END_SECONDS), 130)
             finally:
