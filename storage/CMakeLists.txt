@@ -25,6 +25,6 @@ eddy_library(eddy_rocks_engine
   SOURCES rocks/wal/rocks_crc.cc rocks/rocks_directory.cc rocks/rocks_engine.cc rocks/rocks_families.cc rocks/wal/rocks_log_check.cc rocks/wal/rocks_log_format.cc rocks/wal/rocks_log_mend.cc
           rocks/rocks_memtable.cc rocks/rocks_meta_copy.cc rocks/rocks_old_checkpoint.cc rocks/rocks_open.cc rocks/rocks_options.cc rocks/rocks_pacer.cc rocks/rocks_reclaim.cc rocks/rocks_recovery.cc rocks/rocks_salvage.cc rocks/wal/rocks_synced_mark.cc
           rocks/wal/rocks_log_padding.cc rocks/wal/rocks_log_sizes.cc rocks/rocks_table_format.cc rocks/rocks_table_scan.cc rocks/rocks_reindex.cc rocks/rocks_block_policy.cc
-          rocks/rocks_file_contents.cc rocks/rocks_read_ahead.cc
+          rocks/rocks_deletion.cc rocks/rocks_file_contents.cc rocks/rocks_read_ahead.cc
           rocks/durable_file.cc rocks/rocks_ballast.cc rocks/rocks_compactor.cc rocks/rocks_purge.cc rocks/rocks_undo.cc rocks/rocks_obsolete_rows.cc rocks/rocks_patches.cc
   LINKS eddy_storage RocksDB::rocksdb-shared)

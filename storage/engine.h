@@ -71,6 +71,8 @@ struct EngineUsage {
   uint64_t compaction_bytes = 0;  // that have to be rewritten before the files are in order
   uint64_t compactions = 0;       // under way
   uint64_t flushes = 0;           // under way
+  uint64_t deleted_bytes = 0;     // of deleted files, and not free yet
+  uint64_t deletion_overflows = 0;
 };
 
 class Engine {

@@ -46,6 +46,12 @@ void AddEngine(MetricsPage* page, storage::Engine* engine) {
               usage.index_bytes);
   page->Gauge("eddy_engine_files_bytes",
               "Size of RocksDB's table files, without the write-ahead log.", usage.files_bytes);
+  page->Gauge("eddy_engine_deletion_pending_bytes",
+              "Disk space of deleted files that the node has yet to free.", usage.deleted_bytes);
+  page->Counter("eddy_engine_deletion_overflows_total",
+                "Deleted files that were freed at once instead of in steps, because too many were "
+                "waiting or the disk was nearly full.",
+                usage.deletion_overflows);
   page->Gauge("eddy_engine_compaction_pending_bytes",
               "Bytes that RocksDB's compactions still have to rewrite.", usage.compaction_bytes);
   page->Gauge("eddy_engine_compactions_running", "RocksDB compactions in progress.",

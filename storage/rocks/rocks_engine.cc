@@ -17,6 +17,7 @@
 #include "storage/key.h"
 #include "storage/rocks/rocks_cache.h"
 #include "storage/rocks/rocks_compactor.h"
+#include "storage/rocks/rocks_deletion.h"
 #include "storage/rocks/rocks_directory.h"
 #include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_open.h"
@@ -117,7 +118,10 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                             "least {}",
                             options.memory_limit_bytes, kMemoryLimitBytesMin));
   }
-  std::unique_ptr<rocksdb::Env> env = MakeLogPaddingEnv(MakeLogSizesFileSystem(options.path));
+  const auto deletion =
+      std::make_shared<GradualDeletion>(MakeLogSizesFileSystem(options.path),
+                                        GradualDeletion::OptionsFor(options.sizes.open_tables_max));
+  std::unique_ptr<rocksdb::Env> env = MakeLogPaddingEnv(deletion);
   std::shared_ptr<Watch> watch;
   std::shared_ptr<RocksRecovery> recovery;
   const auto rewriter = std::make_shared<TableRewriter>();
@@ -149,6 +153,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                                                       mended->memtables, watch, recovery,
                                                       *std::move(synced), mended->news));
   engine->env_ = std::move(env);
+  engine->deletion_ = deletion.get();
   engine->undo_remover_ = std::move(undo_remover);
   if (options.with_compactor) {
     engine->compactor_ =
@@ -426,7 +431,9 @@ EngineUsage RocksEngine::Usage() {
           .files_bytes = sum(Properties::kTotalSstFilesSize),
           .compaction_bytes = sum(Properties::kEstimatePendingCompactionBytes),
           .compactions = one(Properties::kNumRunningCompactions),
-          .flushes = one(Properties::kNumRunningFlushes)};
+          .flushes = one(Properties::kNumRunningFlushes),
+          .deleted_bytes = deletion_ == nullptr ? 0 : deletion_->pending_bytes(),
+          .deletion_overflows = deletion_ == nullptr ? 0 : deletion_->overflows()};
 }
 
 bool RocksEngine::NearsStall() {

@@ -27,6 +27,8 @@
 
 namespace eddy::storage {
 
+class GradualDeletion;
+
 struct RocksEngineOptions {
   std::string path;                               // of the data directory
   size_t memory_limit_bytes = size_t{256} << 20;  // at least RocksEngine::kMemoryLimitBytesMin
@@ -103,7 +105,8 @@ class RocksEngine final : public Engine {
   rocksdb::ColumnFamilyHandle* HandleOf(Space space) const { return families_->Of(space); }
 
   std::unique_ptr<rocksdb::Env> env_;              // null where nothing is written
-  std::unique_ptr<UndoPageRemover> undo_remover_;  // likewise
+  const GradualDeletion* deletion_ = nullptr;      // of env_
+  std::unique_ptr<UndoPageRemover> undo_remover_;  // null like env_
   const std::unique_ptr<Families> families_;
   rocksdb::DB* const db_;                            // of families_
   const std::shared_ptr<TokenMemtables> memtables_;  // of Space::kData

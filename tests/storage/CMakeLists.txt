@@ -11,7 +11,7 @@ eddy_test(storage_test IN core_test
 if(NOT EDDY_SANITIZE MATCHES thread)
   eddy_test(rocks_engine_test IN io_test
     SOURCES golden_test.cc rocks_engine_test.cc rocks_memtable_test.cc rocks_pacer_test.cc rocks_recovery_test.cc rocks_rot_test.cc rocks_crc_test.cc
-    durable_file_test.cc rocks_compactor_test.cc rocks_undo_test.cc
+    durable_file_test.cc rocks_compactor_test.cc rocks_deletion_test.cc rocks_undo_test.cc
     rocks_log_padding_test.cc rocks_log_sizes_test.cc rocks_options_test.cc rocks_read_ahead_test.cc rocks_salvage_test.cc rocks_table_format_test.cc
     LINKS eddy_rocks_engine eddy_ring)
   target_compile_definitions(io_test PRIVATE EDDY_GOLDEN_DIR="${CMAKE_CURRENT_SOURCE_DIR}/golden")
