@@ -32,6 +32,13 @@ MonotonicTime Peers::AnsweredAt(PeerIndex peer) const {
   return std::ranges::max(peers_[peer.value].times, {}, &AnswerTime::last_at).last_at();
 }
 
+bool Peers::ReadsBestDespiteLag(PeerIndex peer, Duration quickest_other) const {
+  // Far more than the usual slack, so that mere load does not send reads over a lossy link.
+  constexpr Duration kSlack = std::chrono::milliseconds(20);
+  return Lags(peer) && !Silent(peer) && quickest_other != Duration::max() &&
+         quickest_other > AnswerTime::SlowFrom(TimeOf(peer, Work::kRead).usual(), kSlack);
+}
+
 void Peers::LeftUnanswered(PeerIndex peer) { ++peers_[peer.value].unanswered; }
 
 }  // namespace eddy::node

@@ -121,6 +121,9 @@ class Peers {
   void NoteLags(PeerIndex peer, bool lags) { peers_[peer.value].lags = lags; }
   bool Lags(PeerIndex peer) const { return peers_[peer.value].lags; }
   bool IsAskedLast(PeerIndex peer) const { return Silent(peer) || Lags(peer); }
+  // Whether a peer that lags is the best one to read from all the same, because the quickest of the
+  // others takes far longer. A penalty outlasts its cause, and another node may be sick by then.
+  bool ReadsBestDespiteLag(PeerIndex peer, Duration quickest_other) const;
 
   // How long a peer's answers take, this node's own store included, as far as clients wait for
   // them. Refusals say nothing of that, and must not be added: who refuses is quick.

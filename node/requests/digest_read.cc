@@ -28,6 +28,11 @@ std::optional<DigestRead::Choice> DigestRead::ChoiceFor(const OpContext& context
     well.push_back(owner);
     quickest = std::min(quickest, usual(owner));
   }
+  // Single reads then choose that replica.
+  const auto is_better = [&](PeerIndex owner) {
+    return owner != kSelf && peers.Reachable(owner) && peers.ReadsBestDespiteLag(owner, quickest);
+  };
+  if (std::ranges::any_of(placement.replicas, is_better)) return {};
   const Duration slow_from = AnswerTime::SlowFrom(quickest, context.options.slack);
   Choice choice{.able = {}, .needed = std::max(read.quorum.r, read.quorum.pr) - size_t{1}};
   for (const PeerIndex owner : well) {

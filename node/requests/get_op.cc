@@ -248,14 +248,14 @@ bool GetOp::IsQuick(const OpContext& context, PeerIndex peer) {
   return context.peers.TimeOf(peer, Work::kRead).usual() <= context.options.slack;
 }
 
-Duration GetOp::SlowFrom(const OpContext& context) const {
+Duration GetOp::QuickestLeft(const OpContext& context) const {
   Duration quickest = Duration::max();
   for (size_t place = 0; IsOwner(place); ++place) {
     const PeerIndex peer = candidates_[place];
     if (!MayBeAsked(context, place) || context.peers.IsAskedLast(peer)) continue;
     quickest = std::min(quickest, context.peers.TimeOf(peer, Work::kRead).usual());
   }
-  return AnswerTime::SlowFrom(quickest, context.options.slack);
+  return quickest;
 }
 
 GetOp::Merit GetOp::MeritOf(const OpContext& context, size_t place) const {
@@ -283,8 +283,11 @@ GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
   FirstOfMerit owners;
   for (size_t place = 0; IsOwner(place); ++place) {
     if (!MayBeAsked(context, place)) continue;
+    const PeerIndex peer = candidates_[place];
+    const bool lags = context.peers.Lags(peer);
+    if (lags && context.peers.ReadsBestDespiteLag(peer, QuickestLeft(context))) return {place};
     auto& first = owners[static_cast<size_t>(MeritOf(context, place))];
-    if (first && context.peers.Lags(candidates_[place])) continue;
+    if (first && lags) continue;
     if (!first || context.peers.Lags(candidates_[*first]) ||
         (shares_packet(place) && !shares_packet(*first)))
       first = place;

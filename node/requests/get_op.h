@@ -134,11 +134,12 @@ class GetOp {
   Merit MeritOf(const OpContext& context, size_t place) const;
   // So that nobody can be so much quicker that it would count.
   static bool IsQuick(const OpContext& context, PeerIndex peer);
-  // The usual time from which one of the owners that are left is slow.
-  Duration SlowFrom(const OpContext& context) const;
+  // The least usual time of the owners that are left, without those that are asked last.
+  Duration QuickestLeft(const OpContext& context) const;
   bool IsSlow(const OpContext& context, PeerIndex peer) const {
     return !IsQuick(context, peer) &&
-           context.peers.TimeOf(peer, Work::kRead).usual() > SlowFrom(context);
+           context.peers.TimeOf(peer, Work::kRead).usual() >
+               AnswerTime::SlowFrom(QuickestLeft(context), context.options.slack);
   }
   FirstOfMerit OwnersToAsk(const OpContext& context) const;
   // The best stand-in, if they may be asked now.

@@ -98,6 +98,29 @@ std::pair<uint64_t, uint64_t> OrderOf(Others* others) {
   return two ? std::pair(2, 3) : std::pair(3, 2);
 }
 
+TEST(SlowReplica, IsAskedAfterAQuickOneThatStillHasAPenalty) {
+  Bench bench(3, WithoutBackground());
+  Others others(&bench);
+  const auto [penalized, slow] = OrderOf(&others);
+  wire::MemberReport report;
+  report.node = Bench::Peer(penalized);
+  report.candidacy.penalty = wire::Penalty::kSlow;
+  const wire::LeaderNotice notice{
+      .op = 1, .life = 1, .fitness = wire::Fitness::kFit, .reports = {report}, .clock = seconds(1)};
+  bench.Receive(report.node, notice);
+  others.RunAll(10, GetOf("k"));
+  EXPECT_EQ(others.TakeAsked(penalized), 0u);
+
+  others.Take(slow, milliseconds(80));
+  // It answers each read before the next, so it does not count as silent.
+  for (int i = 0; i < 3; ++i) {
+    others.Run(GetOf("k"));
+    others.Pass(milliseconds(90));
+  }
+  bench.Receive(report.node, notice);
+  EXPECT_EQ(others.RunAll(100, GetOf("k")), milliseconds(0));
+}
+
 TEST(SlowReplica, IsAskedLastAndFirstAgainWhenItIsWell) {
   Bench bench(3, WithoutBackground());
   Others others(&bench);
