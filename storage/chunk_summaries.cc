@@ -75,6 +75,12 @@ Write ChunkSummaries::Finish() {
   return {Space::kMeta, std::string(kSummariesRow), std::move(value)};
 }
 
+std::optional<Write> ChunkSummaries::NoteFormat(uint32_t format) {
+  if (format < kFormatOfSummaries || !std::exchange(finishes_with_first_, false))
+    return std::nullopt;
+  return Finish();
+}
+
 bool ChunkSummaries::Derive(const Write& write, WriteBatch* rows,
                             std::optional<Digest> known_digest) {
   if (write.space != Space::kData || ChunkIn(write.key).empty()) return false;

@@ -44,6 +44,9 @@ class ChunkSummaries {
   [[nodiscard]] Result<bool> Begin(uint32_t format);
   // Every chunk that existed at Begin has been written again since. Returns the meta row.
   static Write Finish();
+  // The rows need this format from now on. Returns the meta row if there are no chunks yet and the
+  // format no longer shows that. Without it, the next start would read all data to look for them.
+  std::optional<Write> NoteFormat(uint32_t format);
 
   // Appends the rows that go with this write of a record, which is not sealed yet. Returns whether
   // they need kFormatOfSummaries.

@@ -613,6 +613,7 @@ void Store::NeedFormat(uint32_t format) {
   if (format <= std::max(format_, kFormatFounded)) return;
   format_ = format;
   StageFormats();
+  if (auto row = summaries_.NoteFormat(format)) turn_.AddMeta(*std::move(row));
 }
 
 void Store::StageFormats() {

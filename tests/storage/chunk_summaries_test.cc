@@ -106,6 +106,17 @@ TEST_F(ChunkSummariesTest, RaiseTheFormatOnlyWithTheFirstChunkAfterTheUpgrade) {
   ExpectRightSummaries();
 }
 
+TEST_F(ChunkSummariesTest, AreNotSearchedForInADirectoryThatNeverHadAChunk) {
+  EXPECT_FALSE(Begin());
+  Execute(1, PutMetaVerb{.value = "v", .format = kFormatOfLogs}, Durability::kSync, "row");
+  Settle();
+  Crash(0);
+  AddMember(1);
+  Settle();
+  EXPECT_FALSE(Begin());
+  ExpectRightSummaries();
+}
+
 TEST_F(ChunkSummariesTest, KeepTheirFormatWhenItsRowCannotBeRead) {
   Begin();
   AddMember(1);
