@@ -80,8 +80,8 @@ void ExamineScripts(Diagnosis* diagnosis) {
             "{} has stopped a Lua script at its time limit within the last hour ({} since it "
             "started); such a script writes nothing, so a job queue may be stuck",
             node.view.member.name, CounterOf(node.view, "scripts_timed_out").value_or(0)),
-        "find the script with SLOWLOG GET and let it do less at a time, or raise the limit with "
-        "CONFIG SET lua-time-limit MILLISECONDS");
+        "find the script with SLOWLOG GET on the node that its client uses, and let it do less at "
+        "a time, or raise the limit with CONFIG SET lua-time-limit MILLISECONDS");
   }
 }
 

@@ -117,11 +117,12 @@ void ExamineNodes(Diagnosis* diagnosis, const std::optional<BucketRules>& rules,
           status ? "the node at its address does not have that member's data, and is not a member"
                  : status.error().text;
       if (IsUp(node.view, views)) {
-        diagnosis->Warning(fmt::format("the cluster reaches {}, but it did not answer this "
-                                       "request, so most checks leave it out: {}",
-                                       member.name, cause),
-                           "try again; if this lasts, check the node's load, and the way from here "
-                           "to the address that it announces");
+        diagnosis->Warning(
+            fmt::format("the cluster reaches {}, but it did not answer this "
+                        "request, so most checks leave it out: {}",
+                        member.name, cause),
+            "try again, because it may be running a long Lua script; if this lasts, "
+            "check the node's load, and the way from here to the address that it announces");
         continue;
       }
       const bool has_namesake =

@@ -172,8 +172,9 @@ void ExamineSpeed(Diagnosis* diagnosis, std::string&) {
     diagnosis->Warning(
         fmt::format("{} is slow: {} wait{} {}", name, Listed(slow.observers),
                     slow.observers.size() == 1 ? "s" : "", fmt::join(waits, " and ")),
-        one_way ? Advice("no other node finds it slow: check the network between {} and {}", first,
-                         name)
+        one_way ? Advice("no other node finds it slow: check the network between {} and {}, unless "
+                         "{} itself has just stalled, for example in a long Lua script",
+                         first, name, first)
                 : Advice("clients wait for it when it leads their key or a quorum needs it; check "
                          "its disk, load and packet loss, and meanwhile let other nodes lead: {}",
                          Command("eddyctl leader avoid {}", std::string(ring::MachineOf(name)))));

@@ -135,7 +135,7 @@ std::string SaySlowest(const Glance& before, const Glance& after, const TimeColu
   const auto& [longest, name] = times.back();
   if (longest < kSlowMicroseconds || longest < kSlowTimes * usual) return "";
   return fmt::format(
-      "{} is the slowest: its {} p99 is {}, and {} on other nodes; 'eddyctl doctor' says "
+      "{} is the slowest: its {} p99 is {} ms, and {} ms on other nodes; 'eddyctl doctor' says "
       "more",
       name, column.operation, Milliseconds(longest), Milliseconds(usual));
 }
