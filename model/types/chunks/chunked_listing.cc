@@ -2,10 +2,10 @@
 // element, copy it and index it, while the node's other clients wait.
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <vector>
 
 #include "base/hash.h"
+#include "base/hash_index.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/reply.h"
 
@@ -36,15 +36,14 @@ struct ListedElement {
   std::string_view value;
 };
 
-bool MayRepeatName(const std::vector<ListedElement>& elements) {
-  std::vector<uint64_t> slots(std::bit_ceil(2 * elements.size()));
-  for (const ListedElement& element : elements) {
-    const uint64_t hash = std::max<uint64_t>(Hash64(element.name), 1);
-    size_t at = hash;
-    for (; slots[at &= slots.size() - 1] != 0; ++at) {
-      if (slots[at] == hash) return true;
-    }
-    slots[at] = hash;
+bool HasRepeatedName(const std::vector<ListedElement>& elements) {
+  HashIndex names;
+  names.Reserve(elements.size());
+  for (size_t i = 0; i < elements.size(); ++i) {
+    const uint64_t hash = Hash64(elements[i].name);
+    const auto is_same = [&](size_t earlier) { return elements[earlier].name == elements[i].name; };
+    if (names.Find(hash, is_same) != HashIndex::kAbsent) return true;
+    names.Add(hash, i);
   }
   return false;
 }
@@ -85,7 +84,7 @@ std::optional<std::string> ChunkedKey::ListWithoutView(std::span<const std::stri
     row->second.excerpt.Skim(take);
     if (!are_plain) return std::nullopt;
   }
-  if (elements.size() != count || MayRepeatName(elements)) return std::nullopt;
+  if (elements.size() != count || HasRepeatedName(elements)) return std::nullopt;
 
   std::string reply;
   ReplyWriter writer(&reply, limits_.bytes_in_memory_max());
