@@ -292,8 +292,9 @@ Health Judge(const ring::Layout& layout, const std::vector<NodeView>& views) {
       NamesOf(views, [](const NodeView& view) { return CounterOf(view, "now_node_slow") > 0U; });
   if (!slow.empty()) {
     health.state = NodesThat(slow, "much slower than the other nodes");
-    health.advice.emplace_back(
-        "Check the slow node's disk and CPU, and its network for delay and packet loss.");
+    health.advice.push_back(
+        fmt::format("Check the disk and CPU of {}, and the network for delay and packet loss.",
+                    fmt::join(slow, ", ")));
   }
   const auto leaderless = NamesOf(views, [](const NodeView& view) {
     return view.ready() && CounterOf(view, "now_leaderless_databases") > 0U;

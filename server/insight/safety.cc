@@ -200,7 +200,7 @@ std::string SayProven(const Safety& safety) {
                        FormatSeconds(*safety.equal_seconds_ago));
   }
   return fmt::format(
-      "not verified in sync on {} since the last start or membership change: 'eddyctl repair "
+      "no check since the last start or membership change is known for {}: 'eddyctl repair "
       "status' shows more",
       fmt::join(safety.unproven, ", "));
 }
