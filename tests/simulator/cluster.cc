@@ -513,6 +513,15 @@ bool Cluster::MayLose(NodeIndex lost) const {
     if (layouts->live().size() > 2) return false;
     knowing.insert(member.id);
   }
+  // A leaving member may go at any moment. One of two machines is then no majority, and only an
+  // operator's force-layout would help.
+  std::set<uint32_t> staying;
+  for (const ring::Member& member : newest->members()) {
+    if (!member.leaving) staying.insert(plan_.MachineOf(IndexOf(member.id).value));
+  }
+  if (staying.size() < 3 && std::ranges::any_of(newest->members(), &ring::Member::leaving)) {
+    return false;
+  }
   // Without the lost ones, those that know must be a majority still.
   if (knowing.size() <= cores.size() + newest->members().size() / 2) return false;
   for (const NodeId core : cores) knowing.erase(core);
