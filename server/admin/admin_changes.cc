@@ -251,9 +251,9 @@ void WarnOfWhoGoes(const AdminSubject& subject, const LayoutChange& change,
         goes->name));
   } else if (change.is_forced()) {
     warnings->push_back(
-        fmt::format("{} hands nothing over: data that only it holds is lost. A node that may come "
-                    "back should {} without --force.",
-                    goes->name, change.kind == Kind::kRemove ? "leave" : "be replaced"));
+        fmt::format("{} hands nothing over: data that only it holds is lost. If it can run again, "
+                    "start it and make an unforced change instead.",
+                    goes->name));
   } else if (in_order && goes->id != subject.node.id() && !subject.node.Reachable(goes->id)) {
     warnings->push_back(
         fmt::format("{} cannot be reached, and the change ends only when it has handed over its "

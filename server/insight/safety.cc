@@ -195,7 +195,7 @@ std::string SayKept(const Safety& safety) {
 
 std::string SayProven(const Safety& safety) {
   if (safety.equal_seconds_ago) {
-    return fmt::format("every partition was verified in sync on all its replicas{} {} ago",
+    return fmt::format("every partition was verified in sync on all its replicas{} at most {} ago",
                        safety.region.empty() ? "" : " in region " + safety.region,
                        FormatSeconds(*safety.equal_seconds_ago));
   }

@@ -94,7 +94,11 @@ std::string SayUpgrade(const Upgrade& upgrade) {
 
 std::string AdviseOnUpgrade(const Upgrade& upgrade) {
   if (!upgrade.is_under_way()) {
-    return "start one node with the new release and EDDY_HOLD_UPGRADE=true";
+    const char* const start = "start one node with the new release and EDDY_HOLD_UPGRADE=true";
+    if (upgrade.unreachable_members.empty()) return start;
+    return fmt::format(
+        "if {} is still starting with the new release, repeat this command; otherwise {}",
+        fmt::join(upgrade.unreachable_members, " or "), start);
   }
   std::vector<std::string> steps;
   if (!upgrade.is_held) steps.emplace_back("run 'eddyctl upgrade hold' to keep the way back open");

@@ -101,7 +101,7 @@ class ArchiveTest(unittest.TestCase):
 
     def assert_a_cluster_keeps_its_data(self, root):
         said = self.inside(root, "./cluster up --fresh; bin/eddyctl put basket quinces; ./cluster down")
-        self.assertIn("Stopped: 3.", said)
+        self.assertIn("Nodes stopped: 3.", said)
         self.assertNotIn("./dev", said)
         # The shell runs each command by starting eddyctl again.
         self.assertIn("quinces", self.inside(root, "./cluster up; echo get basket | bin/eddyctl shell --node 127.0.0.3; ./cluster down"))
@@ -134,7 +134,7 @@ class ArchiveTest(unittest.TestCase):
         dev = shutil.copy(os.path.join(ROOT, "dev"), str(checkout))
         said = must(*ISOLATED, "sh", "-ec", '"$0" ip link set lo up; cd "$1"; "$2" up --bin bin --nodes 1; "$2" down',
                     self.busybox, str(self.unpacked), dev)
-        self.assertIn("Stopped: 1.", said)
+        self.assertIn("Nodes stopped: 1.", said)
 
     def test_each_library_has_its_licence(self):
         notices = (self.unpacked / "licences/third-party.txt").read_text()

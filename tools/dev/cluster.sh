@@ -277,7 +277,7 @@ down() {
     fi
     stopped=$((stopped + 1))
   done
-  say "Stopped: $stopped."
+  say "Nodes stopped: $stopped."
   if [[ -n $wipe ]]; then
     rm -rf "$cluster_dir"
     say "The data in .eddy is deleted."

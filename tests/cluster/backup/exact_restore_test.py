@@ -82,6 +82,8 @@ class ExactRestoreTest(unittest.TestCase):
         self.assertEqual(self.restore("--exact", "--bucket", "redis:1", "--continue-from", "f" * 16)["removed"], 2)
         self.assertEqual(self.restore("--exact")["removed"], 5)
         self.assertEqual((self.ask_all("KEYS", "*"), self.node.get("key", "--bucket", "new")), ([[b"kept"]] * 3, None))
+        self.ask_all("SET", "again", 3)
+        self.assertIn("3 deleted to match the backup, 0 failed", self.ctl("backup", "restore", self.backups, "--exact", "--yes"))
 
     def test_a_dead_restore_is_shown_and_keeps_clients_out_until_it_is_continued(self):
         redis = self.clients[1]

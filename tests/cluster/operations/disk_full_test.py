@@ -69,6 +69,8 @@ class DiskFullTest(unittest.TestCase):
             self.assertIn("refuses writes other than deletes", small.log())
             shown = cluster.nodes[1].ctl("status")
             self.assertRegex(shown.stdout, rb"n1 has [0-4] % of its disk free")
+            top = cluster.nodes[1].ctl("top", "--count", "1", "--interval", "100ms").stdout.decode()
+            self.assertRegex(top, f"(?m)^{small.name} +disk full ")
             ordered = cluster.nodes[1].ctl("cluster", "leave", "n4", "--yes")
             self.assertIn(b"n4 leaves: waits for disk space on n1", ordered.stderr)
             self.assertEqual(cluster.nodes[1].ctl("cluster", "cancel", "--yes").returncode, harness.OK)

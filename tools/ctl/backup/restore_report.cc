@@ -242,10 +242,15 @@ std::string RestoreReport::SayCounts() const {
   add(keys_.counts.deleted, "deleted since the backup and not restored");
   add(keys_.later.count(KeyOutcome::kNewer),
       flags_.options.exact ? "deleted to match the backup" : "created later and kept");
-  add(keys_.counts.tombstones, "deleted in the backup");
+  // With --exact, those that had been written again are in the count above.
+  if (!flags_.options.exact) add(keys_.counts.tombstones, "deleted in the backup");
   add(keys_.withheld, "withheld because of their regions");
   add(keys_.refused_items, "in tables that were not restored");
   add(keys_.counts.expired, "skipped because they had expired");
+  if (const uint64_t since = keys_.counts.expired_since;
+      since > 0 && since < keys_.counts.expired) {
+    text += fmt::format(" ({} of them since the backup)", FormatCount(since));
+  }
   return fmt::format("{}{}, {} failed", keys_.complete ? "" : "stopped before the end: ", text,
                      FormatCount(keys_.counts.failed));
 }

@@ -247,6 +247,10 @@ ExitCode ListBuckets(const GlobalOptions& global, const ListOptions& options) {
         "Not every record was scanned, so buckets with data may be missing; 'eddyctl bucket list "
         "--usage' counts all keys.");
   }
+  const auto is_database = [](const auto& bucket) { return bucket.first.starts_with("redis:"); };
+  if (std::ranges::any_of(buckets, is_database)) {
+    output.Note("Redis databases, such as redis:0, inherit properties from the bucket redis.");
+  }
   output.Note(
       "Properties that are not listed have their defaults: see 'eddyctl config describe bucket'.");
   output.Note("'eddyctl bucket list --placement' shows the replicas, and what they survive.");

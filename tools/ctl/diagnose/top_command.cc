@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,7 @@
 
 #include "base/figures.h"
 #include "base/table.h"
+#include "server/insight/health.h"
 #include "server/insight/request_times.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
@@ -135,14 +137,19 @@ std::string SaySlowest(const Glance& before, const Glance& after, const TimeColu
   const auto& [longest, name] = times.back();
   if (longest < kSlowMicroseconds || longest < kSlowTimes * usual) return "";
   return fmt::format(
-      "{} is the slowest: its {} p99 is {} ms, and {} ms on other nodes; 'eddyctl doctor' says "
-      "more",
+      "{} is the slowest: its {} p99 is {}, and {} on other nodes; 'eddyctl doctor' says more",
       name, column.operation, Milliseconds(longest), Milliseconds(usual));
 }
 
 std::string RateText(const Column& column, std::optional<double> rate) {
   if (!column.bytes || !rate) return FormatRate(rate);
   return FormatBytes(static_cast<uint64_t>(*rate));
+}
+
+// Empty if the disk works. A node that cannot write still forwards requests, so it is ready.
+std::string_view DiskFaultOf(const wire::NodeStatus& status) {
+  if (insight::IsOutOfSpace({.member = {}, .status = status})) return "full";
+  return status.store_failed ? "unusable" : "";
 }
 
 void Show(const Output& output, const Glance& before, const Glance& after) {
@@ -167,6 +174,10 @@ void Show(const Output& output, const Glance& before, const Glance& after) {
     const wire::NodeStatus& status = now->second;
     Json object = {{"name", name}, {"state", status.ready ? "ready" : "not ready"}};
     std::vector<std::string> row = {name, status.ready ? "ready" : "not ready"};
+    if (const std::string_view fault = DiskFaultOf(status); !fault.empty()) {
+      object["disk"] = fault;
+      row.back() = fmt::format("disk {}", fault);
+    }
     Json rates = Json::object();
     for (const Column& column : kColumns) {
       const auto rate = then == before.nodes.end()
