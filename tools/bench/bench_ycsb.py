@@ -6,13 +6,15 @@
 
 Each store has three servers, syncs every write, and runs by itself. Keys are chosen by a zipfian distribution. Requests leave at a
 fixed rate, and latency counts from the time at which each was due, so a stall delays all requests that fall into it.
-CPU time and written bytes are those of all three servers for one request. The table shows the medians of the rounds.
+CPU time is that of all three servers for one request. Written bytes are all that their disk receives, so nothing else should use it.
+The table shows the medians of the rounds.
 
 The kernel's page cache is not limited, so reads reach the disk only if three copies of the data exceed this machine's memory."""
 
 import argparse
 import base64
 import contextlib
+import os
 import random
 import shutil
 import socket
@@ -32,6 +34,7 @@ from soak import MIB, bytes_of
 STORES = ("spread", "logged", "kvrocks")
 WORKLOADS = ("a", "b", "c")
 DATA_PER_MEMORY = 10
+SECTOR_BYTES = 512
 COLUMNS = {"ops_per_s": "ops/s", "cpu_us": "CPU us", "written_bytes": "bytes written", "p50_us": "p50 us", "p99_us": "p99 us",
            "p999_us": "p99.9 us", "failed": "failed"}
 
@@ -57,7 +60,16 @@ def fill_in_batches(store: Store, keys: int, value_bytes: int) -> None:
             perform(connection, Exchange(packed(words), len(OK)))
 
 
+def disk_statistics(store: Store) -> Path:
+    device = os.stat(store.servers.folder).st_dev
+    return Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+
+
 def written_bytes(store: Store) -> int:
+    """Prefers the disk's count. Linux charges a process for each folio of the page cache that it changes: up to 512 KiB for a sync of
+    Eddy's log, of which only the changed blocks are written."""
+    if disk_statistics(store).exists():
+        return SECTOR_BYTES * int(disk_statistics(store).read_text().split()[6])
     return sum(int(Path(f"/proc/{process.pid}/io").read_text().partition("\nwrite_bytes:")[2].split()[0])
                for process in store.servers.processes)
 
@@ -78,6 +90,8 @@ def measure(options: argparse.Namespace, name: str) -> list[dict[str, Any]]:
         store = start(options, running, name)
         flags = {"door": "standalone", "node": f"{store.host}:{RESP_PORT if name == 'spread' else REDIS_PORT}", "keys": keys,
                  "value_bytes": options.value_bytes, "rate": options.rate, "timeout": "30s"}
+        if not disk_statistics(store).exists():
+            say(options, "the folder has no block device, so the written bytes may be far too high; pass a --dir on ext4 or XFS")
         say(options, f"{name}: writing {count(keys)} keys")
         if name == "kvrocks":
             fill_in_batches(store, keys, options.value_bytes)
