@@ -70,7 +70,7 @@ add_custom_command(
   DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   COMMENT "Assembling the web console")
 # Apart, so that the server's sources need not wait until it is assembled.
-eddy_library(eddy_page SOURCES ${page})
+eddy_library(eddy_page SOURCES ${page} LINKS eddy_http_parser)
 
 eddy_library(eddy_server
   SOURCES store/backup_keeper.cc auth/door_access.cc store/inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
