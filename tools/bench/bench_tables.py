@@ -573,12 +573,13 @@ def measure_streams(options: Options) -> Iterator[Json]:
 PARTS = {"items": measure_items, "members": measure_members, "partition": measure_partition, "tombstones": measure_tombstones,
          "scan": measure_scan, "backfill": measure_backfill, "beside": measure_beside, "memory": measure_memory, "ttl": measure_ttl,
          "streams": measure_streams, "statements": measure_statements}
+SLOW_PARTS = ("memory", "ttl", "streams")
 
 
 def parse_options(arguments: list[str]) -> Options:
     parser = parser_of("./dev bench --tables", __doc__)
-    parser.add_argument("--only", type=list_of(str, PARTS), default=list(PARTS)[:-3], metavar="PART,..",
-                        help="[all but memory, ttl and streams]")
+    parser.add_argument("--only", type=list_of(str, PARTS), default=[part for part in PARTS if part not in SLOW_PARTS],
+                        metavar="PART,..", help=f"[all but {', '.join(SLOW_PARTS)}]")
     parser.add_argument("--durability", choices=("os", "sync"), default="os", help="[os]")
     parser.add_argument("--dynalite", metavar="DIR", help="the folder of npm's package dynalite [the one in NODE_PATH]")
     parser.add_argument("--build", metavar="DIR", help="instead, compare a table without a stream with the build whose programs are in DIR")
