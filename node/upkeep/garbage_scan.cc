@@ -60,6 +60,16 @@ void GarbageScan::ScanPage(OpContext& context) {
       Errands::Lasts::kForAny);
 }
 
+size_t GarbageScan::Deliver(OpContext& context, uint32_t partition, storage::StoreResult& page) {
+  size_t bytes = 0;
+  for (const storage::ScannedRow& row : page.rows) bytes += row.key.size() + row.bytes;
+  const size_t live = on_page_(context, partition, page);
+  paid_bytes_ = std::min(paid_bytes_ + kReadsPerGarbage * (bytes - live), kPaidBytesMax);
+  const size_t paid = std::min(live, paid_bytes_);
+  paid_bytes_ -= paid;
+  return std::min(live - paid, kPageBytes);
+}
+
 void GarbageScan::OnScanned(OpContext& context, size_t spans, storage::StoreResult page) {
   awaits_store_ = false;
   Visit& visit = visits_.front();
@@ -68,7 +78,7 @@ void GarbageScan::OnScanned(OpContext& context, size_t spans, storage::StoreResu
     failed_.push_back(std::move(visit));
     return visits_.pop_front();
   }
-  context.budget.Return(kPageBytes, std::min(on_page_(context, visit.partition, page), kPageBytes));
+  context.budget.Return(kPageBytes, Deliver(context, visit.partition, page));
   visit.from = std::move(page.next);
   const auto is_read = [&](const storage::TokenSpan& span) {
     return visit.from.empty() || span.last < storage::TokenOfKey(visit.from);

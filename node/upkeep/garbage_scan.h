@@ -19,7 +19,7 @@ namespace eddy::node {
 class GarbageScan {
  public:
   // Returns the bytes that it has found no use for. Only those count against the background budget,
-  // because garbage has to go as fast as clients make it.
+  // and only beyond kReadsPerGarbage, because garbage has to go as fast as clients make it.
   using OnPage = std::function<size_t(OpContext&, uint32_t partition, storage::StoreResult& page)>;
 
   GarbageScan(Errands& errands, OnPage on_page) : errands_(errands), on_page_(std::move(on_page)) {}
@@ -40,6 +40,11 @@ class GarbageScan {
   static constexpr size_t kPageSpans = 256;
   static constexpr size_t kPageBytes = size_t{1} << 20;
 
+  // Each byte of garbage pays for reading so many live ones. Otherwise a busy node, whose budget is
+  // small, would fall far behind as soon as its schedule has ranges instead of single keys.
+  static constexpr size_t kReadsPerGarbage = 8;
+  static constexpr size_t kPaidBytesMax = 32 * kPageBytes;
+
   struct Visit {
     uint32_t partition = 0;
     storage::GarbageTimes since{};
@@ -50,12 +55,15 @@ class GarbageScan {
   void Take(OpContext& context, bool visits);
   void ScanPage(OpContext& context);
   void OnScanned(OpContext& context, size_t spans, storage::StoreResult page);
+  // Hands the page to the owner, and returns the bytes that count against the budget.
+  size_t Deliver(OpContext& context, uint32_t partition, storage::StoreResult& page);
 
   Errands& errands_;
   const OnPage on_page_;
   std::deque<Visit> visits_;
   std::vector<Visit> failed_;
   std::vector<storage::GarbageNote> notes_;
+  size_t paid_bytes_ = 0;  // live bytes that may still be read outside the budget
   bool awaits_store_ = false;
 };
 

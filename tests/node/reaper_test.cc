@@ -52,7 +52,7 @@ std::string KeyLedHere(const std::string& name, std::string_view bucket = "b") {
 
 class ReaperTest : public ::testing::Test {
  protected:
-  ReaperTest() : bench_(3, Options()) {
+  explicit ReaperTest(const NodeOptions& options = Options()) : bench_(3, options) {
     bench_.GrantLeases();
     Pass(seconds(2));
     const std::string tombstone = storage::EncodeRecord(Tombstone());
@@ -562,6 +562,47 @@ TEST_F(ReaperTest, AHintIsGoneOnceItsRemovalIsOnDisk) {
   EXPECT_FALSE(SaysQuiet());
   Pass(seconds(1));
   EXPECT_TRUE(SaysQuiet());
+}
+
+// The schedule has only ranges, so live records are read too, and the budget allows hardly any.
+class ThrottledReaperTest : public ReaperTest {
+ protected:
+  static constexpr size_t kKeys = 500;
+
+  ThrottledReaperTest() : ReaperTest(Throttled()) {}
+
+  static NodeOptions Throttled() {
+    NodeOptions options = Options();
+    options.garbage_entries_max = 4;
+    options.background.bytes_per_second = 100;
+    return options;
+  }
+  // How many tombstones the first round has, if each lies beside a live value of this size.
+  size_t FoundBeside(size_t value_bytes) {
+    const auto write = [&](const std::string& name, const lattice::Record& record) {
+      bench_.Receive(Bench::Peer(2), wire::WriteRequest{.op = 0,
+                                                        .key = KeyLedHere(name),
+                                                        .record = storage::EncodeRecord(record),
+                                                        .budget = seconds(1)});
+      bench_.Sync();
+    };
+    for (size_t i = 0; i < kKeys; ++i) {
+      write("dead" + std::to_string(i), Tombstone());
+      write("live" + std::to_string(i), RecordOf(5, 7, std::string(value_bytes, 'v')));
+    }
+    UntilLevelling();
+    return Confirm(true).size();
+  }
+};
+
+TEST_F(ThrottledReaperTest, GarbagePaysForReadingTheLiveRecordsAroundIt) {
+  EXPECT_GE(FoundBeside(50), kKeys);
+}
+
+TEST_F(ThrottledReaperTest, ASearchThatFindsLittleGarbageKeepsToTheBudget) {
+  const size_t found = FoundBeside(5000);
+  EXPECT_GT(found, 0u);
+  EXPECT_LT(found, kKeys / 2);
 }
 
 }  // namespace
