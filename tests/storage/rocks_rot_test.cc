@@ -219,6 +219,19 @@ class RotTest : public testing::Test {
     return copy;
   }
 
+  // A scan reads no filters, so a corrupt one may show only in the read of a single row.
+  Status ReadEverything(RocksEngine* engine) const {
+    const Status scanned =
+        engine->Scan(Space::kData, "", "", [](std::string_view, std::string_view) { return true; });
+    if (!scanned) return scanned;
+    std::string value;
+    for (const auto& row : rows_.all()) {
+      const Result<Presence> read = engine->Get(Space::kData, row.first, Tier::kDisk, &value);
+      if (!read) return std::unexpected(read.error());
+    }
+    return {};
+  }
+
   // Opens it, has it mended as a node does that meets rot, and looks at what is there.
   Rows::Found Settle(const fs::path& path) {
     for (int opening = 0; opening < 3; ++opening) {
@@ -227,15 +240,14 @@ class RotTest : public testing::Test {
       std::string me;
       EXPECT_EQ(engine->Get(Space::kMeta, "me", Tier::kDisk, &me), Presence::kFound);
       EXPECT_EQ(me, Sealed("me", "n1"));
-      const Status scanned = engine->Scan(Space::kData, "", "",
-                                          [](std::string_view, std::string_view) { return true; });
-      if (scanned.has_value()) {
+      const Status read = ReadEverything(engine.get());
+      if (read.has_value()) {
         const Rows::Found found = rows_.Check(engine.get());
         EXPECT_FALSE(engine->Health().damaged.has_value());
         EXPECT_TRUE(engine->Write({{Space::kData, "later", "row"}}, Logging::kLogged));
         return found;
       }
-      EXPECT_EQ(scanned.error().code, Code::kCorruption) << scanned.error().text;
+      EXPECT_EQ(read.error().code, Code::kCorruption) << read.error().text;
       EXPECT_TRUE(engine->Health().damaged.has_value());
       EXPECT_TRUE(engine->AskForSalvage().has_value());
     }
