@@ -44,9 +44,9 @@ void ReserveCells(size_t more_bytes, std::string* cells) {
 }  // namespace
 
 size_t PackedMembers::bytes() const {
-  constexpr size_t kNumberBytes = 80;  // of a node of `numbers_`, with its bucket
+  constexpr size_t kNodeBytes = 80;  // of a node of `numbers_`, with its bucket
   return tree_.bytes() + cell_bytes_ + buffers_.size() * sizeof(Buffer) +
-         numbers_.size() * kNumberBytes;
+         numbers_.size() * kNodeBytes;
 }
 
 auto PackedMembers::IsBefore(const Ranked& member, uint32_t buffer) const {
