@@ -79,7 +79,7 @@ class Notes:
     def cost(self, name: str, group: str) -> str:
         command = self.commands[name]
         if name in self.costs or command.has_subcommands:
-            return self.costs.get(name, "")
+            return str(self.costs.get(name, ""))
         path = "leader" if "write" in command.flags else "read" if "readonly" in command.flags else "local"
         scope = None if group == "string" else COSTLY_SCOPES.get(self.scopes.get(name, ""))
         return f"{path}, {scope}" if scope else path
