@@ -6,7 +6,7 @@ import subprocess
 import tarfile
 import unittest
 
-from cli_case import EDDYCTL, OK, REFUSED, Cluster, daemon_environment, wait_until
+from cli_case import EDDYCTL, OK, REFUSED, USAGE, Cluster, daemon_environment, wait_until
 
 BENCH = "bench --keys 50 --duration 100ms --warm-up 10ms --connections 4 --depth 4 --json --value-bytes 100,200000"
 
@@ -33,7 +33,7 @@ class SecuredTest(unittest.TestCase):
     @classmethod
     def run_ctl(cls, command, login, stdin=b""):
         return subprocess.run([EDDYCTL, *command.split()], input=stdin, capture_output=True, timeout=120, cwd=cls.folder,
-                              env=daemon_environment(**cls.anonymous, **login))
+                              env=daemon_environment(**(cls.anonymous | login)))
 
     def done(self, command, login, stdin=b""):
         ended = self.run_ctl(command, login, stdin)
@@ -55,6 +55,18 @@ class SecuredTest(unittest.TestCase):
         self.done("debug bundle --file secured.tar", self.admin)
         with tarfile.open(os.path.join(self.folder, "secured.tar")) as bundle:
             self.assertIn("findings", json.load(bundle.extractfile("doctor.json")))
+
+    def test_an_invalid_variable_is_refused_unless_its_flag_replaces_it(self):
+        for variable, value, flag, good in (("EDDY_CA", "missing.crt", "--ca", "ca.crt"),
+                                            ("EDDY_CERT", "missing.crt", "--cert", "admin.crt"),
+                                            ("EDDY_NODE", "admin@127.0.0.1", "--node", self.anonymous["EDDY_NODE"])):
+            with self.subTest(variable):
+                login = {**self.admin, variable: value}
+                ended = self.run_ctl("members", login)
+                self.assertEqual(ended.returncode, USAGE, ended)
+                self.assertIn(f"{flag}: ", ended.stderr.decode())
+                self.done(f"{flag} {good} members", login)
+                self.done(f"members {flag}={good}", login)
 
     def test_tables_take_a_client_certificate_and_ignore_proxies(self):
         self.done("table list", {"EDDY_CERT": "admin.crt", "https_proxy": "unusable://", "ALL_PROXY": "unusable://"})

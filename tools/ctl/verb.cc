@@ -95,9 +95,11 @@ const CLI::Option* FindOptionOf(const CLI::App* verb, const std::string& name) {
 }
 
 // Marks the words behind "--", which CLI11 would offer to the parent verb once the required
-// arguments are there, and the dashed arguments of `dash_verbs`.
+// arguments are there, and the dashed arguments of `dash_verbs`. Adds the options that the words
+// name to `typed`.
 std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char* const> given,
-                                      const std::set<const CLI::App*>& dash_verbs) {
+                                      const std::set<const CLI::App*>& dash_verbs,
+                                      std::set<const CLI::Option*>* typed) {
   std::vector<std::string> words;
   bool behind_dashes = false;
   bool is_value = false;
@@ -110,6 +112,7 @@ std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char
       behind_dashes = true;
       continue;
     } else if (word.size() > 1 && word.starts_with('-')) {
+      typed->insert(FindOptionOf(verb, word.substr(0, word.find('='))));
       const CLI::Option* const option = FindOptionOf(verb, word);
       is_value = option != nullptr && option->get_items_expected_max() > 0;
       is_literal = option == nullptr && dash_verbs.contains(verb) && word[1] != '-' &&
@@ -120,6 +123,19 @@ std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char
       }
     }
     words.push_back(is_literal ? kLiteralMark + word : word);
+  }
+  return words;
+}
+
+// The options that are not typed but whose variables are set, as words. CLI11 2.4 would ignore a
+// variable with an invalid value, so a mistyped EDDY_CA would turn TLS off.
+std::vector<std::string> WordsFromEnvironment(const CLI::App& program,
+                                              const std::set<const CLI::Option*>& typed) {
+  std::vector<std::string> words;
+  for (const CLI::Option* option : program.get_options()) {
+    if (option->get_envname().empty() || typed.contains(option)) continue;
+    const char* const value = std::getenv(option->get_envname().c_str());
+    if (value != nullptr && *value != '\0') words.push_back(option->get_name() + "=" + value);
   }
   return words;
 }
@@ -310,8 +326,12 @@ CommandLine::Reading CommandLine::Read(int argc, const char* const* argv,
   };
   prepare(app_.get());
   Reading reading;
-  const std::vector<std::string> words = MarkLiterals(
-      app_.get(), std::span(argv, static_cast<size_t>(argc)).subspan(1), commands_->dash_verbs);
+  std::set<const CLI::Option*> typed;
+  std::vector<std::string> words =
+      MarkLiterals(app_.get(), std::span(argv, static_cast<size_t>(argc)).subspan(1),
+                   commands_->dash_verbs, &typed);
+  const std::vector<std::string> defaults = WordsFromEnvironment(*app_, typed);
+  words.insert(words.begin(), defaults.begin(), defaults.end());
   try {
     app_->parse(std::vector<std::string>(words.rbegin(), words.rend()));
   } catch (const CLI::CallForHelp&) {

@@ -44,7 +44,7 @@ class Option {
   Option& Check(std::function<std::string(const std::string&)> wrong);
   Option& Needs(Option other);
   Option& Excludes(Option other);
-  // Where its value comes from when nobody types it.
+  // Where its value comes from when nobody types it. Only for options of the program itself.
   Option& FromEnvironment(const std::string& variable);
 
   bool given() const;  // once the line was read
