@@ -82,7 +82,8 @@ def clang_tidy(root, build):
         groups.append(lone_headers)
     command = ["clang-tidy-22", "--quiet", "--checks=-bugprone-suspicious-include",  # the sources of a group are included
                "--header-filter=(^|/)(" + "|".join(map(re.escape, paths)) + ")$"]
-    flags = ["-std=c++23", "-xc++", "-w", *preprocessor_flags(build)]
+    # Clang 22 rejects the consteval checks of fmt 10's own headers. The compiler checks our format strings anyway.
+    flags = ["-std=c++23", "-xc++", "-w", "-DFMT_CONSTEVAL=", *preprocessor_flags(build)]
 
     def check(group):
         return complaints(root, command, [group[-1], "--", *flags, *(f"-include{path}" for path in group[:-1])],
