@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import headers_test
 import linters_test
 import new_files
 
@@ -32,6 +33,18 @@ TEST(CounterDeathTest, Aborts) { EXPECT_DEATH(std::abort(), ""); }
 
 }  // namespace
 """
+
+
+class Headers(unittest.TestCase):
+    def test_a_precompiled_header_hides_no_missing_include(self):
+        files = {f"user{i}.h": '#include "id.h"\nId Next();\n' for i in range(3)}
+        files |= {"id.h": "#pragma once\n#include <stddef.h>\nstruct Id {};\n", "alone.h": "Id Next();\n",
+                  "partly.h": '#include "id.h"\nName NameOf(Id);\n'}
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for path, text in files.items():
+            (root / path).write_text(text, encoding="utf-8")
+        self.assertIn("partly.h", headers_test.group_by_base(headers_test.reached_by_each(root, files))["id.h"])
+        self.assertCountEqual([text.partition(":")[0] for text in headers_test.check_headers(root, [])], ["alone.h", "partly.h"])
 
 
 class Linters(unittest.TestCase):
