@@ -33,6 +33,12 @@ class DatabasesTest(CliTest):
         self.assertIn(b"a database that inherits", self.run_ctl("bucket", "set", "redis", "consistency=linearizable").stderr)
         self.assertNotIn(b"linearizable", self.ctl("bucket", "list", "--placement"))
 
+    def test_the_list_explains_inheritance_once_it_shows_a_database(self):
+        self.start({})
+        self.assertNotIn(b"inherit", self.run_ctl("bucket", "list").stderr)
+        self.ctl("put", "user", "ada", "--bucket", "redis:3")
+        self.assertIn(b"inherit properties from the bucket redis", self.run_ctl("bucket", "list").stderr)
+
     def test_closing_and_dropping_redis_leave_the_databases_as_they_are(self):
         for environment in ({}, LOGS):
             with self.subTest(environment):
