@@ -11,7 +11,7 @@ if(EDDY_SANITIZE MATCHES fuzzer)
   eddy_library(fuzz_parsers
     SOURCES ../../server/changes/change_position.cc ../../server/http/http_conditions.cc ../../server/http/http_message.cc
             ../../server/resp/resp_parser.cc ../../storage/key.cc ../../storage/record_codec.cc ../../storage/record_patch.cc
-            ../../storage/voted/chunk_log.cc ../../storage/voted/voted.cc
+            ../../storage/voted/chunk_log.cc ../../storage/voted/outcomes.cc ../../storage/voted/voted.cc
     LINKS eddy_dynamodb_requests eddy_expressions eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire eddy_http_parser
           nlohmann_json::nlohmann_json)
   add_executable(eddy-fuzz)
