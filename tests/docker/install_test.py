@@ -90,10 +90,11 @@ class InstallTest(unittest.TestCase):
         return package
 
     def start_node(self):
-        """As the service does."""
+        """As the service does, and so without the image's variable, which 0.1 would refuse."""
         self.inside("touch /etc/default/eddyd")
         must("docker", "exec", "-d", "--user", "eddy", "-e", "EDDY_NODE_DATA_DIR=/var/lib/eddy", "-e", "EDDY_DOORS_LISTEN=127.0.0.1",
-             self.container, "sh", "-c", "set -a; . /etc/default/eddyd; exec eddyd --config %s --pid-file /tmp/pid" % CONFIG)
+             self.container, "env", "-u", "EDDY_LISTENERS_LISTEN",
+             "sh", "-c", "set -a; . /etc/default/eddyd; exec eddyd --config %s --pid-file /tmp/pid" % CONFIG)
         harness.wait_until(lambda: run("docker", "exec", self.container, "eddyctl", "health").returncode == harness.OK,
                            "the node to be ready", 60)
 
