@@ -56,6 +56,13 @@ Result<const Table*> Root(std::string_view payload, std::string_view what,
   return flatbuffers::GetRoot<Table>(payload.data());
 }
 
+// The Verifier checks the alignment of a vector's length, but not that of the structs after it.
+// The builder does not align an empty vector.
+template <class Struct>
+bool IsAligned(const flatbuffers::Vector<const Struct*>& structs) {
+  return structs.size() == 0 || reinterpret_cast<uintptr_t>(structs.Data()) % alignof(Struct) == 0;
+}
+
 // A builder that grows for large bytes copies them: it has room for all of a large message first.
 inline void MakeRoom(std::unique_ptr<MessageBuilder>* builder, size_t bytes) {
   constexpr size_t kLargeBytes = 256 * 1024;

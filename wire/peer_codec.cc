@@ -14,13 +14,6 @@ namespace eddy::wire {
 
 namespace {
 
-// The Verifier checks the alignment of a vector's length, but not that of the structs after it.
-// The builder does not align an empty vector.
-template <class Struct>
-bool IsAligned(const flatbuffers::Vector<const Struct*>& structs) {
-  return structs.size() == 0 || reinterpret_cast<uintptr_t>(structs.Data()) % alignof(Struct) == 0;
-}
-
 // A record key is a bucket and a key with a few bytes around them (storage/key.h checks the rest).
 constexpr size_t kRecordKeyBytesMax = kBucketBytesMax + kKeyBytesMax + 64;
 

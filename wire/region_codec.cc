@@ -84,13 +84,17 @@ Result<PeerMessage> FromRegionBody(uint64_t op, const flat::ParcelReply& flat) {
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagRequest& flat) {
   LagRequest request{.op = op, .wants_vote = flat.wants_vote()};
   if (flat.missing() == nullptr) return request;
+  if (!IsAligned(*flat.missing())) return Malformed("lag request");
   for (const flat::Id* id : *flat.missing()) request.missing.push_back(FromId<NodeId>(id));
   return request;
 }
 
 Result<PeerMessage> FromRegionBody(uint64_t op, const flat::LagReply& flat) {
   LagReply reply{.op = op, .life = flat.life(), .replaced_homes = flat.replaced_homes()};
-  if (flat.homes() != nullptr) reply.homes = FromHomeReport(*flat.homes());
+  if (const flat::HomeReport* const homes = flat.homes()) {
+    if (homes->buckets() != nullptr && !IsAligned(*homes->buckets())) return Malformed("lag reply");
+    reply.homes = FromHomeReport(*homes);
+  }
   if (flat.to() == nullptr) return reply;
   if (flat.to()->size() > ring::kRegionsMax) return Malformed("lag reply");
   for (const flat::LagTo* each : *flat.to()) {
