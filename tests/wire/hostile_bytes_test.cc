@@ -7,6 +7,7 @@
 
 #include "tests/wire/messages.h"
 #include "wire/codec.h"
+#include "wire/flat.h"
 
 namespace eddy::wire {
 namespace {
@@ -91,6 +92,34 @@ TEST(HostileBytes, PayloadsOfOtherKindsAreRefusedOrSound) {
         AcceptsSoundly(static_cast<FrameKind>(kind), OnlyFrame(frame).payload);
       }
     }
+  }
+}
+
+// A vector of one struct of zeros, which begins `shift` bytes before an aligned address.
+template <class Struct>
+Offset<flatbuffers::Vector<const Struct*>> ShiftedVector(FlatBufferBuilder* builder, size_t shift) {
+  builder->Align(alignof(Struct));
+  builder->Pad(sizeof(Struct) + shift);
+  return builder->PushElement(uint32_t{1});
+}
+
+TEST(HostileBytes, MisalignedStructsInLagMessagesAreRefused) {
+  for (const size_t shift : {size_t{0}, size_t{4}}) {
+    FlatBufferBuilder builder;
+    const auto accepts = [&](flat::PeerBody type, auto body) {
+      builder.Finish(flat::CreatePeerMessage(builder, 1, type, body.Union()));
+      const ExactCopy payload(
+          {reinterpret_cast<const char*>(builder.GetBufferPointer()), builder.GetSize()});
+      builder.Clear();
+      return DecodePeerMessage(payload.view()).has_value();
+    };
+    const auto missing = ShiftedVector<flat::Id>(&builder, shift);
+    EXPECT_EQ(accepts(flat::PeerBody::LagRequest, flat::CreateLagRequest(builder, false, missing)),
+              shift == 0);
+    const auto homes =
+        flat::CreateHomeReport(builder, ShiftedVector<flat::HomeBucket>(&builder, shift));
+    EXPECT_EQ(accepts(flat::PeerBody::LagReply, flat::CreateLagReply(builder, 1, 0, 0, homes)),
+              shift == 0);
   }
 }
 
