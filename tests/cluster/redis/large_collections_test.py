@@ -242,8 +242,12 @@ class LargeCollectionsTest(unittest.TestCase):
             self.assertEqual({client.ask("SCARD", "set") for client in clients * 50}, {300})
             before = edits()
             first = cluster.nodes[before.index(max(before))]
-            self.done(first.ctl("faults", "set", json.dumps([{"peer": node.name, "delay_ms": 250} for node in cluster.nodes if node is not first])))
-            self.assertEqual({client.ask("SCARD", "set") for client in clients}, {300})
+            others = [node for node in cluster.nodes if node is not first]
+            # Otherwise the slow node's penalty hands the key over after about two seconds, and a new leader has to count it.
+            for node in others:
+                self.done(first.ctl("leader", "avoid", node.name))
+            self.done(first.ctl("faults", "set", json.dumps([{"peer": node.name, "delay_ms": 250} for node in others])))
+            self.assertEqual({client.ask("SCARD", "set") for client in clients * 2}, {300})
             self.assertEqual(edits(), before)
 
     def test_queues_lose_nothing_and_give_nothing_twice(self):
