@@ -64,7 +64,8 @@ class SecuredTest(unittest.TestCase):
                 login = {**self.admin, variable: value}
                 ended = self.run_ctl("members", login)
                 self.assertEqual(ended.returncode, USAGE, ended)
-                self.assertIn(f"{flag}: ", ended.stderr.decode())
+                self.assertIn(f"{variable}: ", ended.stderr.decode())
+                self.assertIn(f"{flag}: ", self.run_ctl(f"members {flag} {value}", login).stderr.decode())
                 self.done(f"{flag} {good} members", login)
                 self.done(f"members {flag}={good}", login)
 

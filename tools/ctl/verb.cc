@@ -140,6 +140,18 @@ std::vector<std::string> WordsFromEnvironment(const CLI::App& program,
   return words;
 }
 
+// CLI11's error begins with the option's flag. If the user did not type that flag, this names the
+// variable that the value came from instead.
+std::string NameVariable(const std::string& error, const CLI::App& program,
+                         const std::set<const CLI::Option*>& typed) {
+  for (const CLI::Option* option : program.get_options()) {
+    if (option->get_envname().empty() || typed.contains(option)) continue;
+    const std::string flag = option->get_name();
+    if (error.starts_with(flag + ": ")) return option->get_envname() + error.substr(flag.size());
+  }
+  return error;
+}
+
 // Why help is not what was meant, although CLI11 has seen -h; empty if it is. Help exits with 0, so
 // a script would believe that its command was carried out.
 std::string WhyNoHelp(const std::vector<std::string>& words, bool has_arguments) {
@@ -337,7 +349,7 @@ CommandLine::Reading CommandLine::Read(int argc, const char* const* argv,
   } catch (const CLI::CallForHelp&) {
     reading.asks_for_help = true;
   } catch (const CLI::ParseError& error) {
-    reading.wrong = error.what();
+    reading.wrong = NameVariable(error.what(), *app_, typed);
   }
   bool has_arguments = false;
   for (auto verbs = app_->get_subcommands(); !verbs.empty();
