@@ -12,6 +12,7 @@ Result<Address> ParseAddress(std::string_view text, uint16_t port_default) {
                 fmt::format("'{}' is not an address: {}; give HOST, HOST:PORT or [IPv6]:PORT", text,
                             reason));
   };
+  if (text.contains("://")) return wrong("it is a URL, not a host and a port");
   std::string_view host = text;
   std::string_view port;
   bool has_port = false;

@@ -30,7 +30,7 @@ TEST(Address, IsRefusedWithTheReason) {
       {"host:-1", "port"},         {"host:74x", "port"},         {"host: 74", "port"},
       {"::1", "brackets"},         {"::1:7400", "brackets"},     {"[::1", "']' is missing"},
       {"[::1]7400", "follow ']'"}, {"a host", "character"},      {"http://host", "port"},
-      {"host/path", "character"},
+      {"host/path", "character"},  {"https://h:7400", "URL"},
   };
   for (const auto& [text, reason] : cases) {
     const auto refused = ParseAddress(text);
