@@ -168,6 +168,12 @@ class OperatorTest(unittest.TestCase):
         self.assertIn("cannot create", self.refusal("debug", "bundle", "--file", "/no/such/b.tar", code=harness.FAILED))
         self.assertIn("debug bundle", self.refusal("debug"))
 
+    def test_each_node_that_a_bundle_lacks_gets_a_warning(self):
+        self.n3.stop()
+        self.addCleanup(self.n3.restart)
+        ended = self.n1.ctl("debug", "bundle", "--file", os.path.join(self.cluster.folder, "without-n3.tar"))
+        self.assertEqual((ended.returncode, ended.stderr), (OK, b"Warning: n3 did not answer; nodes/n3/errors.json has the reason\n"))
+
     def http(self, node, call, body=None):
         request = urllib.request.Request("http://%s:%d/admin/v1/%s" % (node.address, harness.HTTP, call), data=body,
                                          headers={"Content-Type": "application/json"} if body is not None else {})

@@ -146,6 +146,10 @@ ExitCode Bundle(const GlobalOptions& global, const BundleOptions& options) {
     }
   }
   for (size_t i = 0; i < members.size(); ++i) {
+    if (errors[i].contains("process.show")) {
+      output.Aside(fmt::format("Warning: {0} did not answer; nodes/{0}/errors.json has the reason",
+                               members[i].name));
+    }
     files.push_back(
         JsonFile(fmt::format("nodes/{}/errors.json", members[i].name), std::move(errors[i])));
   }
