@@ -355,6 +355,10 @@ void Client::Core::GiveUp(Operations::iterator at) {
   std::optional<Error>& error = operation.last.error;
   if (!error)
     error = Error{Code::kBusy, "nothing done: too many earlier requests were in progress"};
+  // A node that is down must not hide a wrong password or CA, because retrying would never help.
+  if (error->code == Code::kUnavailable || error->code == Code::kTimeout) {
+    error = pool_.Refusal().value_or(*error);
+  }
   if (operation.maybe_stored && error->code != Code::kUnknownOutcome) {
     error = Error{Code::kUnknownOutcome, "the write may be stored; " + error->text};
   }

@@ -140,6 +140,14 @@ Error NodePool::WhyNobody() const {
                       nodes_.front()->last_error.text)};
 }
 
+std::optional<Error> NodePool::Refusal() const {
+  if (HasReadyNode()) return std::nullopt;
+  for (const auto& node : nodes_) {
+    if (node->failures > 0 && node->last_error.code == Code::kDenied) return node->last_error;
+  }
+  return std::nullopt;
+}
+
 std::vector<Address> NodePool::addresses() const {
   std::vector<Address> addresses;
   for (const auto& node : nodes_) addresses.push_back(node->address);

@@ -56,6 +56,8 @@ class NodePool {
   void Fail(NodeIndex index, const Error& error, TimePoint now);
   // Why nothing can be sent to anybody.
   Error WhyNobody() const;
+  // A node's refusal of the login or of TLS, unless another node has accepted them.
+  std::optional<Error> Refusal() const;
 
   struct Events {
     std::function<void(NodeIndex, wire::ClientReply)> on_reply;

@@ -538,6 +538,10 @@ Result<PeerTransport::Link*> PeerTransport::OnHello(TcpConnection* connection, T
     const Status named =
         tls::CheckIsOfNode(connection->peer_certificate(),
                            options_.tls->identity_of(theirs.cluster, theirs.node_name));
+    if (!named && theirs.node.IsNone()) {
+      return Fail(Code::kInvalidArgument,
+                  "the peer port is for nodes: clients use the native port");
+    }
     if (!named) {
       return Fail(
           Code::kDenied,

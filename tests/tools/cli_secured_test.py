@@ -2,6 +2,8 @@
 
 import json
 import os
+import shlex
+import socket
 import subprocess
 import tarfile
 import unittest
@@ -18,11 +20,14 @@ class SecuredTest(unittest.TestCase):
         (node,) = cluster.nodes
         cls.folder = cluster.folder
         cls.anonymous = {"EDDY_NODE": node.address}
-        for words in ("ca --of test", f"node n1 --of test --host {node.address}", "client admin"):
+        os.mkdir(os.path.join(cls.folder, "other"))
+        for words in ("ca --of test", f"node n1 --of test --host {node.address}", "client admin", "client reader",
+                      "ca --dir other", "client admin --dir other"):
             cls.run_ctl("cert " + words, {}).check_returncode()
         cls.anonymous["EDDY_CA"] = os.path.join(cls.folder, "ca.crt")
         node.environment = {"EDDY_TLS_CLIENTS": "require", "EDDY_TLS_AUTHORITY": cls.anonymous["EDDY_CA"],
-                            "EDDY_TLS_CERTIFICATE": f"{cls.folder}/n1.crt", "EDDY_TLS_KEY": f"{cls.folder}/n1.key"}
+                            "EDDY_TLS_CERTIFICATE": f"{cls.folder}/n1.crt", "EDDY_TLS_KEY": f"{cls.folder}/n1.key",
+                            "EDDY_TLS_PEERS": "require"}
         node.start()
         wait_until(lambda: cls.run_ctl("health", {}).returncode == OK, "the node to be ready")
         cls.admin, cls.reader = (
@@ -32,7 +37,7 @@ class SecuredTest(unittest.TestCase):
 
     @classmethod
     def run_ctl(cls, command, login, stdin=b""):
-        return subprocess.run([EDDYCTL, *command.split()], input=stdin, capture_output=True, timeout=120, cwd=cls.folder,
+        return subprocess.run([EDDYCTL, *shlex.split(command)], input=stdin, capture_output=True, timeout=120, cwd=cls.folder,
                               env=daemon_environment(**(cls.anonymous | login)))
 
     def done(self, command, login, stdin=b""):
@@ -68,6 +73,39 @@ class SecuredTest(unittest.TestCase):
                 self.assertIn(f"{flag}: ", self.run_ctl(f"members {flag} {value}", login).stderr.decode())
                 self.done(f"{flag} {good} members", login)
                 self.done(f"members {flag}={good}", login)
+
+    def test_an_invalid_variable_does_not_block_commands_that_need_no_node(self):
+        self.done("backup create unconnected", self.admin)
+        for command in ("--help", "--version", "version", "help get", "get --help", "completion bash", "config describe",
+                        "backup list unconnected", "backup verify unconnected", "cert client bob"):
+            with self.subTest(command):
+                self.done(command, {"EDDY_CA": "missing.crt", "EDDY_CERT": "bob.crt"})
+
+    def test_a_list_of_nodes_may_have_blanks_but_must_name_a_node(self):
+        self.done("members", {**self.admin, "EDDY_NODE": " {0}, {0} ,\r".format(self.anonymous["EDDY_NODE"])})
+        self.assertIn(b"EDDY_NODE: no node is named", self.run_ctl("members", {"EDDY_NODE": ","}).stderr)
+        self.assertIn(b"--node: no node is named", self.run_ctl("--node , members", {}).stderr)
+
+    def test_the_user_of_the_environment_does_not_silently_replace_that_of_a_certificate(self):
+        self.assertIn(b"add --user ''", self.run_ctl("--cert reader.crt members", self.admin).stderr)
+        self.assertEqual(self.run_ctl("--cert reader.crt --user '' put denied v", self.admin).returncode, REFUSED)
+        self.assertEqual(self.run_ctl("--cert reader.crt --user '' shell", self.admin, b"put denied v\n").returncode, REFUSED)
+
+    def test_a_refusal_names_the_setting_to_check_even_if_the_first_node_is_down(self):
+        host = self.anonymous["EDDY_NODE"]
+        closed = self.enterContext(socket.socket())
+        closed.bind((host, 0))
+        silent = self.enterContext(socket.create_server((host, 0)))
+        for first, variable, value in ((closed, "EDDY_CA", "other/ca.crt"), (closed, "EDDY_CERT", "other/admin.crt"),
+                                       (closed, "EDDY_PASSWORD", ""), (silent, "EDDY_CA", "other/ca.crt")):
+            with self.subTest(variable, silent=first is silent):
+                ended = self.run_ctl(f"--node {host}:{first.getsockname()[1]},{host} get k", {**self.admin, variable: value})
+                self.assertEqual(ended.returncode, REFUSED, ended)
+                self.assertRegex(ended.stderr.decode(), f"Check .*{variable}")
+
+    def test_the_peer_port_sends_a_client_with_a_certificate_to_the_native_port(self):
+        ended = self.run_ctl(f"--node {self.anonymous['EDDY_NODE']}:7401 get k", {"EDDY_CERT": "admin.crt"})
+        self.assertIn(b"clients use the native port", ended.stderr)
 
     def test_tables_take_a_client_certificate_and_ignore_proxies(self):
         self.done("table list", {"EDDY_CERT": "admin.crt", "https_proxy": "unusable://", "ALL_PROXY": "unusable://"})

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
@@ -58,18 +59,33 @@ Status ReadPassword(const std::string& file, std::string* password) {
   return {};
 }
 
+// The entries of lists such as "n1, n2". CLI11's own lists take the next word if they are empty.
+std::vector<std::string> SplitNodes(const std::vector<std::string>& lists) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  std::vector<std::string> nodes;
+  for (const std::string& list : lists) {
+    for (const auto entry : std::views::split(list, ',')) {
+      std::string node(entry.begin(), entry.end());
+      node.erase(node.find_last_not_of(kBlanks) + 1);
+      if (!node.empty()) nodes.push_back(node.substr(node.find_first_not_of(kBlanks)));
+    }
+  }
+  return nodes;
+}
+
+std::string WhyNoNodes(const std::string& list) {
+  if (list.contains('@')) {
+    return "expected HOST[:PORT] without a login; pass that with --user and --password-file";
+  }
+  return SplitNodes({list}).empty() ? "no node is named; expected HOST[:PORT]" : "";
+}
+
 void AddGlobalOptions(Verb program, GlobalOptions* options, bool* json, bool* quiet) {
   options->nodes = {"127.0.0.1"};
   program
       .Take("--node", &options->nodes,
             "Node to connect to; several (repeated, or separated by commas) are tried in turn")
-      .List()
-      .Check([](const std::string& node) {
-        return std::string(
-            node.contains('@')
-                ? "expected HOST[:PORT] without a login; pass that with --user and --password-file"
-                : "");
-      })
+      .Check(WhyNoNodes)
       .FromEnvironment("EDDY_NODE")
       .Value("HOST[:PORT] [127.0.0.1:7400] (env EDDY_NODE)");
   program
@@ -189,12 +205,24 @@ Words OptionsFor(const CommandTree& program, const Words& verb) {
   return names;
 }
 
+bool NeedsNoNode(std::string_view verb) {
+  static constexpr std::string_view kVerbs[] = {
+      "help",          "version",     "man",          "completion",   "inspect",
+      "cert ca",       "cert node",   "cert client",  "config check", "config describe",
+      "backup keygen", "backup list", "backup prune", "backup verify"};
+  return std::ranges::count(kVerbs, verb) > 0;
+}
+
 Words VerbsThatAsk(const CommandTree& program) {
   Words verbs = NamesOf(program.parts);
-  for (const char* verb : {"help", "version", "man", "completion", "inspect"}) {
-    std::erase(verbs, verb);
-  }
+  std::erase_if(verbs, NeedsNoNode);
   return verbs;
+}
+
+bool IsTyped(Verb program, std::string_view name) {
+  return std::ranges::any_of(program.Given(), [&](const GivenOption& option) {
+    return option.typed && option.name == name;
+  });
 }
 
 std::string DidYouMean(const std::string& word, const std::vector<std::string>& known) {
@@ -403,6 +431,19 @@ ExitCode Main(int argc, char** argv) {
   if (version) return ShowVersion(output);
   if (read.verb.empty()) {
     return UsageError(output, {}, "no command given: try eddyctl status");
+  }
+  options.nodes = SplitNodes(options.nodes);
+  const bool needs_node = !NeedsNoNode(Joined(read.verb));
+  if (!read.variable_error.empty()) {
+    if (needs_node) return UsageError(output, read.verb, read.variable_error);
+    output.Note("Warning: no node will be contacted, because of " + read.variable_error);
+    options.nodes.clear();
+  }
+  if (needs_node && !options.user.empty() && IsTyped(line.program(), "--cert") &&
+      !IsTyped(line.program(), "--user")) {
+    output.Note(
+        fmt::format("Logging in as {} (EDDY_USER). To use the certificate's user, add --user ''.",
+                    Quoted(options.user)));
   }
   try {
     return output.Finish(line.Run(options));

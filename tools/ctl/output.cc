@@ -45,11 +45,24 @@ std::string Painted(Paint paint, std::string_view text) {
 
 // A node refuses a failed TLS handshake and a missing right with the same code.
 std::string HowToGetAccess(std::string_view refusal) {
+  if (refusal.contains("certificate of the other side was rejected")) {
+    return "Check that --ca or EDDY_CA names this cluster's CA, and that the node's certificate is "
+           "valid for the address that you use (see --tls-name).";
+  }
+  if (refusal.contains("alert unknown ca") ||
+      (refusal.contains(" alert ") && refusal.contains("certificate"))) {
+    return "Check that --cert or EDDY_CERT names a valid client certificate from this cluster's "
+           "CA.";
+  }
+  if (refusal.contains("no such user and password")) {
+    return "Check --user NAME or EDDY_USER, and that --password-file or EDDY_PASSWORD gives its "
+           "password. To log in with a certificate instead, add --user ''.";
+  }
   if (refusal.contains("TLS") || refusal.contains("certificate")) {
     return "To connect with TLS, pass --ca FILE, and --cert FILE for a client certificate.";
   }
   return "The node refused the request. Log in as a user who has this right: --user NAME with "
-         "--password-file FILE or EDDY_PASSWORD, or --cert FILE.";
+         "--password-file FILE or EDDY_PASSWORD, or --cert FILE with that user's certificate.";
 }
 
 }  // namespace

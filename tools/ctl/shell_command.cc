@@ -71,7 +71,11 @@ std::vector<std::string> GlobalWords(const GlobalOptions& global) {
                  {"--timeout", fmt::format("{}ms", global.timeout / std::chrono::milliseconds(1))});
   }
   if (!global.cluster.empty()) words.insert(words.end(), {"--cluster", global.cluster});
-  if (!global.user.empty()) words.insert(words.end(), {"--user", global.user});
+  // An empty user must replace the variable too.
+  const char* const variable = std::getenv("EDDY_USER");
+  if (!global.user.empty() || (variable != nullptr && *variable != '\0')) {
+    words.insert(words.end(), {"--user", global.user});
+  }
   words.insert(words.end(), global.credential_words.begin(), global.credential_words.end());
   if (global.output.json()) words.emplace_back("--json");
   if (global.output.quiet()) words.emplace_back("--quiet");

@@ -95,11 +95,9 @@ const CLI::Option* FindOptionOf(const CLI::App* verb, const std::string& name) {
 }
 
 // Marks the words behind "--", which CLI11 would offer to the parent verb once the required
-// arguments are there, and the dashed arguments of `dash_verbs`. Adds the options that the words
-// name to `typed`.
+// arguments are there, and the dashed arguments of `dash_verbs`.
 std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char* const> given,
-                                      const std::set<const CLI::App*>& dash_verbs,
-                                      std::set<const CLI::Option*>* typed) {
+                                      const std::set<const CLI::App*>& dash_verbs) {
   std::vector<std::string> words;
   bool behind_dashes = false;
   bool is_value = false;
@@ -112,7 +110,6 @@ std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char
       behind_dashes = true;
       continue;
     } else if (word.size() > 1 && word.starts_with('-')) {
-      typed->insert(FindOptionOf(verb, word.substr(0, word.find('='))));
       const CLI::Option* const option = FindOptionOf(verb, word);
       is_value = option != nullptr && option->get_items_expected_max() > 0;
       is_literal = option == nullptr && dash_verbs.contains(verb) && word[1] != '-' &&
@@ -127,29 +124,38 @@ std::vector<std::string> MarkLiterals(const CLI::App* verb, std::span<const char
   return words;
 }
 
-// The options that are not typed but whose variables are set, as words. CLI11 2.4 would ignore a
-// variable with an invalid value, so a mistyped EDDY_CA would turn TLS off.
-std::vector<std::string> WordsFromEnvironment(const CLI::App& program,
-                                              const std::set<const CLI::Option*>& typed) {
-  std::vector<std::string> words;
-  for (const CLI::Option* option : program.get_options()) {
-    if (option->get_envname().empty() || typed.contains(option)) continue;
-    const char* const value = std::getenv(option->get_envname().c_str());
-    if (value != nullptr && *value != '\0') words.push_back(option->get_name() + "=" + value);
+using OptionVariables = std::vector<std::pair<CLI::Option*, std::string>>;
+
+// Hides the options' variables from CLI11, whose version 2.4 ignores one with an invalid value. A
+// mistyped EDDY_CA would then turn TLS off.
+OptionVariables DetachVariables(CLI::App* program) {
+  OptionVariables variables;
+  for (CLI::Option* option : program->get_options()) {
+    if (option->get_envname().empty()) continue;
+    variables.emplace_back(option, option->get_envname());
+    option->envname("");
   }
-  return words;
+  return variables;
 }
 
-// CLI11's error begins with the option's flag. If the user did not type that flag, this names the
-// variable that the value came from instead.
-std::string NameVariable(const std::string& error, const CLI::App& program,
-                         const std::set<const CLI::Option*>& typed) {
-  for (const CLI::Option* option : program.get_options()) {
-    if (option->get_envname().empty() || typed.contains(option)) continue;
-    const std::string flag = option->get_name();
-    if (error.starts_with(flag + ": ")) return option->get_envname() + error.substr(flag.size());
+// Gives each option that was not typed its variable's value. Returns the first error, or nothing.
+std::string ApplyVariables(const OptionVariables& variables) {
+  std::string first_error;
+  for (const auto& [option, name] : variables) {
+    option->envname(name);
+    const char* const value = std::getenv(name.c_str());
+    if (option->count() > 0 || value == nullptr || *value == '\0') continue;
+    try {
+      option->add_result(std::string(value))->run_callback();
+    } catch (const CLI::ParseError& error) {
+      // The text begins with the flag, which the user did not type.
+      std::string_view text = error.what();
+      const std::string flag = option->get_name() + ": ";
+      if (text.starts_with(flag)) text.remove_prefix(flag.size());
+      if (first_error.empty()) first_error = fmt::format("{}: {}", name, text);
+    }
   }
-  return error;
+  return first_error;
 }
 
 // Why help is not what was meant, although CLI11 has seen -h; empty if it is. Help exits with 0, so
@@ -338,19 +344,17 @@ CommandLine::Reading CommandLine::Read(int argc, const char* const* argv,
   };
   prepare(app_.get());
   Reading reading;
-  std::set<const CLI::Option*> typed;
-  std::vector<std::string> words =
-      MarkLiterals(app_.get(), std::span(argv, static_cast<size_t>(argc)).subspan(1),
-                   commands_->dash_verbs, &typed);
-  const std::vector<std::string> defaults = WordsFromEnvironment(*app_, typed);
-  words.insert(words.begin(), defaults.begin(), defaults.end());
+  const std::vector<std::string> words = MarkLiterals(
+      app_.get(), std::span(argv, static_cast<size_t>(argc)).subspan(1), commands_->dash_verbs);
+  const OptionVariables variables = DetachVariables(app_.get());
   try {
     app_->parse(std::vector<std::string>(words.rbegin(), words.rend()));
   } catch (const CLI::CallForHelp&) {
     reading.asks_for_help = true;
   } catch (const CLI::ParseError& error) {
-    reading.wrong = NameVariable(error.what(), *app_, typed);
+    reading.wrong = error.what();
   }
+  reading.variable_error = ApplyVariables(variables);
   bool has_arguments = false;
   for (auto verbs = app_->get_subcommands(); !verbs.empty();
        verbs = verbs.front()->get_subcommands()) {

@@ -115,6 +115,7 @@ class CommandLine {
   struct Reading {
     bool asks_for_help = false;
     std::string wrong;                // what is wrong with it; empty: nothing
+    std::string variable_error;       // the same for the variables of options that were not typed
     std::vector<std::string> verb;    // "backup", "restore"; empty: none was named
     std::vector<std::string> extras;  // words and options that nobody takes
   };
