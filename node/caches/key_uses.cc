@@ -26,8 +26,10 @@ KeyUses::Use KeyUses::UseOf(const Slot& slot, WallTime now) {
 }
 
 void KeyUses::Note(uint64_t token, WallTime now) {
-  sets_.resize(sets_max_);
-  auto& slots = sets_[token % sets_.size()].slots;
+  const size_t set = token % sets_max_;
+  std::unique_ptr<Page>& page = pages_[set / kSetsPerPage];
+  if (page == nullptr) page = std::make_unique<Page>();
+  auto& slots = (*page)[set % kSetsPerPage].slots;
   const uint64_t tag = TagOf(token);
   auto slot = std::ranges::find_if(slots, [&](const Slot& each) { return each.tag == tag; });
   unsigned count = 0;
@@ -43,8 +45,10 @@ void KeyUses::Note(uint64_t token, WallTime now) {
 }
 
 KeyUses::Use KeyUses::Find(uint64_t token, WallTime now) const {
-  if (sets_.empty()) return {};
-  for (const Slot& slot : sets_[token % sets_.size()].slots) {
+  const size_t set = token % sets_max_;
+  const std::unique_ptr<Page>& page = pages_[set / kSetsPerPage];
+  if (page == nullptr) return {};
+  for (const Slot& slot : (*page)[set % kSetsPerPage].slots) {
     if (slot.tag == TagOf(token)) return UseOf(slot, now);
   }
   return {};

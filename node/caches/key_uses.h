@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 #include "base/time.h"
@@ -22,14 +23,16 @@ class KeyUses {
     unsigned count = 0;
   };
 
-  // Takes no memory before the first use.
-  explicit KeyUses(size_t keys_max) : sets_max_(keys_max / kWays + 1) {}
+  // Takes its memory one page at a time, because clearing all of it would stall the node.
+  explicit KeyUses(size_t keys_max)
+      : sets_max_(keys_max / kWays + 1), pages_(sets_max_ / kSetsPerPage + 1) {}
 
   void Note(uint64_t token, WallTime now);
   Use Find(uint64_t token, WallTime now) const;
 
  private:
   static constexpr size_t kWays = 8;
+  static constexpr size_t kSetsPerPage = 64;
   static constexpr unsigned kTimeBits = 36;  // two years of milliseconds
   static constexpr unsigned kTagBits = 20;
 
@@ -41,12 +44,13 @@ class KeyUses {
   struct alignas(64) Set {
     std::array<Slot, kWays> slots;
   };
+  using Page = std::array<Set, kSetsPerPage>;
 
   static uint64_t TagOf(uint64_t token);
   static Use UseOf(const Slot& slot, WallTime now);
 
   const size_t sets_max_;
-  std::vector<Set> sets_;
+  std::vector<std::unique_ptr<Page>> pages_;  // null until one of its keys is used
 };
 
 }  // namespace eddy::node

@@ -123,6 +123,15 @@ TEST(KeyUses, CountsUsesAndHalvesThemForEachIdleMinute) {
   EXPECT_EQ(uses.Find(7, kFirstUse - std::chrono::hours(1)).count, 255U);
 }
 
+TEST(KeyUses, KeepsKeysApartAcrossPages) {
+  KeyUses uses(8000);
+  for (uint64_t token = 0; token <= 1000; ++token) {
+    EXPECT_EQ(uses.Find(token, kFirstUse).count, 0U);
+    uses.Note(token, kFirstUse);
+  }
+  for (uint64_t token = 0; token <= 1000; ++token) EXPECT_EQ(uses.Find(token, kFirstUse).count, 1U);
+}
+
 TEST(KeyUses, KeepsAKeyThatIsInUseAmongManyThatAreUsedOnce) {
   KeyUses uses(64);
   Random random(1);

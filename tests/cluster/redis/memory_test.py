@@ -104,5 +104,16 @@ class MemoryTest(unittest.TestCase):
             self.assertIn("memory_limit is 32 MiB, and must be 67 MiB at least", node.log())
 
 
+class CacheMemoryTest(unittest.TestCase):
+    def test_the_first_use_of_a_cache_does_not_clear_the_whole_table_of_uses(self):
+        """The table has 32 MiB here, and the event loop would stall while it is cleared."""
+        settings = {"EDDY_STORAGE_MEMORY_LIMIT": "2GiB", "EDDY_BUCKET_default_BYTES_MAX": "1MiB"}
+        (node,) = self.enterContext(harness.Cluster(1, environment=settings)).nodes
+        self.assertEqual(node.put("k", "v", "--bucket", "uncached"), harness.OK)
+        before = peak_mib(node)
+        self.assertEqual(node.put("k", "v"), harness.OK)
+        self.assertLess(peak_mib(node) - before, 8)
+
+
 if __name__ == "__main__":
     unittest.main()
