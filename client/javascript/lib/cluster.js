@@ -170,6 +170,7 @@ class Cluster {
     // Another region could not recognise the write.
     const mayTake = (index) => !maybeStored || this.#choice.shareRegion(previous, index);
     let failure = new EddyError("unavailable", "no node could be tried in time");
+    let distrust; // a refused certificate, which a node that is down must not hide
     const finalError = () => (maybeStored ? new EddyError("unknown-outcome", `the write may be stored; ${failure.message}`) : failure);
     while (await pause()) {
       let untrusted = 0;
@@ -187,6 +188,8 @@ class Cluster {
         } catch (error) {
           if (!(error instanceof NoResponse)) throw error;
           failure = new EddyError(error.code, error.message);
+          if (error.untrusted) distrust = failure;
+          else if (distrust && !error.sent) failure = distrust;
           maybeStored ||= request.writes && error.sent;
           untrusted += error.untrusted;
         }

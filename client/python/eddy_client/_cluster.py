@@ -237,6 +237,7 @@ class Cluster:
         maybe_stored = False
         previous = 0  # the node of the last attempt
         failure = EddyError("unavailable", "no node could be tried in time")
+        distrust: EddyError | None = None  # a refused certificate, which a node that is down must not hide
         for pause in _backoff(limit.deadline):
             await self.pause(pause)
             untrusted = 0
@@ -254,6 +255,10 @@ class Cluster:
                     response = await self._exchange(index, request, limit)
                 except _NoResponse as lost:
                     failure = EddyError(lost.code, str(lost))
+                    if lost.untrusted:
+                        distrust = failure
+                    elif distrust and not lost.sent:
+                        failure = distrust
                     maybe_stored |= request.writes and lost.sent
                     untrusted += lost.untrusted
                 else:

@@ -151,6 +151,12 @@ await test("TLS and logins", async () => {
   await assert.rejects(distrustful.put("js", "ann", "1"), { code: "unavailable", message: /the cluster's CA/ });
 });
 
+await test("nodes that are down do not hide a wrong CA", async () => {
+  // The order is random, so many are down: the last one tried is then almost always one of them.
+  const distrustful = new Client([nodes.split(",")[0], ...Array(15).fill(unused)], { tls: {}, timeoutMs: 3000 });
+  await assert.rejects(distrustful.put("js", "key", "1"), { code: "unavailable", message: /the cluster's CA/ });
+});
+
 await test("a batch keeps its order and reports each key", async () => {
   const keys = Array.from({ length: 20 }, (_, k) => `batch${k}`);
   const readAll = async (some) => (await client.getMany("js", some)).map(({ values }) => String(values));

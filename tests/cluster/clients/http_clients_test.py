@@ -176,6 +176,13 @@ class PythonTest(unittest.TestCase):
         distrustful = Client(nodes, tls=ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), timeout=3600)
         self.assertIn("trust the cluster's CA", str(self.error_of(distrustful.put, "py", "ann", "1")))
 
+    def test_nodes_that_are_down_do_not_hide_a_wrong_ca(self):
+        # The order is random, so many are down: the last one tried is then almost always one of them.
+        with Client([nodes[0]] + [cluster.host(201)] * 15, tls=True, timeout=3) as client:
+            error = self.error_of(client.put, "py", "key", "1")
+        self.assertEqual(error.code, "unavailable")
+        self.assertIn("trust the cluster's CA", str(error))
+
     def test_a_batch_keeps_its_order_and_reports_each_key(self):
         values = {f"batch{k}": b"%d" % k for k in range(20)}
         contexts = dict(zip(values, self.client.put_many("py", values)))
