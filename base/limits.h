@@ -11,7 +11,7 @@ namespace eddy {
 
 inline constexpr size_t kBucketBytesMax = 255;
 inline constexpr size_t kKeyBytesMax = 64 * 1024;
-// Of the name that a chunk of a large collection has beside its key's (storage/key.h).
+// Of the name that a chunk of a large collection has beside its key's (storage/records/key.h).
 inline constexpr size_t kChunkNameBytesMax = 16;
 inline constexpr size_t kValueBytesMax = 16 * 1024 * 1024;
 // A key's whole encoded record, all siblings and their context included. A write that would make it

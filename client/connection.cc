@@ -13,7 +13,7 @@
 
 #include <fmt/format.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "client/cluster_pin.h"
 #include "client/name_lookup.h"
 

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
 #include "base/hash.h"
+#include "base/text/base64.h"
 #include "client/cluster_pin.h"
 #include "client/node_pool.h"
 #include "client/routing.h"

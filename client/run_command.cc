@@ -1,7 +1,7 @@
 // Apart from the rest of Client, since the table of commands brings every type of Redis with it.
 #include <utility>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "client/client.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"

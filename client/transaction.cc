@@ -1,6 +1,6 @@
 #include "client/transaction.h"
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/reply.h"
 
 namespace eddy::client {

@@ -7,16 +7,16 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "node/cluster/messages.h"
-#include "node/requests/item_list.h"
-#include "node/requests/key_list.h"
-#include "node/requests/lost_data.h"
+#include "node/features/listing/item_list.h"
+#include "node/features/listing/key_list.h"
+#include "node/routing/lost_data.h"
 #include "ring/planner.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
-#include "storage/voted/voted.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "wire/restore_request.h"
 
 namespace eddy::node {

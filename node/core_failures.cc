@@ -3,7 +3,7 @@
 #include <variant>
 
 #include "node/core.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::node {
 

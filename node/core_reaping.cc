@@ -1,11 +1,11 @@
-// What every node does for those that forget the dead (node/upkeep/reaper.h): it says whether it is
-// quiet, passes their fences, and removes what they name.
+// What every node does for those that forget the dead (node/tombstones/reaper.h): it says whether
+// it is quiet, passes their fences, and removes what they name.
 #include <algorithm>
 #include <utility>
 
 #include "node/core.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::node {
 

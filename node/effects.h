@@ -56,7 +56,7 @@ struct OversizedRead {
   bool patient = false;  // its client has set no timeout
 };
 
-// A request that deletes a key for which its cache has no room (node/caches/evictor.h).
+// A request that deletes a key for which its cache has no room (node/features/caches/evictor.h).
 struct Eviction {
   wire::ClientRequest request;
   uint64_t bytes = 0;

@@ -25,17 +25,17 @@
 #include "base/table_size.h"
 #include "base/time.h"
 #include "model/types/chunks/chunks.h"
-#include "node/bucket.h"
+#include "node/background/background_budget.h"
 #include "node/cluster/view.h"
 #include "node/effects.h"
-#include "node/hint_book.h"
-#include "node/link_state.h"
-#include "node/log/key_events.h"
-#include "node/program.h"
-#include "node/regions/regions_report.h"
-#include "node/staleness.h"
-#include "node/store_state.h"
-#include "node/upkeep/background_budget.h"
+#include "node/features/commands/programs/program.h"
+#include "node/features/log/messages/key_events.h"
+#include "node/features/regions/regions_report.h"
+#include "node/health/link_state.h"
+#include "node/health/store_state.h"
+#include "node/hinted_handoff/hint_book.h"
+#include "node/routing/bucket.h"
+#include "node/routing/staleness.h"
 #include "ring/layout.h"
 #include "ring/member.h"
 #include "storage/identity.h"
@@ -72,48 +72,52 @@ struct NodeOptions {
   size_t value_bytes_max = 16 * 1024 * 1024;
   types::ChunkLimits chunks;       // of collections
   uint32_t range_rows_max = 1024;  // that a replica lists of a table at once
-  // Of what running scripts write beyond the size of their keys (node/commands/growth_gate.h),
-  // and as much again of their large replies (node/commands/reply_gate.h).
+  // Of what running scripts write beyond the size of their keys
+  // (node/features/commands/programs/growth_gate.h), and as much again of their large replies
+  // (node/features/commands/programs/reply_gate.h).
   size_t script_growth_bytes_max = size_t{4} << 20;
   // Of the records of all keys of one transaction or script, which are in memory together.
   size_t program_record_bytes_max = size_t{128} << 20;
   // Of the records of answered writes that still wait for a slow replica, besides the largest.
   // Beyond, that replica gets hints.
   size_t lingering_bytes_max = size_t{32} << 20;
-  // Of a record with so many bytes an edit sends only what has changed (storage/record_patch.h).
+  // Of a record with so many bytes an edit sends only what has changed
+  // (storage/records/record_patch.h).
   size_t patch_bytes_min = 384;
-  // A longer reply does not go into the row of a replicated log (node/log/reply_records.h).
+  // A longer reply does not go into the row of a replicated log
+  // (node/features/log/messages/reply_records.h).
   size_t row_reply_bytes_max = size_t{16} << 10;
-  // Of the old replies and messages in that row. More go into pages (node/log/log_pages.h), and so
-  // many pages are rewritten as one.
+  // Of the old replies and messages in that row. More go into pages
+  // (node/features/log/messages/log_pages.h), and so many pages are rewritten as one.
   size_t row_kept_bytes_max = size_t{4} << 10;
   size_t log_pages_max = 256;
   // So many reads for edits in a turn go each by itself, and the others together
-  // (node/requests/digest_read.h). Where turns have more than that, only in some of them.
+  // (node/features/commands/digest_read.h). Where turns have more than that, only in some of them.
   size_t lone_reads = 1;
   storage::Durability durability = storage::Durability::kSync;
   BackgroundBudget::Options background;
   // How often each pair of owners compares each partition; zero: never.
   Duration anti_entropy_period = std::chrono::seconds(60);
   // How long a deleted or expired key is seen to be dead before it is forgotten, when all members
-  // can be reached (node/upkeep/reaper.h); zero: never.
+  // can be reached (node/tombstones/reaper.h); zero: never.
   Duration reap_after = std::chrono::hours(1);
   // Of each of the census's schedules of garbage (storage/census/token_schedule.h).
   size_t garbage_entries_max = 32 * 1024;
-  // Keys of caches whose last use is remembered (node/caches/key_uses.h).
+  // Keys of caches whose last use is remembered (node/features/caches/key_uses.h).
   size_t key_uses_max = 128 * 1024;
   // Of the census's lists of the keys of caches (storage/census/live_keys.h).
   size_t cache_lists_bytes_max = size_t{16} << 20;
   // The part of a size limit that all nodes together may write between two counts of the bucket
-  // (node/caches/write_credit.h).
+  // (node/features/caches/write_credit.h).
   uint64_t cache_credit_percent = 5;
   // How often all that is stored is read, and so checked; zero: only after a start.
   Duration scrub_period = std::chrono::days(7);
   // How old a hash tree becomes before it is built anew; zero: any age.
   Duration tree_age_max = std::chrono::days(7);
-  // Of the notes that wait for one region. Beyond, they are dropped (node/regions/outbox.h).
+  // Of the notes that wait for one region. Beyond, they are dropped
+  // (node/features/regions/outbox.h).
   uint64_t outbox_bytes_max = uint64_t{1} << 30;
-  // Of the records that are on their way to one region (node/regions/parcel_sender.h).
+  // Of the records that are on their way to one region (node/features/regions/parcel_sender.h).
   size_t parcel_bytes_max = size_t{16} << 20;
 };
 
@@ -163,7 +167,7 @@ struct AnswerTimes {
   bool slow = false;
 };
 
-// Of a pause of transactions (node/commands/transactions/transaction_pause.h).
+// Of a pause of transactions (node/features/commands/transactions/transaction_pause.h).
 struct PauseState {
   bool paused = false;
   uint64_t running = 0;  // transactions and scripts that this node runs or finishes
@@ -192,20 +196,20 @@ class Node {
   // For the requests that are submitted or forwarded here from now on: a read that would load more
   // bytes is not answered, but comes back in Effects::oversized. Zero, as at first: no limit.
   void LimitReads(uint32_t bytes_max);
-  // A program (node/program.h) that may wait until there is something in its keys: so long at most;
-  // zero: for ever. Answered likewise; with wire::Waiting::kOver where it has done nothing, since
-  // its time is over or after Unblock. `ticket` is never used again.
+  // A program (node/features/commands/programs/program.h) that may wait until there is something in
+  // its keys: so long at most; zero: for ever. Answered likewise; with wire::Waiting::kOver where
+  // it has done nothing, since its time is over or after Unblock. `ticket` is never used again.
   void Block(Now now, uint64_t ticket, wire::ClientRequest request, Duration wait_max);
   // Nobody waits for it any longer: it is answered soon, as it may have been already.
   void Unblock(Now now, uint64_t ticket);
   // Whether a leader has found nothing for it, so that it sees every write from now on.
   bool HasWaited(uint64_t ticket) const;
   // Sends a message to the subscribers of the other members that `wants` accepts, without a log
-  // (node/log/direct_messages.h). Requires storage::kFormatOfOrderedMessages.
+  // (node/features/log/messages/direct_messages.h). Requires storage::kFormatOfOrderedMessages.
   void Publish(Now now, const wire::Publication& message, const std::function<bool(NodeId)>& wants);
   // Programs wait for this call, so that those which arrive together share one batch
-  // (node/commands/program_queues.h). While has_groups(), the caller is to submit the input that it
-  // has at hand, and then to call this.
+  // (node/features/commands/programs/program_queues.h). While has_groups(), the caller is to submit
+  // the input that it has at hand, and then to call this.
   void BeginGroups(Now now);
   bool has_groups() const;
   // A message from a member, none of the cluster's own (node/cluster/messages.h). Anything
@@ -234,8 +238,9 @@ class Node {
   void PeerDown(Now now, NodeId peer, bool closed = false);
   // The peer's process runs, although its event loop has been busy for long.
   void PeerBusy(Now now, NodeId peer);
-  // A script has kept this node or a peer busy until now (node/script_time.h). Unlike all other
-  // functions, this one may be called from within the program runner.
+  // A script has kept this node or a peer busy until now
+  // (node/features/commands/programs/script_time.h). Unlike all other functions, this one may be
+  // called from within the program runner.
   void NoteScriptTime(Now now, MonotonicTime since);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
   // owner, which finds a stand-in for this one, and this node resigns as a key leader.
@@ -254,7 +259,8 @@ class Node {
   bool has_evictions() const;
   std::vector<Eviction> TakeEvictions();
   void EvictionEnded(uint64_t bytes, bool deleted);
-  // Who runs what comes to this node as the first owner of several keys (node/program.h).
+  // Who runs what comes to this node as the first owner of several keys
+  // (node/features/commands/programs/program.h).
   void SetProgramRunner(ProgramRunner runner);
   // Borrows it. Null: no keyspace events are wanted.
   void SetKeyEvents(KeyEvents* events);
@@ -278,13 +284,14 @@ class Node {
   // Begins no more of what nobody waits for, so that what is under way can come to an end; clients
   // who wait for a key are answered, and those of others go elsewhere.
   void BeginStop();
-  // Whether key leadership is passing from or to this node (node/leadership.h). After BeginStop it
-  // should keep its connections until that is over.
+  // Whether key leadership is passing from or to this node (node/features/leaders/leadership.h).
+  // After BeginStop it should keep its connections until that is over.
   bool hands_over() const;
   // Call these two before each Tick. `used`: by this thread, since it started.
   void NoteStore(const StoreState& store);
   void NoteCpuTime(Duration used);
-  // A member's verdict on itself (node/node_health.h); that of a healthy one if it is not reached.
+  // A member's verdict on itself (node/health/node_health.h); that of a healthy one if it is not
+  // reached.
   wire::Candidacy CandidacyOf(NodeId member) const;
   // Of a logged database: the replica that a majority chooses, and the one that would follow it.
   struct Leaders {
@@ -344,7 +351,7 @@ class Node {
   TreeProgress tree_progress() const;
   // Of the partition's keys and records here; nullopt: not counted yet.
   std::optional<uint64_t> BytesOfPartition(uint32_t partition) const;
-  // The partition that the pass over all records (node/upkeep/scrubber.h) has come to; nullopt:
+  // The partition that the pass over all records (node/background/scrubber.h) has come to; nullopt:
   // there is none now.
   std::optional<uint32_t> scrubbing() const;
   // What background work may use now of its rate, in percent: less than 100 while clients feel it.
@@ -383,7 +390,7 @@ class Node {
   // here any more that they should.
   size_t partitions_to_hand_over() const;
   bool handed_over() const;
-  // For whom there may be hints here (node/hint_book.h), in the order of their ids.
+  // For whom there may be hints here (node/hinted_handoff/hint_book.h), in the order of their ids.
   std::vector<NodeId> HintOwners() const;
   // The colocated databases in which a client of this node has run a blocking command.
   std::vector<std::string> QueueDatabases() const;
@@ -417,7 +424,7 @@ class Node {
     size_t replicas = 0;
   };
   BucketMembers MembersOf(std::string_view bucket) const;
-  // As in node/log/database_logs.h.
+  // As in node/features/log/database_logs.h.
   bool MayLoseLog(std::string_view database) const;
   // Whether this node is the first reachable replica of the bucket's keys in that partition.
   // Replicas whose disks have failed or are full, and slow or avoided ones, come last.

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
+#include "node/features/leaders/write_router.h"
+#include "node/inbox.h"
 #include "node/node.h"
-#include "node/requests/forward_op.h"
-#include "node/requests/inbox.h"
-#include "node/requests/recent_requests.h"
-#include "node/requests/write_router.h"
+#include "node/quorum/recent_requests.h"
+#include "node/routing/forward_op.h"
 
 namespace eddy::node {
 

@@ -14,18 +14,18 @@
 #include "base/time.h"
 #include "model/record/round.h"
 #include "model/record/seen.h"
-#include "node/bucket.h"
+#include "node/background/background_budget.h"
 #include "node/counters.h"
 #include "node/effects.h"
-#include "node/hint_book.h"
+#include "node/features/commands/programs/script_time.h"
+#include "node/health/peers.h"
+#include "node/hinted_handoff/hint_book.h"
 #include "node/node.h"
 #include "node/origin.h"
-#include "node/peers.h"
-#include "node/placement.h"
-#include "node/requests/hedge_budget.h"
-#include "node/script_time.h"
-#include "node/staleness.h"
-#include "node/upkeep/background_budget.h"
+#include "node/quorum/hedge_budget.h"
+#include "node/routing/bucket.h"
+#include "node/routing/placement.h"
+#include "node/routing/staleness.h"
 
 namespace eddy::node {
 
@@ -36,22 +36,22 @@ inline constexpr uint64_t kNobodyWaits = 0;
 inline constexpr uint32_t kRunIds = 1U << 28;
 inline constexpr uint32_t kTransactionIds = 2U << 28;
 inline constexpr uint32_t kFinishIds = 3U << 28;
-// Of node/regions/.
+// Of node/features/regions/.
 inline constexpr uint32_t kOutboxIds = 4U << 28;
 inline constexpr uint32_t kTransferIds = 5U << 28;
-// Of node/log/database_logs.h.
+// Of node/features/log/database_logs.h.
 inline constexpr uint32_t kListingIds = 6U << 28;
 // Of node/cluster/cluster.h, which shares the store with the node.
 inline constexpr uint32_t kClusterIds = 7U << 28;
-// Of node/log/clearing_sweeps.h.
+// Of node/features/log/clearing_sweeps.h.
 inline constexpr uint32_t kSweepIds = 12U << 28;
-// Of node/commands/reads/read_runs.h.
+// Of node/features/commands/reads/read_runs.h.
 inline constexpr uint32_t kReadRunIds = 15U << 28;
 inline bool IsAmongIds(uint64_t id, uint32_t ids) {
   return (static_cast<uint32_t>(id) >> 28) == ids >> 28;
 }
 
-// A key that was read so that edits can build on it (node/commands/edit_queue.h).
+// A key that was read so that edits can build on it (node/features/commands/edit_queue.h).
 struct OpenedKey {
   uint64_t op = 0;  // that has read it
   std::string key;
@@ -64,9 +64,10 @@ struct OpenedKey {
   uint64_t remembered_since = 0;  // as the store said then
   uint64_t program = 0;   // that has asked for it, and holds the key that this is a chunk of
   bool unread = false;    // a digest read could not tell: it is to be read by itself
-  bool is_check = false;  // of a read that was under way (node/commands/edit_queue.h)
+  bool is_check = false;  // of a read that was under way (node/features/commands/edit_queue.h)
   Digest agreed = {};     // what all have said whom a digest read has asked; zero: they have not
-  uint64_t term = 0;      // of its database's log (node/log/database_log.h) when the read began
+  // of its database's log (node/features/log/database_log.h) when the read began
+  uint64_t term = 0;
 
   // What the next edit has to be told of it.
   std::string TakeNews() {
@@ -75,8 +76,8 @@ struct OpenedKey {
   }
 };
 
-// The write of a run (node/commands/run.h) has ended, or a request of a transaction or of a client
-// who waits.
+// The write of a run (node/features/commands/run.h) has ended, or a request of a transaction or of
+// a client who waits.
 struct EndedPart {
   uint64_t program = 0;  // 0: a client's, whom the reply names
   wire::ClientReply reply;
@@ -212,7 +213,8 @@ struct Coordination {
   uint64_t epoch = 0;   // of the topology that placed it
   // The bucket is linearizable: nobody stands in for an owner, and nothing is merged.
   bool one_order = false;
-  // Instead of that: it is linearizable by a replicated log (node/log/), and has plain records.
+  // Instead of that: it is linearizable by a replicated log (node/features/log/), and has plain
+  // records.
   bool logged = false;
   // Of a read by such a log's leader, whose disk has failed or is late. A majority stores every
   // record that has left the log, so the read need not include this replica.

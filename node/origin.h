@@ -7,13 +7,13 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "node/peers.h"
+#include "node/health/peers.h"
 #include "ring/layout.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {
 
-// Where a write stands among those of its connection (node/requests/write_lanes.h).
+// Where a write stands among those of its connection (node/features/leaders/write_lanes.h).
 struct LanePosition {
   uint64_t lane = 0;    // of a request that was forwarded to a log's leader, the sender's round
   uint64_t serial = 0;  // 0: it has none yet
@@ -26,7 +26,7 @@ struct ToClient {
   uint64_t ticket = 0;
   bool is_background = false;  // as in wire::ClientRequest
 };
-// The reply's id names the client (node/commands/blocking/blocked_clients.h).
+// The reply's id names the client (node/features/commands/blocking/blocked_clients.h).
 struct ToBlockedClient {};
 struct ToForwarder {
   PeerIndex peer;
@@ -43,7 +43,7 @@ struct ToEditQueue {
   uint64_t run = 0;   // not 0: this run holds the key already, and reads one of its chunks
   uint64_t term = 0;  // for OpenedKey
 };
-// A batch of a parcel from another region (node/regions/parcel_receiver.h).
+// A batch of a parcel from another region (node/features/regions/parcel_receiver.h).
 struct ToRelay {
   uint64_t batch = 0;
 };
@@ -53,9 +53,10 @@ struct Origin {
   RequestId request = {};  // goes back in the reply
   MonotonicTime since = {};
   // This node coordinates the write, and its retries wait for this answer
-  // (node/requests/recent_requests.h).
+  // (node/quorum/recent_requests.h).
   bool answers_retries = false;
-  // Not 0: the answer to its write waits for these other regions (node/regions/region_waits.h).
+  // Not 0: the answer to its write waits for these other regions
+  // (node/features/regions/region_waits.h).
   ring::RegionMask awaited_regions = 0;
   uint8_t regions_needed = 0;  // of them, or its outcome is unknown
   bool patient = false;        // as in wire::ForwardRequest
@@ -64,7 +65,8 @@ struct Origin {
   // Set: its program may wait for its keys, and its client has waited since then.
   std::optional<MonotonicTime> waits_since = {};
   LanePosition position = {};
-  uint64_t ticket = 0;  // of a command that this node runs as the key leader (node/leadership.h)
+  // of a command that this node runs as the key leader (node/features/leaders/leadership.h)
+  uint64_t ticket = 0;
   wire::CommandId command = {};
 
   template <class Address>

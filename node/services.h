@@ -5,13 +5,13 @@
 #include <optional>
 
 #include "base/random.h"
-#include "node/actor_lease.h"
-#include "node/bucket.h"
 #include "node/cluster/view.h"
 #include "node/operation.h"
-#include "node/requests/operations.h"
-#include "node/topology.h"
-#include "node/upkeep/fences.h"
+#include "node/operations.h"
+#include "node/quorum/actor_lease.h"
+#include "node/routing/bucket.h"
+#include "node/routing/topology.h"
+#include "node/tombstones/fences.h"
 
 namespace eddy::node {
 

@@ -20,30 +20,44 @@ eddy_library(eddy_authority
   LINKS eddy_access eddy_password eddy_cluster eddy_base fmt::fmt)
 
 # Apart, because scripts write their replies with it too.
-eddy_library(eddy_resp_writer SOURCES resp/resp_writer.cc LINKS eddy_base fmt::fmt)
+eddy_library(eddy_resp_writer SOURCES api/redis/connection/resp_writer.cc LINKS eddy_base fmt::fmt)
 add_subdirectory(auth/acl)
-add_subdirectory(dynamodb)
+add_subdirectory(api/dynamodb)
 add_subdirectory(insight)
-add_subdirectory(script)
-add_subdirectory(tables)
-eddy_library(eddy_process_figures SOURCES memory/allocator.cc monitor/process_figures.cc)
+add_subdirectory(api/redis/lua)
+eddy_library(eddy_process_figures SOURCES memory/allocator.cc monitor/metrics/process_figures.cc)
 
 # The RESP door knows no socket, so it is tested, and fuzzed, without libuv.
 eddy_library(eddy_resp
-  SOURCES resp/resp_access.cc resp/commands/resp_acl.cc resp/resp_call.cc resp/pubsub/resp_channels.cc resp/resp_clients.cc resp/commands/resp_cluster.cc resp/resp_command.cc resp/commands/resp_connection.cc resp/commands/resp_data.cc
-          resp/programs/resp_batch.cc resp/resp_lanes.cc resp/resp_order.cc resp/pubsub/leader_watch.cc
-          resp/programs/resp_atomic.cc resp/commands/resp_list_move.cc
-          resp/pubsub/shard_interest.cc resp/pubsub/subscriber_counts.cc resp/pubsub/field_expiries.cc field_timers.cc spilled_timers.cc timer_queue.cc resp/pubsub/held_events.cc resp/commands/replica_waits.cc
-          resp/commands/resp_eddy.cc resp/resp_error.cc resp/commands/resp_info.cc resp/commands/resp_introspection.cc resp/commands/resp_keyspace.cc resp/commands/resp_many.cc
-          resp/commands/resp_bitop.cc resp/commands/resp_set_algebra.cc
-          resp/resp_parser.cc resp/resp_pipeline.cc resp/pubsub/resp_pubsub.cc resp/programs/resp_program.cc resp/resp_reply.cc resp/programs/resp_scripts.cc resp/resp_session.cc resp/programs/resp_steps.cc resp/programs/resp_transaction.cc resp/commands/resp_users.cc resp/commands/resp_walk.cc
-          resp/resp_secrets.cc
-          resp/commands/rdb_pager.cc resp/commands/resp_dump.cc resp/commands/resp_snapshot.cc resp/resp_pause.cc resp/commands/resp_sentinel.cc resp/resp_size_limits.cc resp/resp_statistics.cc
-          resp/commands/resp_geo.cc resp/commands/resp_hyperloglog.cc resp/commands/resp_lcs.cc resp/pubsub/resp_monitors.cc resp/commands/resp_move.cc resp/commands/resp_slowlog.cc resp/commands/resp_sort.cc resp/commands/resp_streams.cc resp/programs/resp_blocking.cc resp/commands/resp_config.cc resp/pubsub/resp_events.cc resp/resp_times.cc resp/resp_turns.cc
-          resp/commands/sentinel_names.cc resp/commands/stream_failures.cc
-          resp/programs/resp_eval.cc resp/programs/resp_functions.cc resp/programs/resp_libraries.cc resp/commands/resp_settings.cc
-          resp/pubsub/own_writes.cc resp/pubsub/resp_caching.cc resp/pubsub/resp_tracking.cc resp/programs/resp_wait.cc
-          resp/programs/resp_program_run.cc resp/programs/resp_reads.cc resp/programs/resp_script_batch.cc resp/resp_other_commands.cc resp/resp_revocation.cc
+  SOURCES api/redis/resp_access.cc api/redis/control/resp_acl.cc api/redis/resp_call.cc api/redis/pubsub/resp_channels.cc
+          api/redis/resp_clients.cc api/redis/control/resp_cluster.cc api/redis/resp_command.cc api/redis/control/resp_connection.cc
+          api/redis/commands/resp_data.cc
+          api/redis/programs/resp_batch.cc api/redis/connection/resp_lanes.cc api/redis/connection/resp_order.cc
+          api/redis/pubsub/leader_watch.cc
+          api/redis/programs/resp_atomic.cc api/redis/commands/resp_list_move.cc
+          api/redis/pubsub/shard_interest.cc api/redis/pubsub/subscriber_counts.cc api/redis/pubsub/field_expiries.cc
+          api/redis/events/field_timers.cc api/redis/events/spilled_timers.cc api/redis/events/timer_queue.cc
+          api/redis/pubsub/held_events.cc api/redis/control/replica_waits.cc
+          api/redis/commands/resp_eddy.cc api/redis/resp_error.cc api/redis/control/resp_info.cc api/redis/control/resp_introspection.cc
+          api/redis/commands/resp_keyspace.cc api/redis/commands/resp_many.cc
+          api/redis/commands/resp_bitop.cc api/redis/commands/resp_set_algebra.cc
+          api/redis/connection/resp_parser.cc api/redis/connection/resp_pipeline.cc api/redis/pubsub/resp_pubsub.cc
+          api/redis/programs/resp_program.cc api/redis/resp_reply.cc api/redis/programs/resp_scripts.cc api/redis/connection/resp_session.cc
+          api/redis/programs/resp_steps.cc api/redis/programs/resp_transaction.cc api/redis/control/resp_users.cc
+          api/redis/commands/resp_walk.cc
+          api/redis/resp_secrets.cc
+          api/redis/control/rdb_pager.cc api/redis/commands/resp_dump.cc api/redis/control/resp_snapshot.cc api/redis/resp_pause.cc
+          api/redis/control/resp_sentinel.cc api/redis/resp_size_limits.cc api/redis/resp_statistics.cc
+          api/redis/commands/resp_geo.cc api/redis/commands/resp_hyperloglog.cc api/redis/commands/resp_lcs.cc
+          api/redis/pubsub/resp_monitors.cc api/redis/commands/resp_move.cc api/redis/control/resp_slowlog.cc
+          api/redis/commands/resp_sort.cc api/redis/commands/resp_streams.cc api/redis/programs/resp_blocking.cc
+          api/redis/control/resp_config.cc api/redis/pubsub/resp_events.cc api/redis/resp_times.cc api/redis/connection/resp_turns.cc
+          api/redis/control/sentinel_names.cc api/redis/commands/stream_failures.cc
+          api/redis/programs/resp_eval.cc api/redis/programs/resp_functions.cc api/redis/programs/resp_libraries.cc
+          api/redis/control/resp_settings.cc
+          api/redis/pubsub/own_writes.cc api/redis/pubsub/resp_caching.cc api/redis/pubsub/resp_tracking.cc api/redis/programs/resp_wait.cc
+          api/redis/programs/resp_program_run.cc api/redis/programs/resp_reads.cc api/redis/programs/resp_script_batch.cc
+          api/redis/resp_other_commands.cc api/redis/resp_revocation.cc
   LINKS eddy_authority eddy_access eddy_password eddy_process_figures eddy_base eddy_lattice eddy_node eddy_ring eddy_types eddy_wire eddy_lua eddy_resp_writer
         eddy_insight
         eddy_rdb
@@ -51,57 +65,69 @@ eddy_library(eddy_resp
 
 # Apart, because the simulator runs the change feed too.
 eddy_library(eddy_changes
-  SOURCES changes/change_desk.cc changes/change_hub.cc changes/change_position.cc changes/change_question.cc changes/change_tail.cc
-          json_input.cc
+  SOURCES api/changes/change_desk.cc api/changes/change_hub.cc api/changes/change_position.cc api/changes/change_question.cc
+          api/changes/change_tail.cc
+          api/json_input.cc
   LINKS eddy_base eddy_storage eddy_wire eddy_node eddy_insight fmt::fmt nlohmann_json::nlohmann_json)
 
 # Likewise.
-eddy_library(eddy_route_policy SOURCES net/route_policy.cc net/tcp_loss.cc net/tunnel_router.cc LINKS eddy_base eddy_ring eddy_wire)
+eddy_library(eddy_route_policy SOURCES peers/route_policy.cc peers/tcp_loss.cc peers/tunnel_router.cc LINKS eddy_base eddy_ring eddy_wire)
 eddy_library(eddy_admission
   SOURCES memory/admission.cc memory/admission_stage.cc memory/followers.cc memory/forwarded_writes.cc memory/large_reads.cc
           memory/reply_memory.cc memory/write_cost.cc
   LINKS eddy_base eddy_ring eddy_storage eddy_wire eddy_node fmt::fmt nlohmann_json::nlohmann_json)
 
-file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/http/page/*)
+file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/api/http/page/*)
 set(page ${CMAKE_CURRENT_BINARY_DIR}/page_html.cc)
 add_custom_command(
   OUTPUT ${page}
-  COMMAND ${CMAKE_COMMAND} -D PAGE=${CMAKE_CURRENT_SOURCE_DIR}/http/page -D OUT=${page} -P ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
+  COMMAND ${CMAKE_COMMAND} -D PAGE=${CMAKE_CURRENT_SOURCE_DIR}/api/http/page -D OUT=${page} -P ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   DEPENDS ${page_files} ${PROJECT_SOURCE_DIR}/tools/cmake/page.cmake
   COMMENT "Assembling the web console")
 # Apart, so that the server's sources need not wait until it is assembled.
 eddy_library(eddy_page SOURCES ${page} LINKS eddy_http_parser)
 
 eddy_library(eddy_server
-  SOURCES store/backup_keeper.cc auth/door_access.cc store/inspector.cc key_lister.cc monitor/key_samples.cc monitor/key_tracer.cc key_watch.cc monitor/latencies.cc monitor/log_sink.cc monitor/metrics.cc process.cc
-          timer_recovery.cc
-          store/reader_pool.cc service_manager.cc shard.cc monitor/slow_operations.cc store/store_runner.cc store/sync_thread.cc watchdog.cc
-          store/cache_limits.cc store/data_directory.cc event_loop.cc listeners.cc reload.cc shutdown.cc admin/admin_router.cc net/exposure.cc net/peer_network.cc net/tls_gates.cc
-          net/busy_beacon.cc
-          admin/bucket_rules.cc admin/loss_marker.cc admin/new_losses.cc admin/region_rename.cc
-          admin/admin_cancel.cc admin/bucket_moves.cc admin/change_gate.cc admin/change_judge.cc
+  SOURCES store/backup_keeper.cc auth/door_access.cc store/inspector.cc api/key_lister.cc monitor/metrics/key_samples.cc
+          monitor/metrics/key_tracer.cc api/redis/events/key_watch.cc monitor/metrics/latencies.cc monitor/log_sink.cc
+          monitor/metrics/metrics.cc process.cc
+          api/redis/events/timer_recovery.cc
+          store/reader_pool.cc service_manager.cc shard.cc monitor/metrics/slow_operations.cc store/store_runner.cc store/sync_thread.cc
+          watchdog.cc
+          store/cache_limits.cc store/data_directory.cc event_loop.cc api/listeners.cc reload.cc shutdown.cc admin/admin_router.cc
+          net/exposure.cc peers/peer_network.cc net/tls_gates.cc
+          peers/busy_beacon.cc
+          admin/bucket_rules.cc admin/changes/loss_marker.cc admin/changes/new_losses.cc admin/changes/region_rename.cc
+          admin/changes/admin_cancel.cc admin/changes/bucket_moves.cc admin/changes/change_gate.cc admin/changes/change_judge.cc
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc
-          quorum_view.cc
-          monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/node_metrics.cc monitor/readiness_log.cc
-          admin/admin_backups.cc monitor/last_backup.cc monitor/log_buffer.cc monitor/stream_metrics.cc
-          admin/admin.cc admin/admin_changes.cc admin/leader_checks.cc admin/region_checks.cc admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
-          admin/admin_looks.cc admin/admin_process.cc admin/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/replica_moves.cc admin/settings_sync.cc admin/settings_waits.cc
-          admin/database_use.cc admin/table_checks.cc process_tables.cc
-          changes/cache_feed.cc
+          api/quorum_view.cc
+          monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/metrics/node_metrics.cc
+          monitor/readiness_log.cc
+          admin/admin_backups.cc monitor/last_backup.cc monitor/log_buffer.cc monitor/metrics/stream_metrics.cc
+          admin/admin.cc admin/changes/admin_changes.cc admin/settings/leader_checks.cc admin/changes/region_checks.cc
+          admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
+          admin/admin_looks.cc admin/admin_process.cc admin/settings/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc
+          admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/changes/replica_moves.cc
+          admin/settings/settings_sync.cc admin/settings/settings_waits.cc
+          admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc
+          api/changes/cache_feed.cc
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/database_guards.cc config/service_variables.cc
-          http/http_admin.cc http/http_changes.cc http/http_conditions.cc http/http_browser.cc http/http_door.cc http/http_hosts.cc http/http_items.cc http/http_json.cc http/http_keys.cc http/http_kv.cc http/http_message.cc
-          http/http_page.cc http/http_tables.cc http/http_transaction.cc
-          net/fault_gate.cc net/fault_table.cc net/gossip_door.cc net/handshake.cc net/input_buffer.cc
-          net/native_door.cc net/peer_dialling.cc net/peer_transport.cc net/refusals.cc net/socket_address.cc net/tcp_connection.cc
+          api/http/http_admin.cc api/http/http_changes.cc api/http/http_conditions.cc api/http/http_browser.cc api/http/http_door.cc
+          api/http/http_hosts.cc api/http/http_items.cc api/http/http_json.cc api/http/http_keys.cc api/http/http_kv.cc
+          api/http/http_message.cc
+          api/http/http_page.cc api/http/http_tables.cc api/http/http_transaction.cc
+          peers/fault_gate.cc peers/fault_table.cc peers/gossip_door.cc peers/handshake.cc net/input_buffer.cc
+          api/native/native_door.cc peers/peer_dialling.cc peers/peer_transport.cc peers/refusals.cc net/socket_address.cc
+          net/tcp_connection.cc
           net/tcp_listener.cc
-          net/peer_tunnels.cc net/tunnel_notice.cc net/tunnel_relay.cc
-          net/call_relay.cc net/client_memory.cc
-          net/announcement.cc net/resolver.cc
+          peers/peer_tunnels.cc peers/tunnel_notice.cc peers/tunnel_relay.cc
+          api/native/call_relay.cc net/client_memory.cc
+          api/native/announcement.cc peers/resolver.cc
           auth/first_user.cc
           config/cores.cc core_processes.cc run_node.cc monitor/event_log.cc fatal_signals.cc
-          auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/request_history.cc
+          auth/access_key_settings.cc admin/admin_buckets.cc admin/admin_history.cc monitor/metrics/request_history.cc
           memory/memory_governor.cc
           net/connection_batch.cc net/socket_batch.cc
   LINKS eddy_base eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_rocks_engine eddy_wire eddy_cluster eddy_insight eddy_node eddy_authority eddy_resp eddy_route_policy eddy_admission eddy_changes eddy_tables eddy_dynamodb eddy_tls eddy_page

@@ -6,7 +6,7 @@
 
 #include "base/time.h"
 #include "node/cluster/cluster_clock.h"
-#include "server/net/fault_table.h"
+#include "server/peers/fault_table.h"
 #include "server/system_clocks.h"
 
 namespace eddy::server {

@@ -1,5 +1,5 @@
-// Deletes the keys that the node's evictor has chosen (node/caches/evictor.h), as a client would.
-// Loop thread only.
+// Deletes the keys that the node's evictor has chosen (node/features/caches/evictor.h), as a client
+// would. Loop thread only.
 #pragma once
 
 #include <utility>

@@ -13,12 +13,12 @@
 #include "base/check.h"
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_undo.h"
+#include "server/api/native/announcement.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
 #include "server/config/seed.h"
 #include "server/detached_call.h"
-#include "server/net/announcement.h"
 #include "server/process_tables.h"
 #include "server/reload.h"
 #include "server/service_manager.h"
@@ -518,7 +518,7 @@ void Process::OnPeerMessage(NodeId from, wire::PeerMessage&& message) {
   if (publication != nullptr && !publication->is_of_log()) {
     listeners_->Receive(from, *publication);
   } else if (publication != nullptr && publication->channel.empty()) {
-    // Those of node/log/direct_messages.h.
+    // Those of node/features/log/messages/direct_messages.h.
     const std::vector<wire::Publication>& published = shard_->node().effects().published;
     size_t next = published.size();
     shard_->Receive(from, std::move(message));

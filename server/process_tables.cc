@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/insight/regions.h"
+#include "server/insight/verdict/regions.h"
 
 namespace eddy::server {
 

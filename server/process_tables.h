@@ -3,9 +3,9 @@
 
 #include "node/cluster/cluster.h"
 #include "node/node.h"
+#include "server/api/dynamodb/tables/table_service.h"
 #include "server/memory/admission_stage.h"
 #include "server/store/inspector.h"
-#include "server/tables/table_service.h"
 
 namespace eddy::server {
 

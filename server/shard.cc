@@ -11,13 +11,13 @@
 #include "base/bytes.h"
 #include "base/prefetch.h"
 #include "node/cluster/cluster.h"
-#include "node/commands/reads/read_run.h"
+#include "node/features/commands/reads/read_run.h"
+#include "node/features/commands/write_size.h"
 #include "node/operation.h"
-#include "node/requests/lost_data.h"
-#include "node/requests/write_size.h"
+#include "node/routing/lost_data.h"
 #include "server/evictions.h"
 #include "server/memory/allocator.h"
-#include "server/monitor/process_figures.h"
+#include "server/monitor/metrics/process_figures.h"
 #include "storage/trees/kept_trees.h"
 
 namespace eddy::server {

@@ -1,12 +1,18 @@
 eddy_library(eddy_storage
-  SOURCES apply.cc change_log.cc damage.cc event_marks.cc fetch.cc trees/hash_tree.cc hint_key.cc identity.cc voted/intent.cc inspection.cc trees/kept_trees.cc key.cc memory_engine.cc record_cache.cc record_codec.cc scan.cc
-          voted/chunk_log.cc
-          chunk_summaries.cc undo/rewound_engine.cc
-          undo/history_clock.cc undo/undo_page.cc undo/undo_state.cc undo/delete_counts.cc undo/undo_log.cc undo/undo_policy.cc store_undo.cc
-          record_sizes.cc record_sketch.cc log/clearings.cc log/log_outcomes.cc log/log_row.cc census/live_tokens.cc
-          outbox_rows.cc resend_rows.cc
-          voted/outcomes.cc record_patch.cc store.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc voted/voted.cc
-          census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc census/partition_counts.cc lifetime.cc census/token_schedule.cc
+  SOURCES records/apply.cc features/change_log.cc damage.cc features/event_marks.cc fetch.cc trees/hash_tree.cc hints/hint_key.cc
+          identity.cc features/voted/intent.cc inspection.cc trees/kept_trees.cc records/key.cc memory_engine.cc records/record_cache.cc
+          records/record_codec.cc scan.cc
+          features/voted/chunk_log.cc
+          features/chunk_summaries.cc features/undo/rewound_engine.cc
+          features/undo/history_clock.cc features/undo/undo_page.cc features/undo/undo_state.cc features/undo/delete_counts.cc
+          features/undo/undo_log.cc features/undo/undo_policy.cc store_undo.cc
+          records/record_sizes.cc records/record_sketch.cc features/log/clearings.cc features/log/log_outcomes.cc features/log/log_row.cc
+          census/live_tokens.cc
+          features/outbox_rows.cc features/resend_rows.cc
+          features/voted/outcomes.cc records/record_patch.cc store.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc
+          features/voted/voted.cc
+          census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc
+          census/partition_counts.cc records/lifetime.cc census/token_schedule.cc
   LINKS eddy_types eddy_lattice eddy_base)
 
 # RocksDB apart, so that what is pure can be built and tested without it.
@@ -22,9 +28,14 @@ if(NOT "${RocksDB_VERSION_MAJOR}.${RocksDB_VERSION_MINOR}" IN_LIST accepted_rock
     "./dev docker up, or configure with -DEDDY_UNTESTED_ROCKSDB=ON and run rocks_engine_test before you store any data.")
 endif()
 eddy_library(eddy_rocks_engine
-  SOURCES rocks/wal/rocks_crc.cc rocks/rocks_directory.cc rocks/rocks_engine.cc rocks/rocks_families.cc rocks/wal/rocks_log_check.cc rocks/wal/rocks_log_format.cc rocks/wal/rocks_log_mend.cc
-          rocks/rocks_memtable.cc rocks/rocks_meta_copy.cc rocks/rocks_old_checkpoint.cc rocks/rocks_open.cc rocks/rocks_options.cc rocks/rocks_pacer.cc rocks/rocks_reclaim.cc rocks/rocks_recovery.cc rocks/rocks_salvage.cc rocks/wal/rocks_synced_mark.cc
-          rocks/wal/rocks_log_padding.cc rocks/wal/rocks_log_sizes.cc rocks/rocks_table_format.cc rocks/rocks_table_scan.cc rocks/rocks_reindex.cc rocks/rocks_block_policy.cc
-          rocks/rocks_deletion.cc rocks/rocks_file_contents.cc rocks/rocks_read_ahead.cc
-          rocks/durable_file.cc rocks/rocks_ballast.cc rocks/rocks_compactor.cc rocks/rocks_purge.cc rocks/rocks_undo.cc rocks/rocks_obsolete_rows.cc rocks/rocks_patches.cc
+  SOURCES rocks/wal/rocks_crc.cc rocks/rocks_directory.cc rocks/rocks_engine.cc rocks/rocks_families.cc rocks/wal/rocks_log_check.cc
+          rocks/wal/rocks_log_format.cc rocks/wal/rocks_log_mend.cc
+          rocks/rocks_memtable.cc rocks/salvage/rocks_meta_copy.cc rocks/rocks_old_checkpoint.cc rocks/rocks_open.cc rocks/rocks_options.cc
+          rocks/rocks_pacer.cc rocks/salvage/rocks_reclaim.cc rocks/salvage/rocks_recovery.cc rocks/salvage/rocks_salvage.cc
+          rocks/wal/rocks_synced_mark.cc
+          rocks/wal/rocks_log_padding.cc rocks/wal/rocks_log_sizes.cc rocks/rocks_table_format.cc rocks/salvage/rocks_table_scan.cc
+          rocks/salvage/rocks_reindex.cc rocks/rocks_block_policy.cc
+          rocks/space/rocks_deletion.cc rocks/rocks_file_contents.cc rocks/rocks_read_ahead.cc
+          rocks/durable_file.cc rocks/space/rocks_ballast.cc rocks/space/rocks_compactor.cc rocks/space/rocks_purge.cc
+          rocks/space/rocks_undo.cc rocks/space/rocks_obsolete_rows.cc rocks/rocks_patches.cc
   LINKS eddy_storage RocksDB::rocksdb-shared)

@@ -4,7 +4,7 @@
 // made of it since: a quorum would miss what it was promised
 // (docs/internals/decisions/anti-entropy.md). So from the first bad row on, a range of tokens
 // around it is damaged, durably before anything takes the row's place, until the replica has been
-// brought level with every other owner (node/upkeep/mender.h).
+// brought level with every other owner (node/anti_entropy/mender.h).
 //
 // Rows of Space::kMeta: `damaged/` and the range in four hexadecimal digits; empty, sealed. Part of
 // the store, on its thread; deterministic.

@@ -18,7 +18,7 @@
 namespace eddy::storage {
 
 struct UndoImage;
-// Chooses among the images in the undo pages of a tick (storage/undo/undo_page.h).
+// Chooses among the images in the undo pages of a tick (storage/features/undo/undo_page.h).
 using UndoImageFilter = std::function<bool(uint64_t tick, const UndoImage&)>;
 
 // Column families.
@@ -37,7 +37,7 @@ struct Write {
   Space space = Space::kData;
   std::string key;
   std::optional<std::string> value;  // nullopt removes the key
-  // The value is a stored patch (storage/record_patch.h) of the row that is there. Only in
+  // The value is a stored patch (storage/records/record_patch.h) of the row that is there. Only in
   // Space::kData, and only if this write and the last one of the key are logged: otherwise a crash
   // could keep the patch and lose its base.
   bool is_patch = false;
@@ -132,8 +132,8 @@ class Engine {
     return {};
   }
 
-  // Removes the undo pages up to this tick (storage/undo/undo_page.h), after a Sync. Unless
-  // `exactly`, those may stay that share a file with later ones. Slow. Any thread.
+  // Removes the undo pages up to this tick (storage/features/undo/undo_page.h), after a Sync.
+  // Unless `exactly`, those may stay that share a file with later ones. Slow. Any thread.
   [[nodiscard]] virtual Status DropUndoPages(uint64_t /*last_tick*/, bool /*exactly*/) {
     return {};
   }

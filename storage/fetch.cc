@@ -1,6 +1,6 @@
 #include "storage/fetch.h"
 
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::storage {
 

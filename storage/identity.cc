@@ -7,9 +7,9 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
-#include "storage/chunk_summaries.h"
-#include "storage/hint_key.h"
-#include "storage/record_codec.h"
+#include "storage/features/chunk_summaries.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::storage {
 

@@ -16,15 +16,17 @@
 //   layout-log        who has ordered the layouts (node/cluster/layout_log.h); may be missing
 //   upgraded          written by version 0.2, and ignored
 //   common-format     the newest format that may be written (node/cluster/common_format.h)
-//   round-floor       u64: the greatest Paxos round of any removed key (node/actor_lease.h)
-//   witness/<actor>   a lease that another node announced (node/actor_lease.h)
-//   witness/<node>    the generation of a member's disk, or of this one (node/disk_generation.h)
+//   round-floor       u64: the greatest Paxos round of any removed key (node/quorum/actor_lease.h)
+//   witness/<actor>   a lease that another node announced (node/quorum/actor_lease.h)
+//   witness/<node>    the generation of a member's disk, or of this one
+//                     (node/quorum/disk_generation.h)
 //   damaged/<range>   tokens for which this replica does not answer (storage/damage.h)
-//   summaries         every chunk has its summary (storage/chunk_summaries.h)
-//   journal/<page>, revoked/<node>, single/<bucket>: see storage/resend_rows.h
-//   outbox/<page>, outbox-cursors: see storage/outbox_rows.h
-//   undo, undo-tick: see storage/undo/undo_state.h
-//   expiries          keyspace events that are still to come (server/key_watch.h); after a stop
+//   summaries         every chunk has its summary (storage/features/chunk_summaries.h)
+//   journal/<page>, revoked/<node>, single/<bucket>: see storage/features/resend_rows.h
+//   outbox/<page>, outbox-cursors: see storage/features/outbox_rows.h
+//   undo, undo-tick: see storage/features/undo/undo_state.h
+//   expiries          keyspace events that are still to come
+//                     (server/api/redis/events/key_watch.h); after a stop
 #pragma once
 
 #include <cstdint>
@@ -39,9 +41,9 @@
 #include "model/record/record.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
-#include "storage/hint_ledger.h"
-#include "storage/outbox_rows.h"
-#include "storage/resend_rows.h"
+#include "storage/features/outbox_rows.h"
+#include "storage/features/resend_rows.h"
+#include "storage/hints/hint_ledger.h"
 
 namespace eddy::storage {
 
@@ -59,22 +61,24 @@ inline constexpr uint32_t kFormatOfEmptyKey = 9;
 inline constexpr uint32_t kFormatOfChunks = 5;
 // Older versions would not show these entries.
 inline constexpr uint32_t kFormatOfStreamChunks = 8;
-// With tombstones that say when they were written (storage/record_codec.h).
+// With tombstones that say when they were written (storage/records/record_codec.h).
 inline constexpr uint32_t kFormatOfDeathTimes = 9;
 // Nor these pending entries, and they would let summaries of chunks become outdated.
 inline constexpr uint32_t kFormatOfPendingChunks = 9;
 inline constexpr uint32_t kFormatOfSummaries = 9;
-// With the rows of storage/resend_rows.h, or outcomes of commands (storage/voted/outcomes.h).
+// With the rows of storage/features/resend_rows.h, or outcomes of commands
+// (storage/features/voted/outcomes.h).
 inline constexpr uint32_t kFormatOfResends = 10;
-// With a layout that has regions, or the rows of storage/outbox_rows.h.
+// With a layout that has regions, or the rows of storage/features/outbox_rows.h.
 inline constexpr uint32_t kFormatOfRegions = 11;
 // With a string that has notes (model/types/string_notes.h).
 inline constexpr uint32_t kFormatOfNotes = 12;
 // With an item or an index entry (base/ordered_bucket.h).
 inline constexpr uint32_t kFormatOfTables = 13;
-// The row of a replicated log (storage/log/log_row.h), whose changes older versions would lose.
+// The row of a replicated log (storage/features/log/log_row.h), whose changes older versions would
+// lose.
 inline constexpr uint32_t kFormatOfLogs = 14;
-// With a row that is stored as a patch (storage/record_patch.h).
+// With a row that is stored as a patch (storage/records/record_patch.h).
 inline constexpr uint32_t kFormatOfPatches = 15;
 // Older versions let clients write to a key that is being restored (wire/restore_request.h).
 inline constexpr uint32_t kFormatOfRestoreLeases = 16;
@@ -82,11 +86,12 @@ inline constexpr uint32_t kFormatOfRestoreLeases = 16;
 inline constexpr uint32_t kFormatOfTablePlacement = 16;
 // A change of n can be cancelled (cluster::Settings::kReplicasFromName).
 inline constexpr uint32_t kFormatOfCancelledReplicas = 16;
-// Leader notices carry reports, and the settings may name leaders (node/leadership.h).
+// Leader notices carry reports, and the settings may name leaders
+// (node/features/leaders/leadership.h).
 inline constexpr uint32_t kFormatOfCandidacy = 16;
 // With a setting by which a database gives up its log (base/database_properties.h).
 inline constexpr uint32_t kFormatOfLogRemoval = 16;
-// With sections in the row of a replicated log (storage/log/log_row.h).
+// With sections in the row of a replicated log (storage/features/log/log_row.h).
 inline constexpr uint32_t kFormatOfLogSections = 16;
 // With a chunk of a stream's idle consumers (model/types/chunks/chunks.h).
 inline constexpr uint32_t kFormatOfConsumerChunks = 16;
@@ -94,9 +99,9 @@ inline constexpr uint32_t kFormatOfConsumerChunks = 16;
 inline constexpr uint32_t kFormatOfReceipts = 16;
 // With receipts that name an archive.
 inline constexpr uint32_t kFormatOfReceiptArchives = 17;
-// From which on a log has clearings (storage/log/clearings.h) and serial listings.
+// From which on a log has clearings (storage/features/log/clearings.h) and serial listings.
 inline constexpr uint32_t kFormatOfClearings = 16;
-// With undo pages (storage/undo/undo_page.h), or the settings that ask for them.
+// With undo pages (storage/features/undo/undo_page.h), or the settings that ask for them.
 inline constexpr uint32_t kFormatOfUndo = 17;
 // With the stream of a table: its setting, its batches, or events in items.
 inline constexpr uint32_t kFormatOfTableStreams = 18;
@@ -105,10 +110,10 @@ inline constexpr uint32_t kFormatOfTableStreams = 18;
 inline constexpr uint32_t kFormatOfFinishedUpgrades = 19;
 // With the saved finer Merkle trees of colocated databases.
 inline constexpr uint32_t kFormatOfSubtrees = 19;
-// The row of a replicated log names pages (node/log/log_pages.h).
+// The row of a replicated log names pages (node/features/log/messages/log_pages.h).
 inline constexpr uint32_t kFormatOfLogPages = 19;
 // Nodes number the messages outside logs, a log's row says whether its entries publish
-// invalidations (node/log/log_messages.h), and leaders hold keys for MOVE.
+// invalidations (node/features/log/messages/log_messages.h), and leaders hold keys for MOVE.
 inline constexpr uint32_t kFormatOfOrderedMessages = 19;
 // Replicas list a colocated database without its tombstones. If only some did, their lists would
 // differ, and each tombstone would be read by itself.
@@ -117,7 +122,7 @@ inline constexpr uint32_t kFormatOfLiveListings = 19;
 inline constexpr uint32_t kFormatOfPackedOrders = 19;
 // Settings with the prefix "record/", the locks of restores, and their commands on items.
 inline constexpr uint32_t kFormatOfRecords = 19;
-// Nodes answer runs of reads (node/commands/reads/read_run.h).
+// Nodes answer runs of reads (node/features/commands/reads/read_run.h).
 inline constexpr uint32_t kFormatOfReadRuns = 19;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "storage/chunk_summaries.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/features/chunk_summaries.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::storage {
 

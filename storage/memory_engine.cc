@@ -4,8 +4,8 @@
 #include <iterator>
 
 #include "base/check.h"
-#include "storage/record_patch.h"
-#include "storage/undo/undo_page.h"
+#include "storage/features/undo/undo_page.h"
+#include "storage/records/record_patch.h"
 
 namespace eddy::storage {
 

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "base/ordered_bucket.h"
-#include "storage/chunk_summaries.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
-#include "storage/record_sketch.h"
-#include "storage/voted/voted.h"
+#include "storage/features/chunk_summaries.h"
+#include "storage/features/voted/voted.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_sketch.h"
 
 namespace eddy::storage {
 
@@ -64,7 +64,8 @@ size_t AppendScannedRow(const ScanVerb& scan, std::string_view row_key, std::str
 StoreResult ScanBucketPage(Engine* engine, const StoreVerb& verb, const ScanVerb& scan) {
   // So that a page of a sparse bucket does not hold a reader for long.
   constexpr size_t kSkippedMax = 4096;
-  constexpr uint64_t kCursorTokens = 4096;  // that share a cursor (node/requests/key_list.h)
+  // that share a cursor (node/features/listing/key_list.h)
+  constexpr uint64_t kCursorTokens = 4096;
   StoreResult page{verb.id, Stage::kApplied, std::string()};
   size_t bytes = 0;
   size_t skipped = 0;

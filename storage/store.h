@@ -32,23 +32,23 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "model/record/record.h"
-#include "storage/apply.h"
 #include "storage/census/census.h"
-#include "storage/change_log.h"
-#include "storage/chunk_summaries.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
-#include "storage/event_marks.h"
+#include "storage/features/change_log.h"
+#include "storage/features/chunk_summaries.h"
+#include "storage/features/event_marks.h"
+#include "storage/features/log/last_log_row.h"
+#include "storage/features/undo/undo_log.h"
 #include "storage/fetch.h"
-#include "storage/hint_ledger.h"
+#include "storage/hints/hint_ledger.h"
 #include "storage/identity.h"
-#include "storage/key.h"
-#include "storage/log/last_log_row.h"
-#include "storage/record_cache.h"
-#include "storage/record_sizes.h"
+#include "storage/records/apply.h"
+#include "storage/records/key.h"
+#include "storage/records/record_cache.h"
+#include "storage/records/record_sizes.h"
 #include "storage/staged_writes.h"
 #include "storage/trees/tree_keeper.h"
-#include "storage/undo/undo_log.h"
 #include "storage/verb.h"
 
 namespace eddy::storage {
@@ -138,8 +138,8 @@ class Store {
   // by a repair. It must not call the store.
   using RowObserver = std::function<void(std::string_view key, std::string_view record)>;
   void ReportTableRowsTo(RowObserver observer) { table_rows_ = std::move(observer); }
-  // Likewise with each row that has events (storage/event_marks.h), or with null when it has no
-  // more. `is_leader`: this node has made the change.
+  // Likewise with each row that has events (storage/features/event_marks.h), or with null when it
+  // has no more. `is_leader`: this node has made the change.
   using EventObserver =
       std::function<void(std::string_view key, const WaitingEvents* events, bool is_leader)>;
   void ReportEventsTo(EventObserver observer) { events_ = std::move(observer); }

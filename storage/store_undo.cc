@@ -1,4 +1,4 @@
-// What a store tells its undo log (storage/undo/undo_log.h).
+// What a store tells its undo log (storage/features/undo/undo_log.h).
 #include <algorithm>
 
 #include "base/check.h"

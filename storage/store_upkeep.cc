@@ -4,11 +4,11 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/scan.h"
 #include "storage/store.h"
-#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

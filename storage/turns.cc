@@ -8,12 +8,12 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/words.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
-#include "storage/record_patch.h"
+#include "base/text/words.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
 #include "storage/scan.h"
-#include "storage/voted/voted.h"
 
 namespace eddy::storage {
 

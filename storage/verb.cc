@@ -1,10 +1,10 @@
 #include "storage/verb.h"
 
 #include "base/bytes.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/command.h"
-#include "storage/hint_key.h"
-#include "storage/voted/intent.h"
+#include "storage/features/voted/intent.h"
+#include "storage/hints/hint_key.h"
 
 namespace eddy::storage {
 

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "base/parsed_command.h"
 #include "base/status.h"
+#include "base/text/parsed_command.h"
 #include "model/record/record.h"
 #include "model/record/round.h"
 #include "model/types/elements.h"
@@ -58,7 +58,7 @@ struct ReadVerb {
 // key: the digest of what a ReadVerb would show; zero where that would fail, or wait for the disk,
 // a commit or a sync.
 struct GlanceVerb {
-  std::string keys;  // encoded, and packed (base/words.h)
+  std::string keys;  // encoded, and packed (base/text/words.h)
   // And a row for each, with its record. Without, it may wait for the end of the turn.
   bool records = false;
 };
@@ -91,9 +91,9 @@ struct EditVerb {
   types::EditTerms terms;
   // Of a record with so many bytes it decodes what the command reaches for, and makes a patch.
   size_t patch_bytes_min = 0;
-  // Of a key of a linearizable bucket (storage/voted/voted.h): the round that this node changes it
-  // in. `others` is then the last change that a majority knew of when it promised the round, or
-  // nothing where that is known here. kBusy: another round was promised since.
+  // Of a key of a linearizable bucket (storage/features/voted/voted.h): the round that this node
+  // changes it in. `others` is then the last change that a majority knew of when it promised the
+  // round, or nothing where that is known here. kBusy: another round was promised since.
   std::optional<lattice::Round> round = {};
   // Likewise: as the promise of the round has said it. kBusy: something was forgotten here since.
   uint64_t remembered_since = 0;
@@ -135,7 +135,7 @@ inline constexpr std::string_view kJoinCommand = "EDDY.JOIN";
 // that it has not made: the actor has a twin, and must not be used any more; when the record is
 // sent again it is as good as any. kBusy for a patch of another record than is here.
 struct JoinVerb {
-  std::string record;  // encoded, or a patch (storage/record_patch.h)
+  std::string record;  // encoded, or a patch (storage/records/record_patch.h)
   // The result then has the record that was stored before, unless `record` plainly includes that.
   bool overwrites = false;
   // Nothing is joined: `record`, which may be empty, takes the place of what is stored.
@@ -143,14 +143,14 @@ struct JoinVerb {
   // Results as for PutVerb, the first one with the joined record, unless that is a log's row.
   bool shows_record = false;
   // After the join, this put has at least that timestamp. So has a later put of the same actor that
-  // has replaced it (node/requests/overwrite.h).
+  // has replaced it (node/quorum/overwrite.h).
   struct Raise {
     uint64_t counter = 0;  // of the put's dot, whose actor is this node's
     Timestamp timestamp;
   };
   Raise raise = {};
-  // Not 0: this node has made the record outside its store (node/log/), and has used its counters
-  // up to this one.
+  // Not 0: this node has made the record outside its store (node/features/log/), and has used its
+  // counters up to this one.
   uint64_t minted = 0;
 };
 
@@ -175,19 +175,20 @@ struct ScanVerb {
   size_t bytes_max = size_t{1} << 20;  // of keys and records read; exceeded by one row at most
   bool digests_only = false;           // and no records
   std::vector<TokenSpan> spans = {};   // not empty: only records with these tokens, ascending
-  // What becomes of the summaries of chunks (storage/chunk_summaries.h), which have their chunk's
-  // key and digest in a page. kInstead is for a range of one key's chunks, and shows their records
-  // where the store may lack a summary.
+  // What becomes of the summaries of chunks (storage/features/chunk_summaries.h), which have their
+  // chunk's key and digest in a page. kInstead is for a range of one key's chunks, and shows their
+  // records where the store may lack a summary.
   enum class Summaries : uint8_t { kLeftOut, kToo, kInstead };
   Summaries summaries = Summaries::kLeftOut;
-  size_t record_bytes_max = SIZE_MAX;  // a larger one is shown as in storage/record_sketch.h
+  // a larger one is shown as in storage/records/record_sketch.h
+  size_t record_bytes_max = SIZE_MAX;
   // The range is of Space::kMeta, and each row's `record` is its unsealed value.
   bool meta = false;
   // Not empty: only the rows of this bucket are wanted. The store skips what its census rules out,
   // so a page may be empty and yet not the last.
   std::string bucket = {};
-  // For a range of a table (node/requests/range_page.h), which requires an `end`. kUnavailable if
-  // some of it is damaged. A row that is not yet on the disk has the digest zero.
+  // For a range of a table (node/features/listing/range_page.h), which requires an `end`.
+  // kUnavailable if some of it is damaged. A row that is not yet on the disk has the digest zero.
   bool is_strict = false;
   // Requires a strict scan within one token. The page's `next` is the greatest key that is left.
   bool descends = false;
@@ -248,9 +249,9 @@ struct MendVerb {
   bool drop_bad = false;
 };
 
-// A step towards a summary for every chunk (storage/chunk_summaries.h). After kBegin the store
-// writes one with each chunk. Where its result says that some are missing, kRewrite each chunk and
-// summary that a later scan finds, and then kFinish. One result each.
+// A step towards a summary for every chunk (storage/features/chunk_summaries.h). After kBegin the
+// store writes one with each chunk. Where its result says that some are missing, kRewrite each
+// chunk and summary that a later scan finds, and then kFinish. One result each.
 struct SummaryVerb {
   enum class Step : uint8_t { kBegin, kRewrite, kFinish };
   Step step = Step::kBegin;
@@ -272,7 +273,7 @@ struct PutMetaVerb {
 
 struct StoreVerb {
   uint64_t id = 0;  // the caller's; comes back in every result
-  std::string key;  // encoded record key (storage/key.h), or a meta row's name
+  std::string key;  // encoded record key (storage/records/key.h), or a meta row's name
   Durability durability = Durability::kSync;
   std::variant<ReadVerb, PutVerb, DeleteVerb, EditVerb, JoinVerb, RemoveVerb, ScanVerb, TreeVerb,
                BuildVerb, CheckVerb, MendVerb, PutMetaVerb, PromiseVerb, GlanceVerb, CensusVerb,
@@ -313,7 +314,8 @@ struct StoreResult {
   bool summaries_missing = false;
   // Of an edit, with its record: what the command answers (model/types/reply.h).
   std::string reply = {};
-  // Likewise: the record as a patch of what was stored (storage/record_patch.h); empty: none.
+  // Likewise: the record as a patch of what was stored (storage/records/record_patch.h); empty:
+  // none.
   std::string patch = {};
   // Of a hint that was written or removed: its owner. Scans from now on see it.
   std::optional<NodeId> hint_owner = {};

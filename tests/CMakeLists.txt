@@ -19,7 +19,8 @@ endforeach()
 eddy_link_optimised_first(simulator_test eddy_node eddy_storage eddy_types eddy_resp eddy_wire eddy_sim)
 
 # Tests mirror the tree: tests/X holds the promises of X.
-foreach(folder simulator base model/record ring gossip model/types model/tables storage wire node server client tools cluster matrix docker fuzz lint)
+foreach(folder simulator base model/vector_clock model/record ring gossip model/types model/tables storage wire node server
+               client tools cluster matrix docker fuzz lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

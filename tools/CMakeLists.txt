@@ -9,18 +9,22 @@ find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
 
 # The simulator restores with it too.
-eddy_library(eddy_backup_reader SOURCES backup/backup_reader.cc LINKS eddy_storage eddy_ring eddy_base fmt::fmt nlohmann_json::nlohmann_json)
+eddy_library(eddy_backup_reader SOURCES backup/backup_reader.cc
+          LINKS eddy_storage eddy_ring eddy_base fmt::fmt nlohmann_json::nlohmann_json)
 
 eddy_library(eddy_tools
   SOURCES report_page.cc run_program.cc
-          backup/backup_check.cc backup/backup_fetch.cc backup/backup_folder.cc backup/backup_manifest.cc
-          backup/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
+          backup/create/backup_check.cc backup/create/backup_fetch.cc backup/backup_folder.cc backup/backup_manifest.cc
+          backup/create/backup_transfer.cc backup/bucket_settings.cc backup/copied_directories.cc
           backup/export/export.cc backup/export/import.cc backup/export/json_lines.cc backup/export/json_reader.cc
-          backup/export/key_source.cc backup/export/line_reader.cc backup/record_parts.cc backup/restore.cc backup/returned_record.cc
-          backup/restore_comparer.cc backup/restore_requests.cc backup/restore_tally.cc backup/restore_work.cc backup/restore_writer.cc
+          backup/export/key_source.cc backup/export/line_reader.cc backup/restore/record_parts.cc backup/restore/restore.cc
+          backup/restore/returned_record.cc
+          backup/restore/restore_comparer.cc backup/restore/restore_requests.cc backup/restore/restore_tally.cc
+          backup/restore/restore_work.cc backup/restore/restore_writer.cc
           ctl/cluster_access.cc ctl/confirm.cc
-          backup/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore_settings.cc
-          backup/backup_history.cc backup/backup_pause.cc backup/covered_times.cc backup/history_summary.cc backup/rewound_nodes.cc
+          backup/create/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore/restore_settings.cc
+          backup/backup_history.cc backup/create/backup_pause.cc backup/covered_times.cc backup/history_summary.cc
+          backup/restore/rewound_nodes.cc
           backup/export/shown_values.cc backup/export/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
@@ -43,12 +47,14 @@ eddy_library(eddy_tools
           backup/backup_location.cc backup/backup_place.cc backup/folder_place.cc backup/repository.cc
           backup/repository_copy.cc backup/repository_place.cc
           backup/store/directory_store.cc backup/store/encryption.cc backup/store/s3_client.cc backup/store/s3_config.cc
-          backup/background_verifier.cc backup/backup_coverage.cc backup/backup_creation.cc backup/backup_members.cc
-          backup/backup_reports.cc backup/backup_service.cc backup/backup_verification.cc
+          backup/create/background_verifier.cc backup/create/backup_coverage.cc backup/create/backup_creation.cc
+          backup/create/backup_members.cc
+          backup/create/backup_reports.cc backup/create/backup_service.cc backup/create/backup_verification.cc
           backup/store/aws_login.cc backup/store/aws_profile.cc backup/store/s3_signature.cc
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
-          backup/export/key_claims.cc backup/key_account.cc backup/restore_decision.cc backup/restore_lease.cc backup/value_summary.cc
-          backup/record_queue.cc backup/restored_item.cc
+          backup/export/key_claims.cc backup/restore/key_account.cc backup/restore/restore_decision.cc backup/restore/restore_lease.cc
+          backup/restore/value_summary.cc
+          backup/restore/record_queue.cc backup/restore/restored_item.cc
   LINKS eddy_backup_reader eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)
 target_link_libraries(eddy_tools PUBLIC eddy_version)
@@ -62,19 +68,27 @@ eddy_library(eddy_table_tools
   LINKS eddy_tools eddy_items ZLIB::ZLIB)
 
 eddy_library(eddy_commands
-  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_change.cc ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/cluster/layout_plan.cc ctl/cluster/replica_plan.cc ctl/cluster/free_space.cc ctl/diagnose/chaos_command.cc
+  SOURCES ctl/backup/backup_commands.cc ctl/diagnose/bench_command.cc ctl/cluster/region_commands.cc ctl/data/bucket_change.cc
+          ctl/data/bucket_commands.cc ctl/cluster/cert_commands.cc ctl/cluster/change_commands.cc ctl/cluster/layout_plan.cc
+          ctl/cluster/replica_plan.cc ctl/cluster/free_space.cc ctl/diagnose/chaos_command.cc
           ctl/backup/restored_losses.cc ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_changes.cc
           ctl/data/log_removal.cc
-          ctl/backup/restore_pass.cc ctl/backup/restore_plan.cc ctl/backup/restore_report.cc ctl/backup/restore_source.cc ctl/backup/restore_time.cc
+          ctl/backup/restore_pass.cc ctl/backup/restore_plan.cc ctl/backup/restore_report.cc ctl/backup/restore_source.cc
+          ctl/backup/restore_time.cc
           ctl/backup/held_keys.cc ctl/backup/live_keys.cc ctl/backup/restore_recorder.cc ctl/backup/restore_records.cc
           ctl/cluster/wait_command.cc
           ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/doctor_command.cc
           ctl/backup/export_command.cc ctl/diagnose/fault_commands.cc ctl/cluster/hint_commands.cc ctl/diagnose/history_command.cc
-          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
+          ctl/backup/import_command.cc ctl/backup/import_delete.cc ctl/backup/import_functions.cc ctl/backup/import_run.cc
+          ctl/data/key_commands.cc ctl/cluster/member_commands.cc ctl/cluster/repair_commands.cc
           ctl/cluster/compact_command.cc ctl/cluster/upgrade_commands.cc
-          ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/leader_commands.cc ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc ctl/diagnose/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
-          ctl/data/bucket_list_command.cc ctl/data/recovery_calls.cc ctl/data/bucket_properties.cc ctl/data/bucket_usage.cc ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
-          ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc ctl/data/watch_command.cc
+          ctl/data/keys_command.cc ctl/backup/restore_command.cc ctl/cluster/rotate_command.cc ctl/cluster/leader_commands.cc
+          ctl/cluster/ring_command.cc ctl/cluster/settings_commands.cc ctl/shell_command.cc ctl/data/siblings_command.cc
+          ctl/diagnose/slow_command.cc ctl/cluster/task_commands.cc ctl/data/transaction_command.cc
+          ctl/data/bucket_list_command.cc ctl/data/recovery_calls.cc ctl/data/bucket_properties.cc ctl/data/bucket_usage.cc
+          ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
+          ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc
+          ctl/data/watch_command.cc
   LINKS eddy_table_tools eddy_tools eddy_access eddy_password eddy_rocks_engine)
 
 # These commands have private names that the library also uses, so they cannot share its unit.

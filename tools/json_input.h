@@ -9,8 +9,8 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "base/json_limits.h"
 #include "base/status.h"
+#include "base/text/json_limits.h"
 
 namespace eddy::tools {
 

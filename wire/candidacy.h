@@ -1,5 +1,6 @@
-// What a node tells the others so that all choose the same leaders (node/leadership.h). Plain
-// values. The numbers of the enums travel; never renumber.
+// What a node tells the others so that all choose the same leaders
+// (node/features/leaders/leadership.h). Plain values. The numbers of the enums travel; never
+// renumber.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@ enum class Fitness : uint8_t {
   kFit = 2,
 };
 
-// Why a node leads only if no other replica can (node/node_health.h).
+// Why a node leads only if no other replica can (node/health/node_health.h).
 enum class Penalty : uint8_t {
   kNone = 0,
   kRestarted = 1,
@@ -49,7 +50,7 @@ struct MemberReport {
   friend bool operator==(const MemberReport&, const MemberReport&) = default;
 };
 
-// The time that a node has recently lost (node/stall_window.h).
+// The time that a node has recently lost (node/health/stall_window.h).
 struct StallTimes {
   Duration links{};  // on the better half of its links
   Duration syncs{};

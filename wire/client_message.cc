@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/limits.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "wire/context_token.h"
 
 namespace eddy::wire {

@@ -14,8 +14,8 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "model/record/dot.h"
 #include "model/record/record.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::wire {
 
@@ -40,12 +40,12 @@ struct GetAction {
   bool values = true;
   // This sibling alone, and the context of having seen just that; nothing, if it is gone.
   std::optional<lattice::Dot> only = {};
-  // Not empty: a command that looks at the key (model/types/command.h), packed (base/words.h). The
-  // reply holds what it answers, and no siblings.
+  // Not empty: a command that looks at the key (model/types/command.h), packed (base/text/words.h).
+  // The reply holds what it answers, and no siblings.
   std::string words = {};
   // Where the siblings are parts of one value (model/types/collection.h), the reply's result is the
-  // record as well, encoded (storage/record_codec.h), unless `values` is false. A collection then
-  // shows as one sibling without its value, and is an error otherwise.
+  // record as well, encoded (storage/records/record_codec.h), unless `values` is false. A
+  // collection then shows as one sibling without its value, and is an error otherwise.
   bool record = false;
   // False: the reply may leave out the context. This stays on the client's node.
   bool wants_context = true;
@@ -57,7 +57,7 @@ struct PutAction {
   std::string value;
   // A token from an earlier reply (wire/context_token.h): this write replaces what that reply
   // showed. Empty: a write that has seen nothing, so it becomes a sibling of whatever is there; in
-  // an `lww` bucket it replaces all that was acknowledged before (node/requests/overwrite.h).
+  // an `lww` bucket it replaces all that was acknowledged before (node/quorum/overwrite.h).
   std::string context;
   WallTime expires_at = lattice::Sibling::kNever;
   // Not zero: `expires_at` is this long after the sender's clock, and a replicated log counts from
@@ -75,9 +75,9 @@ struct DeleteAction {
   friend bool operator==(const DeleteAction&, const DeleteAction&) = default;
 };
 
-// A command that changes the key by what it holds (model/types/command.h), packed (base/words.h).
-// It has seen all that was acknowledged before it. Sent again with the same request id, it is not
-// run twice: see ClientRequest::sent_ago.
+// A command that changes the key by what it holds (model/types/command.h), packed
+// (base/text/words.h). It has seen all that was acknowledged before it. Sent again with the same
+// request id, it is not run twice: see ClientRequest::sent_ago.
 struct EditAction {
   std::string words;
 
@@ -86,8 +86,9 @@ struct EditAction {
 // Of all its words.
 inline constexpr size_t kWordsBytesMax = 2 * kValueBytesMax + 1024 * 1024;
 
-// The next keys of the bucket, in the order of the ring (node/requests/key_list.h). The request's
-// key means nothing. The reply's result is an array: the next cursor, 0 at the end, and the keys.
+// The next keys of the bucket, in the order of the ring (node/features/listing/key_list.h). The
+// request's key means nothing. The reply's result is an array: the next cursor, 0 at the end, and
+// the keys.
 struct ListAction {
   uint64_t cursor = 0;  // 0: from the beginning
   uint32_t limit = 100;
@@ -102,14 +103,15 @@ struct ListAction {
   bool types = false;
 
   // Within a node only, for a table's bucket: the rows between these two bounds of one partition
-  // (storage/key.h) are listed instead. The result is a node::ItemList.
+  // (storage/records/key.h) are listed instead. The result is a node::ItemList.
   bool descends = false;       // requires that the bounds have one token
   bool asks_everyone = false;  // all replicas, and not only a quorum
   std::string from = {};
   std::string end = {};
 
-  // Within a node only, for a database with a replicated log (node/log/listings.h). The other steps
-  // list nothing, and their result is a node::ListingReply, or empty if there is no such log.
+  // Within a node only, for a database with a replicated log (node/features/log/listings.h). The
+  // other steps list nothing, and their result is a node::ListingReply, or empty if there is no
+  // such log.
   enum class Step : uint8_t { kPage, kBegin, kEnd, kAwaitSweep };
   Step step = Step::kPage;
   uint64_t listing = 0;          // that is to end
@@ -123,8 +125,8 @@ inline constexpr uint32_t kListLimitMax = 1000;
 // A record as it was stored once, from a backup: joined with what is there, as one from another
 // replica is. So it never takes the place of anything newer, and its writes keep their dots.
 struct RestoreAction {
-  std::string record;  // encoded (storage/record_codec.h), at most kRestoreRecordBytesMax
-  // Not empty: it was a chunk of the key (storage/key.h), and becomes that chunk again.
+  std::string record;  // encoded (storage/records/record_codec.h), at most kRestoreRecordBytesMax
+  // Not empty: it was a chunk of the key (storage/records/key.h), and becomes that chunk again.
   std::string chunk = {};
 
   friend bool operator==(const RestoreAction&, const RestoreAction&) = default;
@@ -151,8 +153,8 @@ struct ClientRequest {
   // All writes of the same client with a lesser sequence have their answers and are never sent
   // again, so that nobody need remember them.
   uint64_t done_below = 0;
-  // Of a client in a session: what it has seen of the key (model/record/seen.h, encoded). A read
-  // shows no less. Empty: it is in none.
+  // Of a client in a session: what it has seen of the key (model/record/seen.h, encoded). A
+  // read shows no less. Empty: it is in none.
   std::string seen = {};
   // Not 0: writes to one key with the same number take effect in the order of their submission, as
   // long as only edits or only other writes are in flight together. It stays on the client's node.

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/text/base64.h"
 
 namespace eddy::wire {
 

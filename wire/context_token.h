@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "model/record/causal_context.h"
+#include "model/vector_clock/causal_context.h"
 
 namespace eddy::wire {
 
@@ -25,7 +25,7 @@ std::string EncodeContextToken(const lattice::CausalContext& context, std::strin
                                                                 std::string_view bucket,
                                                                 std::string_view key);
 // The same with the dot by which a linearizable bucket marks what a read has shown
-// (ReadMark, storage/voted/voted.h). So there the token of an absent key is not empty.
+// (ReadMark, storage/features/voted/voted.h). So there the token of an absent key is not empty.
 [[nodiscard]] Result<lattice::CausalContext> DecodeMarkedContextToken(std::string_view token,
                                                                       std::string_view bucket,
                                                                       std::string_view key);

@@ -37,9 +37,9 @@ struct Hello {
   std::string gossip_key;
   // Whether other nodes may ask it admin calls; an older version takes such a frame for an error.
   bool answers_nodes = false;
-  // Where clients reach it, if not at `doors` (server/net/announcement.h).
+  // Where clients reach it, if not at `doors` (server/api/native/announcement.h).
   std::optional<ring::Doors> announced;
-  // When the node's process started, by its own clock (server/net/second_copy.h); zero: unknown.
+  // When the node's process started, by its own clock (server/peers/second_copy.h); zero: unknown.
   uint64_t started_ms = 0;
 
   friend bool operator==(const Hello&, const Hello&) = default;

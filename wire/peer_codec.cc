@@ -14,7 +14,8 @@ namespace eddy::wire {
 
 namespace {
 
-// A record key is a bucket and a key with a few bytes around them (storage/key.h checks the rest).
+// A record key is a bucket and a key with a few bytes around them (storage/records/key.h checks the
+// rest).
 constexpr size_t kRecordKeyBytesMax = kBucketBytesMax + kKeyBytesMax + 64;
 
 bool IsRecordKey(std::string_view key) { return !key.empty() && key.size() <= kRecordKeyBytesMax; }

@@ -1,6 +1,6 @@
 // What nodes say to each other, as plain values. `op` is the sender's name for an operation and
 // comes back in the reply; a reply to an op that is no more is late, not wrong. Records travel
-// encoded (storage/record_codec.h) and keys as record keys (storage/key.h).
+// encoded (storage/records/record_codec.h) and keys as record keys (storage/records/key.h).
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ struct ReadRequest {
   // Only what the receiver holds as an owner, not what it keeps for others.
   bool as_owner = false;
   // Of a key of a linearizable bucket: no change of a lesser round is to be taken from now on. The
-  // record in the reply says whether that was promised (storage/voted/voted.h).
+  // record in the reply says whether that was promised (storage/features/voted/voted.h).
   std::optional<lattice::Round> promise = {};
 
   friend bool operator==(const ReadRequest&, const ReadRequest&) = default;
@@ -50,10 +50,10 @@ struct ReadReply {
   friend bool operator==(const ReadReply&, const ReadReply&) = default;
 };
 
-// "What are the digests of your records under these keys?" (node/requests/digest_read.h)
+// "What are the digests of your records under these keys?" (node/features/commands/digest_read.h)
 struct DigestRequest {
   uint64_t op = 0;
-  std::string keys;  // packed (base/words.h)
+  std::string keys;  // packed (base/text/words.h)
 
   friend bool operator==(const DigestRequest&, const DigestRequest&) = default;
 };
@@ -74,7 +74,7 @@ struct KeyedRecord {
   friend bool operator==(const KeyedRecord&, const KeyedRecord&) = default;
 };
 
-// Names a write in its coordinator's outbox (node/regions/outbox.h).
+// Names a write in its coordinator's outbox (node/features/regions/outbox.h).
 struct OutboxMark {
   uint64_t life = 0;  // 0: the write stays in this region
   uint64_t page = 0;
@@ -83,8 +83,8 @@ struct OutboxMark {
   friend bool operator==(const OutboxMark&, const OutboxMark&) = default;
 };
 
-// Join this record, or the one that this patch makes (storage/record_patch.h), and say when it is
-// durable.
+// Join this record, or the one that this patch makes (storage/records/record_patch.h), and say when
+// it is durable.
 struct WriteRequest {
   uint64_t op = 0;  // 0: a repair that wants no reply
   std::string key;
@@ -99,9 +99,9 @@ struct WriteRequest {
   // share its hash slot. Version 0.1 ignores these records.
   std::vector<KeyedRecord> more = {};
   bool uses_reserve = false;  // as in storage::StoreVerb
-  // It is meant to replace everything (node/requests/overwrite.h). Version 0.1 ignores this.
+  // It is meant to replace everything (node/quorum/overwrite.h). Version 0.1 ignores this.
   bool overwrites = false;
-  // Of the commands whose result this is (node/resend/receipts.h).
+  // Of the commands whose result this is (node/features/leaders/receipts.h).
   std::string receipts = {};
   // Set: the receiver notes the keys, and sends them to the other regions if the sender does not.
   OutboxMark outbox = {};
@@ -120,7 +120,7 @@ struct WriteReply {
 };
 
 // Given to a forwarded command by its client's node, which sends the command again if the leader
-// fails (node/resend/resender.h).
+// fails (node/features/leaders/resender.h).
 struct CommandId {
   RequestId id;             // none: it is never sent again
   uint64_t done_below = 0;  // as in ClientRequest
@@ -135,8 +135,8 @@ struct CommandId {
 struct ForwardRequest {
   uint64_t op = 0;
   ClientRequest request;
-  // Set: its program waits for its keys (node/commands/blocking/waiting_room.h), and its client has
-  // waited so long.
+  // Set: its program waits for its keys (node/features/commands/blocking/waiting_room.h), and its
+  // client has waited so long.
   std::optional<Duration> waited = {};
   // Set: the request is meant for the key leader, and the sender has chosen that without these
   // places of the preference list, one bit each, which are unreachable or have refused.
@@ -163,7 +163,7 @@ struct ForwardReply {
 
 // "I have leased the counters (begin, end] of this actor": the receiver keeps it durably, and so
 // can tell later when a copy or an old backup of the sender's directory claims counters that were
-// given out before (node/actor_lease.h).
+// given out before (node/quorum/actor_lease.h).
 struct LeaseAnnouncement {
   uint64_t op = 0;
   ActorId actor;
@@ -180,7 +180,7 @@ struct LeaseAnswer {
   bool granted = false;
   // The last life of the receiver whose unreplicated batches the sender has revoked; 0: none.
   uint64_t revoked_life = 0;
-  uint64_t round_floor = 0;    // of the sender (node/actor_lease.h)
+  uint64_t round_floor = 0;    // of the sender (node/quorum/actor_lease.h)
   uint64_t witnessed_end = 0;  // of the lease that is granted, or of the one that prevents that
 
   friend bool operator==(const LeaseAnswer&, const LeaseAnswer&) = default;
@@ -191,7 +191,7 @@ struct LeaseAnswer {
 struct TreeRequest {
   uint64_t op = 0;
   uint32_t partition = 0;
-  uint64_t n = 0;  // see node/replica_count.h
+  uint64_t n = 0;  // see node/routing/replica_count.h
   std::optional<uint8_t> inner;
   Digest hash;
   std::optional<uint16_t> leaf = {};  // the hash is of this leaf, whose subtree is wanted
@@ -221,7 +221,7 @@ inline constexpr size_t kTreeLeaves = kTreeFan * kTreeFan;  // and at most so ma
 struct SegmentRequest {
   uint64_t op = 0;
   uint32_t partition = 0;
-  uint64_t n = 0;  // see node/replica_count.h
+  uint64_t n = 0;  // see node/routing/replica_count.h
   uint16_t first_leaf = 0;
   uint16_t last_leaf = 0;
   std::string from;  // a record key; empty: from the first leaf's beginning
@@ -238,8 +238,8 @@ struct SegmentRequest {
   // Only these tokens of the leaves. For nodes that have offered subtrees.
   uint64_t first_token = 0;
   uint64_t last_token = UINT64_MAX;
-  // Without `records`: small records, and sketches of the others (storage/record_sketch.h). Version
-  // 0.4 sends only digests.
+  // Without `records`: small records, and sketches of the others (storage/records/record_sketch.h).
+  // Version 0.4 sends only digests.
   bool types = false;
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
@@ -372,13 +372,13 @@ struct GossipState {
 inline constexpr size_t kGossipStateBytesMax = size_t{2} << 20;
 
 // "Do you go by this layout alone, and keep nothing that is for others?" With `fence`: answer when
-// all that was under way has ended here and has arrived everywhere (node/upkeep/fences.h). `op`
+// all that was under way has ended here and has arrived everywhere (node/tombstones/fences.h). `op`
 // grows with every question of the sender's.
 struct QuietRequest {
   uint64_t op = 0;
   uint64_t version = 0;
   bool fence = false;
-  // Keys with Paxos rounds up to this number are about to be removed (node/actor_lease.h).
+  // Keys with Paxos rounds up to this number are about to be removed (node/quorum/actor_lease.h).
   uint64_t round_floor = 0;
 
   friend bool operator==(const QuietRequest&, const QuietRequest&) = default;
@@ -400,8 +400,8 @@ struct FencePassed {
   friend bool operator==(const FencePassed&, const FencePassed&) = default;
 };
 
-// The reaper's steps for many keys at once (node/upkeep/sweep.h): "Which of these records do you
-// hold, durably?" With `remove`: "Forget those that you hold."
+// The reaper's steps for many keys at once (node/tombstones/sweep.h): "Which of these records do
+// you hold, durably?" With `remove`: "Forget those that you hold."
 struct SweepRequest {
   uint64_t op = 0;
   std::string entries;  // for each, its key (varint length, bytes) and its digest (two u64)
@@ -420,7 +420,7 @@ struct SweepReply {
   friend bool operator==(const SweepReply&, const SweepReply&) = default;
 };
 
-// "How many keys and bytes of this bucket do you hold?" (node/requests/key_count.h)
+// "How many keys and bytes of this bucket do you hold?" (node/features/listing/key_count.h)
 struct CountRequest {
   uint64_t op = 0;
   std::string bucket;
@@ -436,8 +436,8 @@ struct CountReply {
   friend bool operator==(const CountReply&, const CountReply&) = default;
 };
 
-// "Evict keys of this cache from these partitions" (node/caches/evictor.h). Since it names what is
-// to stay, repeating it evicts no more.
+// "Evict keys of this cache from these partitions" (node/features/caches/evictor.h). Since it names
+// what is to stay, repeating it evicts no more.
 struct EvictionOrder {
   std::string bucket;
   std::vector<uint32_t> partitions;  // ascending
@@ -459,7 +459,8 @@ inline constexpr size_t kKeysUsedMax = 8192;
 
 // What a client has published, for those who have subscribed elsewhere.
 struct Publication {
-  // All but the first are notices of server/resp/pubsub/ and node/log/; see wire/eddy.fbs.
+  // All but the first are notices of server/api/redis/pubsub/ and node/features/log/; see
+  // wire/eddy.fbs.
   enum class Kind : uint8_t {
     kMessage,
     kInterest,
@@ -495,8 +496,8 @@ struct WaitNotice {
 };
 inline constexpr size_t kWaitNoticeMax = 256 * 1024;
 
-// The sender's part in choosing key leaders (node/leadership.h). `op` is its term, which grows
-// within one life whenever its fitness, layout or candidacy changes.
+// The sender's part in choosing key leaders (node/features/leaders/leadership.h). `op` is its term,
+// which grows within one life whenever its fitness, layout or candidacy changes.
 struct LeaderNotice {
   uint64_t op = 0;
   uint64_t life = 0;
@@ -517,7 +518,8 @@ struct LeaderNotice {
   friend bool operator==(const LeaderNotice&, const LeaderNotice&) = default;
 };
 
-// "Has the result of this command reached you from this leader?" (node/resend/outcome_op.h)
+// "Has the result of this command reached you from this leader?"
+// (node/features/leaders/outcome_op.h)
 struct OutcomeRequest {
   uint64_t op = 0;
   RequestId command;
@@ -550,7 +552,7 @@ struct OutcomeReply {
   friend bool operator==(const OutcomeReply&, const OutcomeReply&) = default;
 };
 
-// What the sender knows about the failure of `node` (node/hang_detector.h).
+// What the sender knows about the failure of `node` (node/features/leaders/hang_detector.h).
 struct FailureNotice {
   // Numbers travel; never renumber.
   enum class Kind : uint8_t {
@@ -563,7 +565,8 @@ struct FailureNotice {
     kBusy = 6,      // it is the sender, and is about to run a long script; since disk format 14
   };
 
-  // The `op` of a ping whose sender has no complaint about the receiver (node/link_monitor.h).
+  // The `op` of a ping whose sender has no complaint about the receiver
+  // (node/health/link_monitor.h).
   static constexpr uint64_t kRoutinePing = 1;
 
   uint64_t op = 0;
@@ -573,7 +576,7 @@ struct FailureNotice {
   friend bool operator==(const FailureNotice&, const FailureNotice&) = default;
 };
 
-// Records for another region (node/regions/parcel.h).
+// Records for another region (node/features/regions/parcel.h).
 struct Parcel {
   uint64_t op = 0;
   std::string compressed;
@@ -591,18 +594,18 @@ struct ParcelReply {
   friend bool operator==(const ParcelReply&, const ParcelReply&) = default;
 };
 
-// "How far have your writes come?" (node/regions/region_lag.h)
+// "How far have your writes come?" (node/features/regions/region_lag.h)
 struct LagRequest {
   uint64_t op = 0;
-  bool wants_vote = false;  // node/regions/vote_lease.h
-  // To a neighbour: those of which the sender has no report (node/regions/home_reports.h).
+  bool wants_vote = false;  // node/features/regions/vote_lease.h
+  // To a neighbour: those of which the sender has no report (node/features/regions/home_reports.h).
   std::vector<NodeId> missing = {};
 
   friend bool operator==(const LagRequest&, const LagRequest&) = default;
 };
 
 // What a node, or its whole region, does with the buckets that have a home
-// (node/regions/home_reports.h).
+// (node/features/regions/home_reports.h).
 struct HomeReport {
   // Numbers travel; never renumber.
   enum Role : uint8_t { kClaims = 1, kRuns = 2, kYields = 4 };
@@ -642,7 +645,7 @@ struct LagReply {
   uint64_t op = 0;
   uint64_t life = 0;  // of its outbox
   std::vector<To> to = {};
-  // The homes whose commands it, or its region, runs elsewhere (node/regions/homes.h).
+  // The homes whose commands it, or its region, runs elsewhere (node/features/regions/homes.h).
   ring::RegionMask replaced_homes = 0;
   std::optional<HomeReport> homes = {};  // version 0.2 sends none
 

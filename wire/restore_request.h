@@ -11,19 +11,21 @@
 
 #include "base/ids.h"
 #include "base/ordered_bucket.h"
+#include "base/text/words.h"
 #include "base/time.h"
-#include "base/words.h"
-#include "model/record/causal_context.h"
 #include "model/record/seen.h"
+#include "model/vector_clock/causal_context.h"
 #include "wire/client_message.h"
 
 namespace eddy::wire {
 
 // ClientRequest::restore_run of a restore that the cluster has not recorded. It may read what
-// another restore has locked (node/restore_locks.h). Recorded runs have greater numbers.
+// another restore has locked (node/features/commands/restore_locks.h). Recorded runs have greater
+// numbers.
 inline constexpr uint64_t kUnrecordedRun = 1;
 
-// Whether the tables of the client's node serve the request (server/tables/restored_items.h).
+// Whether the tables of the client's node serve the request
+// (server/api/dynamodb/tables/restored_items.h).
 //
 //   PutAction    `value` is an item, or empty for a delete. `context` is empty, or the u64 that
 //                ItemCommand::replaced_hash takes. The result is kItemChanged if that differs
@@ -82,8 +84,8 @@ inline std::string ReplacingCondition() {
 }
 
 // A restore holds a lease on a large linearizable collection until all its chunks are stored, and
-// the key's leader refuses clients meanwhile (tools/backup/restore_lease.h). The lease is this
-// actor's last dot in the key's context. An odd counter is twice the end of the lease in
+// the key's leader refuses clients meanwhile (tools/backup/restore/restore_lease.h). The lease is
+// this actor's last dot in the key's context. An odd counter is twice the end of the lease in
 // milliseconds, plus one. An even counter says that the restore was completed.
 inline constexpr ActorId kRestoreLeaseActor{.high = 0x726573746f726500, .low = 1};
 

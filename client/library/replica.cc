@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "client/library/client.h"
 #include "client/library/replica_store.h"
 

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/limits.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "client/library/reply.h"
 #include "wire/context_token.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/words.h"
+#include "base/text/words.h"
 
 namespace eddy::library {
 

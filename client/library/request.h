@@ -14,8 +14,8 @@ struct eddy_request {
   eddy::wire::ClientRequest request;
   // Of a put; it begins when the request is sent.
   std::optional<std::chrono::milliseconds> ttl = {};
-  // Of a command: its name, and its words packed (base/words.h). Whether it looks at the key or
-  // changes it is for the nodes to know, who may be newer than this library.
+  // Of a command: its name, and its words packed (base/text/words.h). Whether it looks at the key
+  // or changes it is for the nodes to know, who may be newer than this library.
   std::string command = {};
   std::string words = {};
   bool may_repeat = false;

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
 #include "base/limits.h"
+#include "base/text/figures.h"
 #include "model/rdb/module_value.h"
 
 namespace eddy::rdb {

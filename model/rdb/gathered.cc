@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
 #include "base/limits.h"
+#include "base/text/figures.h"
 
 namespace eddy::rdb {
 

@@ -8,7 +8,7 @@ extern "C" {
 #include <lzf.h>
 }
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "model/rdb/checksum.h"
 
 namespace eddy::rdb {

@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "model/types/registers.h"
+#include "model/types/structures/registers.h"
 
 namespace eddy::rdb {
 

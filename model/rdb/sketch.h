@@ -8,7 +8,7 @@
 
 namespace eddy::rdb {
 
-// Encoded as model/types/registers.h has them; nullopt: the string is no HyperLogLog.
+// Encoded as model/types/structures/registers.h has them; nullopt: the string is no HyperLogLog.
 std::optional<std::string> RegistersOf(std::string_view string);
 // The inverse: the string that Redis has for these registers.
 std::string SketchOf(std::string_view registers);

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/rdb/output.h"
 #include "model/types/elements.h"
-#include "model/types/stream.h"
+#include "model/types/structures/stream.h"
 
 namespace eddy::rdb {
 

@@ -11,8 +11,8 @@
 #include "model/rdb/gathered.h"
 #include "model/rdb/packed.h"
 #include "model/types/elements.h"
-#include "model/types/number.h"
-#include "model/types/stream.h"
+#include "model/types/structures/number.h"
+#include "model/types/structures/stream.h"
 
 namespace eddy::rdb {
 

@@ -8,15 +8,15 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
 #include "base/limits.h"
+#include "base/text/figures.h"
 #include "model/rdb/checksum.h"
 #include "model/rdb/gathered.h"
 #include "model/rdb/module_value.h"
 #include "model/rdb/packed.h"
 #include "model/rdb/sketch.h"
 #include "model/rdb/stream_value.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::rdb {
 

@@ -1,1 +1,2 @@
-eddy_library(eddy_lattice SOURCES causal_context.cc dot.cc record.cc seen.cc excerpt.cc sibling_bytes.cc LINKS eddy_base)
+eddy_library(eddy_lattice SOURCES ../vector_clock/causal_context.cc ../vector_clock/dot.cc record.cc seen.cc excerpt.cc
+          sibling_bytes.cc LINKS eddy_base)

@@ -1,6 +1,6 @@
 // A record of which only some siblings are decoded. A command names one element of a hundred; the
 // others stay the bytes that they are, borrowed, and are written again as such
-// (storage/record_patch.h).
+// (storage/records/record_patch.h).
 #pragma once
 
 #include <cstddef>

@@ -7,7 +7,7 @@
 // sibling is of one; those of different fields do not replace each other unless a write says so.
 // And a field may be a number that several nodes add to: then a sibling is what one of them has
 // added so far, and a mark says how much of that somebody had seen who set or deleted the number
-// (model/types/number.h).
+// (model/types/structures/number.h).
 //
 // Invariants: siblings are sorted by dot, their dots are distinct, and the context covers each of
 // them and of the marks.
@@ -21,8 +21,8 @@
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
-#include "model/record/causal_context.h"
-#include "model/record/dot.h"
+#include "model/vector_clock/causal_context.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::lattice {
 

@@ -7,7 +7,7 @@
 #include <compare>
 #include <cstdint>
 
-#include "model/record/dot.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::lattice {
 

@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "model/record/causal_context.h"
 #include "model/record/record.h"
+#include "model/vector_clock/causal_context.h"
 
 namespace eddy::lattice {
 

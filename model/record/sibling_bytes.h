@@ -1,5 +1,5 @@
-// Siblings as they lie in an encoded record (storage/record_codec.h has the grammar): looked at in
-// place, without a copy.
+// Siblings as they lie in an encoded record (storage/records/record_codec.h has the grammar):
+// looked at in place, without a copy.
 #pragma once
 
 #include <cstddef>

@@ -6,7 +6,7 @@
 
 #include <fmt/core.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "model/tables/number.h"
 
 namespace eddy::tables {

@@ -8,7 +8,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/tables/expression_mistakes.h"
 #include "model/tables/expression_tokens.h"
 

@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 
 namespace eddy::tables {
 namespace {

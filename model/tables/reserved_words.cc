@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/tables/expression_parser.h"
 
 namespace eddy::tables {

@@ -16,8 +16,8 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "model/record/dot.h"
 #include "model/tables/item_command.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::tables {
 

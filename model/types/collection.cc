@@ -4,8 +4,8 @@
 #include <tuple>
 #include <utility>
 
-#include "model/types/list_position.h"
-#include "model/types/number.h"
+#include "model/types/structures/list_position.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

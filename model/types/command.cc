@@ -8,10 +8,10 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "base/glob.h"
-#include "base/name_table.h"
-#include "base/text.h"
-#include "base/words.h"
+#include "base/text/glob.h"
+#include "base/text/name_table.h"
+#include "base/text/text.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/edit_series.h"
 #include "model/types/run.h"

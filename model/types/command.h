@@ -13,7 +13,7 @@
 #include "base/limits.h"
 #include "model/record/record.h"
 #include "model/types/elements.h"
-#include "model/types/score_order.h"
+#include "model/types/structures/score_order.h"
 
 namespace eddy::types {
 

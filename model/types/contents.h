@@ -17,7 +17,7 @@
 #include "base/time.h"
 #include "model/record/excerpt.h"
 #include "model/record/record.h"
-#include "model/types/stream_id.h"
+#include "model/types/structures/stream_id.h"
 
 namespace eddy::types {
 

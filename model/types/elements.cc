@@ -10,9 +10,9 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "model/types/chunks/chunks.h"
-#include "model/types/registers.h"
 #include "model/types/renewal.h"
-#include "model/types/stream.h"
+#include "model/types/structures/registers.h"
+#include "model/types/structures/stream.h"
 
 namespace eddy::types {
 

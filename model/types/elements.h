@@ -6,9 +6,10 @@
 //   hash         'h' name         bytes, or a number; may expire by itself
 //   set          's' member       none
 //   sorted set   'z' member       the score, a number
-//   list         'l' position     bytes (model/types/list_position.h)
-//   hyperloglog  'p'              registers (model/types/registers.h)
-//   stream       'x' part         entries, groups and what they have read (model/types/stream.h)
+//   list         'l' position     bytes (model/types/structures/list_position.h)
+//   hyperloglog  'p'              registers (model/types/structures/registers.h)
+//   stream       'x' part         entries, groups and what they have read
+//                                 (model/types/structures/stream.h)
 //   any but a string   'e'        none; its expiry is that of the key
 //   string       'o', 't'         notes (model/types/string_notes.h)
 //
@@ -35,8 +36,8 @@
 #include "base/time.h"
 #include "model/record/record.h"
 #include "model/types/contents.h"
-#include "model/types/number.h"
 #include "model/types/string_notes.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 
@@ -233,7 +234,7 @@ class Elements {
   // Likewise, and by a plain SET. What follows it is then a part of that SET.
   bool ContinuesOverwrite() const;
   // The places of plain SETs that lose to the string now, but whose coordinators may still raise
-  // them above it (node/requests/overwrite.h). A derived change must not drop them.
+  // them above it (node/quorum/overwrite.h). A derived change must not drop them.
   std::vector<size_t> UndecidedStrings() const;
   void AddNote(std::string_view field, std::string value, WallTime expires_at);
   void ExpireString(WallTime expires_at);

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/record/record.h"
-#include "model/types/number.h"
 #include "model/types/run.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/tables/item_edit.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"

@@ -1,7 +1,7 @@
 // What clients need of a list of steps, apart from the table of commands.
 #include <utility>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/key_steps.h"
 
 namespace eddy::types {

@@ -7,7 +7,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/reply.h"
 
 namespace eddy::types {

@@ -1,7 +1,7 @@
-// The keys of a program while it runs (node/program.h): what they held when it began, as its own
-// commands have changed them since. Nothing is written here. `Changes` says which siblings the
-// program has removed and added, so that what is stored is what its reply describes, whatever has
-// reached the keys in the meantime.
+// The keys of a program while it runs (node/features/commands/programs/program.h): what they held
+// when it began, as its own commands have changed them since. Nothing is written here. `Changes`
+// says which siblings the program has removed and added, so that what is stored is what its reply
+// describes, whatever has reached the keys in the meantime.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/short_less.h"
+#include "base/text/short_less.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
@@ -30,7 +30,7 @@ class Overlay {
 
   struct Edit {
     std::string key;
-    std::string words;  // packed (base/words.h)
+    std::string words;  // packed (base/text/words.h)
     uint64_t random = 0;
   };
 

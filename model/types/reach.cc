@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <utility>
 
-#include "base/text.h"
-#include "model/types/number.h"
+#include "base/text/text.h"
 #include "model/types/run.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

@@ -5,7 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/bytes.h"
-#include "base/string_growth.h"
+#include "base/text/string_growth.h"
 
 namespace eddy::types {
 

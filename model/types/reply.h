@@ -1,5 +1,5 @@
 // What a command answers, as a value that can travel and be kept: each door says it in its own way
-// (server/resp/resp_reply.h). Values stand one behind the other; what holds others is
+// (server/api/redis/resp_reply.h). Values stand one behind the other; what holds others is
 // followed by them.
 #pragma once
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/types/command.h"
 #include "model/types/command_info.h"
 #include "model/types/elements.h"
@@ -95,7 +95,7 @@ struct Command : CommandInfo {
 };
 
 // A row that COMMAND does not list: an internal command, or the part on one key of a command
-// whose handler is in server/resp/. `words_min` counts the name, but not the key.
+// whose handler is in server/api/redis/. `words_min` counts the name, but not the key.
 constexpr Command Step(std::string_view name, int words_min, uint32_t flags, Scope scope,
                        Growth growth, Event event, Run run) {
   return {name, -words_min - 1, flags | Command::kStep, kOneKey, scope, growth, event, run, {}, {},

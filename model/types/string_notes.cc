@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "model/types/contents.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

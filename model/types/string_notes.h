@@ -12,7 +12,7 @@
 //   expiry     field 't'; its expiry replaces the value's      StateOf(the value's dot)(u64), or
 //                                                              nothing if there is no value
 //   increment  the tail of a running total                     0x00, then StateOf(the origin's
-//              (model/types/number.h)                          dot)(u64) or nothing
+//              (model/types/structures/number.h)                          dot)(u64) or nothing
 //
 // A note whose value is gone means nothing, and the next write of the key drops it.
 #pragma once

@@ -1,12 +1,12 @@
 // DUMP and RESTORE: a key as bytes that any cluster of Eddy takes, its expiry left out. The Redis
-// ports convert this format to Redis's and back (server/resp/commands/resp_dump.h).
+// ports convert this format to Redis's and back (server/api/redis/commands/resp_dump.h).
 //
 //   payload = "EDDY" version(u8, = 1) type(bytes) count(varint) element* checksum(u64)
 //   element = name(bytes) value(bytes) expiry(varint)
 //
 // Elements are those of model/types/elements.h, in their order; one of a list has no name, and a
-// score is a number as model/types/number.h keeps it. Only fields of hashes expire: milliseconds
-// since 1970, 0 for never. The checksum is the XXH3 of all before it.
+// score is a number as model/types/structures/number.h keeps it. Only fields of hashes expire:
+// milliseconds since 1970, 0 for never. The checksum is the XXH3 of all before it.
 #include "model/types/transfer.h"
 
 #include <algorithm>
@@ -19,8 +19,8 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "model/types/list_position.h"
 #include "model/types/run.h"
+#include "model/types/structures/list_position.h"
 #include "model/types/whole.h"
 
 namespace eddy::types {

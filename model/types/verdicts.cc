@@ -1,5 +1,5 @@
-// The record of a transaction (node/commands/transactions/transaction_op.h): a string in a bucket
-// of its own, that says what becomes of the keys that the transaction holds.
+// The record of a transaction (node/features/commands/transactions/transaction_op.h): a string in a
+// bucket of its own, that says what becomes of the keys that the transaction holds.
 //
 //   EDDY.BEGIN beat      makes it, or says that its coordinator is there still: a status; null
 //                        where it has been ended, since what was ended never begins again

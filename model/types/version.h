@@ -6,8 +6,8 @@
 #include <string>
 
 #include "base/time.h"
-#include "model/record/dot.h"
 #include "model/record/record.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::types {
 

@@ -12,8 +12,8 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "model/types/chunks/chunks.h"
-#include "model/types/list_position.h"
 #include "model/types/run.h"
+#include "model/types/structures/list_position.h"
 
 namespace eddy::types {
 

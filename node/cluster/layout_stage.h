@@ -43,8 +43,8 @@ class LayoutStage {
   // What another member knows. True: that was news.
   bool Join(const LayoutStage& other);
 
-  // Empty: nothing was ever staged. Otherwise a record as storage/record_codec.h has it, whose
-  // values are
+  // Empty: nothing was ever staged. Otherwise a record as storage/records/record_codec.h has it,
+  // whose values are
   //   staged := version(varint) changes, one of them, as ring/layout_change.h encodes them
   std::string Encode() const;
   // kCorruption unless it is what Encode() gives. It can be joined and nothing else.

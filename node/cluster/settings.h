@@ -74,7 +74,8 @@ class Settings {
   // Set together with that value by an order that restores all numbers to what it said: the first
   // layout of the cancelled change. Such an order need not wait until the data has moved.
   static constexpr std::string_view kReplicasFromName = "replicas_from";
-  // The value that is there once a table has been created (server/insight/table_definition.h).
+  // The value that is there once a table has been created
+  // (server/insight/settings/table_definition.h).
   // From then on members tell each other which version they have stored.
   static constexpr std::string_view kTableIdsName = "table_ids";
   // Of values in which tools keep their state, and which they update often. The history keeps only

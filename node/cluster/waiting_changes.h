@@ -1,7 +1,7 @@
 // The changes that members have accepted and not yet put to the vote. Each waits in the memory of
 // the member that accepted it, which describes it to the others, so that all can show it. Whether a
 // change may begin depends on the buckets, so the process decides that
-// (server/admin/change_gate.h). A value, on the cluster's thread.
+// (server/admin/changes/change_gate.h). A value, on the cluster's thread.
 #pragma once
 
 #include <cstddef>

@@ -11,10 +11,10 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "node/commands/transactions/transaction_pause.h"
+#include "node/features/commands/transactions/transaction_pause.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/admin_table.h"
-#include "server/json_input.h"
+#include "server/api/json_input.h"
 
 namespace eddy::server {
 

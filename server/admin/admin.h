@@ -6,8 +6,8 @@
 #include "base/time.h"
 #include "node/cluster/cluster.h"
 #include "node/node.h"
-#include "server/net/fault_table.h"
-#include "storage/hint_ledger.h"
+#include "server/peers/fault_table.h"
+#include "storage/hints/hint_ledger.h"
 #include "wire/admin.h"
 
 namespace eddy::server {

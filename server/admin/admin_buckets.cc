@@ -13,19 +13,19 @@
 
 #include <fmt/core.h>
 
-#include "base/base64.h"
 #include "base/ordered_bucket.h"
+#include "base/text/base64.h"
 #include "model/types/elements.h"
-#include "node/bucket.h"
+#include "node/routing/bucket.h"
 #include "ring/partition.h"
 #include "server/admin/admin_looks.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
-#include "storage/log/log_row.h"
-#include "storage/record_codec.h"
-#include "storage/transaction_buckets.h"
-#include "storage/voted/intent.h"
-#include "storage/voted/voted.h"
+#include "storage/features/log/log_row.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/features/voted/intent.h"
+#include "storage/features/voted/voted.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "wire/context_token.h"
 
 namespace eddy::server {

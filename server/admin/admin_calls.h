@@ -15,7 +15,7 @@
 #include "ring/layout.h"
 #include "server/admin/admin.h"
 #include "server/admin/admin_table.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/health.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -48,7 +48,7 @@ Result<std::optional<uint64_t>> NumberWithin(const nlohmann::ordered_json& argum
                                              const char* name, uint64_t least, uint64_t most);
 
 // By owner: keys and bytes of the hints that are kept here, and how many were noted and delivered
-// in this life of the node (node/hint_book.h).
+// in this life of the node (node/hinted_handoff/hint_book.h).
 AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json& arguments);
 
 // When each partition was last found equal on its replicas; and starts anti-entropy for

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/admin/admin_calls.h"
-#include "server/admin/bucket_moves.h"
+#include "server/admin/changes/bucket_moves.h"
 
 namespace eddy::server {
 

@@ -6,13 +6,13 @@
 
 #include <fmt/format.h>
 
-#include "base/base64.h"
 #include "base/limits.h"
+#include "base/text/base64.h"
 #include "ring/token.h"
 #include "server/config/cluster_buckets.h"
-#include "server/monitor/key_samples.h"
-#include "server/monitor/key_tracer.h"
-#include "storage/key.h"
+#include "server/monitor/metrics/key_samples.h"
+#include "server/monitor/metrics/key_tracer.h"
+#include "storage/records/key.h"
 
 namespace eddy::server {
 

@@ -14,11 +14,12 @@ namespace eddy::server {
 AdminAnswer ShowKeyLoads(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
 // Begins the trace `id` of a key, and says `begun`; from then on, the `requests` that it has seen
-// (server/monitor/key_tracer.h).
+// (server/monitor/metrics/key_tracer.h).
 AdminAnswer TraceKey(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
-// By bucket (node/staleness.h): `predicted`, the share of reads with `r` that would miss a write
-// so long after its answer; `observed`, of reads with r = 1; and of how many `writes` and `reads`.
+// By bucket (node/routing/staleness.h): `predicted`, the share of reads with `r` that would miss a
+// write so long after its answer; `observed`, of reads with r = 1; and of how many `writes` and
+// `reads`.
 AdminAnswer ShowStaleness(const ProcessSubject& process, const nlohmann::ordered_json& arguments);
 
 }  // namespace eddy::server

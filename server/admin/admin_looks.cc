@@ -9,20 +9,20 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/limits.h"
+#include "base/text/base64.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/elements.h"
 #include "ring/token.h"
 #include "server/admin/admin_calls.h"
-#include "server/insight/collection_json.h"
-#include "server/key_lister.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "server/api/key_lister.h"
+#include "server/insight/keys/collection_json.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::server {
 

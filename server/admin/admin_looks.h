@@ -13,7 +13,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "node/bucket.h"
+#include "node/routing/bucket.h"
 #include "server/admin/admin_table.h"
 #include "storage/engine.h"
 #include "wire/admin.h"

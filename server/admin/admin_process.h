@@ -11,19 +11,19 @@
 #include "base/time.h"
 #include "node/cluster/cluster.h"
 #include "node/node.h"
-#include "node/read_choice.h"
+#include "node/routing/read_choice.h"
 #include "ring/member.h"
 #include "server/admin/admin_table.h"
 #include "server/config/config.h"
-#include "server/insight/hidden_names.h"
+#include "server/insight/keys/hidden_names.h"
 #include "server/monitor/event_log.h"
-#include "server/monitor/key_samples.h"
-#include "server/monitor/key_tracer.h"
-#include "server/monitor/latencies.h"
 #include "server/monitor/log_sink.h"
-#include "server/monitor/slow_operations.h"
+#include "server/monitor/metrics/key_samples.h"
+#include "server/monitor/metrics/key_tracer.h"
+#include "server/monitor/metrics/latencies.h"
+#include "server/monitor/metrics/slow_operations.h"
 #include "storage/engine.h"
-#include "storage/undo/undo_log.h"
+#include "storage/features/undo/undo_log.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -59,7 +59,7 @@ struct ProcessSubject {
   const RequestHistory* history = nullptr;
   SpaceReclaimer* reclaimer = nullptr;  // null: the node has no files
   TableService* tables = nullptr;       // null: it serves no tables
-  // Only for a change of the bucket redis (server/admin/database_use.h).
+  // Only for a change of the bucket redis (server/admin/settings/database_use.h).
   std::set<std::string> unwritten_databases = {};
   storage::UndoLog* undo = nullptr;
   LastBackup* last_backup = nullptr;

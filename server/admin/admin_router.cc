@@ -16,8 +16,8 @@
 #include "server/admin/admin_table.h"
 #include "server/admin/admin_undo.h"
 #include "server/admin/cluster_answers.h"
-#include "server/admin/database_use.h"
-#include "server/key_lister.h"
+#include "server/admin/settings/database_use.h"
+#include "server/api/key_lister.h"
 
 namespace eddy::server {
 

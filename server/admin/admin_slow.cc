@@ -5,9 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "server/config/cluster_buckets.h"
-#include "server/monitor/slow_operations.h"
+#include "server/monitor/metrics/slow_operations.h"
 
 namespace eddy::server {
 

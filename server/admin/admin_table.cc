@@ -10,11 +10,11 @@
 #include "server/admin/admin_keys.h"
 #include "server/admin/admin_looks.h"
 #include "server/admin/admin_process.h"
-#include "server/admin/admin_settings.h"
 #include "server/admin/admin_slow.h"
 #include "server/admin/admin_undo.h"
 #include "server/admin/bucket_rules.h"
 #include "server/admin/cluster_answers.h"
+#include "server/admin/settings/admin_settings.h"
 #include "server/store/backup_keeper.h"
 
 namespace eddy::server {

@@ -1,4 +1,5 @@
-// The admin calls and settings of the undo log (storage/undo/undo_log.h). Loop thread only.
+// The admin calls and settings of the undo log (storage/features/undo/undo_log.h). Loop thread
+// only.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +8,10 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "node/bucket.h"
 #include "node/cluster/cluster.h"
+#include "node/routing/bucket.h"
 #include "server/admin/admin_table.h"
-#include "storage/undo/undo_log.h"
+#include "storage/features/undo/undo_log.h"
 #include "wire/admin.h"
 
 namespace eddy::server {

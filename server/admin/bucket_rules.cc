@@ -9,9 +9,9 @@
 #include <nlohmann/json.hpp>
 
 #include "node/node.h"
-#include "server/admin/replica_moves.h"
+#include "server/admin/changes/replica_moves.h"
 #include "server/config/cluster_buckets.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/health.h"
 
 namespace eddy::server {
 

@@ -1,4 +1,5 @@
-// The rules that this node applies to the requests of each bucket (server/insight/bucket_rules.h).
+// The rules that this node applies to the requests of each bucket
+// (server/insight/verdict/bucket_rules.h).
 #pragma once
 
 #include <cstdint>
@@ -6,10 +7,10 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include "node/bucket.h"
+#include "node/routing/bucket.h"
 #include "ring/layout_history.h"
 #include "server/admin/admin_process.h"
-#include "server/insight/bucket_rules.h"
+#include "server/insight/verdict/bucket_rules.h"
 
 namespace eddy::server {
 

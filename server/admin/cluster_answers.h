@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "node/bucket.h"
 #include "node/node.h"
+#include "node/routing/bucket.h"
 #include "ring/layout.h"
 #include "ring/layout_history.h"
 #include "server/admin/admin_table.h"

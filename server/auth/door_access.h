@@ -13,7 +13,7 @@
 
 #include "base/status.h"
 #include "server/auth/authority.h"
-#include "storage/change_log.h"
+#include "storage/features/change_log.h"
 #include "wire/admin.h"
 #include "wire/client_message.h"
 

@@ -8,13 +8,13 @@
 #include <nlohmann/json.hpp>
 
 #include "base/database_properties.h"
-#include "base/nearest.h"
+#include "base/text/nearest.h"
 #include "server/config/config_fields.h"
 #include "server/config/database_guards.h"
-#include "server/insight/leaders.h"
-#include "server/insight/regions.h"
-#include "server/insight/table_definition.h"
-#include "server/insight/undo_default.h"
+#include "server/insight/settings/leaders.h"
+#include "server/insight/settings/table_definition.h"
+#include "server/insight/settings/undo_default.h"
+#include "server/insight/verdict/regions.h"
 
 namespace eddy::server {
 

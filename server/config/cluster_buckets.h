@@ -8,8 +8,8 @@
 //                                              name that of bucket_defaults
 //                     {"carts":{"n":3,"regions":"eu"}}      where its regions have changed
 //   undo_hours        48                       how long point_in_time keeps history
-//   lost_buckets      see server/insight/lost_buckets.h
-//   renamed_region    {"from":"eu","to":"fra"}              see server/admin/region_rename.h
+//   lost_buckets      see server/insight/settings/lost_buckets.h
+//   renamed_region    {"from":"eu","to":"fra"}             see server/admin/changes/region_rename.h
 //
 // While nothing was ever decided, each node goes by its own configuration, which is also what the
 // first version is made of.
@@ -23,12 +23,12 @@
 #include <vector>
 
 #include "base/status.h"
-#include "node/bucket.h"
 #include "node/cluster/settings.h"
+#include "node/routing/bucket.h"
 #include "server/config/config.h"
-#include "server/insight/hidden_names.h"
-#include "server/insight/lost_buckets.h"
-#include "server/insight/restores.h"
+#include "server/insight/keys/hidden_names.h"
+#include "server/insight/settings/lost_buckets.h"
+#include "server/insight/settings/restores.h"
 
 namespace eddy::server {
 

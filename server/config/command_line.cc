@@ -10,7 +10,7 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "base/nearest.h"
+#include "base/text/nearest.h"
 #include "server/auth/first_user.h"
 #include "server/config/config_fields.h"
 #include "server/config/config_show.h"

@@ -8,12 +8,12 @@
 
 #include <fmt/core.h>
 
-#include "base/size_text.h"
+#include "base/text/size_text.h"
 #include "ring/layout.h"
+#include "server/api/redis/programs/script_time_limit.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
-#include "server/resp/programs/script_time_limit.h"
 
 namespace eddy::server {
 

@@ -16,7 +16,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/time.h"
-#include "node/bucket.h"
+#include "node/routing/bucket.h"
 #include "ring/member.h"
 #include "ring/partition.h"
 #include "server/config/memory_plan.h"
@@ -52,7 +52,7 @@ struct Config {
   std::string replaces;  // the member, lost for ever, in whose place the node comes; empty: none
   std::string data_dir = "eddy-data";
   std::string pid_file;  // empty: none is written
-  // Only by flag: whether clients may break the node's network (server/net/fault_table.h).
+  // Only by flag: whether clients may break the node's network (server/peers/fault_table.h).
   bool fault_injection = false;
 
   // [listeners]; 0: not opened
@@ -127,14 +127,14 @@ struct Config {
   uint64_t pipeline_max = 1'024;      // requests in flight a connection
   uint64_t operations_max = 65'536;   // requests in flight a node
 
-  // [background]: what nobody waits for (node/upkeep/background.h)
+  // [background]: what nobody waits for (node/background.h)
   uint64_t background_bytes_per_second = uint64_t{64} << 20;
   std::chrono::milliseconds foreground_p99_max{50};
   std::chrono::seconds anti_entropy_period{60};  // zero: never
   std::chrono::hours tree_age_max{7 * 24};       // zero: any age
   std::chrono::hours scrub_period{7 * 24};       // zero: only what is read for another reason
   std::chrono::minutes reap_after{60};           // zero: never
-  // How much is kept for each node that cannot be reached (storage/hint_ledger.h).
+  // How much is kept for each node that cannot be reached (storage/hints/hint_ledger.h).
   uint64_t hint_bytes_max = storage::HintLedger::kBytesMaxDefault;
   uint64_t outbox_bytes_max = uint64_t{1} << 30;
 
@@ -182,7 +182,7 @@ bool IsWildcardHost(std::string_view host);
 // What its memory is shared out by.
 MemoryNeeds NeedsOf(const Config& config);
 
-// As ParseTypedSize (base/size_text.h).
+// As ParseTypedSize (base/text/size_text.h).
 std::optional<uint64_t> BytesFromText(std::string_view text);
 
 }  // namespace eddy::server

@@ -7,11 +7,11 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "base/nearest.h"
+#include "base/text/nearest.h"
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
 #include "server/config/service_variables.h"
-#include "server/insight/setting_names.h"
+#include "server/insight/settings/setting_names.h"
 
 namespace eddy::server {
 

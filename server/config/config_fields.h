@@ -13,7 +13,7 @@
 #include <nlohmann/json.hpp>
 #include <toml++/toml.h>
 
-#include "node/bucket.h"
+#include "node/routing/bucket.h"
 #include "server/config/config.h"
 
 namespace eddy::server {

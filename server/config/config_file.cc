@@ -6,10 +6,10 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
-#include "base/nearest.h"
+#include "base/text/nearest.h"
 #include "server/config/config.h"
 #include "server/config/config_fields.h"
-#include "server/insight/setting_names.h"
+#include "server/insight/settings/setting_names.h"
 
 namespace eddy::server {
 

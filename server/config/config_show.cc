@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/config/config_fields.h"
-#include "server/insight/setting_names.h"
+#include "server/insight/settings/setting_names.h"
 
 namespace eddy::server {
 

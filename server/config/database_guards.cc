@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/database_properties.h"
-#include "base/size_text.h"
+#include "base/text/size_text.h"
 
 namespace eddy::server {
 

@@ -1,11 +1,11 @@
 // One limit for the memory of a node, and what each of its parts gets of it:
 //
 //   process   the program, its threads' stacks, idle connections, what nobody counts
-//   changes   an eighth of that, for buckets that somebody follows (storage/change_log.h)
+//   changes   an eighth of that, for buckets that somebody follows (storage/features/change_log.h)
 //   trees     hash trees: as many as the cluster has partitions, for each number of replicas
 //   requests  of clients: server/memory/request_memory.h
 //   peers     messages that other nodes have not taken yet, and writes that wait for the engine
-//   records   the cache of records (storage/record_cache.h)
+//   records   the cache of records (storage/records/record_cache.h)
 //   engine    memtables, blocks, indexes, filters: the rest, and half of what can be shared out
 //
 // Each part is held to its share by its owner. The shares are figures of design and not of need: a
@@ -36,8 +36,10 @@ struct MemoryPlan {
   size_t engine = 0;
 
   // Derived from a share.
-  size_t record_sizes() const { return limit / 128; }  // storage/record_sizes.h, in `process`
-  size_t timers() const { return limit / 32; }         // server/key_watch.h, in `process`
+  // storage/records/record_sizes.h, in `process`
+  size_t record_sizes() const { return limit / 128; }
+  // server/api/redis/events/key_watch.h, in `process`
+  size_t timers() const { return limit / 32; }
   size_t script_growth() const { return requests / 8; }
   size_t peer_queues() const { return peers / 2; }
   size_t store_writes() const { return peers / 2; }    // that wait for the engine

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "server/insight/leaders.h"
-#include "server/insight/liveness.h"
-#include "server/insight/regions.h"
+#include "server/insight/settings/leaders.h"
+#include "server/insight/verdict/liveness.h"
+#include "server/insight/verdict/regions.h"
 
 namespace eddy::insight {
 

@@ -11,12 +11,12 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "ring/layout.h"
-#include "server/insight/backup_record.h"
-#include "server/insight/cluster_verdict.h"
-#include "server/insight/health.h"
-#include "server/insight/restores.h"
-#include "server/insight/safety.h"
+#include "server/insight/settings/backup_record.h"
+#include "server/insight/settings/restores.h"
 #include "server/insight/stream_health.h"
+#include "server/insight/verdict/cluster_verdict.h"
+#include "server/insight/verdict/health.h"
+#include "server/insight/verdict/safety.h"
 #include "wire/hello.h"
 
 namespace eddy::insight {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 
 namespace eddy::insight {
 

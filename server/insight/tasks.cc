@@ -6,9 +6,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/nearest.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
+#include "base/text/text.h"
 
 namespace eddy::insight {
 

@@ -10,7 +10,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
-#include "server/insight/restores.h"
+#include "server/insight/settings/restores.h"
 
 namespace eddy::insight {
 

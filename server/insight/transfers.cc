@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 
 namespace eddy::insight {
 

@@ -29,7 +29,7 @@
 #include "server/memory/large_reads.h"
 #include "server/memory/pending_request.h"
 #include "server/memory/reply_memory.h"
-#include "storage/record_sizes.h"
+#include "storage/records/record_sizes.h"
 
 namespace eddy::server {
 

@@ -17,7 +17,8 @@ Admission::Envelope Unwrap(Admission::Request write) {
 
 }  // namespace
 
-// A round holds the requests of one connection that keep their order (node/requests/write_lanes.h).
+// A round holds the requests of one connection that keep their order
+// (node/features/leaders/write_lanes.h).
 uint64_t ForwardedWrites::OrderOf(NodeId from, const wire::ForwardRequest& request) {
   return request.round == 0 ? 0 : Hash64({}, request.round) ^ from.low;
 }

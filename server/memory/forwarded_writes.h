@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "node/effects.h"
 #include "server/memory/admission.h"
-#include "storage/record_sizes.h"
+#include "storage/records/record_sizes.h"
 #include "wire/peer_message.h"
 
 namespace eddy::server {

@@ -7,11 +7,11 @@
 #include <memory>
 
 #include "base/ids.h"
-#include "node/requests/write_size.h"
+#include "node/features/commands/write_size.h"
 #include "node/time_limit.h"
-#include "server/front.h"
+#include "server/api/front.h"
 #include "server/memory/write_cost.h"
-#include "server/monitor/slow_operations.h"
+#include "server/monitor/metrics/slow_operations.h"
 #include "wire/client_message.h"
 #include "wire/peer_message.h"
 

@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "base/text.h"
-#include "base/words.h"
-#include "node/program.h"
-#include "node/requests/write_size.h"
+#include "base/text/text.h"
+#include "base/text/words.h"
+#include "node/features/commands/programs/program.h"
+#include "node/features/commands/write_size.h"
 #include "ring/token.h"
-#include "storage/voted/intent.h"
+#include "storage/features/voted/intent.h"
 
 namespace eddy::server {
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "storage/record_sizes.h"
+#include "storage/records/record_sizes.h"
 #include "wire/client_message.h"
 
 namespace eddy::server {

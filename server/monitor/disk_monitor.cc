@@ -7,7 +7,7 @@
 
 #include <fmt/core.h>
 
-#include "server/insight/cluster_verdict.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "storage/damage.h"
 
 namespace eddy::server {

@@ -11,8 +11,8 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "server/monitor/lost_records.h"
+#include "server/monitor/metrics/process_figures.h"
 #include "server/monitor/node_events.h"
-#include "server/monitor/process_figures.h"
 #include "server/process_context.h"
 #include "storage/engine.h"
 

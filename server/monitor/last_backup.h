@@ -1,12 +1,12 @@
-// This node's record of the cluster's backups (server/insight/backup_record.h), and the file that
-// keeps it across restarts. Loop thread only.
+// This node's record of the cluster's backups (server/insight/settings/backup_record.h), and the
+// file that keeps it across restarts. Loop thread only.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "base/time.h"
-#include "server/insight/backup_record.h"
+#include "server/insight/settings/backup_record.h"
 #include "wire/hello.h"
 
 namespace eddy::server {

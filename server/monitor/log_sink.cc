@@ -6,7 +6,7 @@
 #include <fmt/chrono.h>
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "server/monitor/log_buffer.h"
 
 namespace eddy::server {

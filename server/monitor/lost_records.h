@@ -1,5 +1,5 @@
 // Corrupt records that no other replica can repair: which buckets they may belong to, and the file
-// that remembers them until the cluster has marked them (server/admin/loss_marker.h).
+// that remembers them until the cluster has marked them (server/admin/changes/loss_marker.h).
 #pragma once
 
 #include <set>
@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
-#include "server/insight/bucket_rules.h"
+#include "server/insight/verdict/bucket_rules.h"
 #include "storage/damage.h"
 
 namespace eddy::server {

@@ -12,8 +12,8 @@
 #include "server/config/cluster_buckets.h"
 #include "server/detached_call.h"
 #include "server/memory/allocator.h"
-#include "server/monitor/node_metrics.h"
-#include "server/monitor/process_figures.h"
+#include "server/monitor/metrics/node_metrics.h"
+#include "server/monitor/metrics/process_figures.h"
 #include "server/version.h"
 
 namespace eddy::server {

@@ -10,15 +10,15 @@
 #include <vector>
 
 #include "base/time.h"
-#include "server/insight/bucket_rules.h"
+#include "server/insight/verdict/bucket_rules.h"
 #include "server/monitor/disk_monitor.h"
 #include "server/monitor/last_backup.h"
+#include "server/monitor/metrics/request_history.h"
 #include "server/monitor/monitored_parts.h"
 #include "server/monitor/node_events.h"
 #include "server/monitor/readiness_log.h"
-#include "server/monitor/request_history.h"
 #include "server/monitor/space_reclaimer.h"
-#include "server/net/refusals.h"
+#include "server/peers/refusals.h"
 #include "server/process_context.h"
 #include "server/store/undo_keeper.h"
 #include "server/watchdog.h"

@@ -2,13 +2,13 @@
 #pragma once
 
 #include "node/cluster/cluster.h"
+#include "server/api/listeners.h"
 #include "server/auth/authority.h"
 #include "server/event_loop.h"
-#include "server/listeners.h"
 #include "server/net/exposure.h"
-#include "server/net/fault_table.h"
-#include "server/net/peer_network.h"
 #include "server/net/tls_gates.h"
+#include "server/peers/fault_table.h"
+#include "server/peers/peer_network.h"
 #include "server/shard.h"
 #include "server/shutdown.h"
 #include "storage/compactor.h"

@@ -1,7 +1,7 @@
 // Decides when the node returns the disk space of deleted and expired keys: by itself while it
 // refuses writes, and when an operator asks. The work has two parts. The node turns expired values
-// into tombstones (node/upkeep/reaper.h), and the compactor removes from the files what tombstones
-// have replaced (storage/compactor.h). Loop thread only.
+// into tombstones (node/tombstones/reaper.h), and the compactor removes from the files what
+// tombstones have replaced (storage/compactor.h). Loop thread only.
 #pragma once
 
 #include <chrono>

@@ -9,9 +9,9 @@
 
 #include <fmt/core.h>
 
+#include "server/api/http/http_hosts.h"
 #include "server/config/cores.h"
 #include "server/detached_call.h"
-#include "server/http/http_hosts.h"
 #include "wire/codec.h"
 #include "wire/tls/issue.h"
 

@@ -11,15 +11,15 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/database_properties.h"
-#include "base/figures.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
 #include "node/cluster/settings_book.h"
 #include "server/admin/admin_buckets.h"
 #include "server/config/cluster_buckets.h"
 #include "storage/identity.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::server {
 

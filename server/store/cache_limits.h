@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "node/bucket.h"
+#include "node/routing/bucket.h"
 #include "storage/engine.h"
 
 namespace eddy::server {

@@ -17,8 +17,8 @@
 #include "server/store/backup_keeper.h"
 #include "storage/compactor.h"
 #include "storage/engine.h"
+#include "storage/features/undo/undo_state.h"
 #include "storage/identity.h"
-#include "storage/undo/undo_state.h"
 
 namespace eddy::server {
 

@@ -21,7 +21,7 @@
 #include "base/histogram.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "node/store_state.h"
+#include "node/health/store_state.h"
 #include "server/store/reader_pool.h"
 #include "server/store/sync_thread.h"
 #include "storage/engine.h"

@@ -1,5 +1,6 @@
-// Removes a node's undo pages (storage/undo/undo_log.h) from its disk: when they expire, when the
-// disk fills up, and before a purge. Loop thread only; a thread of its own deletes the files.
+// Removes a node's undo pages (storage/features/undo/undo_log.h) from its disk: when they expire,
+// when the disk fills up, and before a purge. Loop thread only; a thread of its own deletes the
+// files.
 #pragma once
 
 #include <uv.h>
@@ -11,7 +12,7 @@
 #include "base/time.h"
 #include "server/store/inspector.h"
 #include "storage/engine.h"
-#include "storage/undo/undo_log.h"
+#include "storage/features/undo/undo_log.h"
 
 namespace eddy::server {
 

@@ -4,7 +4,7 @@
 
 #include "base/hash.h"
 #include "storage/damage.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "storage/scan.h"
 
 namespace eddy::storage {

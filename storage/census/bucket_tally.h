@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "storage/lifetime.h"
+#include "storage/records/lifetime.h"
 
 namespace eddy::storage {
 

@@ -8,9 +8,9 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
-#include "base/short_less.h"
-#include "storage/key.h"
-#include "storage/lifetime.h"
+#include "base/text/short_less.h"
+#include "storage/records/key.h"
+#include "storage/records/lifetime.h"
 
 namespace eddy::storage {
 

@@ -32,7 +32,8 @@ namespace eddy::storage {
 
 class Census {
  public:
-  // A record, or its outline (storage/record_codec.h) and the size of the whole; empty: none.
+  // A record, or its outline (storage/records/record_codec.h) and the size of the whole; empty:
+  // none.
   struct Before {
     std::string_view record;
     size_t bytes = 0;

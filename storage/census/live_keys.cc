@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::storage {
 

@@ -9,7 +9,7 @@
 #include <rocksdb/slice.h>
 #include <rocksdb/table.h>
 
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "storage/rocks/rocks_table_format.h"
 
 namespace eddy::storage {

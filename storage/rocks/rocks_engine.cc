@@ -14,17 +14,17 @@
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
 
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "storage/rocks/rocks_cache.h"
-#include "storage/rocks/rocks_compactor.h"
-#include "storage/rocks/rocks_deletion.h"
 #include "storage/rocks/rocks_directory.h"
 #include "storage/rocks/rocks_file_contents.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_read_ahead.h"
-#include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_table_format.h"
+#include "storage/rocks/salvage/rocks_salvage.h"
+#include "storage/rocks/space/rocks_compactor.h"
+#include "storage/rocks/space/rocks_deletion.h"
 #include "storage/rocks/wal/rocks_log_padding.h"
 #include "storage/rocks/wal/rocks_log_sizes.h"
 

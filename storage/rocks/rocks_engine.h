@@ -21,8 +21,8 @@
 #include "storage/rocks/rocks_memtable.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_pacer.h"
-#include "storage/rocks/rocks_recovery.h"
-#include "storage/rocks/rocks_undo.h"
+#include "storage/rocks/salvage/rocks_recovery.h"
+#include "storage/rocks/space/rocks_undo.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
 
 namespace eddy::storage {

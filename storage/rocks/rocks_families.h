@@ -1,7 +1,7 @@
 // A node's RocksDB, opened: the database and the column family of each space. RocksDB insists on a
 // family of its own besides, which stays empty. A space's family is named as the space or, after an
-// odd number of salvages that have written it anew (storage/rocks/rocks_salvage.h), with `.b`
-// behind it.
+// odd number of salvages that have written it anew (storage/rocks/salvage/rocks_salvage.h), with
+// `.b` behind it.
 #pragma once
 
 #include <array>

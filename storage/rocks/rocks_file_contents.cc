@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::storage {
 

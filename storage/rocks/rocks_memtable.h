@@ -1,7 +1,7 @@
 // What RocksDB has written and not yet flushed, for rows whose keys begin with a token
-// (storage/key.h). Tokens are hashes, so their first bits say where a row is, and a search that
-// takes them one bite after the other ends beside it after two or three steps, where a skip list
-// takes some twenty comparisons, each of them a wait for memory.
+// (storage/records/key.h). Tokens are hashes, so their first bits say where a row is, and a search
+// that takes them one bite after the other ends beside it after two or three steps, where a skip
+// list takes some twenty comparisons, each of them a wait for memory.
 //
 //   root    [ .  .  .  .  .  .  . ]      4096 ways in, by the first 12 bits
 //               │        └─────▶ [ .  .  .  . ]      where rows crowd: 16 more, by the next 4

@@ -8,9 +8,9 @@
 
 #include <rocksdb/db.h>
 
+#include "storage/features/log/log_row.h"
 #include "storage/identity.h"
-#include "storage/log/log_row.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 #include "storage/rocks/rocks_families.h"
 #include "storage/rocks/rocks_options.h"
 

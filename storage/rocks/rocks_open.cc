@@ -16,9 +16,9 @@
 
 #include "storage/damage.h"
 #include "storage/rocks/durable_file.h"
-#include "storage/rocks/rocks_meta_copy.h"
-#include "storage/rocks/rocks_salvage.h"
 #include "storage/rocks/rocks_table_format.h"
+#include "storage/rocks/salvage/rocks_meta_copy.h"
+#include "storage/rocks/salvage/rocks_salvage.h"
 #include "storage/rocks/wal/rocks_log_check.h"
 #include "storage/rocks/wal/rocks_synced_mark.h"
 

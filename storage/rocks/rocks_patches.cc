@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/record_patch.h"
+#include "storage/records/record_patch.h"
 
 namespace eddy::storage {
 

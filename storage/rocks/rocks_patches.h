@@ -1,5 +1,5 @@
-// Stored patches (storage/record_patch.h) as RocksDB's merge operands. RocksDB applies them when it
-// reads, flushes or compacts a row, so the rest of Eddy sees only whole rows.
+// Stored patches (storage/records/record_patch.h) as RocksDB's merge operands. RocksDB applies them
+// when it reads, flushes or compacts a row, so the rest of Eddy sees only whole rows.
 #pragma once
 
 #include <memory>

@@ -16,7 +16,7 @@
 #include "base/bytes.h"
 #include "base/ordered_bucket.h"
 #include "storage/damage.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::storage {
 

@@ -72,8 +72,8 @@ constexpr uint32_t FineLeafOf(uint64_t token, unsigned partition_bits) {
                                (64 - SubtreeBits(partition_bits)));
 }
 
-// What a record adds to its tree: its digest (storage/record_codec.h), bound to its key (or to the
-// digest of that).
+// What a record adds to its tree: its digest (storage/records/record_codec.h), bound to its key (or
+// to the digest of that).
 Digest TreeDigest(const Digest& key, const Digest& record);
 inline Digest TreeDigest(std::string_view key, const Digest& record) {
   return TreeDigest(Hash128(key), record);

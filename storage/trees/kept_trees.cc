@@ -12,7 +12,7 @@
 
 #include "base/bytes.h"
 #include "storage/identity.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::storage {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/prefetch.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::storage {
 

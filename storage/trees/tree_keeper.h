@@ -36,7 +36,8 @@ class TreeKeeper {
 
   struct Options {
     unsigned partition_bits = 8;
-    // How many replicas the keys of a bucket have, and in which regions (node/replica_count.h).
+    // How many replicas the keys of a bucket have, and in which regions
+    // (node/routing/replica_count.h).
     std::function<uint64_t(std::string_view bucket)> replicas_of;
     // Of what replicas_of says: another one where it says anything else.
     std::function<Digest()> replicas_digest = [] { return Digest(); };
@@ -50,8 +51,8 @@ class TreeKeeper {
 
   // Records of these keys change next: has their leaves come from memory, all at once.
   void Fetch(std::span<const std::string_view> keys) const;
-  // A record changed; nullopt: there was, or is, none. Requires a key of storage/key.h. One that
-  // was found rotten and reads well after all is told with the same record twice.
+  // A record changed; nullopt: there was, or is, none. Requires a key of storage/records/key.h. One
+  // that was found rotten and reads well after all is told with the same record twice.
   void Change(std::string_view key, std::optional<Digest> before, std::optional<Digest> after);
   // Something changed that was not told: nothing is known any more.
   void ForgetAll();

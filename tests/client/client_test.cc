@@ -9,7 +9,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "client/connection.h"
 #include "client/node_pool.h"
 #include "client/routing.h"

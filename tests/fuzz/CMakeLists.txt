@@ -9,9 +9,10 @@ eddy_test(fuzz_replay_test IN fuzz_replay_test SOURCES ${fuzzers} partiql_mutati
 if(EDDY_SANITIZE MATCHES fuzzer)
   # Single sources of the large libraries, so that the fuzz preset need not instrument those whole.
   eddy_library(fuzz_parsers
-    SOURCES ../../server/changes/change_position.cc ../../server/http/http_conditions.cc ../../server/http/http_message.cc
-            ../../server/resp/resp_parser.cc ../../storage/key.cc ../../storage/record_codec.cc ../../storage/record_patch.cc
-            ../../storage/voted/chunk_log.cc ../../storage/voted/outcomes.cc ../../storage/voted/voted.cc
+    SOURCES ../../server/api/changes/change_position.cc ../../server/api/http/http_conditions.cc ../../server/api/http/http_message.cc
+            ../../server/api/redis/connection/resp_parser.cc ../../storage/records/key.cc ../../storage/records/record_codec.cc
+          ../../storage/records/record_patch.cc
+            ../../storage/features/voted/chunk_log.cc ../../storage/features/voted/outcomes.cc ../../storage/features/voted/voted.cc
     LINKS eddy_dynamodb_requests eddy_expressions eddy_gossip eddy_lua eddy_rdb eddy_types eddy_wire eddy_http_parser
           nlohmann_json::nlohmann_json)
   add_executable(eddy-fuzz)

@@ -7,11 +7,11 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "server/dynamodb/requests/attribute_values.h"
-#include "server/dynamodb/requests/item_requests.h"
-#include "server/dynamodb/requests/page_requests.h"
-#include "server/dynamodb/requests/shape.h"
-#include "server/dynamodb/requests/table_requests.h"
+#include "server/api/dynamodb/requests/attribute_values.h"
+#include "server/api/dynamodb/requests/item_requests.h"
+#include "server/api/dynamodb/requests/page_requests.h"
+#include "server/api/dynamodb/requests/shape.h"
+#include "server/api/dynamodb/requests/table_requests.h"
 #include "tests/fuzz/target.h"
 
 namespace eddy::fuzz {

@@ -9,8 +9,8 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "server/http/http_conditions.h"
-#include "server/http/http_message.h"
+#include "server/api/http/http_conditions.h"
+#include "server/api/http/http_message.h"
 #include "tests/fuzz/target.h"
 
 namespace eddy::fuzz {

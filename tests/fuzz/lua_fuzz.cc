@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "server/script/lua.h"
+#include "server/api/redis/lua/lua.h"
 #include "tests/fuzz/target.h"
 
 namespace eddy::fuzz {

@@ -9,13 +9,13 @@
 #include <variant>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/tables/number.h"
-#include "server/dynamodb/partiql/columns.h"
-#include "server/dynamodb/partiql/statement_requests.h"
-#include "server/dynamodb/requests/shape.h"
+#include "server/api/dynamodb/partiql/columns.h"
+#include "server/api/dynamodb/partiql/statement_requests.h"
+#include "server/api/dynamodb/requests/shape.h"
 #include "tests/fuzz/target.h"
-#include "tests/server/dynamodb/sample_tables.h"
+#include "tests/server/api/dynamodb/partiql/sample_tables.h"
 
 namespace eddy::fuzz {
 

@@ -6,9 +6,9 @@
 
 #include "base/check.h"
 #include "model/record/excerpt.h"
-#include "storage/record_codec.h"
-#include "storage/record_patch.h"
-#include "storage/voted/voted.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/typed_key.h"
 

@@ -9,7 +9,7 @@
 #include <fmt/core.h>
 
 #include "base/check.h"
-#include "server/resp/resp_parser.h"
+#include "server/api/redis/connection/resp_parser.h"
 #include "tests/fuzz/target.h"
 
 namespace eddy::fuzz {

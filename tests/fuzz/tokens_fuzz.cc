@@ -5,15 +5,15 @@
 #include <cstdint>
 #include <string>
 
-#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/random.h"
-#include "model/record/dot.h"
+#include "base/text/base64.h"
 #include "model/record/seen.h"
-#include "server/changes/change_position.h"
-#include "storage/key.h"
+#include "model/vector_clock/dot.h"
+#include "server/api/changes/change_position.h"
+#include "storage/records/key.h"
 #include "tests/fuzz/target.h"
 #include "tests/wire/messages.h"
 #include "wire/context_token.h"

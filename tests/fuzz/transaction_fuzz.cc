@@ -9,10 +9,10 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
-#include "base/json_limits.h"
+#include "base/text/json_limits.h"
 #include "model/types/key_steps.h"
 #include "model/types/overlay.h"
-#include "server/insight/transaction_json.h"
+#include "server/insight/keys/transaction_json.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/typed_key.h"
 

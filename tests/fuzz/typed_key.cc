@@ -11,8 +11,8 @@
 #include "model/types/elements.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/reply.h"
-#include "storage/record_codec.h"
-#include "storage/record_patch.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
 
 namespace eddy::fuzz {
 

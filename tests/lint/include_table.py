@@ -1,6 +1,6 @@
 """The include table of docs/internals/architecture.md: the one place that says which part of the tree may use which other.
 
-A part is a path prefix; a file belongs to the longest one that fits."""
+A part is one or more path prefixes, of which the first is its name; a file belongs to the longest one that fits."""
 
 import re
 from dataclasses import dataclass
@@ -23,7 +23,7 @@ class Part:
 
 class IncludeTable:
     def __init__(self, root):
-        self.parts = {part.prefix: part for part in read_parts((root / PAGE).read_text(encoding="utf-8"))}
+        self.parts = dict(read_parts((root / PAGE).read_text(encoding="utf-8")))
 
     def part_of(self, path):
         fitting = [prefix for prefix in self.parts if path.startswith(prefix)]
@@ -40,4 +40,6 @@ def read_parts(page):
             break
         names = [re.findall(r"`([^`]+)`", cell) for cell in row]
         may_include = [EVERYTHING] if row[2] == EVERYTHING else names[2]
-        yield Part(names[0][0], may_include, names[3], row[4] == "yes")
+        part = Part(names[0][0], may_include, names[3], row[4] == "yes")
+        for prefix in names[0]:
+            yield prefix, part

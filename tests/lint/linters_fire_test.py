@@ -120,7 +120,7 @@ class Linters(unittest.TestCase):
         self.fires("eslint", "tests/a.mjs", modern, "missing();\n", "no-undef")
 
     def test_eslint_lets_the_scripts_of_the_web_console_share_their_globals(self):
-        self.fires("eslint", "server/http/page/a.js", "function show() { return other(); }\n", "function show() { let unused; }\n",
+        self.fires("eslint", "server/api/http/page/a.js", "function show() { return other(); }\n", "function show() { let unused; }\n",
                    "no-unused-vars")
 
 

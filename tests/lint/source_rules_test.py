@@ -137,8 +137,9 @@ def pure(source):
 
 def built(root):
     """Every source and test is in the CMakeLists.txt of its folder, or of the nearest above that has one; and every such
-    page in its parent's."""
-    for path in tree.paths(root, ".cc", "_test.py", "CMakeLists.txt"):
+    page in its parent's. A library may also name the sources of a folder beside its own."""
+    in_libraries = {source for target in cmake.targets(root) for source in target.sources if not source.startswith("tests/")}
+    for path in sorted(set(tree.paths(root, ".cc", "_test.py", "CMakeLists.txt")) - in_libraries):
         folder, name = posixpath.split(path)
         if name == "CMakeLists.txt":
             if not folder:

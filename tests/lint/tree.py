@@ -29,7 +29,7 @@ class Source:
     @property
     def in_tests(self):
         """The simulator is a program, and follows the rules of programs."""
-        return re.match(r"tests/(?!simulator/[^/]+$)", self.path) is not None
+        return re.match(r"tests/(?!simulator/(?!tests/))", self.path) is not None
 
     def includes(self):
         """(line number, quoted or angled, name) of each include."""

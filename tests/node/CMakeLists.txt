@@ -1,12 +1,22 @@
 eddy_test(node_test IN node_test
-  SOURCES background_budget_test.cc bucket_test.cc edit_queue_test.cc edit_test.cc forward_test.cc get_test.cc gossip_test.cc
-          read_run_test.cc
-          handover_test.cc hint_test.cc layout_log_test.cc layout_stage_test.cc layout_vote_test.cc lease_test.cc machines_test.cc move_holds_test.cc
-          membership_test.cc put_test.cc read_choice_test.cc reaper_test.cc recent_requests_test.cc release_expired_test.cc
-          restore_test.cc session_test.cc settings_test.cc slow_replicas_test.cc staleness_test.cc sync_test.cc topology_test.cc
-          common_format_test.cc executor_test.cc large_partition_test.cc sliced_commands_test.cc
-          dropped_hints_test.cc receipts_test.cc regions_test.cc
-          database_log_test.cc transaction_group_test.cc transaction_op_test.cc transaction_pause_test.cc waiting_room_test.cc
-          leader_choice_test.cc link_monitor_test.cc node_health_test.cc leadership_test.cc overwrite_test.cc parked_requests_test.cc write_router_test.cc
-          cluster_clock_test.cc caches_test.cc command_ids_test.cc log_pages_test.cc transaction_queues_test.cc voted_chunks_test.cc
+  SOURCES background/background_budget_test.cc routing/bucket_test.cc features/commands/edit_queue_test.cc features/commands/edit_test.cc
+          routing/forward_test.cc quorum/get_test.cc cluster/gossip_test.cc
+          features/commands/reads/read_run_test.cc
+          background/handover_test.cc hinted_handoff/hint_test.cc cluster/layout_log_test.cc cluster/layout_stage_test.cc
+          cluster/layout_vote_test.cc quorum/lease_test.cc quorum/machines_test.cc features/log/move_holds_test.cc
+          cluster/membership_test.cc quorum/put_test.cc routing/read_choice_test.cc tombstones/reaper_test.cc quorum/recent_requests_test.cc
+          tombstones/release_expired_test.cc
+          quorum/restore_test.cc quorum/session_test.cc cluster/settings_test.cc quorum/slow_replicas_test.cc routing/staleness_test.cc
+          anti_entropy/sync_test.cc routing/topology_test.cc
+          cluster/common_format_test.cc features/commands/executor_test.cc anti_entropy/large_partition_test.cc
+          features/commands/sliced_commands_test.cc
+          features/regions/dropped_hints_test.cc features/leaders/receipts_test.cc features/regions/regions_test.cc
+          features/log/database_log_test.cc features/commands/transactions/transaction_group_test.cc
+          features/commands/transactions/transaction_op_test.cc features/commands/transactions/transaction_pause_test.cc
+          features/commands/blocking/waiting_room_test.cc
+          features/leaders/leader_choice_test.cc health/link_monitor_test.cc health/node_health_test.cc features/leaders/leadership_test.cc
+          quorum/overwrite_test.cc routing/parked_requests_test.cc features/leaders/write_router_test.cc
+          cluster/cluster_clock_test.cc features/caches/caches_test.cc features/leaders/command_ids_test.cc
+          features/log/messages/log_pages_test.cc features/commands/transactions/transaction_queues_test.cc
+          features/commands/chunks/voted_chunks_test.cc
   LINKS eddy_node)

@@ -17,9 +17,9 @@
 #include "node/cluster/cluster.h"
 #include "node/node.h"
 #include "ring/planner.h"
-#include "storage/key.h"
 #include "storage/memory_engine.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "wire/context_token.h"
 
 namespace eddy::node {

@@ -1,3 +1,4 @@
 eddy_test(ring_test IN core_test
-  SOURCES deal_test.cc layout_change_test.cc layout_history_test.cc layout_test.cc machine_test.cc planner_test.cc regions_test.cc token_test.cc
+  SOURCES deal_test.cc layout_change_test.cc layout_history_test.cc layout_test.cc machine_test.cc planner_test.cc regions_test.cc
+          token_test.cc
   LINKS eddy_ring)

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "server/front.h"
+#include "server/api/front.h"
 #include "tests/server/members.h"
 
 namespace eddy::server {

@@ -16,22 +16,29 @@ add_custom_command(
 add_custom_target(eddy_next_schema DEPENDS ${generated})
 
 eddy_library(eddy_sim
-  SOURCES checkers/checker.cc checkers/checker_replies.cc checkers/claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc cluster_machines.cc checkers/edit_judge.cc event_queue.cc faults.cc checkers/lock_judge.cc machines.cc minimize.cc mutants.cc network.cc next_version.cc plan.cc checkers/queue_judge.cc checkers/register_judge.cc replica_changes.cc scenario.cc scenario_conditions.cc scenario_finding.cc scenario_run.cc scenario_steps.cc checkers/session_judge.cc checkers/settings_judge.cc sim_node.cc sim_node_bugs.cc sim_node_disk.cc sim_node_store.cc trace.cc checkers/transaction_judge.cc
+  SOURCES checkers/checker.cc checkers/checker_replies.cc checkers/claim_judge.cc cluster.cc cluster_end.cc cluster_judges.cc
+          cluster_machines.cc checkers/edit_judge.cc event_queue.cc faults.cc checkers/lock_judge.cc machines.cc minimize.cc bugs/mutants.cc
+          network.cc next_version.cc plan.cc checkers/redis/queue_judge.cc checkers/register_judge.cc replica_changes.cc
+          scenario_runner/scenario.cc scenario_runner/scenario_conditions.cc scenario_runner/scenario_finding.cc
+          scenario_runner/scenario_run.cc scenario_runner/scenario_steps.cc checkers/session_judge.cc checkers/settings_judge.cc
+          node/sim_node.cc node/sim_node_bugs.cc node/sim_node_disk.cc node/sim_node_store.cc trace.cc checkers/transaction_judge.cc
           checkers/pending_judge.cc
           checkers/backup_judge.cc
-          checkers/batch_judge.cc checkers/counter_judge.cc checkers/feed_judge.cc checkers/job_judge.cc checkers/overwrite_judge.cc checkers/pipeline_judge.cc
-          checkers/entry_judge.cc checkers/row_checker.cc checkers/sequence_history.cc checkers/sequence_judge.cc
-          checkers/database_judge.cc checkers/member_judge.cc
-          checkers/cache_judge.cc
-          checkers/range_judge.cc
-          checkers/connection_judge.cc checkers/listener_checker.cc checkers/register_checker.cc connection_faults.cc connection_plan.cc
-          read_run_bugs.cc
-          checkers/expiry_judge.cc checkers/history_judge.cc checkers/token_judge.cc checkers/worker_judge.cc
-          leader_bugs.cc log_bugs.cc region_bugs.cc checkers/region_judge.cc region_plan.cc region_world.cc
-          checkers/home_judge.cc checkers/renewal_judge.cc region_return.cc region_schedules.cc
-          redis_clients.cc redis_protocol.cc redis_workload.cc sim_server.cc
-          checkers/wait_checker.cc sim_admission.cc
-          availability.cc availability_plan.cc sickness.cc tunnels.cc
+          checkers/redis/batch_judge.cc checkers/redis/counter_judge.cc checkers/redis/feed_judge.cc checkers/redis/job_judge.cc
+          checkers/redis/overwrite_judge.cc checkers/redis/pipeline_judge.cc
+          checkers/redis/entry_judge.cc checkers/redis/row_checker.cc checkers/redis/sequence_history.cc checkers/redis/sequence_judge.cc
+          checkers/redis/database_judge.cc checkers/redis/member_judge.cc
+          checkers/redis/cache_judge.cc
+          checkers/redis/range_judge.cc
+          checkers/redis/connection_judge.cc checkers/redis/listener_checker.cc checkers/redis/register_checker.cc
+          redis/connection_faults.cc redis/connection_plan.cc
+          bugs/read_run_bugs.cc
+          checkers/redis/expiry_judge.cc checkers/redis/history_judge.cc checkers/redis/token_judge.cc checkers/redis/worker_judge.cc
+          bugs/leader_bugs.cc bugs/log_bugs.cc bugs/region_bugs.cc checkers/region_judge.cc regions/region_plan.cc regions/region_world.cc
+          checkers/home_judge.cc checkers/renewal_judge.cc regions/region_return.cc regions/region_schedules.cc
+          redis/redis_clients.cc redis/redis_protocol.cc redis/redis_workload.cc redis/sim_server.cc
+          checkers/wait_checker.cc node/sim_admission.cc
+          availability/availability.cc availability/availability_plan.cc availability/sickness.cc tunnels.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
           tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc

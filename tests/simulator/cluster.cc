@@ -13,11 +13,11 @@
 #include "node/cluster/decided.h"
 #include "ring/layout.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/transaction_buckets.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/records/key.h"
 #include "tests/simulator/cluster_world.h"
 #include "tests/simulator/operator/operator_world.h"
-#include "tests/simulator/region_world.h"
+#include "tests/simulator/regions/region_world.h"
 #include "tests/simulator/replica_changes.h"
 
 namespace eddy::sim {

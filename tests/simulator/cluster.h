@@ -11,9 +11,9 @@
 #include <string_view>
 
 #include "base/time.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/plan.h"
-#include "tests/simulator/planted_bug.h"
-#include "tests/simulator/rules.h"
+#include "tests/simulator/redis/rules.h"
 #include "tests/simulator/trace.h"
 
 namespace eddy::sim {

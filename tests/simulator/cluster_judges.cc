@@ -9,9 +9,9 @@
 
 #include <fmt/core.h>
 
-#include "storage/record_codec.h"
-#include "storage/voted/intent.h"
-#include "storage/voted/voted.h"
+#include "storage/features/voted/intent.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/record_codec.h"
 #include "tests/simulator/cluster_world.h"
 
 namespace eddy::sim {

@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "tests/simulator/cluster_world.h"
 
 namespace eddy::sim {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "ring/layout.h"
-#include "tests/simulator/availability.h"
+#include "tests/simulator/availability/availability.h"
 #include "tests/simulator/checkers/backup_judge.h"
 #include "tests/simulator/checkers/checker.h"
 #include "tests/simulator/checkers/claim_judge.h"
@@ -26,7 +26,7 @@
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/faults.h"
 #include "tests/simulator/machines.h"
-#include "tests/simulator/redis_workload.h"
+#include "tests/simulator/redis/redis_workload.h"
 #include "tests/simulator/rewind/rewind_judge.h"
 #include "tests/simulator/tables/table_clients.h"
 #include "tests/simulator/workload.h"

@@ -22,14 +22,14 @@
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
 
-#include "tests/simulator/availability_plan.h"
+#include "tests/simulator/availability/availability_plan.h"
+#include "tests/simulator/bugs/mutants.h"
 #include "tests/simulator/cluster.h"
-#include "tests/simulator/connection_plan.h"
 #include "tests/simulator/minimize.h"
-#include "tests/simulator/mutants.h"
-#include "tests/simulator/region_schedules.h"
+#include "tests/simulator/redis/connection_plan.h"
+#include "tests/simulator/regions/region_schedules.h"
 #include "tests/simulator/rewind/rewind_plan.h"
-#include "tests/simulator/scenario_run.h"
+#include "tests/simulator/scenario_runner/scenario_run.h"
 #include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {

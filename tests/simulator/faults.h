@@ -9,8 +9,8 @@
 
 #include "base/random.h"
 #include "tests/simulator/network.h"
+#include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/plan.h"
-#include "tests/simulator/sim_node.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {

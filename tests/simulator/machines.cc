@@ -8,12 +8,12 @@
 
 #include "base/check.h"
 #include "ring/planner.h"
-#include "storage/voted/intent.h"
-#include "storage/voted/voted.h"
+#include "storage/features/voted/intent.h"
+#include "storage/features/voted/voted.h"
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/checkers/session_judge.h"
-#include "tests/simulator/connection_plan.h"
-#include "tests/simulator/region_plan.h"
+#include "tests/simulator/redis/connection_plan.h"
+#include "tests/simulator/regions/region_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 
 namespace eddy::sim {

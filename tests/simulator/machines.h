@@ -10,11 +10,11 @@
 
 #include "base/random.h"
 #include "ring/layout.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/checkers/transaction_judge.h"
 #include "tests/simulator/network.h"
+#include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/plan.h"
-#include "tests/simulator/planted_bug.h"
-#include "tests/simulator/sim_node.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {

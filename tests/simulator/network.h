@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "server/net/tcp_loss.h"
+#include "server/peers/tcp_loss.h"
 #include "tests/simulator/plan.h"
 #include "tests/simulator/world.h"
 #include "wire/admin.h"
@@ -46,7 +46,7 @@ class NetworkListener {
   virtual void PeerDown(NodeIndex at, NodeIndex peer, bool closed) = 0;
   // Who this machine is now: a message is for who the machine was when it was sent.
   virtual uint64_t IdentityOf(NodeIndex) const { return 0; }
-  // A receiver first learns the tick of a message's sender (storage/undo/history_clock.h).
+  // A receiver first learns the tick of a message's sender (storage/features/undo/history_clock.h).
   virtual uint64_t TickOf(NodeIndex) const { return 0; }
   virtual void DeliverTick(NodeIndex /*to*/, uint64_t /*tick*/) {}
 };

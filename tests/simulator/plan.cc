@@ -5,9 +5,9 @@
 #include <fmt/core.h>
 
 #include "base/random.h"
-#include "tests/simulator/availability_plan.h"
+#include "tests/simulator/availability/availability_plan.h"
 #include "tests/simulator/checkers/session_judge.h"
-#include "tests/simulator/connection_plan.h"
+#include "tests/simulator/redis/connection_plan.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/tables/table_plan.h"
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "node/bucket.h"
 #include "node/node.h"
+#include "node/routing/bucket.h"
 #include "storage/scan_cursor.h"
 
 namespace eddy::sim {
@@ -124,7 +124,7 @@ struct FaultPlan {
 // (tests/simulator/cluster_end.cc).
 enum class Limp : uint8_t { kNone, kNetwork, kDisk };
 
-// Redis clients (tests/simulator/redis_workload.h).
+// Redis clients (tests/simulator/redis/redis_workload.h).
 struct RedisPlan {
   static constexpr uint32_t kLinearizableDatabase = 2;
   static constexpr uint32_t kFlushedDatabase = 4;
@@ -159,7 +159,7 @@ inline constexpr auto kFocuses = std::to_array<std::string_view>(
      "clog",         "reset",      "io-error",        kFocusWrongClock,
      kFocusFreeze});
 
-// A cluster of several regions (tests/simulator/region_plan.h).
+// A cluster of several regions (tests/simulator/regions/region_plan.h).
 struct RegionPlan {
   // All but kMoveBucket happen to the last region that holds data.
   enum class Change : uint8_t { kNone, kAdd, kDrain, kLose, kMoveBucket };
@@ -181,7 +181,7 @@ struct RegionPlan {
   bool moves_homes = false;
   bool closes_bucket = false;
   bool renews_keys = false;  // tests/simulator/checkers/renewal_judge.h
-  bool returns = false;      // tests/simulator/region_return.h
+  bool returns = false;      // tests/simulator/regions/region_return.h
 };
 
 // Clients of streams (tests/simulator/tables/stream_clients.h).
@@ -208,7 +208,7 @@ struct TablePlan {
   std::optional<StreamPlan> streams = {};
 };
 
-// Requests pass eddyd's admission stage (tests/simulator/sim_admission.h).
+// Requests pass eddyd's admission stage (tests/simulator/node/sim_admission.h).
 struct AdmissionPlan {
   size_t request_bytes = 0;
   Span stall;  // the part of each process's life in which it admits no write
@@ -216,7 +216,7 @@ struct AdmissionPlan {
 
 enum class Impairment : uint8_t { kNone, kSlow, kFailedDisk, kHangingDisk };
 
-// Partial failures (tests/simulator/sickness.h).
+// Partial failures (tests/simulator/availability/sickness.h).
 enum class Symptom : uint8_t {
   kDelay,
   kLossIn,
@@ -232,7 +232,7 @@ struct SicknessPlan {
   bool cut_heals = false;   // when the symptom begins
 };
 
-// Faults that begin together and stay (tests/simulator/availability.h).
+// Faults that begin together and stay (tests/simulator/availability/availability.h).
 struct LastingFaults {
   Duration begin{};
   std::set<std::pair<uint8_t, uint8_t>> cuts;  // from one node to another
@@ -301,7 +301,7 @@ struct Plan {
   bool rewinds = false;       // tests/simulator/rewind/rewind_judge.h
   bool has_ledger = false;    // tests/simulator/rewind/ledger.h
   bool has_operator = false;  // tests/simulator/operator/sim_admin.h
-  bool connections = false;   // tests/simulator/connection_plan.h
+  bool connections = false;   // tests/simulator/redis/connection_plan.h
   std::optional<RedisPlan> redis;
   std::optional<RegionPlan> regions;
   std::optional<TablePlan> tables;
@@ -353,17 +353,17 @@ struct PlanOptions {
   std::string focus = {};               // empty: as the seed says
   bool linearizable = false;  // Redis clients use such a database, where the network allows any
   bool log = false;           // likewise, and it has a replicated log
-  bool regions = false;       // a world of tests/simulator/region_world.h
+  bool regions = false;       // a world of tests/simulator/regions/region_world.h
   bool tables = false;
   bool streams = false;              // requires `tables`
   bool restarts_behind_cut = false;  // as in RegionPlan
   bool admission = false;            // implies `log` and a focus
-  bool connections = false;          // tests/simulator/connection_plan.h
-  bool availability = false;         // tests/simulator/availability_plan.h
-  std::string schedule = {};         // with `regions`: tests/simulator/region_schedules.h
+  bool connections = false;          // tests/simulator/redis/connection_plan.h
+  bool availability = false;         // tests/simulator/availability/availability_plan.h
+  std::string schedule = {};         // with `regions`: tests/simulator/regions/region_schedules.h
   bool rewind = false;               // tests/simulator/rewind/rewind_plan.h
   bool has_operator = false;         // tests/simulator/operator/operator_world.h
-  bool sickness = false;             // tests/simulator/sickness.h
+  bool sickness = false;             // tests/simulator/availability/sickness.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "tests/simulator/checkers/register_judge.h"
-#include "tests/simulator/region_plan.h"
+#include "tests/simulator/regions/region_plan.h"
 
 namespace eddy::sim {
 

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "node/bucket.h"
 #include "node/cluster/settings.h"
+#include "node/routing/bucket.h"
 #include "tests/simulator/plan.h"
 
 namespace eddy::sim {

@@ -10,11 +10,11 @@
 
 #include "base/hash.h"
 #include "base/numbered_value.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "ring/layout_history.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
-#include "storage/record_patch.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
 #include "wire/context_token.h"
 
 namespace eddy::sim {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/net/tunnel_router.h"
+#include "server/peers/tunnel_router.h"
 #include "tests/simulator/machines.h"
 
 namespace eddy::sim {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "ring/layout.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/network.h"
-#include "tests/simulator/planted_bug.h"
-#include "tests/simulator/sim_node.h"
+#include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/world.h"
 
 namespace eddy::sim {

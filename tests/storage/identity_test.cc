@@ -9,10 +9,10 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
+#include "storage/hints/hint_key.h"
 #include "storage/memory_engine.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::storage {
 namespace {

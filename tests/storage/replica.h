@@ -13,9 +13,9 @@
 #include "base/random.h"
 #include "model/record/record.h"
 #include "storage/identity.h"
-#include "storage/key.h"
 #include "storage/memory_engine.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/store.h"
 
 namespace eddy::storage {

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "storage/hint_key.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/scan.h"
 #include "storage/store.h"
 #include "tests/storage/engine_promises.h"

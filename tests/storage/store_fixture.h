@@ -12,10 +12,10 @@
 
 #include "base/limits.h"
 #include "base/random.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
+#include "storage/hints/hint_key.h"
 #include "storage/memory_engine.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/store.h"
 
 namespace eddy::storage {

@@ -15,13 +15,13 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/random.h"
-#include "base/words.h"
-#include "storage/key.h"
-#include "storage/log/log_row.h"
+#include "base/text/words.h"
+#include "storage/features/log/log_row.h"
+#include "storage/features/voted/voted.h"
 #include "storage/memory_engine.h"
-#include "storage/record_codec.h"
-#include "storage/record_patch.h"
-#include "storage/voted/voted.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
 
 namespace eddy::storage {
 namespace {

@@ -1,13 +1,19 @@
 eddy_test(tools_test IN tools_test
-  SOURCES backup_encryption_test.cc backup_fetch_test.cc backup_manifest_test.cc backup_place_test.cc backup_reader_test.cc
-          bench_report_test.cc bucket_losses_test.cc bucket_settings_test.cc bundle_test.cc chaos_judge_test.cc chaos_order_test.cc chaos_plan_test.cc
-          chaos_availability_test.cc chaos_processes_test.cc chaos_queue_judge_test.cc
-          chaos_report_test.cc export_test.cc import_test.cc json_input_test.cc json_lines_test.cc json_reader_test.cc
-          key_chooser_test.cc line_reader_test.cc load_commands_test.cc load_mix_test.cc load_protocol_test.cc
-          load_schedule_test.cc load_tally_test.cc migrate/redis_cluster_test.cc migrate/riak_answer_test.cc migrate/url_test.cc
-          permutation_test.cc progress_test.cc rates_test.cc rdb/file_test.cc rdb/value_test.cc rdb/writer.cc
-          restore_settings_test.cc restore_test.cc round_trip_test.cc run_program_test.cc s3_config_test.cc shell_test.cc
-          backup_rewind_test.cc json_parts_test.cc migrate/http_client_test.cc terminal_text_test.cc wrap_test.cc zipfian_test.cc
+  SOURCES backup/store/backup_encryption_test.cc backup/create/backup_fetch_test.cc backup/backup_manifest_test.cc
+          backup/backup_place_test.cc backup/backup_reader_test.cc
+          load/bench_report_test.cc ctl/data/bucket_losses_test.cc backup/bucket_settings_test.cc ctl/diagnose/bundle_test.cc
+          chaos/chaos_judge_test.cc chaos/chaos_order_test.cc chaos/chaos_plan_test.cc
+          chaos/chaos_availability_test.cc chaos/chaos_processes_test.cc chaos/chaos_queue_judge_test.cc
+          chaos/chaos_report_test.cc backup/export/export_test.cc backup/export/import_test.cc json_input_test.cc
+          backup/export/json_lines_test.cc backup/export/json_reader_test.cc
+          load/key_chooser_test.cc backup/export/line_reader_test.cc backup/export/load_commands_test.cc load/load_mix_test.cc
+          load/load_protocol_test.cc
+          load/load_schedule_test.cc load/load_tally_test.cc migrate/redis_cluster_test.cc migrate/riak_answer_test.cc migrate/url_test.cc
+          load/permutation_test.cc ctl/progress_test.cc load/rates_test.cc rdb/file_test.cc rdb/value_test.cc rdb/writer.cc
+          backup/restore/restore_settings_test.cc backup/restore/restore_test.cc backup/round_trip_test.cc run_program_test.cc
+          backup/store/s3_config_test.cc ctl/shell_test.cc
+          backup/restore/backup_rewind_test.cc tables/json_parts_test.cc migrate/http_client_test.cc ctl/terminal_text_test.cc
+          ctl/wrap_test.cc load/zipfian_test.cc
   LINKS eddy_tools eddy_rdb)
 eddy_python_test(cli_bench_test SCRIPT cli_bench_test.py COST 10)
 eddy_python_test(cert_test SCRIPT cert_test.py)

@@ -6,7 +6,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "base/limits.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 #include "tests/wire/messages.h"
 #include "wire/context_token.h"
 

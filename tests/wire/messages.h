@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 #include "base/status.h"
-#include "model/record/causal_context.h"
+#include "model/vector_clock/causal_context.h"
 #include "wire/client_message.h"
 #include "wire/codec.h"
 #include "wire/frame.h"

@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
-#include "storage/undo/history_clock.h"
+#include "base/text/base64.h"
+#include "base/text/text.h"
+#include "storage/features/undo/history_clock.h"
 #include "tools/backup/typed_time.h"
 
 namespace eddy::tools {

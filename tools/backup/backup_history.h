@@ -1,6 +1,7 @@
 // The part of a manifest that says to which times its backup can be rewound. It lets `list`,
 // `prune` and the choice of a backup work without reading any node's files. It assumes the
-// quorums of the backup's own time, so a restore checks again (tools/backup/rewound_nodes.h).
+// quorums of the backup's own time, so a restore checks again
+// (tools/backup/restore/rewound_nodes.h).
 // Times are Unix seconds. Pure.
 #pragma once
 
@@ -36,7 +37,7 @@ struct BucketHistory {
 };
 
 struct BackupHistory {
-  // Of one machine (storage/undo/history_clock.h).
+  // Of one machine (storage/features/undo/history_clock.h).
   struct MachineClock {
     uint64_t since = 0;                                       // it knows no earlier tick
     std::vector<std::pair<uint64_t, uint64_t>> offsets = {};  // tick and seconds

@@ -10,8 +10,8 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "tools/backup/folder_place.h"
 #include "tools/backup/repository.h"
 #include "tools/backup/repository_place.h"

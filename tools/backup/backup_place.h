@@ -22,10 +22,10 @@
 
 #include "base/status.h"
 #include "base/time.h"
-#include "tools/backup/backup_check.h"
-#include "tools/backup/backup_fetch.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/create/backup_check.h"
+#include "tools/backup/create/backup_fetch.h"
 
 namespace eddy::tools {
 

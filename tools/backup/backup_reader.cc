@@ -6,18 +6,18 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "ring/token.h"
-#include "storage/hint_key.h"
-#include "storage/key.h"
-#include "storage/log/log_row.h"
-#include "storage/record_codec.h"
+#include "storage/features/log/log_row.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/features/voted/chunk_log.h"
+#include "storage/features/voted/intent.h"
+#include "storage/features/voted/voted.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/scan.h"
-#include "storage/transaction_buckets.h"
-#include "storage/voted/chunk_log.h"
-#include "storage/voted/intent.h"
-#include "storage/voted/voted.h"
 
 namespace eddy::tools {
 

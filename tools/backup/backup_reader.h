@@ -5,8 +5,8 @@
 // Of a key in a linearizable bucket, the copy with the greatest ballot counts. A key that a
 // transaction has locked gets its new value if the backup records the transaction as committed, and
 // its old value otherwise. The transactions' own records are left out. The log of a large
-// collection (storage/voted/chunk_log.h) is applied to its chunks. A record that a clearing has
-// deleted (storage/log/clearings.h) is read as its tombstone.
+// collection (storage/features/voted/chunk_log.h) is applied to its chunks. A record that a
+// clearing has deleted (storage/features/log/clearings.h) is read as its tombstone.
 //
 // Reads page by page, and changes nothing. One thread.
 #pragma once
@@ -26,14 +26,14 @@
 #include "base/status.h"
 #include "model/record/record.h"
 #include "storage/engine.h"
-#include "storage/log/clearings.h"
+#include "storage/features/log/clearings.h"
 #include "storage/store.h"
-#include "tools/backup/backup_check.h"
+#include "tools/backup/create/backup_check.h"
 
 namespace eddy::tools {
 
 struct BackupRecord {
-  std::string key;  // encoded (storage/key.h)
+  std::string key;  // encoded (storage/records/key.h)
   lattice::Record record;
   bool chunks_follow = false;  // the next record is a chunk of the same key
   bool voted = false;          // it was stored in a linearizable bucket
@@ -46,8 +46,8 @@ class BackupReader {
     std::unique_ptr<storage::Engine> engine;
   };
 
-  // `from`: the key to begin at (storage/key.h). An error where a directory cannot be looked
-  // through.
+  // `from`: the key to begin at (storage/records/key.h). An error where a directory cannot be
+  // looked through.
   [[nodiscard]] static Result<BackupReader> Open(std::vector<Directory> directories,
                                                  const std::string& from);
 

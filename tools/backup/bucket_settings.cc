@@ -68,7 +68,7 @@ const BucketSettings::Values& BuiltInTableProperties() {
   return kValues;
 }
 
-// Whether the bucket inherits from Redis database 0, by the rule of node/bucket.cc.
+// Whether the bucket inherits from Redis database 0, by the rule of node/routing/bucket.cc.
 bool IsRedisDatabase(std::string_view bucket) {
   const size_t size = kRedisBucket.size();
   return bucket.size() > size + 1 && bucket.size() <= size + 3 &&

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/backup/backup_fetch.h"
 #include "tools/backup/backup_place.h"
+#include "tools/backup/create/backup_fetch.h"
 
 namespace eddy::tools {
 

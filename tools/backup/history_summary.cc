@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/base64.h"
 #include "base/ordered_bucket.h"
+#include "base/text/base64.h"
 #include "ring/coverage.h"
 #include "ring/machine.h"
-#include "tools/backup/backup_coverage.h"
+#include "tools/backup/create/backup_coverage.h"
 
 namespace eddy::tools {
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "storage/rocks/durable_file.h"
 #include "tools/backup/work_folder.h"
 

@@ -11,8 +11,8 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 
 namespace eddy::tools {
 

@@ -25,8 +25,8 @@ from typing import Any
 from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show_json
 from bench_servers import settle
 from soak import BROKEN, DATA_BYTES_MAX, MIB, Cluster, bytes_of, check_room, size
-from soak_costs import Usage, metrics_of, usage_of
-from soak_database import LOADED_VERSION, Database, Strings
+from soak_parts.soak_costs import Usage, metrics_of, usage_of
+from soak_parts.soak_database import LOADED_VERSION, Database, Strings
 
 POLL_SECONDS, PROGRESS_SECONDS, SETTLE_SECONDS = 0.25, 20, 120
 WRITE_EVERY_SECONDS = 0.01

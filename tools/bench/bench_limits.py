@@ -16,8 +16,8 @@ from concurrent.futures import ThreadPoolExecutor
 from bench_console import check_programs, fail, folder_of, list_of, parser_of, say, show, show_json
 from bench_servers import RESP_PORT, Eddy, settle
 from local_cluster import HTTP, cpu_seconds
-from soak_cache import bytes_in
-from soak_clients import Connection, Refused
+from soak_parts.soak_cache import bytes_in
+from soak_parts.soak_clients import Connection, Refused
 
 MIB = 1 << 20
 SETTINGS = {"EDDY_STORAGE_MEMORY_LIMIT": "256MiB"}

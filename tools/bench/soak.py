@@ -17,15 +17,15 @@ import time
 
 sys.dont_write_bytecode = True
 
-import soak_cache
+from soak_parts import soak_cache
 from bench_console import check_programs, count, fail, folder_of, parser_of, run, say, show, show_json
 from bench_servers import Eddy, cpu_seconds, settle
-from soak_applications import Applications
-from soak_clients import DEPTH, DEPTH_OF_LIFE, EXPIRES_AFTER_SECONDS, Clients
-from soak_costs import Phase, judge_growth, judge_idleness, metrics_of, usage_of
-from soak_database import DATABASE, DATABASE_SETTINGS, SESSION_SECONDS
-from soak_queue import QueueSoak
-from soak_records import Records
+from soak_parts.soak_applications import Applications
+from soak_parts.soak_clients import DEPTH, DEPTH_OF_LIFE, EXPIRES_AFTER_SECONDS, Clients
+from soak_parts.soak_costs import Phase, judge_growth, judge_idleness, metrics_of, usage_of
+from soak_parts.soak_database import DATABASE, DATABASE_SETTINGS, SESSION_SECONDS
+from soak_parts.soak_queue import QueueSoak
+from soak_parts.soak_records import Records
 
 BROKEN = 10  # the exit code, as of `eddyctl chaos`
 

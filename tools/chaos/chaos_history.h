@@ -12,8 +12,8 @@
 #include "base/hybrid_clock.h"
 #include "base/status.h"
 #include "base/time.h"
-#include "model/record/causal_context.h"
-#include "model/record/dot.h"
+#include "model/vector_clock/causal_context.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::tools {
 

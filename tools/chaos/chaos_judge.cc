@@ -226,7 +226,7 @@ class KeyJudge {
   }
 
   // A coordinator raises a put without a context, and with it the puts that it has applied while
-  // that one was running (node/requests/overwrite.h).
+  // that one was running (node/quorum/overwrite.h).
   bool MayBeRaised(const ChaosOperation& put) const {
     const auto ends_before = [](const ChaosOperation& first, const ChaosOperation& second) {
       return first.outcome == Outcome::kDone && first.ended + kAbandonedAttemptMax < second.began;

@@ -1,6 +1,6 @@
 // The judge of `eddyctl chaos`: holds what clients were told (tools/chaos/chaos_history.h) against
 // what Eddy promises. A pure function of the history, and so itself put to the test with histories
-// in which something was lost, came back or was made up (tests/tools/chaos_judge_test.cc).
+// in which something was lost, came back or was made up (tests/tools/chaos/chaos_judge_test.cc).
 //
 // It keeps the promises of tests/simulator/checkers/checker.h and argues as that does, but it is
 // another judge: that of the simulator is told by the stores which dot each write got, also of

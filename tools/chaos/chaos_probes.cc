@@ -13,7 +13,7 @@
 #include <fmt/format.h>
 
 #include "base/numbered_value.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "tools/chaos/chaos_machines.h"
 #include "tools/chaos/chaos_queues.h"
 #include "tools/chaos/chaos_transactions.h"

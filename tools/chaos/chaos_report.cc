@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
 #include "base/histogram.h"
+#include "base/text/figures.h"
 #include "base/version.h"
 #include "tools/chaos/chaos_page.h"
 #include "tools/report_page.h"

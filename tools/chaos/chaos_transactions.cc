@@ -3,10 +3,10 @@
 #include <string>
 #include <utility>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/key_steps.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::tools {
 

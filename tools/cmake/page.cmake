@@ -17,7 +17,7 @@ foreach(element style script)
   string(SUBSTRING "${html}" ${begin} ${length} text)
   string(SHA256 ${element} "${text}")
 endforeach()
-file(WRITE ${OUT} "#include \"server/http/http_page.h\"
+file(WRITE ${OUT} "#include \"server/api/http/http_page.h\"
 
 // The page is longer than the 64 KiB that the standard guarantees for a string literal.
 #pragma GCC diagnostic ignored \"-Woverlength-strings\"

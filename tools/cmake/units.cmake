@@ -35,30 +35,27 @@ eddy_unit(og
   "^server/(admin|config|insight)/"
   "^server/(core_processes|fatal_signals|main|reload|run_node|service_manager|shutdown)[.]cc"
   "^server/(auth/(access_key_settings|first_user)|net/exposure|store/(backup_keeper|data_directory|inspector|undo_keeper))[.]cc"
-  "^server/dynamodb/(table_|requests/(table_|request_shapes))"
+  "^server/api/dynamodb/(table_|requests/(table_|request_shapes))"
   "^tests/simulator/eddy_sim[.]cc"
-  "^tools/backup/(backup_(creation|members|reports|service)|background_verifier|store/aws_[a-z]+)[.]cc"
+  "^tools/backup/(create/(backup_(creation|members|reports|service)|background_verifier)|store/aws_[a-z]+)[.]cc"
   "^tools/(chaos|ctl|tables)/")
 # Code that a Redis GET or SET does not run.
 eddy_unit(o1
-  "^node/commands/(transactions/|chunks/voted_chunks[.]cc)"
-  "^node/(core_failures|core_layouts|core_reaping|hang_detector|lease_keeper|caches/evictor)[.]cc"
-  "^node/requests/(key_count|key_list)[.]cc"
-  "^node/resend/(crash_recovery|outcome_op|resender|rollback_op)[.]cc"
-  "^node/(upkeep/|regions/|cluster/([^s]|settings_book))"  # settings.cc is compiled with the store
-  "^server/http/"
-  "^server/(json_input|key_lister|key_watch|process_tables|quorum_view|timer_recovery)[.]cc"
-  "^server/store/cache_limits[.]cc"
-  "^server/tables/(backfill|catalogue|table_walk)[.]cc"
-  "^server/monitor/(last_backup|readiness_log|request_history)[.]cc"
-  "^server/resp/(resp_revocation|resp_secrets|pubsub/resp_monitors|commands/(resp_connection|sentinel_names))[.]cc"
-  "^server/changes/change_(hub|question)[.]cc"
-  "^server/monitor/(disk_monitor|event_log|key_tracer|log_sink|lost_records|metrics|monitor|node_events|node_metrics|space_reclaimer)[.]cc"
-  "^server/net/(announcement|gossip_door|peer_dialling|tcp_listener)[.]cc"
-  "^server/resp/resp_size_limits[.]cc"
-  "^server/resp/commands/(rdb_pager|resp_(acl|cluster|config|dump|eddy|geo|info|introspection|lcs|move))[.]cc"
-  "^server/resp/commands/resp_(sentinel|settings|slowlog|snapshot|sort|users|walk)[.]cc"
-  "^server/resp/programs/resp_(functions|libraries)[.]cc"
+  "^node/(anti_entropy|background|hinted_handoff|tombstones|features/regions)/"
+  "^node/(background|core_failures|core_layouts|core_reaping|quorum/lease_keeper)[.]cc"
+  "^node/cluster/([^s]|settings_book)"  # settings.cc is compiled with the store
+  "^node/features/commands/(transactions/|chunks/(summary_build|voted_chunks)[.]cc)"
+  "^node/features/leaders/(crash_recovery|hang_detector|outcome_op|resender|rollback_op)[.]cc"
+  "^node/features/(caches/evictor|listing/(dropped_rows|key_count|key_list))[.]cc"
+  "^server/api/(http/|(json_input|key_lister|quorum_view|native/announcement|changes/change_(hub|question))[.]cc)"
+  "^server/api/dynamodb/tables/(backfill|catalogue|table_walk)[.]cc"
+  "^server/api/redis/control/(rdb_pager|resp_|sentinel_names)"
+  "^server/api/redis/commands/resp_(dump|eddy|geo|lcs|move|sort|walk)[.]cc"
+  "^server/api/redis/(events/(key_watch|timer_recovery)|programs/resp_(functions|libraries))[.]cc"
+  "^server/api/redis/(resp_revocation|resp_secrets|resp_size_limits|pubsub/resp_monitors)[.]cc"
+  "^server/monitor/(disk_monitor|event_log|last_backup|log_sink|lost_records|monitor|node_events|readiness_log|space_reclaimer)[.]cc"
+  "^server/monitor/metrics/(key_tracer|metrics|node_metrics|request_history)[.]cc"
+  "^server/(process_tables|store/cache_limits|net/tcp_listener|peers/(gossip_door|peer_dialling))[.]cc"
   "^tools/(backup/|migrate/|[^/]+$)")
 # All other code.
 eddy_unit(o2 ".")

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
 

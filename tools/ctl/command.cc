@@ -1,6 +1,6 @@
 #include "tools/ctl/command.h"
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 
 namespace eddy::tools {
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 
 namespace eddy::tools {
 

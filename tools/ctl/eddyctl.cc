@@ -19,9 +19,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/nearest.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
+#include "base/text/text.h"
 #include "base/version.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"

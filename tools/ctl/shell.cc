@@ -16,7 +16,7 @@
 #include <editline/readline.h>
 #include <fmt/format.h>
 
-#include "base/nearest.h"
+#include "base/text/nearest.h"
 #include "tools/migrate/url.h"
 
 namespace eddy::tools {

@@ -13,9 +13,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
-#include "base/nearest.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
+#include "base/text/text.h"
 
 namespace eddy::tools {
 

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "base/version.h"
 #include "tools/load/bench_page.h"
 #include "tools/report_page.h"

@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "base/nearest.h"
-#include "base/text.h"
+#include "base/text/nearest.h"
+#include "base/text/text.h"
 
 namespace eddy::tools {
 

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "tools/bench/floor/frame.h"
 #include "wire/codec.h"
 #include "wire/frame.h"

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "client/address.h"
 #include "wire/codec.h"
 #include "wire/frame.h"

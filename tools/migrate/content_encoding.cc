@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "base/figures.h"
 #include "base/limits.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 
 namespace eddy::tools {
 

@@ -12,8 +12,8 @@
 #include <openssl/x509.h>
 
 #include "base/check.h"
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "tools/migrate/socket.h"
 
 namespace eddy::tools {

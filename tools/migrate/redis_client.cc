@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::tools {
 

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "model/rdb/value.h"
 #include "ring/token.h"
 #include "tools/migrate/rdb_source.h"

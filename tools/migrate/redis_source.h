@@ -14,7 +14,7 @@
 
 #include "base/status.h"
 #include "client/address.h"
-#include "tools/backup/byte_window.h"
+#include "tools/backup/restore/byte_window.h"
 #include "tools/migrate/redis_client.h"
 #include "tools/migrate/redis_cluster.h"
 #include "tools/migrate/redis_scan.h"

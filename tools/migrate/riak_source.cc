@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "tools/migrate/riak_answer.h"
 #include "tools/migrate/url.h"
 

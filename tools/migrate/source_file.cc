@@ -17,7 +17,7 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "model/rdb/file.h"
 #include "tools/migrate/url.h"
 

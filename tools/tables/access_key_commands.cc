@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/table.h"
-#include "base/text.h"
-#include "tools/backup/restore_settings.h"
+#include "base/text/table.h"
+#include "base/text/text.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/backup/store/encryption.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/tables/table_commands.h"

@@ -17,7 +17,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/store/directory_store.h"
 #include "tools/backup/store/s3_store.h"

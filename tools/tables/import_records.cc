@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "tools/tables/json_parts.h"
 
 namespace eddy::tools {

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/text.h"
+#include "base/text/base64.h"
+#include "base/text/text.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster_access.h"
 #include "tools/ctl/interrupt.h"

@@ -12,13 +12,13 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/table.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "model/tables/item_key.h"
 #include "model/tables/number.h"
-#include "server/insight/cluster_verdict.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_rule_calls.h"

@@ -13,9 +13,9 @@
 #include <nlohmann/json.hpp>
 #include <openssl/evp.h>
 
-#include "base/base64.h"
 #include "base/check.h"
-#include "base/figures.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
 #include "tools/backup/backup_place.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"

@@ -14,10 +14,10 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "model/tables/number.h"
 #include "tools/backup/export/key_claims.h"
-#include "tools/backup/key_account.h"
+#include "tools/backup/restore/key_account.h"
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"

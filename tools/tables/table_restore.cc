@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
+#include "base/text/figures.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/json_input.h"
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/command.h"
 #include "tools/tables/table_settings.h"
 

@@ -1,5 +1,6 @@
-// Tables as the cluster's settings define them (server/insight/table_definition.h): reading and
-// changing them through admin calls, and following the backfills of their indexes. One thread.
+// Tables as the cluster's settings define them (server/insight/settings/table_definition.h):
+// reading and changing them through admin calls, and following the backfills of their indexes. One
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +12,9 @@
 
 #include "base/status.h"
 #include "server/insight/doctor/doctor.h"
-#include "server/insight/table_definition.h"
+#include "server/insight/settings/table_definition.h"
 #include "server/insight/tasks.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "server/insight/stream_health.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/session.h"

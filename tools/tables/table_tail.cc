@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/json_input.h"

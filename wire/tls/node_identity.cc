@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 #include <openssl/x509v3.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "wire/tls/issue.h"
 
 namespace eddy::tls {

@@ -15,12 +15,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/short_less.h"
+#include "base/text/short_less.h"
 #include "base/time.h"
-#include "model/record/dot.h"
 #include "model/types/chunks/chunk_ranks.h"
 #include "model/types/contents.h"
-#include "model/types/score_order.h"
+#include "model/types/structures/score_order.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::types {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunks.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/time.h"
-#include "model/record/dot.h"
 #include "model/record/excerpt.h"
 #include "model/record/record.h"
 #include "model/types/elements.h"
+#include "model/vector_clock/dot.h"
 
 namespace eddy::types {
 
@@ -23,7 +23,7 @@ inline constexpr std::string_view kChunkEdit = "EDDY.CHUNK";
 struct ChunkEdit {
   struct Added {
     std::string field;
-    std::string value;  // of a number: an amount (model/types/number.h)
+    std::string value;  // of a number: an amount (model/types/structures/number.h)
     WallTime expires_at = lattice::Sibling::kNever;
     bool adds = false;  // to a number
   };

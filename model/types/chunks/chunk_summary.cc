@@ -10,7 +10,7 @@
 #include "base/hash_index.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

@@ -1,6 +1,6 @@
 // What the chunk index (model/types/chunks/chunk_book.h) needs to know of one chunk. A summary is a
 // function of the chunk's record alone, so each replica derives its own
-// (storage/chunk_summaries.h), and equal records have equal summaries. Pure.
+// (storage/features/chunk_summaries.h), and equal records have equal summaries. Pure.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 #include "model/record/sibling_bytes.h"
 #include "model/types/contents.h"
-#include "model/types/score_order.h"
+#include "model/types/structures/score_order.h"
 
 namespace eddy::types {
 

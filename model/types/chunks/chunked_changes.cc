@@ -6,7 +6,7 @@
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/renewal.h"
-#include "model/types/scores.h"
+#include "model/types/structures/scores.h"
 
 namespace eddy::types {
 

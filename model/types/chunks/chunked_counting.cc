@@ -8,7 +8,7 @@
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
 #include "model/types/reach.h"
-#include "model/types/scores.h"
+#include "model/types/structures/scores.h"
 
 namespace eddy::types {
 

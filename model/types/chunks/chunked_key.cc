@@ -9,13 +9,13 @@
 #include <fmt/format.h>
 
 #include "base/random.h"
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/command.h"
 #include "model/types/reach.h"
 #include "model/types/reply.h"
 #include "model/types/run.h"
-#include "model/types/scores.h"
+#include "model/types/structures/scores.h"
 
 namespace eddy::types {
 

@@ -21,8 +21,8 @@
 
 #include "base/hash_index.h"
 #include "base/limits.h"
-#include "base/short_less.h"
 #include "base/status.h"
+#include "base/text/short_less.h"
 #include "model/record/excerpt.h"
 #include "model/record/record.h"
 #include "model/types/chunks/chunk_book.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "model/types/chunks/chunked_key.h"
-#include "model/types/stream.h"
+#include "model/types/structures/stream.h"
 
 namespace eddy::types {
 

@@ -8,13 +8,13 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
-#include "model/types/list_position.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
+#include "model/types/structures/list_position.h"
+#include "model/types/structures/number.h"
 #include "model/types/whole.h"
 
 namespace eddy::types {

@@ -6,13 +6,13 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
-#include "model/types/stream.h"
+#include "model/types/structures/number.h"
+#include "model/types/structures/stream.h"
 
 namespace eddy::types {
 

@@ -3,11 +3,11 @@
 #include <ranges>
 #include <utility>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
-#include "model/types/number.h"
 #include "model/types/reach.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

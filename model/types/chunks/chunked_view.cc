@@ -13,7 +13,7 @@
 #include "base/hash_index.h"
 #include "base/inline_vector.h"
 #include "base/random.h"
-#include "base/short_less.h"
+#include "base/text/short_less.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/reach.h"

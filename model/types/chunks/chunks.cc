@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/limits.h"
-#include "model/types/list_position.h"
+#include "model/types/structures/list_position.h"
 
 namespace eddy::types {
 

@@ -1,5 +1,6 @@
 // Where the elements of a large collection lie. A key is one record until that has as many elements
-// as it may have; what comes then goes to chunks, records of their own beside it (storage/key.h):
+// as it may have; what comes then goes to chunks, records of their own beside it
+// (storage/records/key.h):
 //
 //   elements of hashes   the first bits of their hash name a chunk on each level: one of 2^9, then
 //   and sets             of 2^13. A new one goes to the first level that has room for it
@@ -8,7 +9,8 @@
 //   pending entries      likewise, in a series of chunks for each group
 //   idle consumers       the hash of their group and name picks one of 64 chunks
 //
-// Sorted sets lie as sets do, and have their order in memory (model/types/score_order.h).
+// Sorted sets lie as sets do, and have their order in memory
+// (model/types/structures/score_order.h).
 //
 // An element never moves: whoever looks for one reads the key's own record and its chunk on each
 // level. So no record's context ever says anything about another one's elements, records are joined
@@ -27,8 +29,8 @@
 
 #include "base/ids.h"
 #include "base/limits.h"
-#include "model/record/causal_context.h"
-#include "model/types/stream_id.h"
+#include "model/types/structures/stream_id.h"
+#include "model/vector_clock/causal_context.h"
 
 namespace eddy::types {
 

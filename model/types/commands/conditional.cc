@@ -18,8 +18,8 @@
 #include <string>
 #include <string_view>
 
-#include "model/types/number.h"
 #include "model/types/run.h"
+#include "model/types/structures/number.h"
 #include "model/types/version.h"
 
 namespace eddy::types {

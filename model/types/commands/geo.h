@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
-#include "model/types/geohash.h"
 #include "model/types/run.h"
+#include "model/types/structures/geohash.h"
 
 namespace eddy::types {
 

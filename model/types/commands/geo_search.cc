@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 
 #include "model/types/commands/geo.h"
-#include "model/types/scores.h"
+#include "model/types/structures/scores.h"
 
 namespace eddy::types {
 

@@ -3,8 +3,8 @@
 #include <array>
 #include <string>
 
-#include "model/types/registers.h"
 #include "model/types/run.h"
+#include "model/types/structures/registers.h"
 
 namespace eddy::types {
 

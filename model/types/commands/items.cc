@@ -15,16 +15,16 @@
 //   EDDY.ROWLAST value    the same, also on a full disk; needs format 19
 //   EDDY.ROWRAISE value   stores it if it is greater than the key's, by its bytes
 //
-// keep the rows of a stream's shards (server/tables/stream_shard.h).
+// keep the rows of a stream's shards (server/api/dynamodb/streams/stream_shard.h).
 #include <array>
 #include <chrono>
 #include <utility>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/tables/attempt.h"
 #include "model/tables/item_edit.h"
-#include "model/types/number.h"
 #include "model/types/run.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::types {
 

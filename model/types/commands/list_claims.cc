@@ -1,7 +1,7 @@
 // The steps of an LMOVE between lists that have different leaders
-// (server/resp/commands/resp_list_move.cc). The element stays in its list while it is copied to the
-// other one. A claim keeps other moves from taking it meanwhile; every other command sees it as
-// usual.
+// (server/api/redis/commands/resp_list_move.cc). The element stays in its list while it is copied
+// to the other one. A claim keeps other moves from taking it meanwhile; every other command sees it
+// as usual.
 //
 //   EDDY.LCLAIM                 claims the first element without a claim: returns the claim and the
 //                               value, or nil

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "model/types/list_position.h"
 #include "model/types/run.h"
+#include "model/types/structures/list_position.h"
 
 namespace eddy::types {
 

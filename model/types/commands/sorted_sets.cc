@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "model/types/run.h"
-#include "model/types/scores.h"
+#include "model/types/structures/scores.h"
 
 namespace eddy::types {
 

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "model/types/stream_words.h"
+#include "model/types/structures/stream_words.h"
 
 namespace eddy::types {
 

@@ -3,7 +3,7 @@
 #include <array>
 #include <string>
 
-#include "model/types/stream_words.h"
+#include "model/types/structures/stream_words.h"
 
 namespace eddy::types {
 

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "base/words.h"
-#include "model/types/stream_words.h"
+#include "base/text/words.h"
+#include "model/types/structures/stream_words.h"
 
 namespace eddy::types {
 

@@ -10,9 +10,9 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "server/insight/doctor/doctor.h"
-#include "server/insight/liveness.h"
+#include "server/insight/verdict/liveness.h"
 
 namespace eddy::insight {
 

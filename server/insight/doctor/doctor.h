@@ -11,8 +11,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/status.h"
-#include "server/insight/bucket_rules.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/bucket_rules.h"
+#include "server/insight/verdict/health.h"
 
 namespace eddy::insight {
 

@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "server/insight/health.h"
+#include "server/insight/verdict/health.h"
 
 namespace eddy::insight {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/insight/backup_record.h"
+#include "server/insight/settings/backup_record.h"
 
 namespace eddy::insight {
 

@@ -10,14 +10,14 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "server/insight/cluster_verdict.h"
+#include "base/text/figures.h"
 #include "server/insight/doctor/doctor_regions.h"
-#include "server/insight/health.h"
-#include "server/insight/missing_trees.h"
-#include "server/insight/region_risks.h"
-#include "server/insight/restores.h"
+#include "server/insight/settings/restores.h"
 #include "server/insight/stream_health.h"
+#include "server/insight/verdict/cluster_verdict.h"
+#include "server/insight/verdict/health.h"
+#include "server/insight/verdict/missing_trees.h"
+#include "server/insight/verdict/region_risks.h"
 
 namespace eddy::insight {
 

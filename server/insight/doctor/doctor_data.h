@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "server/insight/bucket_rules.h"
 #include "server/insight/doctor/diagnosis.h"
+#include "server/insight/verdict/bucket_rules.h"
 
 namespace eddy::insight {
 

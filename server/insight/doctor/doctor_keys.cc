@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "server/insight/key_loads.h"
+#include "base/text/figures.h"
+#include "server/insight/keys/key_loads.h"
 
 namespace eddy::insight {
 

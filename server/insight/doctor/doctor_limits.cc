@@ -4,7 +4,7 @@
 
 #include <fmt/core.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 
 namespace eddy::insight {
 

@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "ring/machine.h"
 
 namespace eddy::insight {

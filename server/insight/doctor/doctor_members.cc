@@ -13,11 +13,11 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "ring/partition.h"
 #include "server/insight/doctor/doctor_outages.h"
 #include "server/insight/doctor/doctor_regions.h"
-#include "server/insight/upgrade.h"
+#include "server/insight/verdict/upgrade.h"
 #include "wire/hello.h"
 #include "wire/releases.h"
 

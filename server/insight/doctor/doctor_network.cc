@@ -13,7 +13,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "ring/machine.h"
 #include "ring/region.h"
 #include "server/insight/doctor/doctor_regions.h"

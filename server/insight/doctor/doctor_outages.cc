@@ -9,7 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "ring/machine.h"
-#include "server/insight/regions.h"
+#include "server/insight/verdict/regions.h"
 
 namespace eddy::insight {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "server/insight/doctor/doctor_outages.h"
-#include "server/insight/regions.h"
+#include "server/insight/verdict/regions.h"
 
 namespace eddy::insight {
 

@@ -7,8 +7,8 @@
 #include <rocksdb/write_batch.h>
 
 #include "base/check.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/rocks/wal/rocks_crc.h"
 #include "storage/rocks/wal/rocks_log_format.h"
 

@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "client/address.h"
 #include "model/types/reply.h"
 #include "tests/client/fake_node.h"

@@ -1,3 +1,4 @@
 eddy_test(record_test IN core_test
-  SOURCES causal_context_test.cc failures_test.cc interval_model_test.cc laws_test.cc record_test.cc seen_test.cc
+  SOURCES failures_test.cc laws_test.cc record_test.cc
+          seen_test.cc
   LINKS eddy_gossip eddy_lattice eddy_storage)

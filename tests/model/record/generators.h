@@ -14,8 +14,8 @@
 
 #include <fmt/core.h>
 
-#include "model/record/causal_context.h"
 #include "model/record/record.h"
+#include "model/vector_clock/causal_context.h"
 
 namespace eddy::lattice {
 

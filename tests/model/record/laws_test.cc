@@ -8,9 +8,9 @@
 #include <rapidcheck/gtest.h>
 
 #include "gossip/member.h"
-#include "model/record/causal_context.h"
 #include "model/record/lattice.h"
 #include "model/record/record.h"
+#include "model/vector_clock/causal_context.h"
 #include "tests/gossip/members.h"
 #include "tests/model/record/generators.h"
 

@@ -9,19 +9,19 @@
 #include <gtest/gtest.h>
 
 #include "base/ordered_bucket.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/tables/attempt.h"
 #include "model/tables/item_command.h"
 #include "model/tables/item_events.h"
 #include "model/tables/receipts.h"
 #include "model/tables/stored_item.h"
 #include "model/types/reply.h"
-#include "storage/apply.h"
-#include "storage/event_marks.h"
-#include "storage/key.h"
-#include "storage/lifetime.h"
-#include "storage/record_codec.h"
-#include "storage/voted/outcomes.h"
+#include "storage/features/event_marks.h"
+#include "storage/features/voted/outcomes.h"
+#include "storage/records/apply.h"
+#include "storage/records/key.h"
+#include "storage/records/lifetime.h"
+#include "storage/records/record_codec.h"
 #include "tests/model/tables/notation.h"
 
 namespace eddy::tables {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 
 namespace eddy::types {
 namespace {

@@ -9,14 +9,14 @@
 
 #include <gtest/gtest.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/overlay.h"
 #include "model/types/reply.h"
-#include "storage/lifetime.h"
-#include "storage/record_codec.h"
+#include "storage/records/lifetime.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::types {
 namespace {

@@ -1,5 +1,5 @@
 // Compares the verdict on each bucket with what its requests do on real nodes.
-#include "server/insight/cluster_verdict.h"
+#include "server/insight/verdict/cluster_verdict.h"
 
 #include <algorithm>
 #include <chrono>
@@ -16,7 +16,7 @@
 #include "ring/machine.h"
 #include "ring/planner.h"
 #include "server/admin/bucket_rules.h"
-#include "server/admin/region_checks.h"
+#include "server/admin/changes/region_checks.h"
 #include "tests/server/verdict/node_network.h"
 
 namespace eddy::server {

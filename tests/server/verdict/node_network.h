@@ -12,7 +12,7 @@
 
 #include "node/node.h"
 #include "ring/layout.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/health.h"
 #include "storage/memory_engine.h"
 
 namespace eddy::server {

@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 #include "ring/planner.h"
-#include "server/admin/new_losses.h"
+#include "server/admin/changes/new_losses.h"
 
 namespace eddy::server {
 namespace {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "ring/planner.h"
-#include "server/admin/new_losses.h"
+#include "server/admin/changes/new_losses.h"
 
 namespace eddy::server {
 namespace {

@@ -4,13 +4,13 @@
 #include <string_view>
 #include <utility>
 
-#include "node/bucket.h"
-#include "node/commands/transactions/transaction_pause.h"
+#include "node/features/commands/transactions/transaction_pause.h"
+#include "node/routing/bucket.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/transaction_buckets.h"
-#include "storage/voted/intent.h"
-#include "storage/voted/voted.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/features/voted/intent.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/key.h"
 
 namespace eddy::sim {
 

@@ -1,7 +1,7 @@
 // Backups that are taken while transactions run (tests/simulator/checkers/transaction_judge.h), as
-// eddyctl takes them (tools/backup/backup_pause.h): all nodes pause transactions; each takes its
-// checkpoint at another time. If no node reports a transaction meanwhile, a restore must find each
-// transaction in all the keys that it writes, or in none.
+// eddyctl takes them (tools/backup/create/backup_pause.h): all nodes pause transactions; each takes
+// its checkpoint at another time. If no node reports a transaction meanwhile, a restore must find
+// each transaction in all the keys that it writes, or in none.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 #include "base/random.h"
 #include "tests/simulator/checkers/transaction_judge.h"
-#include "tests/simulator/sim_node.h"
+#include "tests/simulator/node/sim_node.h"
 
 namespace eddy::sim {
 

@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "base/numbered_value.h"
-#include "node/bucket.h"
 #include "node/cluster/cluster_clock.h"
-#include "storage/record_codec.h"
+#include "node/routing/bucket.h"
+#include "storage/records/record_codec.h"
 #include "wire/context_token.h"
 
 namespace eddy::sim {

@@ -47,7 +47,7 @@
 //                                of those that its key's owners run on.
 //   One request, one dot.        Unless its attempts went to different processes.
 //
-// Besides, no node keeps more of anything than its bound says (tests/simulator/sim_node.cc).
+// Besides, no node keeps more of anything than its bound says (tests/simulator/node/sim_node.cc).
 //
 // When faults have stopped, reading every key with r = n makes these hold for every write that was
 // acknowledged and kept at least one of its disks.
@@ -65,10 +65,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "model/record/causal_context.h"
+#include "model/vector_clock/causal_context.h"
 #include "ring/layout.h"
+#include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/plan.h"
-#include "tests/simulator/sim_node.h"
 #include "tests/simulator/world.h"
 #include "wire/client_message.h"
 

@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "base/numbered_value.h"
-#include "node/bucket.h"
-#include "storage/record_codec.h"
+#include "node/routing/bucket.h"
+#include "storage/records/record_codec.h"
 #include "tests/simulator/checkers/checker.h"
 
 namespace eddy::sim {

@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/world.h"
 

@@ -6,15 +6,15 @@
 
 #include <fmt/core.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/command.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
-#include "tests/simulator/redis_protocol.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "tests/simulator/redis/redis_protocol.h"
 
 namespace eddy::sim {
 

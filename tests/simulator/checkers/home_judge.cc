@@ -5,9 +5,9 @@
 
 #include <fmt/core.h>
 
-#include "model/types/number.h"
 #include "model/types/reply.h"
-#include "tests/simulator/region_plan.h"
+#include "model/types/structures/number.h"
+#include "tests/simulator/regions/region_plan.h"
 
 namespace eddy::sim {
 

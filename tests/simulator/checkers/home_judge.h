@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/simulator/region_clients.h"
+#include "tests/simulator/regions/region_clients.h"
 
 namespace eddy::sim {
 

@@ -4,10 +4,10 @@
 
 #include <fmt/core.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/reply.h"
 #include "ring/token.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::sim {
 

@@ -2,7 +2,7 @@
 // node. Another asks the key's first owner for something that changes nothing, so that the key is
 // being read meanwhile. A third sends SETNX there the moment that the write is acknowledged.
 // Without stand-ins it must find the key taken, whichever read serves it
-// (node/commands/edit_queue.h).
+// (node/features/commands/edit_queue.h).
 #pragma once
 
 #include <cstdint>

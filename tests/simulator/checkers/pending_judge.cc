@@ -4,7 +4,7 @@
 
 #include "model/types/command.h"
 #include "model/types/reply.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::sim {
 

@@ -6,13 +6,13 @@
 
 #include <fmt/core.h>
 
-#include "base/words.h"
-#include "model/types/number.h"
+#include "base/text/words.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 #include "ring/token.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "tests/simulator/checkers/register_judge.h"
-#include "tests/simulator/region_plan.h"
+#include "tests/simulator/regions/region_plan.h"
 
 namespace eddy::sim {
 

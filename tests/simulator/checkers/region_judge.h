@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/simulator/sim_node.h"
+#include "tests/simulator/node/sim_node.h"
 
 namespace eddy::sim {
 

@@ -5,13 +5,13 @@
 
 #include <fmt/core.h>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/command.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::sim {
 

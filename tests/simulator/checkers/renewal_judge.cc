@@ -6,7 +6,7 @@
 #include <fmt/core.h>
 
 #include "model/types/reply.h"
-#include "tests/simulator/region_plan.h"
+#include "tests/simulator/regions/region_plan.h"
 
 namespace eddy::sim {
 

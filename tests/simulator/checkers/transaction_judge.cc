@@ -9,14 +9,14 @@
 #include <fmt/core.h>
 
 #include "model/types/command.h"
-#include "model/types/number.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
-#include "storage/voted/voted.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "tests/simulator/checkers/register_judge.h"
-#include "tests/simulator/redis_protocol.h"
+#include "tests/simulator/redis/redis_protocol.h"
 
 namespace eddy::sim {
 

@@ -6,7 +6,7 @@
 #include <fmt/core.h>
 
 #include "node/node.h"
-#include "tests/simulator/rules.h"
+#include "tests/simulator/redis/rules.h"
 
 namespace eddy::sim {
 

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "server/config/cluster_buckets.h"
-#include "server/insight/cluster_verdict.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "tests/simulator/operator/sim_admin.h"
 
 namespace eddy::sim {

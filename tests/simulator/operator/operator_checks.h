@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "server/insight/bucket_health.h"
+#include "server/insight/verdict/bucket_health.h"
 #include "tests/simulator/operator/operated_cluster.h"
 
 namespace eddy::sim {

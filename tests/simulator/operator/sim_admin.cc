@@ -6,7 +6,7 @@
 #include "server/admin/admin.h"
 #include "server/admin/admin_process.h"
 #include "server/admin/bucket_rules.h"
-#include "server/admin/new_losses.h"
+#include "server/admin/changes/new_losses.h"
 #include "server/config/cluster_buckets.h"
 
 namespace eddy::sim {

@@ -5,11 +5,11 @@
 #include "base/random.h"
 #include "node/cluster/cluster.h"
 #include "node/node.h"
-#include "server/admin/change_gate.h"
-#include "server/admin/loss_marker.h"
+#include "server/admin/changes/change_gate.h"
+#include "server/admin/changes/loss_marker.h"
 #include "server/config/config.h"
 #include "storage/engine.h"
-#include "tests/simulator/planted_bug.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "wire/admin.h"
 
 namespace eddy::sim {

@@ -9,8 +9,8 @@
 #include "model/types/contents.h"
 #include "model/types/reply.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "tests/simulator/redis_protocol.h"
+#include "storage/records/key.h"
+#include "tests/simulator/redis/redis_protocol.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 
 namespace eddy::sim {

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "storage/record_codec.h"
-#include "storage/transaction_buckets.h"
-#include "storage/undo/undo_page.h"
-#include "storage/voted/voted.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/features/undo/undo_page.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::sim {
 

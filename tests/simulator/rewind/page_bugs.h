@@ -2,7 +2,7 @@
 #pragma once
 
 #include "storage/memory_engine.h"
-#include "tests/simulator/planted_bug.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/rewind/row_history.h"
 
 namespace eddy::sim {

@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "ring/coverage.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tools/backup/backup_reader.h"
 

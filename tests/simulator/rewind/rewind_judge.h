@@ -19,9 +19,9 @@
 
 #include "base/random.h"
 #include "tests/simulator/checkers/transaction_judge.h"
+#include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/rewind/ledger.h"
 #include "tests/simulator/rewind/sim_undo.h"
-#include "tests/simulator/sim_node.h"
 
 namespace eddy::sim {
 

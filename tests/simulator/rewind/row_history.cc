@@ -4,12 +4,12 @@
 #include <variant>
 
 #include "base/check.h"
-#include "storage/apply.h"
-#include "storage/chunk_summaries.h"
-#include "storage/hint_key.h"
+#include "storage/features/chunk_summaries.h"
+#include "storage/hints/hint_key.h"
 #include "storage/identity.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/apply.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::sim {
 

@@ -6,8 +6,8 @@
 
 #include "base/check.h"
 #include "base/ordered_bucket.h"
-#include "storage/transaction_buckets.h"
-#include "storage/undo/rewound_engine.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/features/undo/rewound_engine.h"
 #include "tests/simulator/checkers/register_judge.h"
 #include "tests/simulator/rewind/page_bugs.h"
 #include "tests/simulator/rewind/rewind_plan.h"

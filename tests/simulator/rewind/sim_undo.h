@@ -17,7 +17,7 @@
 #include "base/time.h"
 #include "storage/memory_engine.h"
 #include "storage/turns.h"
-#include "tests/simulator/planted_bug.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/rewind/row_history.h"
 
 namespace eddy::sim {

@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "server/insight/table_definition.h"
+#include "server/insight/settings/table_definition.h"
 
 namespace eddy::sim {
 

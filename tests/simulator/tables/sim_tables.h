@@ -13,9 +13,9 @@
 #include "base/random.h"
 #include "node/cluster/cluster.h"
 #include "node/node.h"
-#include "server/front.h"
-#include "server/tables/table_service.h"
-#include "tests/simulator/planted_bug.h"
+#include "server/api/dynamodb/tables/table_service.h"
+#include "server/api/front.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/tables/stream_bugs.h"
 
 namespace eddy::sim {

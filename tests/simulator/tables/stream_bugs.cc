@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "base/ordered_bucket.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/tables/stream_batch.h"
 #include "model/types/reply.h"
 #include "ring/token.h"
-#include "server/tables/item_requests.h"
+#include "server/api/dynamodb/tables/item_requests.h"
 #include "storage/fetch.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::sim {
 

@@ -1,5 +1,6 @@
-// The injected bugs of streams (tests/simulator/planted_bug.h), at one process: in the requests
-// that server/tables/ makes of its node, and in what it learns of its store's marks.
+// The injected bugs of streams (tests/simulator/bugs/planted_bug.h), at one process: in the
+// requests that server/api/dynamodb/tables/ makes of its node, and in what it learns of its store's
+// marks.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +8,10 @@
 #include <string_view>
 
 #include "model/tables/item_command.h"
-#include "server/front.h"
+#include "server/api/front.h"
 #include "storage/engine.h"
-#include "storage/event_marks.h"
-#include "tests/simulator/planted_bug.h"
+#include "storage/features/event_marks.h"
+#include "tests/simulator/bugs/planted_bug.h"
 
 namespace eddy::sim {
 

@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "server/tables/stream_shard.h"
+#include "server/api/dynamodb/streams/stream_shard.h"
 #include "tests/simulator/tables/stream_history.h"
 
 namespace eddy::sim {

@@ -5,14 +5,14 @@
 #include <variant>
 
 #include "base/ordered_bucket.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/tables/attempt.h"
 #include "model/types/key_steps.h"
 #include "model/types/reply.h"
-#include "node/requests/item_list.h"
-#include "server/tables/item_requests.h"
-#include "storage/record_codec.h"
-#include "storage/voted/voted.h"
+#include "node/features/listing/item_list.h"
+#include "server/api/dynamodb/tables/item_requests.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/record_codec.h"
 #include "tests/simulator/tables/table_items.h"
 
 namespace eddy::sim {

@@ -1,5 +1,5 @@
-// The injected bugs of tables (tests/simulator/planted_bug.h), at one process: in the requests that
-// server/tables/ makes of its node, in their replies, and in what replicas list.
+// The injected bugs of tables (tests/simulator/bugs/planted_bug.h), at one process: in the requests
+// that server/api/dynamodb/tables/ makes of its node, in their replies, and in what replicas list.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "model/tables/item_command.h"
-#include "server/front.h"
+#include "server/api/front.h"
 #include "storage/verb.h"
-#include "tests/simulator/planted_bug.h"
+#include "tests/simulator/bugs/planted_bug.h"
 #include "wire/peer_message.h"
 
 namespace eddy::sim {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/simulator/sim_node.h"
+#include "tests/simulator/node/sim_node.h"
 #include "tests/simulator/tables/sim_tables.h"
 #include "tests/simulator/world.h"
 

@@ -8,8 +8,8 @@
 #include <fmt/core.h>
 
 #include "base/ordered_bucket.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::sim {
 

@@ -27,8 +27,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "tests/simulator/availability/probe.h"
 #include "tests/simulator/plan.h"
-#include "tests/simulator/probe.h"
 #include "tests/simulator/tables/item_history.h"
 #include "tests/simulator/tables/stream_clients.h"
 #include "tests/simulator/tables/table_calls.h"

@@ -4,7 +4,7 @@
 #include <variant>
 
 #include "base/ordered_bucket.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::sim {
 

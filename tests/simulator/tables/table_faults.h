@@ -8,7 +8,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "server/front.h"
+#include "server/api/front.h"
 #include "storage/verb.h"
 
 namespace eddy::sim {

@@ -9,7 +9,7 @@
 
 #include "model/tables/item_key.h"
 #include "model/tables/item_write.h"
-#include "server/insight/table_definition.h"
+#include "server/insight/settings/table_definition.h"
 #include "tests/simulator/tables/item_history.h"
 
 namespace eddy::sim {
@@ -21,7 +21,7 @@ inline constexpr std::string_view kGlobalTable = "global";
 inline constexpr std::string_view kLogTable = "log";
 // It is created and deleted again and again.
 inline constexpr std::string_view kScratchTable = "scratch";
-// For tests/simulator/probe.h.
+// For tests/simulator/availability/probe.h.
 inline constexpr std::string_view kProbeTable = "probes";
 
 // Items are numbered in the order of their keys. Those of the last partition key are accounts,

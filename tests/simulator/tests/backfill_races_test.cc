@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/node_health.h"
+#include "node/health/node_health.h"
 #include "tests/simulator/tests/directed_table.h"
 
 namespace eddy::sim {

@@ -10,8 +10,8 @@
 
 #include "base/numbered_value.h"
 #include "ring/token.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "wire/context_token.h"
 
 namespace eddy::sim {

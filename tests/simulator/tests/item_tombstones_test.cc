@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/key.h"
-#include "storage/voted/outcomes.h"
+#include "storage/features/voted/outcomes.h"
+#include "storage/records/key.h"
 #include "tests/simulator/tests/directed_table.h"
 
 namespace eddy::sim {

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.h"
-#include "tests/simulator/scenario_run.h"
+#include "tests/simulator/scenario_runner/scenario_run.h"
 
 namespace eddy::sim {
 namespace {

@@ -1,4 +1,4 @@
-// The judge is judged: each bug of tests/simulator/planted_bug.h is found by some seed.
+// The judge is judged: each bug of tests/simulator/bugs/planted_bug.h is found by some seed.
 
 #include <algorithm>
 #include <chrono>
@@ -11,8 +11,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/simulator/bugs/mutants.h"
 #include "tests/simulator/cluster.h"
-#include "tests/simulator/mutants.h"
 
 namespace eddy::sim {
 namespace {

@@ -8,8 +8,8 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "tests/simulator/cluster.h"
 #include "tests/simulator/rewind/rewind_plan.h"
 #include "tests/simulator/rewind/sim_undo.h"

@@ -11,8 +11,8 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/simulator/scenario.h"
-#include "tests/simulator/scenario_run.h"
+#include "tests/simulator/scenario_runner/scenario.h"
+#include "tests/simulator/scenario_runner/scenario_run.h"
 
 namespace eddy::sim {
 namespace {

@@ -1,12 +1,12 @@
 // What a scenario says is what is done and checked; and what it says wrongly is told by its line.
-#include "tests/simulator/scenario.h"
+#include "tests/simulator/scenario_runner/scenario.h"
 
 #include <string>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/simulator/scenario_run.h"
+#include "tests/simulator/scenario_runner/scenario_run.h"
 
 namespace eddy::sim {
 namespace {

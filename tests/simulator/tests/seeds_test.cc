@@ -7,9 +7,9 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/simulator/availability_plan.h"
+#include "tests/simulator/availability/availability_plan.h"
 #include "tests/simulator/cluster.h"
-#include "tests/simulator/connection_plan.h"
+#include "tests/simulator/redis/connection_plan.h"
 #include "tests/simulator/tables/table_plan.h"
 
 namespace eddy::sim {

@@ -1,5 +1,5 @@
 // Which replies to pipelines have an order.
-#include "tests/simulator/checkers/sequence_history.h"
+#include "tests/simulator/checkers/redis/sequence_history.h"
 
 #include <gtest/gtest.h>
 

@@ -10,8 +10,8 @@
 #include <gtest/gtest.h>
 
 #include "base/ordered_bucket.h"
-#include "server/tables/stream_shard.h"
-#include "storage/key.h"
+#include "server/api/dynamodb/streams/stream_shard.h"
+#include "storage/records/key.h"
 #include "tests/simulator/tests/directed_table.h"
 
 namespace eddy::sim {

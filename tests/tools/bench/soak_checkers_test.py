@@ -8,10 +8,10 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tools", "bench"))
 
-from soak_clients import Lost, Refused  # noqa: E402
-from soak_costs import Phase, Usage, judge_growth, judge_idleness, usage_of  # noqa: E402
-from soak_database import Strings, outcome_of  # noqa: E402
-from soak_ledgers import Jobs, Outcome, Session, Versions  # noqa: E402
+from soak_parts.soak_clients import Lost, Refused  # noqa: E402
+from soak_parts.soak_costs import Phase, Usage, judge_growth, judge_idleness, usage_of  # noqa: E402
+from soak_parts.soak_database import Strings, outcome_of  # noqa: E402
+from soak_parts.soak_ledgers import Jobs, Outcome, Session, Versions  # noqa: E402
 
 
 class VersionsTest(unittest.TestCase):

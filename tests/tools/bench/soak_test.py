@@ -10,7 +10,7 @@ import unittest
 
 ROOT = os.environ["EDDY_ROOT"]
 sys.path.insert(0, os.path.join(ROOT, "tools", "bench"))
-from soak_records import Records
+from soak_parts.soak_records import Records
 
 
 def soak(*words):

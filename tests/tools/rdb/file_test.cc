@@ -11,11 +11,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/text.h"
-#include "base/words.h"
-#include "model/types/number.h"
-#include "model/types/registers.h"
-#include "model/types/stream.h"
+#include "base/text/text.h"
+#include "base/text/words.h"
+#include "model/types/structures/number.h"
+#include "model/types/structures/registers.h"
+#include "model/types/structures/stream.h"
 #include "tests/tools/rdb/writer.h"
 
 namespace eddy::rdb {

@@ -9,7 +9,7 @@
 #include <rapidcheck/gtest.h>
 
 #include "model/rdb/checksum.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 #include "tests/tools/rdb/writer.h"
 
 namespace eddy::rdb {

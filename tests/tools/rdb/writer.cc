@@ -4,7 +4,7 @@
 #include <map>
 
 #include "model/rdb/checksum.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::rdb {
 

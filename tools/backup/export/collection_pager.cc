@@ -8,10 +8,10 @@
 
 #include "base/hash.h"
 #include "base/random.h"
-#include "base/words.h"
-#include "model/types/number.h"
+#include "base/text/words.h"
 #include "model/types/reply.h"
-#include "model/types/stream.h"
+#include "model/types/structures/number.h"
+#include "model/types/structures/stream.h"
 
 namespace eddy::tools {
 

@@ -16,8 +16,8 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "tools/backup/bucket_settings.h"
-#include "tools/backup/byte_window.h"
 #include "tools/backup/export/json_lines.h"
+#include "tools/backup/restore/byte_window.h"
 #include "wire/client_message.h"
 
 namespace eddy::tools {

@@ -11,14 +11,14 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
 #include "tools/backup/export/load_commands.h"
 #include "tools/backup/export/shown_values.h"
-#include "tools/backup/record_parts.h"
-#include "tools/backup/returned_record.h"
+#include "tools/backup/restore/record_parts.h"
+#include "tools/backup/restore/returned_record.h"
 #include "wire/context_token.h"
 #include "wire/restore_request.h"
 

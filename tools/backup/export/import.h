@@ -3,8 +3,8 @@
 // and then a write with what the read has seen, so it replaces what is there, and importing the
 // same again changes nothing. Those with the same key are stored one after the other, in their
 // order. Values that say when they were written, and collections, come back as they were
-// (tools/backup/returned_record.h), for which a blind import reads, too; large collections are made
-// anew by commands (tools/backup/export/load_commands.h). What has expired is left
+// (tools/backup/restore/returned_record.h), for which a blind import reads, too; large collections
+// are made anew by commands (tools/backup/export/load_commands.h). What has expired is left
 // out, so that it never takes the place of anything. Knows no socket, file or clock: requests go
 // out through a function, and what failed is told to another. One thread.
 #pragma once
@@ -19,10 +19,10 @@
 
 #include "base/status.h"
 #include "tools/backup/bucket_settings.h"
-#include "tools/backup/byte_window.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/key_claims.h"
 #include "tools/backup/export/line_reader.h"
+#include "tools/backup/restore/byte_window.h"
 #include "wire/client_message.h"
 
 namespace eddy::tools {

@@ -8,13 +8,13 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
 #include "base/limits.h"
-#include "base/nearest.h"
-#include "base/text.h"
-#include "model/types/number.h"
-#include "server/insight/collection_json.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
+#include "base/text/text.h"
+#include "model/types/structures/number.h"
+#include "server/insight/keys/collection_json.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {

@@ -13,7 +13,7 @@
 #include "base/status.h"
 #include "client/client.h"
 #include "client/connection.h"
-#include "server/insight/key_walk.h"
+#include "server/insight/keys/key_walk.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/json_reader.h"
 #include "tools/ctl/command.h"

@@ -5,9 +5,9 @@
 #include <span>
 #include <string_view>
 
-#include "base/words.h"
+#include "base/text/words.h"
 #include "model/types/chunks/chunks.h"
-#include "model/types/number.h"
+#include "model/types/structures/number.h"
 
 namespace eddy::tools {
 

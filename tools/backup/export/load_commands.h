@@ -16,8 +16,8 @@ namespace eddy::tools {
 // Whether a collection is better made so. A stream comes whole, with its groups.
 bool IsMadeByCommands(const types::Collection& collection);
 
-// Each packed (base/words.h), for wire::EditAction. The first one replaces what there was. Requires
-// that it is no stream.
+// Each packed (base/text/words.h), for wire::EditAction. The first one replaces what there was.
+// Requires that it is no stream.
 std::vector<std::string> LoadCommands(const types::Collection& collection, WallTime expires_at);
 
 }  // namespace eddy::tools

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "model/types/collection.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::tools {
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "tools/backup/export/text_decoder.h"
 
 namespace eddy::tools {

@@ -12,8 +12,8 @@
 #include <openssl/evp.h>
 #include <pugixml.hpp>
 
-#include "base/base64.h"
 #include "base/check.h"
+#include "base/text/base64.h"
 #include "tools/backup/store/s3_signature.h"
 #include "tools/migrate/url.h"
 

@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 #include <pugixml.hpp>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "tools/backup/store/aws_login.h"
 #include "tools/backup/store/s3_client.h"
 #include "tools/backup/store/s3_object_lock.h"

@@ -14,7 +14,7 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/backup/store/encryption.h"
 
 namespace eddy::tools {

@@ -7,13 +7,13 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "node/cluster/cluster.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/identity.h"
 #include "storage/memory_engine.h"
-#include "storage/record_codec.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::bench {
 

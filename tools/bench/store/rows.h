@@ -7,7 +7,7 @@
 
 #include "base/hash.h"
 #include "base/random.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 
 namespace eddy::bench {
 

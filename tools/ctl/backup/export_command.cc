@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/backup/export/export.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/json_reader.h"

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/backup/restore.h"
+#include "tools/backup/restore/restore.h"
 #include "tools/ctl/backup/restore_recorder.h"
 
 namespace eddy::tools {

@@ -14,7 +14,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/backup/import_delete.h"
 #include "tools/ctl/backup/import_functions.h"

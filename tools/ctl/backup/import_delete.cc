@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/bucket_losses.h"

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "model/rdb/file.h"
 #include "tools/ctl/cluster_access.h"
 #include "tools/ctl/session.h"

@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/interrupt.h"
 

@@ -15,7 +15,7 @@
 #include "client/client.h"
 #include "tools/backup/export/import.h"
 #include "tools/backup/export/json_reader.h"
-#include "tools/backup/key_account.h"
+#include "tools/backup/restore/key_account.h"
 #include "tools/ctl/output.h"
 #include "tools/ctl/progress.h"
 #include "tools/migrate/source.h"

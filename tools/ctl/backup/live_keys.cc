@@ -5,9 +5,9 @@
 
 #include "base/database_properties.h"
 #include "base/ordered_bucket.h"
-#include "base/words.h"
+#include "base/text/words.h"
 #include "client/routing.h"
-#include "server/insight/key_walk.h"
+#include "server/insight/keys/key_walk.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/interrupt.h"

@@ -1,5 +1,5 @@
 // The cluster-wide settings during a restore: asks the cluster what it has, plans what to add
-// (tools/backup/restore_settings.h), and has the members decide that. One thread.
+// (tools/backup/restore/restore_settings.h), and has the members decide that. One thread.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

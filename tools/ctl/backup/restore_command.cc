@@ -10,10 +10,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/limits.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "storage/identity.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/admin_json.h"

@@ -7,7 +7,7 @@
 
 #include "base/ordered_bucket.h"
 #include "tools/backup/backup_location.h"
-#include "tools/backup/restore.h"
+#include "tools/backup/restore/restore.h"
 #include "tools/ctl/output.h"
 #include "tools/ctl/verb.h"
 

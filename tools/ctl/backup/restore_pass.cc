@@ -10,13 +10,13 @@
 
 #include <fmt/format.h>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "ring/token.h"
-#include "server/insight/hidden_names.h"
-#include "storage/key.h"
-#include "tools/backup/restored_item.h"
+#include "server/insight/keys/hidden_names.h"
+#include "storage/records/key.h"
+#include "tools/backup/restore/restored_item.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/tables/table_settings.h"
 

@@ -1,5 +1,5 @@
 // One pass of a restore over its source: chooses the records, and feeds them to
-// tools/backup/restore.h at the permitted rate. One thread.
+// tools/backup/restore/restore.h at the permitted rate. One thread.
 #pragma once
 
 #include <chrono>
@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "client/client.h"
-#include "tools/backup/record_queue.h"
-#include "tools/backup/restore.h"
+#include "tools/backup/restore/record_queue.h"
+#include "tools/backup/restore/restore.h"
 #include "tools/ctl/backup/held_keys.h"
 #include "tools/ctl/backup/live_keys.h"
 #include "tools/ctl/backup/restore_flags.h"

@@ -9,11 +9,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/database_properties.h"
-#include "base/figures.h"
 #include "base/hash.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
-#include "base/words.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
+#include "base/text/words.h"
 #include "ring/machine.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/backup/restore_records.h"

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/insight/lost_buckets.h"
-#include "server/insight/restores.h"
+#include "server/insight/settings/lost_buckets.h"
+#include "server/insight/settings/restores.h"
 #include "tools/ctl/backup/restore_cluster.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/backup/restore_source.h"

@@ -10,7 +10,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "server/insight/regions.h"
+#include "server/insight/verdict/regions.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/interrupt.h"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/insight/restores.h"
+#include "server/insight/settings/restores.h"
 #include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/cluster_terms.h"
 

@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/text.h"
-#include "server/insight/table_definition.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
+#include "server/insight/settings/table_definition.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"

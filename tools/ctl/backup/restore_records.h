@@ -1,4 +1,5 @@
-// Reads and changes the cluster's record of unfinished restores (server/insight/restores.h).
+// Reads and changes the cluster's record of unfinished restores
+// (server/insight/settings/restores.h).
 // Any thread.
 #pragma once
 
@@ -9,8 +10,8 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
-#include "server/insight/restores.h"
-#include "tools/backup/restore_settings.h"
+#include "server/insight/settings/restores.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

@@ -10,10 +10,10 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
-#include "server/insight/cluster_verdict.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/interrupt.h"
 

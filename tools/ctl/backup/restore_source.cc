@@ -10,17 +10,17 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "ring/machine.h"
 #include "storage/identity.h"
-#include "storage/key.h"
+#include "storage/records/key.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/wal/rocks_log_check.h"
-#include "tools/backup/backup_check.h"
-#include "tools/backup/backup_coverage.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/create/backup_check.h"
+#include "tools/backup/create/backup_coverage.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/data/lost_bucket_calls.h"

@@ -13,7 +13,7 @@
 #include "tools/backup/backup_place.h"
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/copied_directories.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/backup/restore_time.h"
 #include "tools/ctl/command.h"

@@ -7,13 +7,13 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "storage/key.h"
-#include "storage/log/log_row.h"
+#include "base/text/figures.h"
+#include "storage/features/log/log_row.h"
+#include "storage/features/transaction_buckets.h"
+#include "storage/records/key.h"
 #include "storage/rocks/rocks_engine.h"
-#include "storage/transaction_buckets.h"
-#include "tools/backup/rewound_nodes.h"
+#include "tools/backup/restore/rewound_nodes.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/command_again.h"
 #include "tools/ctl/data/lost_bucket_calls.h"

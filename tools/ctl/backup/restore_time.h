@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/status.h"
-#include "storage/undo/rewound_engine.h"
+#include "storage/features/undo/rewound_engine.h"
 #include "tools/backup/backup_reader.h"
 #include "tools/backup/covered_times.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/backup/work_folder.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/progress.h"

@@ -5,9 +5,9 @@
 
 #include <fmt/core.h>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "server/insight/cluster_verdict.h"
+#include "base/text/figures.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/tables/table_settings.h"

@@ -1,12 +1,13 @@
-// Which lost buckets a complete restore reopens (server/insight/lost_buckets.h). It reopens only
-// those that the backup covers, because the others would lack keys without anybody's consent. Pure.
+// Which lost buckets a complete restore reopens (server/insight/settings/lost_buckets.h). It
+// reopens only those that the backup covers, because the others would lack keys without anybody's
+// consent. Pure.
 #pragma once
 
 #include <string>
 #include <vector>
 
-#include "tools/backup/restore.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore.h"
+#include "tools/backup/restore/restore_settings.h"
 
 namespace eddy::tools {
 

@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "server/insight/cluster_verdict.h"
+#include "base/text/figures.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/data/occupied_buckets.h"

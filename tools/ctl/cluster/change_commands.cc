@@ -14,9 +14,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "ring/member.h"
-#include "server/insight/liveness.h"
+#include "server/insight/verdict/liveness.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/accept_loss.h"
 #include "tools/ctl/cluster/layout_plan.h"

@@ -11,10 +11,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/nearest.h"
-#include "base/table.h"
-#include "server/insight/setting_names.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
+#include "base/text/table.h"
+#include "server/insight/settings/setting_names.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/neighbour.h"
 #include "tools/ctl/command.h"

@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "ring/machine.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/health.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"

@@ -13,8 +13,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"

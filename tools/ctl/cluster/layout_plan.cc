@@ -13,9 +13,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
+#include "base/text/text.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/free_space.h"
 #include "tools/ctl/cluster/member_calls.h"

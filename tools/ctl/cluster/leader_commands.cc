@@ -10,10 +10,10 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/table.h"
-#include "base/text.h"
+#include "base/text/table.h"
+#include "base/text/text.h"
 #include "ring/machine.h"
-#include "server/insight/leaders.h"
+#include "server/insight/settings/leaders.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"

@@ -11,12 +11,12 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
-#include "server/insight/cluster_verdict.h"
-#include "server/insight/liveness.h"
-#include "server/insight/region_risks.h"
-#include "server/insight/regions.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
+#include "server/insight/verdict/cluster_verdict.h"
+#include "server/insight/verdict/liveness.h"
+#include "server/insight/verdict/region_risks.h"
+#include "server/insight/verdict/regions.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/accept_loss.h"
 #include "tools/ctl/cluster/change_commands.h"
@@ -141,7 +141,7 @@ ImmediateChange RegionChange(const RegionOptions& options, std::string_view kind
           .wait = options.wait};
 }
 
-// The steps of a rename are in server/admin/region_rename.h.
+// The steps of a rename are in server/admin/changes/region_rename.h.
 SettingSeen AskRename(const GlobalOptions& global) {
   const auto settings = AskSettings(global);
   return settings ? FindSetting(*settings, std::string(insight::kRenamedRegionSetting))

@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "ring/token.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/free_space.h"

@@ -8,7 +8,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/table.h"
+#include "base/text/table.h"
 #include "client/routing.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/cluster/member_calls.h"

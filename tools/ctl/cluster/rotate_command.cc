@@ -22,7 +22,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "tools/ctl/command.h"
 #include "wire/tls/issue.h"
 

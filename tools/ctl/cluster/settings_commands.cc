@@ -8,8 +8,8 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"

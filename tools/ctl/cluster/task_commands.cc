@@ -11,7 +11,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/table.h"
+#include "base/text/table.h"
 #include "server/insight/tasks.h"
 #include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/command.h"

@@ -11,8 +11,8 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/table.h"
-#include "server/insight/upgrade.h"
+#include "base/text/table.h"
+#include "server/insight/verdict/upgrade.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"

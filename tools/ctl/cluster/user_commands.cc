@@ -11,8 +11,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "server/auth/acl/hashed/password.h"
 #include "server/auth/acl/hashed/typed_rules.h"
 #include "server/auth/acl/user.h"

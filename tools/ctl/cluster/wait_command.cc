@@ -12,7 +12,7 @@
 
 #include "client/routing.h"
 #include "ring/machine.h"
-#include "server/insight/safe_stop.h"
+#include "server/insight/verdict/safe_stop.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/hint_commands.h"
 #include "tools/ctl/command.h"

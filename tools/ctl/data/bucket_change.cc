@@ -14,8 +14,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/database_properties.h"
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
+#include "base/text/figures.h"
 #include "ring/region.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/compact_command.h"

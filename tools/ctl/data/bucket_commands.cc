@@ -12,9 +12,9 @@
 #include <nlohmann/json.hpp>
 
 #include "base/database_properties.h"
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/command.h"

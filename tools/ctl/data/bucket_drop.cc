@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/confirm.h"

@@ -10,12 +10,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/table.h"
-#include "base/text.h"
-#include "server/insight/cluster_verdict.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
+#include "base/text/text.h"
+#include "server/insight/verdict/cluster_verdict.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_properties.h"

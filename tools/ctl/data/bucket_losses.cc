@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "base/database_properties.h"
-#include "base/figures.h"
-#include "base/size_text.h"
+#include "base/text/figures.h"
+#include "base/text/size_text.h"
 
 namespace eddy::tools {
 

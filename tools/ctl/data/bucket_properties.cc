@@ -5,12 +5,12 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
-#include "base/nearest.h"
-#include "base/size_text.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
+#include "base/text/size_text.h"
+#include "base/text/text.h"
 #include "tools/backup/export/json_lines.h"
-#include "tools/backup/restore_settings.h"
+#include "tools/backup/restore/restore_settings.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/each_member.h"

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/insight/liveness.h"
+#include "server/insight/verdict/liveness.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/session.h"
 

@@ -4,9 +4,9 @@
 #include <optional>
 #include <vector>
 
-#include "server/insight/bucket_health.h"
-#include "server/insight/bucket_rules.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/bucket_health.h"
+#include "server/insight/verdict/bucket_rules.h"
+#include "server/insight/verdict/health.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

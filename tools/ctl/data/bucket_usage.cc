@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
+#include "base/text/base64.h"
 #include "ring/region.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"

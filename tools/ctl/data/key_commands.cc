@@ -15,14 +15,14 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/limits.h"
-#include "base/words.h"
+#include "base/text/figures.h"
+#include "base/text/words.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
-#include "server/insight/collection_json.h"
-#include "server/insight/key_version.h"
-#include "storage/record_codec.h"
+#include "server/insight/keys/collection_json.h"
+#include "server/insight/keys/key_version.h"
+#include "storage/records/record_codec.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/shown_values.h"
 #include "tools/ctl/cluster_terms.h"

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/text.h"
+#include "base/text/figures.h"
+#include "base/text/text.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/command.h"

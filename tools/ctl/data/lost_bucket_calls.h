@@ -1,4 +1,4 @@
-// Reading and reopening the buckets that have lost data (server/insight/lost_buckets.h).
+// Reading and reopening the buckets that have lost data (server/insight/settings/lost_buckets.h).
 #pragma once
 
 #include <map>
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/insight/lost_buckets.h"
+#include "server/insight/settings/lost_buckets.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

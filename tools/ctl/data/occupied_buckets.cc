@@ -13,8 +13,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
 #include "tools/backup/export/key_source.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/session.h"

@@ -5,9 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
-#include "server/insight/liveness.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
+#include "server/insight/verdict/liveness.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/session.h"

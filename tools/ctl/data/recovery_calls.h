@@ -7,7 +7,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/status.h"
-#include "server/insight/health.h"
+#include "server/insight/verdict/health.h"
 #include "tools/ctl/command.h"
 #include "wire/hello.h"
 

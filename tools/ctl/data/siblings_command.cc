@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
-#include "base/table.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"

@@ -10,8 +10,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
-#include "server/insight/transaction_json.h"
+#include "base/text/text.h"
+#include "server/insight/keys/transaction_json.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"

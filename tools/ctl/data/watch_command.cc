@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/text.h"
+#include "base/text/text.h"
 #include "client/follower.h"
-#include "server/insight/collection_json.h"
+#include "server/insight/keys/collection_json.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/shown_values.h"
 #include "tools/ctl/cluster_terms.h"

@@ -18,9 +18,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/limits.h"
-#include "base/nearest.h"
+#include "base/text/figures.h"
+#include "base/text/nearest.h"
 #include "tools/ctl/cluster_access.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/interrupt.h"

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/check.h"
-#include "base/text.h"
+#include "base/text/text.h"
 
 namespace eddy::tools {
 

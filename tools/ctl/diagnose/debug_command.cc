@@ -15,7 +15,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
+#include "base/text/figures.h"
 #include "base/version.h"
 #include "tools/backup/backup_place.h"
 #include "tools/ctl/admin_json.h"

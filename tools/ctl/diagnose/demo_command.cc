@@ -14,8 +14,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/figures.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "tools/chaos/chaos_cluster.h"
 #include "tools/chaos/chaos_processes.h"
 #include "tools/ctl/cluster/neighbour.h"

@@ -14,11 +14,11 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
 #include "client/routing.h"
-#include "server/insight/explain.h"
-#include "server/insight/key_verdict.h"
+#include "server/insight/keys/explain.h"
+#include "server/insight/keys/key_verdict.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/staleness_calls.h"

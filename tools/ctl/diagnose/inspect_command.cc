@@ -9,17 +9,17 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/limits.h"
-#include "base/table.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "ring/layout_history.h"
 #include "ring/token.h"
-#include "server/insight/hidden_names.h"
+#include "server/insight/keys/hidden_names.h"
 #include "storage/damage.h"
 #include "storage/identity.h"
 #include "storage/inspection.h"
-#include "storage/key.h"
-#include "storage/record_codec.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/wal/rocks_log_check.h"
 #include "tools/backup/export/json_lines.h"

@@ -11,10 +11,10 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
-#include "base/figures.h"
-#include "base/table.h"
-#include "server/insight/hidden_names.h"
+#include "base/text/base64.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
+#include "server/insight/keys/hidden_names.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"

@@ -14,10 +14,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
-#include "base/table.h"
-#include "server/insight/health.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
 #include "server/insight/request_times.h"
+#include "server/insight/verdict/health.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/diagnose/top_keys.h"

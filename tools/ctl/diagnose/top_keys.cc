@@ -9,13 +9,13 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/figures.h"
 #include "base/ordered_bucket.h"
-#include "base/table.h"
-#include "base/words.h"
+#include "base/text/figures.h"
+#include "base/text/table.h"
+#include "base/text/words.h"
 #include "model/types/reply.h"
-#include "server/insight/hidden_names.h"
-#include "server/insight/key_loads.h"
+#include "server/insight/keys/hidden_names.h"
+#include "server/insight/keys/key_loads.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"

@@ -11,13 +11,13 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "base/base64.h"
 #include "base/hash.h"
 #include "base/ids.h"
-#include "base/table.h"
-#include "base/text.h"
+#include "base/text/base64.h"
+#include "base/text/table.h"
+#include "base/text/text.h"
 #include "client/client.h"
-#include "server/insight/trace.h"
+#include "server/insight/keys/trace.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/each_member.h"

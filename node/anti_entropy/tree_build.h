@@ -1,0 +1,82 @@
+// Makes the hash trees of this node's partitions known (storage/trees/tree_keeper.h): after a
+// start, when the store has forgotten them, and now and then anew, since what is only kept up can
+// drift. A partition whose scan fails is tried again later.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "node/anti_entropy/anti_entropy.h"
+#include "node/background/partition_scan.h"
+
+namespace eddy::node {
+
+class TreeBuild final : public ScanConsumer {
+ public:
+  // `again_after`: a tree of this age is built anew; zero: never. `known`: partitions whose trees
+  // the store has from an earlier life, nobody knows how old: they are built anew one after the
+  // other within that time, from the one that `first` picks on, so that a node which is started
+  // often gets to all of them.
+  TreeBuild(AntiEntropy& anti_entropy, unsigned partition_bits, Duration again_after,
+            std::vector<uint32_t> known, uint32_t first);
+
+  Rows rows() const override { return Rows::kDigests; }
+  std::optional<uint32_t> Due(MonotonicTime now) override;
+  std::optional<Verbs> Join(MonotonicTime now, uint32_t partition) override;
+  Verbs Feed(OpContext& context, std::vector<storage::ScannedRow> rows,
+             const std::string& next) override;
+  void End(OpContext& context, bool is_complete) override;
+
+  // From now on these partitions, ascending. Trees that are known stay so.
+  void Follow(MonotonicTime now, const std::vector<uint32_t>& partitions);
+
+  // And this one, until the next Follow.
+  void Want(MonotonicTime now, uint32_t partition);
+
+  // All of them as soon as may be. Trees that are known stay so meanwhile.
+  void BuildAnew(MonotonicTime now);
+
+  // The store said that it does not know this one.
+  void Forgotten(MonotonicTime now, uint32_t partition);
+
+  size_t known() const { return known_; }
+  // Of how many partitions the tree is wanted, and of how many of those it is not known.
+  size_t wanted() const;
+  size_t missing() const;
+  TreeProgress progress() const;
+  // nullopt: no tree is being built, or only one that is known.
+  std::optional<MonotonicTime> missing_build_began_at() const {
+    return building_ && !states_[*building_].known ? std::optional(began_at_) : std::nullopt;
+  }
+
+ private:
+  static constexpr Duration kPause = std::chrono::seconds(1);
+
+  struct State {
+    bool wanted = false;
+    bool known = false;
+    uint32_t failures = 0;  // of its builds, in a row
+    MonotonicTime due;
+  };
+
+  void Postpone(uint32_t partition, MonotonicTime due);
+
+  AntiEntropy& anti_entropy_;
+  const Duration again_after_;
+  std::vector<State> states_;  // by partition
+  std::set<std::pair<MonotonicTime, uint32_t>> queue_;
+  size_t known_ = 0;
+  // Known from an earlier life, in the order in which they are due; until the first step is asked
+  // for, since only then the time is known.
+  std::vector<uint32_t> old_;
+
+  std::optional<uint32_t> building_;
+  MonotonicTime began_at_;
+  uint64_t token_ = 0;        // that its scan has reached
+  bool for_nothing_ = false;  // it is to be built anew at once
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,168 @@
+// Brings what this node holds and should hold no longer to those who own it now, and lets it go
+// (Dynamo, section 4.9): records of partitions that the layout has taken away, and hints for a node
+// that has left or does not own their key any more. A record goes only when every owner of its key
+// has said, durably, that it holds all of it; so a crash of either side at any moment repeats work
+// and loses nothing. The rows are in the store; what is here is only where to look.
+//
+//   nothing moves ── scan a page of a partition that is not ours ── ask its owners for it
+//        ▲                    ▲                                       │
+//        │                    ├── the page is through ◀── remove it ◀─┼ a row that all hold as is
+//        │                    │                               ▲       └ each other: ask its owners
+//        │                    │                               │         │ one lacks some of it:
+//        │                    │                               │         │ send it, wait for durable
+//        └── after a pause, ──┘                               └─────────┴ all hold it
+//            if all rows failed
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/hash.h"
+#include "node/anti_entropy/segment.h"
+#include "node/background/errand.h"
+#include "node/quorum/served_op.h"
+
+namespace eddy::node {
+
+// One row on its way. Whoever begins it says what follows from its end.
+class HandoverRow : public Errand {
+ public:
+  static constexpr Duration kRowMax = std::chrono::seconds(10);
+
+  struct Setting {
+    std::string key;
+    std::string record;
+    std::vector<PeerIndex> owners;     // at most kWalkMax of each live layout
+    std::optional<NodeId> hint_owner;  // it is a hint for this node
+    bool held = false;                 // all owners have said that they hold just this
+  };
+
+  // `topology`: that named the owners.
+  HandoverRow(Setting setting, const Topology& topology);
+
+  Progress Begin(OpContext& context);
+  Progress OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply reply) override;
+  Progress OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) override;
+  // The row is gone: kDone.
+  Progress OnStore(OpContext& context, storage::StoreResult result) override;
+  Progress OnPeerDown(OpContext& context, PeerIndex down) override;
+  Progress OnTick(OpContext& context) override;
+
+  // What is being removed must be known to be gone before copies of it may count.
+  bool GoesOn() const override { return removing_; }
+  void GivenUp(OpContext& context) override { context.budget.Return(bytes_); }
+  bool CarriesRecords() const override { return true; }
+
+ protected:
+  size_t bytes() const { return bytes_; }
+  // The topology is still the one that named the owners.
+  bool IsCurrent() const { return epoch_ == topology_.epoch(); }
+
+ private:
+  // Set: the row is a hint that its owners have to send to other regions.
+  wire::OutboxMark MarkForOwners(const OpContext& context) const;
+  Progress Held(OpContext& context, size_t owner);
+  Progress Remove(OpContext& context);
+
+  Setting setting_;
+  const Topology& topology_;
+  const uint64_t epoch_;
+  const Digest digest_;
+  const size_t bytes_;
+  PlaceMask asked_ = 0;    // by place in `owners`
+  PlaceMask holding_ = 0;  // likewise
+  // The owners have said yes, and the verb is on its way.
+  bool removing_ = false;
+  MonotonicTime give_up_at_;
+};
+
+class Handover final : public Activity {
+ public:
+  Handover(const Setting& setting, unsigned partition_bits)
+      : setting_(setting), partition_bits_(partition_bits) {}
+
+  void Start(OpContext& context) override;
+
+  // The topology has changed, or the process has started: every partition is to be looked at that
+  // this node does not own for each number of replicas.
+  void Follow(const std::vector<ReplicaCount>& counts);
+  // Whether the partition is not ours for some number of replicas.
+  bool MayBeForeign(uint32_t partition) const {
+    return partition < foreign_.size() && foreign_[partition];
+  }
+  // A record of such a partition was written here that is not ours.
+  void NoteForeign(uint32_t partition);
+  // A record with this key is about to be written here, as to an owner; and was. Both, since a scan
+  // between the two does not see it yet.
+  WrittenTo NoteWrite(const std::string& key);
+  void NoteWritten(WrittenTo to);
+
+  // The verb of the next scan; nullopt: nothing now. Requires that nothing moves.
+  std::optional<storage::StoreVerb> NextScan(OpContext& context);
+  void OnScanned(OpContext& context, storage::StoreResult result);
+
+  // How often something came that is not ours.
+  uint64_t noted() const { return notes_; }
+
+  // Partitions that may hold something of that, still to be looked through.
+  size_t left() const { return todo_.size() + (reading_ ? 1 : 0); }
+  // Records are being removed that might be ours again.
+  bool removing() const { return rows_ > 0; }
+  // Nothing is held any more that others should hold.
+  bool done() const { return todo_.empty() && !reading_ && rows_ == 0; }
+  // The node stops, and all errands with it.
+  void Stop() { rows_ = 0; }
+
+ private:
+  class OwnRow;
+  class Check;  // owners being asked what they hold of a page
+
+  // No more than an owner answers at once.
+  static constexpr uint32_t kPageRows = wire::kSegmentRowsMax;
+  static constexpr size_t kPageBytes = size_t{1} << 20;
+  static constexpr size_t kRowsMax = 256;  // under way
+  static constexpr Duration kCheckMax = std::chrono::seconds(5);
+  static constexpr Duration kPause = std::chrono::seconds(1);
+
+  struct Row {
+    std::string key;
+    std::string record;
+    Digest digest;
+    size_t holders = 0;  // owners that have said that they hold just this
+  };
+
+  // Asks the owners of the page that was scanned, if that is to be done.
+  void StartCheck(OpContext& context);
+  bool StartRow(OpContext& context);
+  // An owner's answer. True: that was the last, or there is no use in waiting for more.
+  bool OnOwnersPage(OpContext& context, PeerIndex from, const wire::SegmentReply& reply);
+  void RowEnded(OpContext& context, bool gone);
+
+  const Setting setting_;
+  const unsigned partition_bits_;
+  size_t rows_ = 0;            // under way, of whatever topology
+  std::vector<bool> foreign_;  // by partition: not ours for some number of replicas
+  std::set<uint32_t> todo_;    // partitions to be looked at
+  // The one that is, until all that was found in it has gone or failed. Whatever comes to it
+  // meanwhile puts it down to be looked at again.
+  std::optional<uint32_t> reading_;
+  bool scanning_ = false;
+  bool failed_ = false;      // something of it
+  bool progressed_ = false;  // a row of it is gone
+  std::string from_;         // where its next page begins
+  bool at_end_ = false;      // its last page was read
+  std::deque<Row> page_;
+  bool unchecked_ = false;  // its owners are still to be asked
+  Segment segment_;         // what they are asked for
+  std::vector<PeerIndex> owners_;
+  std::vector<PeerIndex> asked_;  // of them, still to answer
+  size_t in_flight_ = 0;
+  MonotonicTime not_before_;
+  uint64_t notes_ = 0;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,507 @@
+#include "node/features/commands/chunks/chunk_reader.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/check.h"
+#include "base/text/words.h"
+#include "model/types/command.h"
+#include "node/features/commands/chunks/large_command.h"
+#include "node/features/log/database_logs.h"
+#include "node/inbox.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "wire/restore_request.h"
+
+namespace eddy::node {
+
+namespace {
+
+// Chunks that one run reads side by side.
+constexpr size_t kChunksAtOnce = 1024;
+// Fewer of those that are to be emptied, since no limit on a run's bytes bounds them.
+constexpr size_t kClearedAtOnce = 256;
+// And for a run that pauses between its reads.
+constexpr size_t kSlicedAtOnce = 128;
+// A read that needs more chunks that lie close together gets them a page at a time.
+constexpr size_t kChunksByName = 8;
+// No element takes less in a record.
+constexpr size_t kElementBytesMin = 16;
+
+Coordination ChunkReadOf(const OpContext& context, const Run& run, const Run::Key& key) {
+  Coordination one = run.For(key);
+  // A collection may take longer than one request.
+  one.deadline = std::max(one.deadline, context.now.monotonic + context.options.deadline_default);
+  one.origin.since = context.now.monotonic;
+  // Nobody votes on chunks. The quorum of a linearizable bucket stays a strict majority.
+  one.one_order = false;
+  return one;
+}
+
+// Appends chunks that the run has not asked for, up to `most` reads. Not of a collection so large
+// that they would hardly be the ones that it needs next.
+void ReadAhead(const Run::Key& key, size_t most, std::vector<std::string>* reads) {
+  constexpr size_t kAheadBytesMax = size_t{4} << 20;
+  const LargeKey& large = *key.large;
+  if (large.book == nullptr || large.book->totals().bytes > kAheadBytesMax) return;
+  for (const auto& [chunk, contents] : large.book->chunks()) {
+    if (reads->size() >= most) return;
+    if (large.records.contains(chunk) || large.guessed.contains(chunk) ||
+        large.chunked->lacking().chunks.contains(chunk)) {
+      continue;
+    }
+    reads->push_back(storage::KeyOfChunk(key.key, chunk));
+  }
+}
+
+// The chunks of one level have about the same size.
+uint32_t ChunksInOrderSlice(const types::ChunkBook& book, const std::string& from,
+                            const types::ChunkLimits& limits) {
+  // Ordering so many members takes about as long as changing one.
+  constexpr size_t kOrderedPerChanged = 6;
+  const auto first = book.chunks().find(from);
+  if (limits.slice_elements == 0 || first == book.chunks().end()) return wire::kSegmentRowsMax;
+  const size_t chunks = kOrderedPerChanged * limits.slice_elements / (first->second.siblings + 1);
+  return static_cast<uint32_t>(std::clamp<size_t>(chunks, 1, wire::kSegmentRowsMax));
+}
+
+void OrderChunksOf(const ChunkPage& page, types::ChunkedKey* chunked) {
+  const std::string& next = chunked->lacking().to_order;
+  while (!next.empty() && (page.next.empty() || next < page.next)) {
+    const auto found = page.records.find(next);
+    chunked->Order(found == page.records.end() ? lattice::Record()
+                                               : *storage::DecodeRecord(*found->second));
+  }
+}
+
+// Takes their records out of the page. A chunk that is in no page does not exist.
+void AddLackingChunksOf(ChunkPage* page, LargeKey* large) {
+  types::ChunkedKey& chunked = *large->chunked;
+  const std::set<std::string>& lacking = chunked.lacking().chunks;
+  while (!lacking.empty() && (page->next.empty() || *lacking.begin() < page->next)) {
+    const std::string chunk = *lacking.begin();
+    const auto found = page->records.find(chunk);
+    std::string record = found == page->records.end() ? std::string() : *std::move(found->second);
+    // These would be decoded at once anyway.
+    if (types::IsOfList(chunk) || types::IsOfStream(chunk)) {
+      chunked.Add(chunk, lattice::Excerpt(*storage::DecodeRecord(record)));
+    } else {
+      const auto kept = large->paged.insert_or_assign(large->paged.end(), chunk, std::move(record));
+      chunked.Add(chunk, *storage::DecodeExcerpt(kept->second));
+    }
+  }
+}
+
+}  // namespace
+
+bool ChunkReader::IsLarge(const std::string& record, std::span<const EditQueue::Edit> edits) const {
+  return storage::HasChunks(record) || Outgrows(record, edits);
+}
+
+bool ChunkReader::Outgrows(std::string_view record, std::span<const EditQueue::Edit> edits) const {
+  const types::ChunkLimits& limits = node_.options.chunks;
+  size_t bytes = record.size();
+  for (const EditQueue::Edit& edit : edits) {
+    if ((edit.look && !edit.coordination.logged) || edit.tends) return true;
+    bytes += edit.words.size();
+  }
+  if (limits.elements == 0 || bytes < kElementBytesMin * limits.elements) return false;
+  const bool has_elements = storage::HasFields(record);
+  size_t elements = has_elements ? storage::SiblingsIn(record) : 0;
+  bool grows = false;
+  for (const EditQueue::Edit& edit : edits) {
+    if (edit.look) continue;
+    grows |= types::ChunkedKey::Grows(edit.words.unpacked().front());
+    elements += types::DotsFor(edit.words.unpacked());
+  }
+  return grows && (elements > limits.elements || (has_elements && record.size() > limits.bytes()));
+}
+
+std::optional<Error> ChunkReader::WhyTooFar(const types::ChunkedKey::Reached& reached) const {
+  const types::ChunkLimits& limits = node_.options.chunks;
+  // However large chunks are, one element can be moved from one collection to another.
+  constexpr size_t kChunksAlways = 2 * types::kChunkLevelsMax;
+  if (reached.bytes <= limits.reach_bytes || reached.chunks <= kChunksAlways) return std::nullopt;
+  return Error{
+      Code::kTooLarge,
+      fmt::format("nothing done: its elements are in {} MiB or more of a collection's chunks, and "
+                  "a node holds {} MiB for one command, transaction or script (an eighth of "
+                  "memory_limit, or 64 MiB): take fewer at a time, or raise the limit",
+                  reached.bytes >> 20, limits.reach_bytes >> 20)};
+}
+
+void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
+  auto root = storage::DecodeRecord(key->opened.record);
+  CHECK(root.has_value());
+  const bool is_new = key->large == nullptr;
+  if (is_new) key->large = std::make_unique<LargeKey>();
+  LargeKey& large = *key->large;
+  large.is_being_restored =
+      run.coordination().linearizable() && wire::IsBeingRestored(root->context(), context.now.wall);
+  const bool linearizable = run.coordination().one_order;
+  if (linearizable) {
+    auto log = storage::ChunkLog::TakeFrom(&*root);
+    CHECK(log.has_value());
+    large.log = *std::move(log);
+    large.version = storage::ChunksVersionIn(key->opened.record);
+  }
+  if (is_new && linearizable) {
+    large.book = indexes_.TakeVersion(key->key, large.version);
+  } else if (is_new && key->held) {
+    const std::string& bucket = run.coordination().bucket;
+    std::optional<ring::RegionId> region;
+    if (node_.topology.RunsInSeveralRegions(bucket, node_.buckets.Find(bucket)))
+      region = node_.topology.region();
+    // A clearing empties a key without a change of its chunks.
+    if (run.coordination().logged && root->siblings().empty()) indexes_.NoteEmpty(key->key);
+    large.book = indexes_.Take(key->key, *root, region, context.now.monotonic, &node_.random);
+  } else if (large.book != nullptr) {
+    large.book->TakeBack();
+  }
+  const BucketProperties& properties = node_.buckets.Find(run.coordination().bucket);
+  run.time = node_.logs.TimeFor(context, run.coordination());
+  types::EditTerms terms{.timestamp = context.clock.Tick(context.now.wall),
+                         .now = run.time,
+                         .ttl = properties.ttl,
+                         .random = node_.random.Next(),
+                         .last_writer_wins = properties.conflict == Conflict::kLastWriter,
+                         .writes_notes = !properties.one_order(),
+                         .allows_notes = true,
+                         .marks_removals = run.coordination().logged};
+  types::ChunkLimits limits = node_.options.chunks;
+  limits.linearizable = linearizable;
+  limits.chunks_consumers = true;
+  limits.all_pack_orders = node_.view.common_format >= storage::kFormatOfPackedOrders;
+  limits.trims_unread = node_.MayClear(run.coordination());
+  if (linearizable) AdaptToVotes(run, *key, &terms);
+  if (run.coordination().logged && run.coordination().new_round) {
+    terms.new_round = node_.logs.Of(run.coordination().bucket).NextLockNumber(context);
+  }
+  // A restore goes on sending chunks after a flush has deleted their key, and may never end.
+  const bool has_orphans = run.coordination().logged && root->siblings().empty() &&
+                           wire::RestoreLeaseEnd(root->context()).has_value();
+  types::ChunkedKey::PreparedDump dump;
+  if (large.chunked) dump = std::move(large.chunked->prepared_dump());
+  large.chunked.emplace(*std::move(root), large.book, limits, terms);
+  large.chunked->prepared_dump() = std::move(dump);
+  if (has_orphans) large.chunked->DiscardChunks();
+  large.guessed.clear();
+  large.guesses = true;
+  for (const auto& [chunk, record] : large.records) {
+    large.chunked->Add(chunk, *storage::DecodeExcerpt(record));
+  }
+  if (large.book != nullptr) large.book->Keep();
+  const auto tends = [](const Run::Request& request) { return request.edit.tends; };
+  if (!linearizable && std::ranges::any_of(run.requests, tends)) large.chunked->Suspect();
+}
+
+bool ChunkReader::Guess(Run::Key* key, const LocalReader& read_local, storage::Tier tier) const {
+  LargeKey& large = *key->large;
+  types::ChunkedKey& chunked = *large.chunked;
+  large.guesses &= !chunked.lacking().count && chunked.lacking().to_order.empty() &&
+                   !chunked.lacking().chunks.empty() && !chunked.is_sliced() &&
+                   !WhyTooFar(chunked.reached());
+  while (large.guesses && chunked.lacking().any()) {
+    const std::string chunk = *chunked.lacking().chunks.begin();
+    // An excerpt borrows its bytes, so they go to their final place first.
+    const std::string& bytes = large.guessed[chunk] =
+        read_local(storage::KeyOfChunk(key->key, chunk), tier);
+    auto record = storage::DecodeExcerpt(bytes);
+    // Any other record would change the index before a quorum has confirmed it.
+    large.guesses = record && chunked.AddIfAsIndexed(chunk, *std::move(record));
+    if (!large.guesses) large.guessed.erase(chunk);
+  }
+  return large.guesses;
+}
+
+bool ChunkReader::Fetch(OpContext& context, Run& run) {
+  const size_t most = std::min(ChunksAtOnce(), run.IsSliced() ? kSlicedAtOnce : kChunksAtOnce);
+  std::vector<std::string> reads;
+  bool lacks = false;
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large) continue;
+    const auto& lacking = key.large->chunked->lacking();
+    run.reads.orders = !lacking.to_order.empty();
+    if (run.reads.orders) {
+      run.reads.counts = false;
+      BeginScan(context, run, key.key, lacking.to_order);
+      return true;
+    }
+    // What this node has begun to write is not in a page yet. A read need not see it.
+    const bool are_many = lacking.chunks.size() > kChunksByName && run.OnlyLooks();
+    if (lacking.count || (are_many && key.large->chunked->LacksDensely())) {
+      run.reads.counts = lacking.count;
+      BeginScan(context, run, key.key, lacking.count ? std::string() : *lacking.chunks.begin());
+      return true;
+    }
+    for (const std::string& chunk : lacking.chunks) {
+      if (reads.size() == most) break;
+      reads.push_back(storage::KeyOfChunk(key.key, chunk));
+    }
+    for (const auto& [chunk, guess] : key.large->guessed) {
+      if (reads.size() == most) break;
+      if (!key.large->records.contains(chunk)) reads.push_back(storage::KeyOfChunk(key.key, chunk));
+    }
+    lacks |= lacking.any();
+    if (lacking.any()) ReadAhead(key, std::min(most, reads.size() + run.reads.ahead), &reads);
+  }
+  // A program starts again after each fetch, and may find only one more chunk each time. Reading
+  // more and more ahead keeps the number of its runs small.
+  if (lacks && run.kind == Run::Kind::kProgram) {
+    run.reads.ahead = std::min(kChunksAtOnce, 4 * run.reads.ahead + 4);
+  }
+  ReadChunks(context, run, reads);
+  return !reads.empty();
+}
+
+void ChunkReader::PlanClearing(const Run& run, const Run::Key& key) const {
+  LargeKey& large = *key.large;
+  const storage::Clearings& open = node_.logs.Of(run.coordination().bucket).clearings();
+  const std::set<std::string>& cleared = large.chunked->cleared();
+  std::set<std::string>& to_read = large.to_read.emplace();
+  if (cleared.empty() && !open.CoverChunksOf(key.key)) return;
+  const std::set<std::string> edited = large.chunked->EditedChunks();
+  // A write must replace the deleted values in its chunk, or they get its generation.
+  for (const std::string& chunk : edited) {
+    if (!large.records.contains(chunk) || cleared.contains(chunk)) to_read.insert(chunk);
+  }
+  if (run.outcome.flushes || cleared.empty()) return;
+  const types::ChunkBook::Chunks& live = large.book->chunks();
+  const bool spares_live_chunks =
+      std::all_of(live.lower_bound(*cleared.begin()), live.upper_bound(*cleared.rbegin()),
+                  [&](const auto& chunk) { return edited.contains(chunk.first); });
+  // A size limit counts chunks until they are swept, and would evict or refuse keys for them.
+  const bool has_size_limit = node_.buckets.Find(run.coordination().bucket).bytes_max > 0;
+  if (cleared.size() > node_.options.chunks.deleted_directly_max && spares_live_chunks &&
+      !has_size_limit && node_.MayClear(run.coordination()) && !open.is_full()) {
+    large.clearing = storage::Clearing{.first = storage::KeyOfChunk(key.key, *cleared.begin()),
+                                       .last = storage::KeyOfChunk(key.key, *cleared.rbegin())};
+  } else {
+    to_read.insert(cleared.begin(), cleared.end());
+  }
+}
+
+bool ChunkReader::ReadCleared(OpContext& context, Run& run) {
+  const size_t most = std::min(ChunksAtOnce(), kClearedAtOnce);
+  std::vector<std::string> reads;
+  for (const Run::Key& key : run.keys()) {
+    if (!key.large || run.outcome.taken_back) continue;
+    if (run.coordination().logged && !key.large->to_read) PlanClearing(run, key);
+    const std::set<std::string>& cleared =
+        key.large->to_read ? *key.large->to_read : key.large->chunked->cleared();
+    for (auto chunk = cleared.upper_bound(key.large->last_cleared);
+         chunk != cleared.end() && reads.size() < most; ++chunk) {
+      key.large->last_cleared = *chunk;
+      reads.push_back(storage::KeyOfChunk(key.key, *chunk));
+    }
+  }
+  run.reads.clears = !reads.empty();
+  ReadChunks(context, run, reads);
+  return !reads.empty();
+}
+
+size_t ChunkReader::ChunksAtOnce() const {
+  const size_t most = node_.options.operations_max;
+  return std::clamp<size_t>((most - std::min(node_.operations.size(), most)) / 2, 1, kChunksAtOnce);
+}
+
+void ChunkReader::ReadChunks(OpContext& context, Run& run, std::span<const std::string> keys) {
+  if (keys.empty()) return;
+  run.reads.awaited = keys.size();
+  // All keys of a run have the same replicas.
+  Coordination read = ChunkReadOf(context, run, run.keys().front());
+  for (const std::string& key : keys) {
+    read.key = key;
+    reader_.Read(context, read, run.id());
+  }
+}
+
+void ChunkReader::BeginScan(OpContext& context, Run& run, const std::string& key,
+                            const std::string& from) {
+  Operations& operations = node_.operations;
+  run.reads.awaited = 1;
+  run.reads.page_from = from;
+  if (operations.full()) {
+    context.counters.Add(Count::kRefusedBusy);
+    context.inbox.pages.push_back({.program = run.id(), .key = key, .error = TooManyOperations()});
+    return;
+  }
+  Coordination scan = ChunkReadOf(context, run, run.KeyOf(key));
+  if (scan.logged) run.reads.unapplied = node_.logs.Of(scan.bucket).UnappliedChunksOf(key);
+  const uint64_t id = scan.op = operations.NextId();
+  const ReplicaCount n = node_.buckets.Find(scan.bucket).replicas();
+  // A summary does not tell its chunk's generation.
+  const bool is_cleared = scan.logged && node_.logs.Of(scan.bucket).clearings().CoverChunksOf(key);
+  RangePage::Range range = RangeOfChunks(key, from, run.reads.counts && !is_cleared);
+  if (run.reads.orders) {
+    range.rows_max = ChunksInOrderSlice(*run.KeyOf(key).large->book, from, node_.options.chunks);
+  }
+  auto& made = operations.Make<RangePage>(std::move(scan), std::move(range), n,
+                                          node_.topology.layout().partition_bits());
+  operations.Settle(id, made, made.Begin(context));
+}
+
+bool ChunkReader::Take(OpContext& context, Run& run, OpenedKey&& chunk) {
+  Run::Key& key = run.KeyOf(chunk.key);
+  if (chunk.unread) {
+    Coordination read = ChunkReadOf(context, run, key);
+    read.key = std::move(chunk.key);
+    reader_.ReadAlone(context, std::move(read), run.id());
+    return false;
+  }
+  ChunkReads& reads = run.reads;
+  reads.bytes_since_pause += chunk.key.size() + chunk.record.size();
+  const std::string name = chunk.key.substr(key.key.size());
+  node_.fences.Succeed(chunk.op, run.id());
+  if (auto logged = key.large->log.Apply(name, std::move(chunk.record))) {
+    chunk.record = *std::move(logged);
+  } else {
+    chunk = {.key = {}, .error = logged.error()};
+  }
+  const bool stays = !chunk.error && !reads.clears && !reads.page;
+  if (const auto guess = key.large->guessed.find(name);
+      stays && guess != key.large->guessed.end()) {
+    run.outcome.is_guess &= guess->second == chunk.record;
+    key.large->records[name] = std::move(chunk.record);
+    return --reads.awaited == 0;
+  }
+  // An excerpt borrows its bytes, so they go to their final place first.
+  const std::string& bytes =
+      stays ? key.large->records[name] = std::move(chunk.record) : chunk.record;
+  auto record = storage::DecodeExcerpt(bytes);
+  if (!chunk.error && !record) chunk.error = record.error();
+  if (chunk.error) {
+    reads.error = std::move(chunk.error);
+  } else if (reads.page) {
+    reads.page->records[name] = std::move(chunk.record);
+  } else if (!reads.clears) {
+    key.large->chunked->Add(name, *std::move(record));
+  } else if (key.large->to_read &&
+             (storage::SiblingsIn(bytes) == 0 || !key.large->chunked->cleared().contains(name))) {
+    key.large->records.try_emplace(name, bytes);
+  } else if (storage::SiblingsIn(bytes) > 0) {
+    lattice::Record& ended = record->ReadAll();
+    ended.Delete(lattice::CausalContext(ended.context()));
+    key.large->tombstones[name] = storage::EncodeRecord(ended);
+    reads.cleared_bytes += bytes.size();
+  }
+  return --reads.awaited == 0 && EndReads(context, run);
+}
+
+bool ChunkReader::Take(OpContext& context, Run& run, ChunkPage&& page) {
+  run.reads.awaited = 0;
+  if (page.error) {
+    run.reads.error = std::move(page.error);
+    return true;
+  }
+  // What is stored of these is not all, so they are read by themselves.
+  const storage::ChunkLog::Entries& logged = run.KeyOf(page.key).large->log.entries();
+  for (auto entry = logged.lower_bound(run.reads.page_from);
+       entry != logged.end() && (page.next.empty() || entry->first < page.next); ++entry) {
+    page.records[entry->first].reset();
+  }
+  for (const std::string& chunk : run.reads.unapplied) {
+    if (chunk >= run.reads.page_from && (page.next.empty() || chunk < page.next)) {
+      page.records[chunk].reset();
+    }
+  }
+  std::vector<std::string> differing;
+  for (auto& [chunk, record] : page.records) {
+    if (!record) {
+      differing.push_back(storage::KeyOfChunk(page.key, chunk));
+    } else if (run.coordination().logged && !types::IsSummary(*record)) {
+      node_.logs.ApplyClearings(storage::KeyOfChunk(page.key, chunk), &*record);
+    }
+  }
+  run.reads.page = std::move(page);
+  ReadChunks(context, run, differing);
+  return differing.empty() && EndReads(context, run);
+}
+
+bool ChunkReader::EndReads(OpContext& context, Run& run) {
+  if (run.reads.error || !run.reads.page) return true;
+  ChunkPage page = *std::exchange(run.reads.page, {});
+  LargeKey& large = *run.KeyOf(page.key).large;
+  types::ChunkedKey& chunked = *large.chunked;
+  if (run.reads.orders) {
+    OrderChunksOf(page, &chunked);
+    // The run may release its key before the next page
+    // (node/features/commands/chunks/order_builds.h).
+    return true;
+  }
+  if (run.reads.counts) {
+    for (const auto& [chunk, record] : page.records) {
+      if (types::IsSummary(*record)) {
+        chunked.Count(chunk, *types::DecodeSummary(*record));
+      } else {
+        chunked.Count(chunk, *storage::DecodeRecord(*record));
+      }
+    }
+    if (page.next.empty()) chunked.Counted();
+  } else {
+    AddLackingChunksOf(&page, &large);
+  }
+  const bool continues = !page.next.empty() && (run.reads.counts || chunked.lacking().any());
+  if (continues) BeginScan(context, run, page.key, page.next);
+  return !continues;
+}
+
+void ChunkReader::AppendTombstones(Run& run, std::vector<RecordChange>* changes) {
+  run.reads.cleared_bytes = 0;
+  for (Run::Key& key : run.keys()) {
+    if (!key.large) continue;
+    // The store joins the base of an edit to what it holds, so these need no edit.
+    for (auto& [chunk, tombstone] : std::exchange(key.large->tombstones, {})) {
+      changes->push_back({.key = storage::KeyOfChunk(key.key, chunk),
+                          .edit = {},
+                          .base = {.key = {}, .record = std::move(tombstone)},
+                          .is_cleared = true});
+    }
+  }
+}
+
+void ChunkReader::AppendChanges(Run& run, std::vector<RecordChange>* changes) {
+  for (Run::Key& key : run.keys()) {
+    if (!key.large || key.large->book == nullptr) continue;
+    LargeKey& large = *key.large;
+    if (run.outcome.taken_back) continue;
+    large.written = true;
+    std::vector<types::ChunkedKey::Edit> edits = large.chunked->Edits();
+    if (edits.size() > changes->size()) changes->reserve(changes->size() + edits.size());
+    for (auto& [chunk, edit] : edits) {
+      auto tombstone = large.tombstones.extract(chunk);
+      std::string& base = tombstone       ? tombstone.mapped()
+                          : chunk.empty() ? key.opened.record
+                                          : large.records[chunk];
+      changes->push_back({.key = chunk.empty() ? key.key : storage::KeyOfChunk(key.key, chunk),
+                          .edit = std::move(edit),
+                          .base = {.key = {}, .record = std::move(base)},
+                          .large = &*large.chunked,
+                          .is_cleared = !tombstone.empty()});
+    }
+  }
+  AppendTombstones(run, changes);
+}
+
+void ChunkReader::Close(MonotonicTime now, Run& run) {
+  for (Run::Key& key : run.keys()) {
+    if (!key.large || key.large->book == nullptr) continue;
+    if (key.large->written) {
+      key.large->book->Keep();
+      key.large->book->doubled().clear();
+    } else {
+      key.large->book->TakeBack();
+    }
+    // Chunks that arrive after their term have not passed through its clearings.
+    if (run.coordination().logged && !node_.logs.IsCurrent(key.key, key.opened.term))
+      indexes_.Doubt(key.key);
+    indexes_.GiveBack(key.key, now);
+    key.large.reset();
+  }
+}
+
+}  // namespace eddy::node

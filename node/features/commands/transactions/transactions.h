@@ -1,0 +1,87 @@
+// Two-phase commit over keys of linearizable buckets
+// (docs/internals/decisions/distributed-transactions.md). It drives the transactions that this node
+// coordinates (TransactionOp), and finishes those whose locks somebody has met here (FinishOp).
+// Both work by ordinary requests to the executors of their keys. Part of the node, on its thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/types/key_steps.h"
+#include "node/features/commands/executor.h"
+#include "node/features/commands/transactions/finish_op.h"
+#include "node/features/commands/transactions/transaction_op.h"
+#include "node/features/commands/transactions/transaction_queues.h"
+#include "node/operation_table.h"
+#include "node/services.h"
+
+namespace eddy::node {
+
+class Transactions {
+ public:
+  Transactions(const Services& services, Executor* executor);
+
+  void Begin(OpContext& context, Executor::Spread&& program);
+  // `edit.words`: see model/types/key_steps.h.
+  void BeginSteps(OpContext& context, EditQueue::Edit&& edit);
+  // False: it is no answer to a request of this class.
+  bool Take(OpContext& context, EndedPart* part);
+
+  // A request waits for a key that the transaction `holder` holds.
+  void NoteBlocker(OpContext& context, const std::string& key, std::string_view holder);
+  // Another node has written to this replica. If that locks the key and nobody releases it, this
+  // node finishes the transaction after a while.
+  void NoteWrite(MonotonicTime now, const wire::WriteRequest& request);
+  void Tick(OpContext& context);
+
+  size_t size() const { return running_.size() + finishing_.size(); }
+  std::vector<uint64_t> Ids() const;
+  bool Has(uint64_t id) { return running_.Find(id) != nullptr || finishing_.Find(id) != nullptr; }
+  // How many it has begun to finish.
+  uint64_t finishes_begun() const { return finishes_begun_; }
+
+ private:
+  // `steps` is empty for a program.
+  void Begin(OpContext& context, EditQueue::Edit&& edit, const std::vector<std::string>& keys,
+             std::span<const types::KeyStep> steps);
+  Status AddKey(TransactionOp& transaction, std::string_view name) const;
+  // Does nothing unless it is a transaction that waits in line.
+  void BeginIfWaiting(OpContext& context, uint64_t id);
+  void ReviewWaiting(OpContext& context, TransactionOp& transaction);
+  void Try(OpContext& context, TransactionOp& transaction);
+  void Advance(OpContext& context, TransactionOp& transaction);
+  void RunProgram(OpContext& context, TransactionOp& transaction);
+  // After the transaction's own program. Drops those for which there is no time. False: one of
+  // them has undone the others.
+  bool RunFollowers(TransactionOp& transaction, const ProgramOutput& own, types::Overlay* overlay);
+  void End(OpContext& context, TransactionOp& transaction);
+  void Answer(OpContext& context, TransactionOp& transaction, const wire::ClientReply& reply,
+              bool committed);
+  void Finish(OpContext& context, FinishOp&& finish);
+  void AdvanceFinish(OpContext& context, uint64_t id);
+  // Whether the process that began the transaction is none of those that this node can reach.
+  bool IsOrphan(const OpContext& context, std::string_view record) const;
+  void AbortOrphans(OpContext& context);
+  void Send(OpContext& context, uint64_t id, std::vector<Ask>&& asks, Duration left);
+
+  const Services node_;
+  Executor& executor_;
+  OperationTable<TransactionOp> running_;
+  OperationTable<FinishOp> finishing_;
+  std::map<std::string, uint64_t, std::less<>> finishers_;  // in `finishing_`, by record
+  std::map<uint64_t, MonotonicTime> blocked_at_;  // of those in `finishing_` that NoteBlocker began
+  TransactionQueues queues_;
+  uint64_t finishes_begun_ = 0;
+  uint64_t asked_ = 0;            // numbers the requests of this class
+  std::map<uint64_t, Ask> asks_;  // by that number, without the request
+  // Keys that were locked when this node last voted, and when it looks what became of them.
+  std::map<std::string, MonotonicTime> resting_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,25 @@
+// What can be told of a write's size before it runs. Pure functions.
+#pragma once
+
+#include <cstddef>
+
+#include "wire/client_message.h"
+
+namespace eddy::node {
+
+// Of the value, command or record that the request brings.
+size_t ValueBytesOf(const wire::ClientRequest& request);
+
+// The length to which SETRANGE, SETBIT or BITFIELD may pad a string; 0 for other requests.
+size_t PaddedBytesOf(const wire::ClientRequest& request);
+
+// Whether the write may need more space than it frees.
+bool MayGrow(const wire::ClientRequest& request);
+
+// Whether it brings a transaction or script (node/features/commands/programs/program.h).
+bool RunsProgram(const wire::ClientRequest& request);
+
+// Marks a program with kNoGrowthMark. False: the request is no program.
+bool ForbidGrowth(wire::ClientRequest* request);
+
+}  // namespace eddy::node

@@ -1,0 +1,96 @@
+#include "node/features/leaders/resender.h"
+
+#include <utility>
+#include <variant>
+
+#include "node/features/leaders/hang_detector.h"
+#include "node/features/leaders/write_router.h"
+#include "ring/token.h"
+
+namespace eddy::node {
+
+bool Resender::Covers(const Origin& origin, const wire::ClientRequest& request,
+                      const BucketProperties& bucket, const Quorum& quorum) const {
+  // A client that gives its requests ids resends them itself.
+  const bool has_own_id = !request.id.IsNone() && !origin.waits_since;
+  if (has_own_id || !origin.has_client() || !request.seen.empty()) {
+    return false;
+  }
+  if (!std::holds_alternative<wire::EditAction>(request.action)) {
+    // Only Redis clients need no context in the reply. Plain writes to spread buckets stay as cheap
+    // as they are.
+    const bool has_leader = bucket.one_order() || request.bucket.starts_with(ring::kTogetherPrefix);
+    if (request.connection == 0 || !has_leader) return false;
+  }
+  // A rollback needs every acknowledged write on another replica, and the journal in the log.
+  return bucket.one_order() ||
+         (quorum.w >= 2 &&
+          bucket.durability.value_or(node_.options.durability) != storage::Durability::kMemory);
+}
+
+void Resender::TakeInbox(OpContext& context) {
+  Inbox& inbox = context.inbox;
+  while (inbox.HasResends()) {
+    for (LostWrite& lost : std::exchange(inbox.lost, {})) Recover(context, std::move(lost));
+    for (wire::PeerMessage& message : std::exchange(inbox.to_self, {})) {
+      if (auto* const request = std::get_if<wire::OutcomeRequest>(&message)) {
+        Receive(context, kSelf, std::move(*request));
+      } else {
+        Receive(context, kSelf, std::get<wire::OutcomeReply>(std::move(message)));
+      }
+    }
+  }
+}
+
+void Resender::Recover(OpContext& context, LostWrite&& lost) {
+  const wire::ClientRequest& request = lost.write.request;
+  const BucketProperties& bucket = node_.buckets.Find(request.bucket);
+  if (bucket.one_order()) return context.router.Resend(context, std::move(lost.write), true);
+  const Topology& topology = node_.topology;
+  if (!topology.IsKnown(lost.leader)) {
+    return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);
+  }
+  const auto placed =
+      topology.PlaceIn(topology.RegionOf(lost.leader), ring::TokenOf(request.bucket, request.key),
+                       bucket, request.quorum);
+  Operations& operations = node_.operations;
+  if (!placed || operations.full()) {
+    return AnswerError(context, lost.write.origin, LeaderFailed(), 0, 0);
+  }
+  const uint64_t op = operations.NextId();
+  auto& made = operations.Make<OutcomeOp>(op, std::move(lost), topology.RegionOf(lost.leader));
+  operations.Settle(op, made, made.Begin(context, placed->placement, placed->quorum));
+}
+
+void Resender::Receive(OpContext& context, PeerIndex from, wire::OutcomeRequest&& request) {
+  Operations& operations = node_.operations;
+  if (operations.full()) return context.counters.Add(Count::kRefusedBusy);
+  const uint64_t op = operations.NextId();
+  auto& made = operations.Make<ServedOutcome>(op, from, std::move(request));
+  operations.Settle(op, made, made.Begin(context));
+}
+
+void Resender::Receive(OpContext& context, PeerIndex from, wire::OutcomeReply&& reply) {
+  node_.operations.With<OutcomeOp>(
+      reply.op, [&](OutcomeOp& op) { return op.OnOutcomeReply(context, from, std::move(reply)); });
+}
+
+void Resender::Receive(OpContext& context, const wire::FailureNotice& notice) {
+  using Kind = wire::FailureNotice::Kind;
+  const auto peer = context.peers.Find(notice.node);
+  if (!peer || notice.kind < Kind::kHung || notice.kind == Kind::kBusy) return;
+  const bool is_news = context.peers.NoteReplaced(*peer, context.now.monotonic);
+  // The sender may make this node the leader, whose reads must not overtake the news.
+  if (is_news && notice.kind != Kind::kReplaced && *peer != kSelf &&
+      context.peers.Connected(*peer)) {
+    TellOfFailure(context, node_.topology.others(), Kind::kReplaced, *peer);
+  }
+}
+
+void Resender::PeerDown(OpContext& context, PeerIndex peer) {
+  if (node_.topology.IsMember(peer)) {
+    TellOfFailure(context, node_.topology.others(), wire::FailureNotice::Kind::kLost, peer);
+  }
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,425 @@
+#include "node/features/leaders/write_router.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include "base/hash.h"
+#include "base/text/words.h"
+#include "model/types/key_steps.h"
+#include "node/routing/forward_op.h"
+#include "ring/token.h"
+#include "storage/features/log/log_outcomes.h"
+
+namespace eddy::node {
+
+namespace {
+
+// Whether this node's store takes longer to begin a write than another replica takes to end it.
+bool OwnStoreIsSlow(OpContext& context, const Placement& placement) {
+  Peers& peers = context.peers;
+  const Duration own = peers.TimeOf(kSelf, Work::kWrite).usual();
+  if (own <= AnswerTime::SlowFrom({}, context.options.slack) && !peers.Silent(kSelf)) return false;
+  Duration quickest = Duration::max();
+  for (size_t place = 0; place < placement.readers; ++place) {
+    const PeerIndex peer = placement.replicas[place];
+    const Duration usual = peers.TimeOf(peer, Work::kWrite).usual();
+    if (peer == kSelf || usual == Duration{} || !peers.Reachable(peer) || peers.Silent(peer)) {
+      continue;
+    }
+    quickest = std::min(quickest, usual);
+  }
+  if (quickest == Duration::max()) return false;
+  if (own <= AnswerTime::SlowFrom(quickest, context.options.slack) && !peers.Silent(kSelf)) {
+    return false;
+  }
+  return !peers.TakeTest(kSelf, Work::kWrite, context.now.monotonic, std::chrono::seconds(1));
+}
+
+bool IsReader(const Placement& placement) { return placement.PlaceOf(kSelf) < placement.readers; }
+
+bool MayStandIn(const WriteRouter::Target& target) {
+  return target.sloppy && target.placement.IsStandIn(kSelf);
+}
+
+bool NeedsLeader(const WriteRouter::Target& target, const wire::ClientRequest& request) {
+  if (target.linearizable || std::holds_alternative<wire::EditAction>(request.action)) return true;
+  if (target.colocated) return !std::holds_alternative<wire::RestoreAction>(request.action);
+  // A delete has no rank, so it would not remove a value that the leader derives meanwhile.
+  return target.overwrites && std::holds_alternative<wire::DeleteAction>(request.action);
+}
+
+// The same for all keys whose writes are ordered among each other.
+uint64_t OrderOf(const WriteRouter::Target& target, std::string_view key, uint64_t connection = 0) {
+  if (target.logged)
+    return Hash64({}, ring::SlotOf({target.token}) ^ (connection << ring::kSlotBits));
+  return Hash64(key, target.token ^ connection);
+}
+
+// OrderOf the key that records the request's outcome. For a transaction that is the key of its
+// first step, which need not be the one that it is routed by.
+uint64_t RecordingKeyOf(const WriteRouter::Target& target, const wire::ClientRequest& request) {
+  const auto* const edit = std::get_if<wire::EditAction>(&request.action);
+  if (!target.logged && edit != nullptr && FirstWord(edit->words) == types::kStepsCommand) {
+    if (const auto steps = types::UnpackSteps(edit->words)) {
+      const types::KeyStep& first = steps->front();
+      return Hash64(first.key, ring::TokenOf(first.bucket, first.key).value);
+    }
+  }
+  return OrderOf(target, request.key);
+}
+
+bool WasTakenHere(const WriteRouter::Target& target) {
+  return target.known != nullptr && target.known->state != RecentWrite::State::kHandedOn;
+}
+
+// How long a write rests before it asks for the leader again. It grows so that a long handover
+// does not flood the new leader.
+Duration RestOf(const OpContext& context, const Origin& origin) {
+  return std::max<Duration>((context.now.monotonic - origin.since) / 4,
+                            std::chrono::milliseconds(1));
+}
+
+void GiveUpRouting(OpContext& context, const Origin& origin, Routing* routing, Error otherwise) {
+  if (routing->refusal) return Answer(context, origin, *std::move(routing->refusal));
+  AnswerError(context, origin, std::move(otherwise), 0, 0);
+}
+
+bool IsAlone(const OpContext& context, const Placement& placement) {
+  return std::ranges::none_of(placement.replicas, [&](PeerIndex peer) {
+    return peer != kSelf && context.peers.Reachable(peer);
+  });
+}
+
+// After a partition the connections return one by one, so that a node reaches the key's second
+// replica a moment before its leader.
+bool IsReconnecting(const OpContext& context, PeerIndex peer) {
+  const std::optional<MonotonicTime> up_at = context.peers.UpAt(peer);
+  return up_at && context.now.monotonic < *up_at + Leadership::kHandoverMax;
+}
+
+Error NotAReplica() { return {Code::kUnavailable, "nothing done: not a replica of this key"}; }
+
+Error LeaderIsChanging() {
+  return {Code::kBusy, "nothing done: the key's leader is changing; try again"};
+}
+
+Error ParkedTooLong() {
+  return {Code::kBusy,
+          "nothing done: the deadline passed while the write waited for a new key leader, a new "
+          "home region or earlier writes; try again"};
+}
+
+// Whether a forwarder routes its request again after this error.
+bool SendsBack(const Error& error) {
+  return error.reason == Reason::kSuperseded || error.code == Code::kUnknownOutcome ||
+         (error.code == Code::kUnavailable && error.reason != Reason::kDiskFull);
+}
+
+}  // namespace
+
+Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
+                       bool sloppy, bool damaged) {
+  if (IsReader(placement)) return !damaged || origin.forwarder() || IsAlone(context, placement);
+  const bool may_stand_in = sloppy && placement.IsStandIn(kSelf);
+  if (origin.forwarder() && !may_stand_in) return std::unexpected(NotAReplica());
+  return origin.forwarder() || (may_stand_in && IsAlone(context, placement));
+}
+
+std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& target,
+                                            Origin* origin, wire::ClientRequest* request,
+                                            MonotonicTime deadline, Routing* routing) {
+  const bool needs_leader = NeedsLeader(target, *request);
+  std::optional<PeerIndex> to;
+  if (origin->forwarder()) {
+    to = AcceptForwarded(context, target, *origin, *routing, needs_leader);
+    if (!to) return std::nullopt;
+    if (target.logged && routing->round != 0) lanes_.Number(routing->round, &origin->position);
+  } else {
+    to = Choose(context, target, *request, needs_leader, routing);
+    if (!to) {
+      GiveUpRouting(context, *origin, routing, NoReplicaReachable());
+      return std::nullopt;
+    }
+    routing->has_log = target.logged;
+    if (origin->position.serial == 0) {
+      const bool is_ordered =
+          request->connection != 0 && origin->has_client() && !origin->waits_since;
+      lanes_.Number(is_ordered ? OrderOf(target, request->key, request->connection) : 0,
+                    &origin->position);
+    }
+    // A retry belongs to the node that has its first try, whichever replica leads by now.
+    const bool is_retry = WasTakenHere(target) && target.placement.linearizable;
+    const bool may_run =
+        (!needs_leader || *to != kSelf || is_retry ||
+         leadership_.MayLead(target.placement, routing->passed_over.value_or(0))) &&
+        (target.runs_here || WasTakenHere(target));
+    const bool awaits_outcomes =
+        target.logged && request->IsWrite() && !origin->command &&
+        command_ids_.Unconfirmed(OrderOf(target, request->key)) >= storage::LogOutcomes::kOfNodeMax;
+    const bool rests = awaits_outcomes || target.awaits_home || (*to == kSelf && !may_run);
+    const auto round =
+        rests ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
+    if (!round) {
+      Park(context, {*origin, std::move(*request), deadline, std::move(*routing)},
+           rests ? RestOf(context, *origin) : Duration{});
+      return std::nullopt;
+    }
+    routing->round = *round;
+  }
+  // A handover does not wait for a vote in several regions, which is safe with two leaders.
+  if ((needs_leader || target.has_home) && *to == kSelf && !target.placement.votes_across_regions) {
+    leadership_.End(origin->ticket);
+    origin->ticket =
+        leadership_.Begin(deadline, target.colocated ? request->bucket : std::string_view());
+  }
+  return to;
+}
+
+std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const Target& target,
+                                                      const Origin& origin, const Routing& routing,
+                                                      bool needs_leader) {
+  const auto [from, op] = *origin.forwarder();
+  const bool asks_leader = needs_leader && routing.passed_over && leadership_.Announces(from);
+  if ((asks_leader || target.has_home) && !WasTakenHere(target)) {
+    uint64_t& redirected = redirected_[from];
+    // A log or Paxos is safe with two leaders.
+    const bool is_trusted = target.linearizable || !IsReconnecting(context, from);
+    const PlaceMask passed_over = is_trusted ? routing.passed_over.value_or(0) : 0;
+    const bool leads =
+        !asks_leader ||
+        (leadership_.LeaderOf(target.placement, passed_over).value_or(kSelf) == kSelf &&
+         leadership_.MayLead(target.placement, passed_over));
+    if (!leads || !target.runs_here || (routing.round != 0 && routing.round <= redirected)) {
+      redirected = std::max(redirected, routing.round);
+      context.Send(from,
+                   wire::ForwardReply{.op = op,
+                                      .reply = {.id = origin.request, .error = LeaderIsChanging()},
+                                      .redirected = true});
+      return std::nullopt;
+    }
+  }
+  if (IsReader(target.placement) || MayStandIn(target)) return kSelf;
+  AnswerError(context, origin, NotAReplica(), 0, 0);
+  return std::nullopt;
+}
+
+std::optional<PeerIndex> WriteRouter::Choose(OpContext& context, const Target& target,
+                                             const wire::ClientRequest& request, bool needs_leader,
+                                             Routing* routing) const {
+  if (WasTakenHere(target) && IsReader(target.placement)) return kSelf;
+  const auto leader = needs_leader ? ChooseLeader(target, routing) : std::nullopt;
+  if (target.known != nullptr && !WasTakenHere(target) && !routing->redirected) {
+    // That node recognises the retry.
+    const PeerIndex before = target.known->to;
+    if (context.peers.Reachable(before) && (needs_leader || !context.peers.Silent(before)) &&
+        std::ranges::count(routing->refused_by, before) == 0) {
+      return before;
+    }
+  }
+  return leader ? leader : ChooseReplica(context, target, request, *routing);
+}
+
+std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing* routing) const {
+  const Placement& placement = target.placement;
+  PlaceMask passed_over = leadership_.GivenUp(placement);
+  for (const PeerIndex peer : routing->refused_by) {
+    if (placement.IsReplica(peer)) passed_over |= PlaceBit(placement.PlaceOf(peer));
+  }
+  // A damaged replica may have forgotten its promises, so it does not vote.
+  if (target.damaged && target.linearizable && IsReader(placement)) {
+    passed_over |= PlaceBit(placement.PlaceOf(kSelf));
+  }
+  routing->passed_over = passed_over;
+  routing->is_by_majority = placement.linearizable;
+  return leadership_.LeaderOf(placement, passed_over);
+}
+
+std::optional<PeerIndex> WriteRouter::ChooseReplica(OpContext& context, const Target& target,
+                                                    const wire::ClientRequest& request,
+                                                    const Routing& routing) const {
+  const Placement& placement = target.placement;
+  const bool is_reader = IsReader(placement);
+  const bool needs_room = std::holds_alternative<wire::PutAction>(request.action) ||
+                          std::holds_alternative<wire::RestoreAction>(request.action);
+  if (is_reader && !target.damaged && !(target.no_room && needs_room) && target.known == nullptr &&
+      routing.refused_by.empty() && !OwnStoreIsSlow(context, placement)) {
+    return kSelf;
+  }
+  if ((is_reader || MayStandIn(target)) && IsAlone(context, placement)) return kSelf;
+
+  const Candidates candidates(placement, target.sloppy);
+  std::vector<PeerIndex> excluded = routing.refused_by;
+  const auto is_unfit = [&](PeerIndex peer) {
+    return leadership_.FitnessOf(peer) != wire::Fitness::kFit;
+  };
+  if (std::ranges::any_of(candidates.readers(), [&](PeerIndex peer) {
+        return !is_unfit(peer) && MayTry(context, peer, excluded);
+      })) {
+    std::ranges::copy_if(candidates.readers(), std::back_inserter(excluded), is_unfit);
+  }
+  const Candidates::Choice choice = candidates.Choose(context, Work::kForwardedWrite, excluded);
+  return choice.test ? choice.test : choice.best;
+}
+
+void WriteRouter::Park(OpContext& context, ParkedWrite&& write, Duration rest) {
+  if (lanes_.parked() < context.options.operations_max) {
+    return lanes_.Park(std::move(write), context.now.monotonic + rest);
+  }
+  context.counters.Add(Count::kRefusedBusy);
+  AnswerError(context, write.origin,
+              {Code::kBusy, "nothing done: too many writes wait on this node; slow down"}, 0, 0);
+}
+
+void WriteRouter::Refused(OpContext& context, ParkedWrite&& write, PeerIndex by,
+                          wire::ForwardReply&& reply) {
+  Routing& routing = write.routing;
+  // Two nodes can both lead for a moment, for example while a partition heals.
+  if (reply.redirected || reply.reply.error->reason == Reason::kSuperseded) {
+    routing.redirected = true;
+    const Duration rest = RestOf(context, write.origin);
+    return Park(context, std::move(write), rest);
+  }
+  // An overloaded leader remains the leader, or the key would have two. Without handovers a
+  // stopping leader says the same to a blocking command.
+  const bool may_be_stopping = !leadership_.Announces(by) && write.origin.waits_since;
+  const Error& error = *reply.reply.error;
+  if (routing.passed_over && !may_be_stopping &&
+      (error.code == Code::kBusy || error.reason == Reason::kDiskFull)) {
+    return Answer(context, write.origin, std::move(reply.reply));
+  }
+  // A vote that misses one command's deadline fails all commands that wait for it. Passing over the
+  // leader would then depose it, so only a second refusal counts, as from a damaged replica.
+  if (!routing.is_by_majority || routing.refusal) routing.refused_by.push_back(by);
+  routing.refusal = std::move(reply.reply);
+  Park(context, std::move(write), {});
+}
+
+void WriteRouter::Identify(PeerIndex to, const Target& target, const wire::ClientRequest& request,
+                           Origin* origin, Routing* routing) {
+  routing->is_recorded = target.linearizable;
+  routing->leader_life = leadership_.LifeOf(to);
+  const uint64_t order = target.linearizable ? RecordingKeyOf(target, request) : 0;
+  if (target.logged) confirmations_.NoteLeader(order, request.bucket, to);
+  if (origin->command) return;
+  origin->command = target.linearizable ? command_ids_.Open(order) : command_ids_.Next();
+}
+
+void WriteRouter::Close(const wire::CommandId& command, size_t reply_bytes) {
+  if (const auto done = command_ids_.Close(command, reply_bytes)) confirmations_.Add(*done);
+}
+
+void WriteRouter::Resend(OpContext& context, ParkedWrite&& write, bool may_be_done) {
+  context.counters.Add(Count::kCommandsResent);
+  wire::CommandId& command = write.origin.command;
+  // The new leader may first have to release the old one's locks. A client that has asked for a
+  // short deadline keeps it.
+  const Duration usual = context.options.deadline_default;
+  if (!command.repeated && write.deadline - write.origin.since > usual / 2) {
+    write.deadline = std::max(write.deadline, context.now.monotonic + 2 * usual);
+  }
+  if (may_be_done) {
+    command.repeated = true;
+  } else {
+    Close(std::exchange(command, {}), 0);
+  }
+  write.routing = {.has_log = write.routing.has_log};
+  Park(context, std::move(write), {});
+}
+
+bool WriteRouter::RoutesAgain(OpContext& context, const Origin& origin,
+                              const wire::ClientReply& reply) {
+  if (!reply.error || reply.error->reason != Reason::kSuperseded) return false;
+  auto kept = kept_.extract(origin.position.serial);
+  if (kept.empty()) return false;
+  // Only a write with a command id can be repeated after it may have taken effect.
+  if (reply.error->code == Code::kUnknownOutcome && !origin.command &&
+      kept.mapped().request.IsWrite()) {
+    return false;
+  }
+  ParkedWrite write{
+      origin, std::move(kept.mapped().request), kept.mapped().deadline, {.has_log = true}};
+  leadership_.End(std::exchange(write.origin.ticket, 0));
+  if (reply.error->code == Code::kUnknownOutcome) {
+    Resend(context, std::move(write), true);
+  } else {
+    write.routing.redirected = true;
+    Park(context, std::move(write), RestOf(context, origin));
+  }
+  return true;
+}
+
+// Its forwarder has routed it again since, or has restarted and counts its rounds anew.
+bool WriteRouter::IsAbandoned(const Origin& forwarded) const {
+  const auto reset = serials_at_reset_.find(forwarded.forwarder()->peer);
+  return reset != serials_at_reset_.end() && forwarded.position.serial < reset->second;
+}
+
+bool WriteRouter::WouldOvertake(const Origin& origin) const {
+  if (origin.position.lane == 0) return false;
+  const ToForwarder* const from = origin.forwarder();
+  if (from == nullptr) return lanes_.IsBehindParked(origin.position);
+  if (IsAbandoned(origin)) return true;
+  const auto round = redirected_.find(from->peer);
+  return round != redirected_.end() && origin.position.lane <= round->second;
+}
+
+void WriteRouter::Answered(const Origin& origin, const wire::ClientReply& reply) {
+  // Most reads were never routed here.
+  if (origin.position.serial == 0 && origin.ticket == 0 && !origin.command) return;
+  if (const ToForwarder* const from = origin.forwarder();
+      from != nullptr && origin.position.lane != 0 && reply.error &&
+      (SendsBack(*reply.error) || Redirects(origin, reply)) && !IsAbandoned(origin)) {
+    uint64_t& round = redirected_[from->peer];
+    round = std::max(round, origin.position.lane);
+  }
+  if (!kept_.empty()) kept_.erase(origin.position.serial);
+  if (origin.command && !origin.forwarder()) {
+    Close(origin.command, reply.result.size() + reply.context.size());
+  }
+  leadership_.End(origin.ticket);
+  lanes_.Leave(origin.position, !reply.error || reply.error->code == Code::kUnknownOutcome);
+}
+
+bool WriteRouter::Redirects(const Origin& origin, const wire::ClientReply& reply) const {
+  return origin.ticket != 0 && leadership_.resigning() && reply.error &&
+         reply.error->code == Code::kUnavailable;
+}
+
+void WriteRouter::Reset(PeerIndex peer) {
+  leadership_.Reset(peer);
+  redirected_.erase(peer);
+  LanePosition now;
+  lanes_.Number(0, &now);
+  serials_at_reset_[peer] = now.serial;
+}
+
+void WriteRouter::Tick(OpContext& context, std::span<const PeerIndex> members) {
+  if (leadership_.Advance(context.now.monotonic, members, &context.effects.sends)) lanes_.Wake();
+  for (ParkedWrite& write : lanes_.Tick(context)) {
+    GiveUpRouting(context, write.origin, &write.routing, ParkedTooLong());
+  }
+}
+
+std::vector<ParkedWrite> WriteRouter::TakeDue(OpContext& context,
+                                              std::span<const PeerIndex> members) {
+  const MonotonicTime now = context.now.monotonic;
+  if (leadership_.handing_over() && leadership_.Advance(now, members, &context.effects.sends)) {
+    lanes_.Wake();
+  }
+  std::vector<ParkedWrite> due;
+  for (ParkedWrite& write : lanes_.TakeDue(now)) {
+    if (write.overtaken || context.IsLate(write)) {
+      GiveUpRouting(context, write.origin, &write.routing,
+                    write.overtaken ? LeaderIsChanging() : ParkedTooLong());
+      continue;
+    }
+    write.request.deadline = context.DeadlineOf(write.origin, write.deadline) - now;
+    due.push_back(std::move(write));
+  }
+  return due;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,86 @@
+#include "node/operations.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace eddy::node {
+
+void Operations::OnStore(OpContext& context, Operation* operation, storage::StoreResult&& result) {
+  const uint64_t id = result.id;
+  std::visit(
+      [&](auto& op) {
+        if constexpr (requires { op.OnStore(context, std::move(result)); }) {
+          Settle(id, op, op.OnStore(context, std::move(result)));
+        } else {
+          Settle(id, op, true);
+        }
+      },
+      *operation);
+}
+
+void Operations::OnPeerDown(OpContext& context, PeerIndex peer) {
+  const auto tell = [&](auto& op) {
+    bool ended = false;
+    if constexpr (requires { op.OnPeerDown(context, peer); }) ended = op.OnPeerDown(context, peer);
+    Remember(op);
+    return ended;
+  };
+  table_.EraseIf([&](Operation& operation) { return std::visit(tell, operation); });
+}
+
+void Operations::OnTick(OpContext& context) {
+  size_t lingering = 0;
+  size_t largest = 0;
+  const auto tell = [&](auto& op) {
+    bool ended = false;
+    if constexpr (requires { op.lingering_bytes(); }) {
+      const size_t bytes = op.lingering_bytes();
+      if (bytes > 0 && lingering + std::min(bytes, largest) > context.options.lingering_bytes_max) {
+        op.StopLingering(context.now.monotonic);
+      } else {
+        lingering += std::min(bytes, largest);
+        largest = std::max(bytes, largest);
+      }
+    }
+    if constexpr (requires { op.OnTick(context); }) ended = op.OnTick(context);
+    Remember(op);
+    return ended;
+  };
+  table_.EraseIf([&](Operation& operation) { return std::visit(tell, operation); });
+}
+
+bool Operations::AnyPlacedBefore(uint64_t epoch) {
+  bool any = false;
+  const auto look = [&](const auto& op) {
+    if constexpr (requires { op.epoch(); }) any |= op.epoch() < epoch;
+    return false;
+  };
+  table_.EraseIf([&](const Operation& operation) { return std::visit(look, operation); });
+  return any;
+}
+
+void Operations::Remember(PutOp& op) {
+  const bool has_run = op.HasWaitingRun();
+  if (!op.TakeOutcomeNews()) return;
+  if (!has_run && op.outcome() != PutOp::Outcome::kNotDone) on_write_(op.key());
+  RecentWrite* recent = recent_.Find(op.request());
+  if (recent == nullptr || recent->op != op.id()) return;
+  const bool late = recent->state == RecentWrite::State::kUnknown;
+  if (recent->state == RecentWrite::State::kDone) return;
+  if (late && op.outcome() != PutOp::Outcome::kNotDone) return;
+  switch (op.outcome()) {
+    case PutOp::Outcome::kOpen:
+      break;
+    case PutOp::Outcome::kNotDone:
+      recent_.Forget(op.request());
+      break;
+    case PutOp::Outcome::kUnknown:
+      recent->state = RecentWrite::State::kUnknown;
+      break;
+    case PutOp::Outcome::kDone:
+      recent->Complete(op.needed(), op.answered(), op.primaries(), op.shown_context(),
+                       op.shows_reply());
+  }
+}
+
+}  // namespace eddy::node

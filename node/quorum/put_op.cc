@@ -1,0 +1,618 @@
+#include "node/quorum/put_op.h"
+
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "base/inline_vector.h"
+#include "base/text/words.h"
+#include "node/features/leaders/write_router.h"
+#include "node/inbox.h"
+#include "storage/features/voted/voted.h"
+#include "storage/records/key.h"
+#include "storage/records/record_codec.h"
+#include "wire/context_token.h"
+
+namespace eddy::node {
+
+namespace {
+
+constexpr std::string_view kDeleteCommand = "DEL";
+
+// An avoided node may be healthy, and its penalty does not show whether it is slow too.
+bool IsKnownToBeSlow(const OpContext& context, PeerIndex peer) {
+  if (!context.peers.Lags(peer)) return false;
+  const wire::MemberReport* const report = context.router.leadership().ReportOf(peer);
+  return (report != nullptr && report->candidacy.penalty == wire::Penalty::kSlow) ||
+         context.peers.TimeOf(peer, Work::kWrite).usual() >= context.options.hedge_max / 4;
+}
+
+}  // namespace
+
+PutOp::PutOp(Coordination&& coordination)
+    : coordination_(std::move(coordination)),
+      own_place_(placement().PlaceOf(kSelf)),
+      own_stands_in_(own_place_ == placement().replicas.size()) {
+  if (own_stands_in_) own_place_ = 0;
+}
+
+storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
+  if (auto* const put = std::get_if<Put>(&payload)) {
+    context.counters.Add(Count::kPuts);
+    shown_context_ = std::move(put->shown_context);
+    if (!put->verb.seen) rounds_.Begin(put->verb.sibling.dot);
+    return {.action = std::move(put->verb)};
+  }
+  if (auto* const removal = std::get_if<Delete>(&payload)) {
+    context.counters.Add(Count::kDeletes);
+    kind_ = Kind::kDelete;
+    if (!removal->verb.seen && coordination_.conflict == Conflict::kLastWriter)
+      rounds_.Begin(removal->newest);
+    return {.action = std::move(removal->verb)};
+  }
+  if (auto* const edit = std::get_if<Edit>(&payload)) {
+    context.counters.Add(Count::kEdits);
+    kind_ = Kind::kCommand;
+    uses_reserve_ = edit->uses_reserve;
+    return {.action = std::move(edit->verb)};
+  }
+  if (auto* const batch = std::get_if<Batch>(&payload)) {
+    context.counters.Add(Count::kEdits, batch->edits->size());
+    kind_ = Kind::kCommand;
+    uses_reserve_ = batch->uses_reserve;
+    batch_ = std::move(batch->edits);
+    notes_.SetReceipts(std::move(batch->receipts));
+    return {};
+  }
+  if (auto* const restore = std::get_if<Restore>(&payload)) {
+    context.counters.Add(Count::kRestores);
+    kind_ = Kind::kRestore;
+    record_ = std::move(restore->record);
+    return {.action = storage::JoinVerb{record_}};
+  }
+  if (const auto* const retry = std::get_if<Retry>(&payload)) {
+    kind_ = Kind::kRetry;
+    retried_ = retry->dot;
+    return {.action = storage::ReadVerb{.hint_owners = context.HintOwners(placement())}};
+  }
+  kind_ = Kind::kRelay;
+  const std::span records = std::get<Relay>(payload).records;
+  if (records.size() == 1) {
+    return {.action =
+                storage::JoinVerb{.record = std::move(records[0].record), .shows_record = true}};
+  }
+  batch_ = std::make_unique<BatchWrite>();
+  for (wire::KeyedRecord& each : records)
+    batch_->AddJoin(std::move(each.key), std::move(each.record));
+  return {};
+}
+
+bool PutOp::Begin(OpContext& context, Payload&& payload) {
+  storage::StoreVerb verb = Unpack(context, std::move(payload));
+  if (!CanSuffice(context)) return NotDone(context, TooFewReachable(context));
+  begun_at_ = context.now.monotonic;
+  notes_.OpenJournal(context, write());
+  StoreHere(context, std::move(verb));
+  // Only a restored record is known before the store has answered.
+  if (kind_ != Kind::kRestore) return false;
+  Replicate(context);
+  return Progress(context);
+}
+
+void PutOp::Reopen(const Coordination& retry) {
+  outcome_ = told_ = Outcome::kOpen;
+  coordination_.origin = retry.origin;
+  coordination_.deadline = retry.deadline;
+}
+
+bool PutOp::Suffices(PlaceMask owners, PlaceMask stand_ins) const {
+  return placement().Suffices(owners, stand_ins, coordination_.quorum.pw);
+}
+
+PlaceMask PutOp::ReachableOwners(const OpContext& context) const {
+  PlaceMask owners = 0;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if (context.peers.Reachable(placement().replicas[place])) owners |= PlaceBit(place);
+  }
+  return owners;
+}
+
+bool PutOp::CanSuffice(const OpContext& context) const {
+  const PlaceMask owners = ReachableOwners(context);
+  PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
+  const bool reaches_all = owners == PlaceBit(placement().replicas.size()) - 1;
+  if (reaches_all || !coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
+  const auto free = std::ranges::count_if(placement().stand_ins, [&](PeerIndex peer) {
+    return peer != kSelf && context.peers.Reachable(peer);
+  });
+  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, static_cast<size_t>(free));
+  return Suffices(owners, stand_ins);
+}
+
+Error PutOp::TooFewReachable(const OpContext& context) const {
+  const PlaceMask reachable = ReachableOwners(context);
+  // While data moves each layout has owners of its own, and needs enough of them.
+  const auto reached = [&](const Placement::WriteSet& set) {
+    return CountPlaces(set.places & reachable);
+  };
+  const Placement::WriteSet& fewest =
+      *std::ranges::min_element(placement().write_sets, {}, reached);
+  return {
+      Code::kUnavailable,
+      fmt::format("w = {} (pw = {}) replicas are needed; {} of {} primary replicas{} can "
+                  "be reached{}{}; start the others or ask for a smaller w",
+                  needed(), coordination_.quorum.pw, reached(fewest), CountPlaces(fewest.places),
+                  placement().write_sets.size() > 1 ? " by one of the live layouts" : "",
+                  placement().MachinesNote(),
+                  coordination_.quorum.sloppy ? ", and too few fallback nodes"
+                                              : " (fallback nodes are off)")};
+}
+
+void PutOp::CloseJournal(OpContext& context) {
+  using enum WriteNotes::Ending;
+  const bool is_only_here = outcome_ == Outcome::kUnknown && (Acked() & ~PlaceBit(own_place_)) == 0;
+  notes_.CloseJournal(context, write(),
+                      outcome_ == Outcome::kDone ? kDone
+                      : is_only_here             ? kOnlyHere
+                                                 : kOther);
+}
+
+void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
+  if (placement().other_regions != 0 && kind_ != Kind::kRelay) {
+    notes_.NoteInOutbox(context, write(), own_stands_in_);
+  }
+  verb.id = coordination_.op;
+  verb.key = coordination_.key;
+  verb.durability = coordination_.durability;
+  if (own_stands_in_) {
+    const PeerIndex owner = placement().replicas[own_place_];
+    stand_ins_.asked |= PlaceBit(own_place_);
+    stand_in_at_[own_place_] = kSelf;
+    context.HintHere(owner, &verb);
+  } else {
+    owners_.asked |= PlaceBit(own_place_);
+  }
+  Store(context, std::move(verb));
+}
+
+void PutOp::Store(OpContext& context, storage::StoreVerb&& verb) {
+  verb.uses_reserve = uses_reserve_;
+  if (batch_) return batch_->AppendVerbs(verb, &context.effects.verbs);
+  context.effects.verbs.push_back(std::move(verb));
+}
+
+bool PutOp::NotDone(OpContext& context, Error error) {
+  if (error.code == Code::kUnknownOutcome) {
+    outcome_ = Outcome::kUnknown;
+  } else if (kind_ == Kind::kRetry) {
+    outcome_ = Outcome::kUnknown;
+    error.code = Code::kUnknownOutcome;
+    error.text =
+        "the write may be stored from before, and could not be completed now: " + error.text;
+  } else {
+    outcome_ = Outcome::kNotDone;
+    error = NothingWritten(std::move(error));
+  }
+  AnswerAll(context, error);
+  return true;
+}
+
+bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
+  const auto settled = [&](bool acked) {
+    return own_stands_in_ ? StandInSettled(context, own_place_, acked)
+                          : OwnerSettled(context, own_place_, acked);
+  };
+  context.peers.Answered(kSelf);
+  context.heard = {kSelf, begun_at_};
+  if (AwaitsStore()) return OnStoreLate(result);
+  // The first round may become durable after the second one has been applied.
+  const bool is_applied = result.stage == storage::Stage::kApplied && result.record;
+  if (!is_applied && std::exchange(own_first_round_open_, false)) return false;
+  if (!result.record) {
+    if (!replicated_) {
+      Error error = std::move(result.record.error());
+      const bool as_it_is = error.code == Code::kTooLarge || error.code == Code::kBusy ||
+                            error.code == Code::kUnknownOutcome ||
+                            (error.code == Code::kConflict && result.twin_of.IsNone());
+      if (!as_it_is) error.code = Code::kUnavailable;
+      return NotDone(context, std::move(error));
+    }
+    if (rounds_.EndRaising()) Replicate(context);
+    notes_.StoreFailed(context);
+    own_failure_ = fmt::format(" (this node: {})", result.record.error().text);
+    return settled(false);
+  }
+  if (batch_ && !batch_->TakeResult(&result)) return false;
+  if (result.stage == storage::Stage::kDurable) return settled(true);
+  if (rounds_.EndRaising()) {
+    record_ = *std::move(result.record);
+    Replicate(context);
+    return Progress(context);
+  }
+  context.peers.Took(kSelf, Work::kWrite, context.now.monotonic - coordination_.origin.since,
+                     context.now.monotonic);
+  if (batch_) {
+    Replicate(context);
+    return Progress(context);
+  }
+  if (kind_ == Kind::kRetry) {
+    const auto record = storage::DecodeRecord(*result.record);
+    if (!record || !record->context().Covers(retried_)) {
+      return NotDone(context, Error{Code::kUnavailable, "this replica did not keep it"});
+    }
+    // Nothing changes here, but the result says when what is stored is durable.
+    storage::StoreVerb verb{.id = coordination_.op,
+                            .key = coordination_.key,
+                            .durability = coordination_.durability,
+                            .action = storage::JoinVerb{*result.record}};
+    if (own_stands_in_) context.HintHere(placement().replicas[own_place_], &verb);
+    context.effects.verbs.push_back(std::move(verb));
+  }
+  record_ = *std::move(result.record);
+  if (kind_ == Kind::kCommand) shown_context_ = std::move(result.reply);
+  if (coordination_.shows_context) {
+    shown_context_ = wire::EncodeContextToken(*storage::MarkedContextOf(record_, context.now.wall),
+                                              coordination_.bucket, coordination_.client_key);
+  }
+  // The command has found nothing, and left nothing: there is nothing that others could hold.
+  if (record_.empty() && kind_ == Kind::kCommand) {
+    outcome_ = Outcome::kDone;
+    AnswerAll(context, std::nullopt);
+    return true;
+  }
+  if (kind_ == Kind::kDelete && storage::HasChunks(record_)) {
+    // The leader may find nothing left to change in this record, and then sends it to nobody.
+    for (const PeerIndex& peer : placement().replicas) {
+      if (peer != kSelf && context.peers.Reachable(peer)) Ask(context, {&peer, 1}, record_, 0);
+    }
+    DeleteChunks(context);
+    return true;
+  }
+  if (result.siblings >= kSiblingsMany) {
+    context.counters.Add(Count::kCrowdedWrites);
+    context.effects.crowded.push_back(
+        {coordination_.bucket, coordination_.client_key, result.siblings});
+  }
+  Replicate(context, result.patch);
+  return Progress(context);
+}
+
+void PutOp::DeleteChunks(OpContext& context) {
+  CloseJournal(context);
+  context.inbox.large.push_back(
+      {.coordination = coordination_, .words = PackWords({&kDeleteCommand, 1})});
+}
+
+bool PutOp::OnStoreLate(const storage::StoreResult& result) {
+  // The retry is then a new write. To take it for this one would be wrong: what the row says to
+  // have seen may cover the dot of a write that it has refused (model/record/record.h, History).
+  if (!result.record && kind_ != Kind::kRetry) outcome_ = Outcome::kNotDone;
+  return true;
+}
+
+void PutOp::Replicate(OpContext& context, std::string_view patch) {
+  replicated_ = true;
+  sent_at_ = context.now.monotonic;
+  notes_.CompleteReceipts(write(), kind_ == Kind::kCommand ? std::string_view(shown_context_) : "");
+  if (kind_ == Kind::kCommand) notes_.NotePatches(context, write(), patch, record_);
+  InlineVector<PeerIndex, Placement::kPlacesMax> reachable;
+  PlaceMask away = 0;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    const PeerIndex owner = placement().replicas[place];
+    if (owner == kSelf) continue;
+    if (context.peers.Reachable(owner)) {
+      owners_.asked |= PlaceBit(place);
+      reachable.push_back(owner);
+    } else if ((stand_ins_.asked & PlaceBit(place)) == 0) {
+      away |= PlaceBit(place);
+    }
+  }
+  // While data moves, some owners have nothing to patch yet.
+  const bool has_patch =
+      batch_ ? batch_->SendsPatches() : !patch.empty() && patch.size() < record_.size();
+  if (has_patch && placement().write_sets.size() == 1) {
+    patched_ = owners_.asked;
+    context.counters.Add(Count::kPatchesSent, reachable.size());
+  }
+  Ask(context, reachable, patched_ != 0 ? patch : record_, coordination_.op);
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if ((away & PlaceBit(place)) != 0) StandIn(context, place, true);
+  }
+}
+
+void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
+                uint64_t op, NodeId hint_for) {
+  wire::WriteRequest request{
+      .op = op,
+      .key = coordination_.key,
+      .record = std::string(record),
+      .durability = static_cast<uint8_t>(coordination_.durability),
+      .budget = op == 0 ? context.options.deadline_max : context.Left(coordination_.deadline),
+      .hint_for = hint_for,
+      .uses_reserve = uses_reserve_,
+      .overwrites = rounds_.in_first()};
+  notes_.AttachTo(&request);
+  if (!batch_ || peers.empty()) return context.SendAll(peers, std::move(request));
+  const bool patches =
+      hint_for.IsNone() && (patched_ & PlaceBit(placement().PlaceOf(peers[0]))) != 0;
+  for (wire::WriteRequest& each : batch_->MessagesTo(peers, request, patches)) {
+    context.SendAll(peers, std::move(each));
+  }
+}
+
+PeerIndex PutOp::NextStandIn(const OpContext& context) {
+  while (coordination_.quorum.sloppy && next_stand_in_ < placement().stand_ins.size()) {
+    const PeerIndex peer = placement().stand_ins[next_stand_in_++];
+    if (peer != kSelf && context.peers.Reachable(peer)) return peer;
+  }
+  return kSelf;
+}
+
+bool PutOp::HasStandIn(const OpContext& context) const {
+  const auto left = std::span(placement().stand_ins).subspan(next_stand_in_);
+  return coordination_.quorum.sloppy && std::ranges::any_of(left, [&](PeerIndex peer) {
+           return peer != kSelf && context.peers.Reachable(peer);
+         });
+}
+
+void PutOp::StandIn(OpContext& context, size_t place, bool count) {
+  // A vote is the owner's own.
+  if ((kept_here_ & PlaceBit(place)) != 0 || coordination_.one_order) return;
+  const PeerIndex owner = placement().replicas[place];
+  const PeerIndex peer = NextStandIn(context);
+  if (peer != kSelf) {
+    context.counters.Add(Count::kHintsSent);
+    if (count) {
+      stand_ins_.asked |= PlaceBit(place);
+      stand_in_at_[place] = peer;
+    }
+    Ask(context, std::span(&peer, 1), record_, count ? coordination_.op : 0,
+        context.peers.IdOf(owner));
+    return;
+  }
+  kept_here_ |= PlaceBit(place);
+  storage::StoreVerb verb{.id = kNobodyWaits,
+                          .key = coordination_.key,
+                          .durability = coordination_.durability,
+                          .action = storage::JoinVerb{record_}};
+  context.HintHere(owner, &verb);
+  Store(context, std::move(verb));
+}
+
+bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
+  context.peers.Answered(from);
+  context.heard = {from, sent_at_};
+  if (rounds_.in_second() && reply.overwrites) return false;
+  if (!reply.held.empty() && outcome_ == Outcome::kOpen) rounds_.NoteHeld(reply.held);
+  const size_t place = placement().PlaceOf(from);
+  if (!reply.error) {
+    if (batch_ && !batch_->Acknowledged(from)) return false;
+    const MonotonicTime now = context.now.monotonic;
+    context.peers.Took(from, Work::kWrite, now - sent_at_, now);
+  } else if (place < placement().replicas.size() && (patched_ & PlaceBit(place)) != 0) {
+    patched_ &= ~PlaceBit(place);
+    context.counters.Add(Count::kPatchesRefused);
+    Ask(context, std::span(&from, 1), record_, coordination_.op);
+    return false;
+  }
+  if (reply.error && place < placement().replicas.size()) {
+    // In a linearizable bucket it means that another node has taken over.
+    const bool is_overloaded = reply.error->code == Code::kBusy && !coordination_.one_order;
+    if (is_overloaded && (patient_ || !HasStandIn(context)) && outcome_ == Outcome::kOpen &&
+        (!batch_ || batch_->IsOneMessage())) {
+      // The pause grows with the time that has passed.
+      if (busy_ == 0)
+        ask_again_at_ = context.now.monotonic + (context.now.monotonic - sent_at_) / 2;
+      busy_ |= PlaceBit(place);
+      return false;
+    }
+    refused_ |= PlaceBit(place);
+  }
+  return PeerSettled(context, from, !reply.error);
+}
+
+bool PutOp::OnPeerDown(OpContext& context, PeerIndex peer) {
+  return PeerSettled(context, peer, false);
+}
+
+bool PutOp::PeerSettled(OpContext& context, PeerIndex peer, bool acked) {
+  const size_t place = placement().PlaceOf(peer);
+  if (place != placement().replicas.size()) {
+    return (owners_.asked & PlaceBit(place)) != 0 && OwnerSettled(context, place, acked);
+  }
+  for (size_t other = 0; other < placement().replicas.size(); ++other) {
+    if ((stand_ins_.asked & PlaceBit(other)) == 0 || stand_in_at_[other] != peer) continue;
+    return StandInSettled(context, other, acked);
+  }
+  return false;
+}
+
+bool PutOp::OwnerSettled(OpContext& context, size_t place, bool acked) {
+  owners_.asked &= ~PlaceBit(place);
+  if (acked) {
+    owners_.acked |= PlaceBit(place);
+    if (outcome_ == Outcome::kDone) NoteOwner(context.now.monotonic);
+  } else if (placement().replicas[place] != kSelf && (stand_ins_.asked & PlaceBit(place)) == 0) {
+    StandIn(context, place, outcome_ == Outcome::kOpen);
+  }
+  return Progress(context);
+}
+
+bool PutOp::StandInSettled(OpContext& context, size_t place, bool acked) {
+  stand_ins_.asked &= ~PlaceBit(place);
+  if (acked) {
+    stand_ins_.acked |= PlaceBit(place);
+  } else if (stand_in_at_[place] != kSelf && (owners_.acked & PlaceBit(place)) == 0) {
+    StandIn(context, place, outcome_ == Outcome::kOpen);
+  }
+  return Progress(context);
+}
+
+void PutOp::AskBusyAgain(OpContext& context) {
+  const PlaceMask again = std::exchange(busy_, 0) & owners_.asked;
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if ((again & PlaceBit(place)) == 0) continue;
+    Ask(context, std::span(&placement().replicas[place], 1), record_, coordination_.op);
+  }
+}
+
+PlaceMask PutOp::CountedStandIns() const {
+  if (refused_ == 0 || !patient_) return stand_ins_.acked;
+  const PlaceMask others = (stand_ins_.acked | stand_ins_.asked) & ~refused_;
+  const bool can_wait = Suffices(owners_.acked | owners_.asked, others);
+  return can_wait ? stand_ins_.acked & ~refused_ : stand_ins_.acked;
+}
+
+bool PutOp::OnTick(OpContext& context) {
+  if (busy_ != 0 && context.now.monotonic >= ask_again_at_) AskBusyAgain(context);
+  const bool over = context.IsLate(coordination_);
+  const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
+                     context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
+  if (!over && !tired) return rounds_.guesses() && Progress(context);
+  patient_ = false;
+  // A hint that is kept here brings no quorum nearer, and most of those who are slow answer yet:
+  // with large values under way it would double the work that they are slow with.
+  const bool asks = over || HasStandIn(context);
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    const PeerIndex owner = placement().replicas[place];
+    if ((owners_.asked & PlaceBit(place)) == 0 || owner == kSelf) continue;
+    context.peers.LeftUnanswered(owner);
+    if (asks && ((stand_ins_.asked | stand_ins_.acked) & PlaceBit(place)) == 0) {
+      StandIn(context, place, !over);
+    }
+  }
+  if (!over) return Progress(context);
+  if (outcome_ == Outcome::kOpen) {
+    if (!replicated_) context.peers.LeftUnanswered(kSelf);
+    outcome_ = Outcome::kUnknown;
+    AnswerAll(
+        context,
+        Error{Code::kUnknownOutcome,
+              fmt::format("the deadline passed with {} of w = {} replicas durable{}; the write "
+                          "may be stored: {}",
+                          answered(), needed(), placement().MachinesNote(), kReadOrRetry)});
+  }
+  if (replicated_) TellStaleness(context);
+  return replicated_;
+}
+
+bool PutOp::Progress(OpContext& context) {
+  if (rounds_.raises()) return false;
+  // Most calls come before any answer, or while no replica has failed.
+  const bool has_answers = (owners_.acked | stand_ins_.acked) != 0;
+  const bool has_failures =
+      (owners_.acked | owners_.asked) != PlaceBit(placement().replicas.size()) - 1;
+  if (outcome_ == Outcome::kOpen && has_answers && Suffices(owners_.acked, CountedStandIns())) {
+    if (rounds_.has_reports()) {
+      auto second = rounds_.Decide(FirstRound(), AwaitsOtherReplicas(context));
+      if (second) return WriteAgain(context, *std::move(second));
+      if (rounds_.guesses()) return false;
+    }
+    outcome_ = Outcome::kDone;
+    done_at_ = context.now.monotonic;
+    known_.owners = static_cast<uint8_t>(placement().replicas.size());
+    known_.have.fill(static_cast<uint8_t>(CountPlaces(owners_.acked)));
+    AnswerAll(context, std::nullopt);
+    TellOfLarge(context);
+  } else if (outcome_ == Outcome::kOpen && replicated_ && has_failures &&
+             !Suffices(owners_.acked | owners_.asked, stand_ins_.acked | stand_ins_.asked)) {
+    outcome_ = Outcome::kUnknown;
+    AnswerAll(context,
+              Error{Code::kUnknownOutcome,
+                    fmt::format("{} of w = {} replicas are durable{}{} and no other can be "
+                                "reached; the write may be stored: {}",
+                                answered(), needed(), placement().MachinesNote(), own_failure_,
+                                kReadOrRetry)});
+  }
+  if (outcome_ == Outcome::kOpen || (owners_.asked | stand_ins_.asked) != 0) return false;
+  TellStaleness(context);
+  return true;
+}
+
+Overwrite PutOp::FirstRound() const {
+  const PlaceMask answered = owners_.acked | (own_stands_in_ ? 0 : PlaceBit(own_place_));
+  const auto replicas = static_cast<size_t>(CountPlaces(placement().write_sets[0].places));
+  return {.written = record_,
+          .newest = rounds_.newest(),
+          .majority = replicas / 2 + 1,
+          .unanswered = placement().replicas.size() - static_cast<size_t>(CountPlaces(answered))};
+}
+
+bool PutOp::AwaitsOtherReplicas(const OpContext& context) const {
+  for (size_t place = 0; patient_ && place < placement().replicas.size(); ++place) {
+    const PeerIndex owner = placement().replicas[place];
+    const bool may_answer = context.peers.Reachable(owner) && !context.peers.Suspect(owner) &&
+                            !IsKnownToBeSlow(context, owner);
+    if ((owners_.asked & PlaceBit(place)) != 0 && owner != kSelf && may_answer) return true;
+  }
+  return false;
+}
+
+bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
+  if (kind_ == Kind::kDelete && storage::HasChunks(round.record)) {
+    DeleteChunks(context);
+    return true;
+  }
+  record_ = std::move(round.record);
+  own_first_round_open_ =
+      ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;
+  owners_ = stand_ins_ = {};
+  kept_here_ = busy_ = refused_ = 0;
+  next_stand_in_ = 0;
+  patient_ = true;
+  if (round.raised_to) {
+    StoreHere(context,
+              {.action = storage::JoinVerb{.record = record_,
+                                           .shows_record = true,
+                                           .raise = {rounds_.newest().counter, *round.raised_to}}});
+    return false;
+  }
+  StoreHere(context, {.action = storage::JoinVerb{record_}});
+  Replicate(context);
+  return Progress(context);
+}
+
+void PutOp::NoteOwner(MonotonicTime now) {
+  for (size_t i = 0; i < known_.have.size(); ++i) {
+    if (now - done_at_ <= Staleness::kMoments[i]) ++known_.have[i];
+  }
+}
+
+void PutOp::TellStaleness(OpContext& context) const {
+  // While data moves, readers and owners are not the same; what is voted on is read otherwise.
+  const bool counts = known_.owners != 0 && placement().write_sets.size() == 1 &&
+                      !coordination_.one_order && kind_ != Kind::kRestore && kind_ != Kind::kRelay;
+  if (counts) context.staleness.Wrote(coordination_.bucket, known_);
+}
+
+void PutOp::TellOfLarge(OpContext& context) const {
+  if (kind_ == Kind::kCommand || kind_ == Kind::kDelete || kind_ == Kind::kRelay) return;
+  const bool is_large =
+      storage::HasChunks(record_) ||
+      (kind_ == Kind::kRestore && storage::DecodeKey(coordination_.key)->IsChunk());
+  if (!is_large) return;
+  // A text may have taken the place of a collection, of which something lies beside it still.
+  const std::string_view words = kind_ == Kind::kRestore ? kRestoredCommand : types::kTend;
+  context.inbox.large.push_back(
+      {.coordination = {.key = storage::KeyWithoutChunk(coordination_.key)},
+       .words = PackWords({&words, 1})});
+}
+
+void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {
+  CloseJournal(context);
+  if (error) return AnswerError(context, coordination_.origin, *error, needed(), answered());
+  std::string seen;
+  if (coordination_.seen) {
+    const auto outline = storage::DecodeOutline(record_);
+    if (outline) seen = coordination_.SeenWith(lattice::Seen::Of(*outline));
+  }
+  Answer(context, coordination_.origin,
+         wire::ClientReply{.needed = needed(),
+                           .answered = answered(),
+                           .primaries = primaries(),
+                           .context = shows_reply() ? std::string() : shown_context_,
+                           .result = shows_reply() ? shown_context_ : std::string(),
+                           .seen = std::move(seen)});
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,412 @@
+#include "node/routing/topology.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/check.h"
+#include "node/routing/placement_builder.h"
+#include "ring/machine.h"
+
+namespace eddy::node {
+
+namespace {
+
+// What decides a quorum, without the rest, which would take allocations to copy.
+BucketProperties QuorumPropertiesOf(const BucketProperties& bucket) {
+  return {.consistency = bucket.consistency,
+          .log = bucket.log,
+          .gives_up_log = bucket.gives_up_log,
+          .n = bucket.n,
+          .r = bucket.r,
+          .w = bucket.w,
+          .pr = bucket.pr,
+          .pw = bucket.pw,
+          .sloppy = bucket.sloppy};
+}
+
+std::unexpected<Error> StoredNowhere(const BucketProperties& bucket) {
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing done: the bucket has regions = \"{}\", and no such region holds "
+                          "data: 'eddyctl region list' shows those that do",
+                          FormatRegionShares(bucket.regions)));
+}
+
+}  // namespace
+
+Topology::Topology(ring::Layout alone, Peers* peers) : peers_(peers) {
+  Add(alone, kOfNewest);
+  CHECK(others_.empty());
+  FindRegions();
+}
+
+void Topology::Follow(const BucketTable& buckets) {
+  CountReplicasSince(buckets.replicas_since());
+  replicas_from_ = buckets.replicas_from();
+  spreads_ = buckets.Spreads();
+}
+
+void Topology::Add(const ring::Layout& layout, uint8_t role) {
+  Live live{.layout = layout, .peer_of = {}};
+  for (const ring::Member& member : layout.members()) {
+    const auto peer = peers_->Meet(member.id);
+    CHECK(peer.has_value());  // layouts have far fewer members than there is room for
+    live.peer_of.push_back(*peer);
+    if (roles_.size() <= peer->value) roles_.resize(peer->value + size_t{1});
+    roles_[peer->value] |= role;
+    if (role == kOfNewest && *peer != kSelf) others_.push_back(*peer);
+  }
+  live_.push_back(std::move(live));
+}
+
+void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
+  ++epoch_;
+  live_.clear();
+  others_.clear();
+  roles_.clear();
+  for (const ring::Layout& layout : history.live()) {
+    if (layout.version() == reading) reading_ = live_.size();
+    Add(layout, &layout == &history.newest() ? kOfNewest : kOfOlder);
+  }
+  CHECK(live_[reading_].layout.version() == reading);
+  FindMachines();
+  FindRegions();
+  // Who was sent away may not know it yet.
+  for (uint16_t i = 1; i < peers_->size(); ++i) {
+    const PeerIndex peer{i};
+    peers_->Shun(peer, Has(peer, kOfOlder) && !IsMember(peer));
+  }
+}
+
+void Topology::FindRegions() {
+  has_regions_ = false;
+  ring::RegionMask regions = 0;
+  region_of_.assign(roles_.size(), {});
+  for (const Live& live : live_) {
+    has_regions_ |= live.layout.has_regions();
+    for (size_t i = 0; i < live.peer_of.size(); ++i) {
+      const ring::RegionId id = live.layout.RegionOf(live.layout.members()[i]).id();
+      region_of_[live.peer_of[i].value] = id;
+      regions |= ring::RegionBit(id);
+    }
+  }
+  spans_regions_ = !std::has_single_bit(regions);
+  neighbours_ = others_;
+  std::erase_if(neighbours_, [&](PeerIndex peer) { return RegionOf(peer) != region(); });
+  near_.reset();
+  const ring::Layout& read = live_[reading_].layout;
+  if (read.regions().size() == 1) return;
+  const ring::Layout::Region* const own = read.FindRegion(region());
+  near_ = read.Only(own != nullptr && own->holds_data() ? region() : read.first_region().id());
+}
+
+void Topology::FindMachines() {
+  machine_of_.clear();
+  const auto shares = [](const Live& live) { return ring::ShareMachines(live.layout.members()); };
+  if (std::ranges::none_of(live_, shares)) return;
+  machine_of_.resize(roles_.size());
+  std::map<std::string_view, size_t> numbers;
+  for (const Live& live : live_) {
+    for (size_t i = 0; i < live.peer_of.size(); ++i) {
+      const std::string_view machine = ring::MachineOf(live.layout.members()[i].name);
+      machine_of_[live.peer_of[i].value] = numbers.emplace(machine, numbers.size()).first->second;
+    }
+  }
+}
+
+bool Topology::IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const {
+  return std::ranges::any_of(
+      others, [&](PeerIndex other) { return machine_of_[other.value] == machine_of_[peer.value]; });
+}
+
+const Spread* Topology::SpreadOf(ReplicaCount n) const {
+  const auto found = n.spread() == 0 ? spreads_.end() : spreads_.find(n.spread());
+  return found == spreads_.end() ? nullptr : &found->second;
+}
+
+template <class Visit>
+void Topology::ForEachRegion(const Live& live, ReplicaCount n, Visit visit) const {
+  const uint8_t count = CountsBefore(live) ? n.before() : n.now();
+  const Spread* const spread = SpreadOf(n);
+  std::span<const RegionShare> shares;
+  if (spread != nullptr) shares = CountsBefore(live) ? spread->before : spread->now;
+  for (const RegionShare& share : shares) {
+    const ring::Layout::Region* const region = share.FindIn(live.layout);
+    if (region != nullptr && region->holds_data()) visit(*region, share.n != 0 ? share.n : count);
+  }
+  if (!shares.empty()) return;
+  if (spread != nullptr && spread->linearizable) return visit(live.layout.first_region(), count);
+  for (const ring::Layout::Region& region : live.layout.regions()) {
+    if (region.holds_data()) visit(region, count);
+  }
+}
+
+ring::RegionMask Topology::RegionsIn(const Live& live, ReplicaCount n) const {
+  ring::RegionMask regions = 0;
+  ForEachRegion(live, n, [&](const ring::Layout::Region& region, uint8_t /*replicas*/) {
+    regions |= ring::RegionBit(region.id());
+  });
+  return regions;
+}
+
+ring::RegionMask Topology::RegionsOf(ReplicaCount n) const {
+  ring::RegionMask regions = 0;
+  for (const Live& live : live_) regions |= RegionsIn(live, n);
+  return regions;
+}
+
+Topology::RegionOrder Topology::OrderOf(const BucketProperties& bucket) const {
+  RegionOrder order;
+  ForEachRegion(live_[reading_], bucket.replicas(),
+                [&](const ring::Layout::Region& region, uint8_t /*replicas*/) {
+                  order.push_back(region.id());
+                  if (!bucket.IsHome(region.name())) return;
+                  std::rotate(order.begin(), std::prev(order.end()), order.end());
+                });
+  return order;
+}
+
+bool Topology::RunsInSeveralRegions(std::string_view name, const BucketProperties& bucket) const {
+  return spans_regions_ && !bucket.one_order() && !BucketTable::HasHome(name, bucket) &&
+         OrderOf(bucket).size() > 1;
+}
+
+bool Topology::IsAvailable(ring::RegionId region) const {
+  const Live& read = live_[reading_];
+  size_t holders = 0;
+  size_t reachable = 0;
+  for (size_t i = 0; i < read.peer_of.size(); ++i) {
+    if (read.layout.members()[i].weight == 0 || RegionOf(read.peer_of[i]) != region) continue;
+    ++holders;
+    if (peers_->Reachable(read.peer_of[i])) ++reachable;
+  }
+  return 2 * reachable > holders;
+}
+
+bool Topology::ReachesMostOf(ring::RegionId region) const {
+  std::vector<PeerIndex> members = live_.back().peer_of;
+  std::erase_if(members, [&](PeerIndex peer) { return RegionOf(peer) != region; });
+  const size_t machines = CountMachines(members);
+  std::erase_if(members, [&](PeerIndex peer) { return !peers_->Reachable(peer); });
+  return 2 * CountMachines(members) > machines;
+}
+
+std::optional<ring::RegionId> Topology::NearestRegion(ReplicaCount n) const {
+  if (ring::HasRegion(RegionsIn(live_[reading_], n), region())) return region();
+  std::optional<ring::RegionId> nearest;
+  ForEachRegion(live_[reading_], n, [&](const ring::Layout::Region& other, uint8_t /*replicas*/) {
+    if (!nearest || (!IsAvailable(*nearest) && IsAvailable(other.id()))) nearest = other.id();
+  });
+  return nearest;
+}
+
+Topology::List Topology::ListOf(const Live& live, ring::RegionId region,
+                                ring::PartitionId partition, ReplicaCount n) const {
+  List list;
+  const bool of_all = IsLinearizable(n);
+  ForEachRegion(live, n, [&](const ring::Layout::Region& each, uint8_t replicas) {
+    if (!of_all && each.id() != region) return;
+    for (const ring::MemberIndex member : each.PreferenceList(partition, replicas)) {
+      list.push_back(member);
+    }
+  });
+  return list;
+}
+
+void Topology::AddOwners(const Live& live, const List& list, std::vector<PeerIndex>* owners) {
+  for (const ring::MemberIndex member : list) {
+    const PeerIndex owner = live.peer_of[member.value];
+    if (std::ranges::find(*owners, owner) == owners->end()) owners->push_back(owner);
+  }
+}
+
+std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCount n) const {
+  std::vector<PeerIndex> owners;
+  for (const Live& live : live_) AddOwners(live, ListOf(live, region(), partition, n), &owners);
+  if (!owners.empty()) return owners;
+  owners = AllOwners(partition, n);
+  // The sender of a record counts their answers in a PlaceMask.
+  if (owners.size() > Placement::kPlacesMax) owners.resize(Placement::kPlacesMax);
+  return owners;
+}
+
+std::vector<PeerIndex> Topology::AllOwners(ring::PartitionId partition, ReplicaCount n) const {
+  std::vector<PeerIndex> owners;
+  for (const Live& live : live_) {
+    for (const ring::Layout::Region& region : live.layout.regions()) {
+      AddOwners(live, ListOf(live, region.id(), partition, n), &owners);
+    }
+  }
+  return owners;
+}
+
+std::vector<std::vector<PeerIndex>> Topology::FarOwners(ring::PartitionId partition,
+                                                        ReplicaCount n) const {
+  std::vector<std::vector<PeerIndex>> lists;
+  if (!spans_regions_ || IsLinearizable(n)) return lists;
+  const Live& live = live_.back();
+  ForEachRegion(live, n, [&](const ring::Layout::Region& other, uint8_t /*replicas*/) {
+    if (other.id() == region()) return;
+    AddOwners(live, ListOf(live, other.id(), partition, n), &lists.emplace_back());
+  });
+  return lists;
+}
+
+std::vector<PeerIndex> Topology::Readers(ring::PartitionId partition, ReplicaCount n) const {
+  const Live& live = live_[reading_];
+  std::vector<PeerIndex> readers;
+  AddOwners(live, ListOf(live, NearestRegion(n).value_or(region()), partition, n), &readers);
+  return readers;
+}
+
+size_t Topology::CountMachines(std::span<const PeerIndex> members) const {
+  if (machine_of_.empty()) return members.size();
+  size_t machines = 0;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (!IsOnMachineOf(members[i], members.first(i))) ++machines;
+  }
+  return machines;
+}
+
+std::vector<PeerIndex> Topology::Sources(ring::PartitionId partition, ReplicaCount n) const {
+  const auto has_self = [](const Live& live, const List& list) {
+    return std::ranges::any_of(
+        list, [&](ring::MemberIndex member) { return live.peer_of[member.value] == kSelf; });
+  };
+  const List newest = ListOf(live_.back(), region(), partition, n);
+  if (!has_self(live_.back(), newest)) return {};
+  const std::span older = std::span(live_).first(live_.size() - 1);
+  std::vector<PeerIndex> sources;
+  bool gained = false;
+  bool has_near_copy = true;
+  for (const Live& live : older) {
+    const List list = ListOf(live, region(), partition, n);
+    gained |= !has_self(live, list) || list.size() != newest.size();
+    has_near_copy &= std::ranges::any_of(
+        list, [&](ring::MemberIndex member) { return IsMember(live.peer_of[member.value]); });
+    AddOwners(live, list, &sources);
+  }
+  if (!gained) return {};
+  for (const Live& live : has_near_copy ? std::span<const Live>() : older) {
+    for (const ring::Layout::Region& other : live.layout.regions()) {
+      AddOwners(live, ListOf(live, other.id(), partition, n), &sources);
+    }
+  }
+  std::erase_if(sources, [&](PeerIndex source) { return source == kSelf || !IsMember(source); });
+  return sources;
+}
+
+template <class WalkOf>
+Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
+                                           const BucketProperties& bucket,
+                                           const wire::QuorumOptions& request,
+                                           WalkOf walk_of) const {
+  const std::span<const ring::MemberIndex> walk = walk_of(read);
+  // What nobody could ever give is refused whatever the layout.
+  auto quorum = ResolveQuorum(bucket, request, walk.size());
+  if (!quorum) return std::unexpected(quorum.error());
+  const auto quorum_in = [&](const Live& live, size_t members) {
+    return bucket.n_before && CountsBefore(live) ? ResolveQuorumBefore(bucket, request, members)
+                                                 : ResolveQuorum(bucket, request, members);
+  };
+  if (bucket.n_before && CountsBefore(read)) quorum = quorum_in(read, walk.size());
+  Placed placed{.quorum = *quorum, .placement = {}};
+  Placement& placement = placed.placement;
+  placement.linearizable = bucket.one_order();
+  // The future key leader takes over while the log still makes that safe.
+  placement.ranks_as_eventual = bucket.log && bucket.gives_up_log;
+  if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);
+  PlacementBuilder builder(machine_of_, &placement);
+  const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
+                            uint8_t w, uint8_t r) {
+    const size_t n = bucket.n_before && CountsBefore(live) ? *bucket.n_before : bucket.n;
+    const auto owners = its_walk.first(std::min(n, its_walk.size()));
+    builder.AddList(owners, live.peer_of, {.w = w, .r = r},
+                    [&](size_t machines) { return quorum_in(live, machines).value_or(*quorum); });
+  };
+  add_list(read, walk, quorum->w, quorum->r);
+  for (const Live& live : live_) {
+    if (&live == &read) continue;
+    const std::span<const ring::MemberIndex> its_walk = walk_of(live);
+    if (its_walk.empty()) continue;
+    // Of a layout that has too few members for what was asked, all of them.
+    const size_t members = its_walk.size();
+    const auto its_own = quorum_in(live, members);
+    const auto of_members = [&](uint8_t figure) {
+      return static_cast<uint8_t>(std::min<size_t>(figure, members));
+    };
+    add_list(live, its_walk, of_members(its_own ? its_own->w : quorum->w),
+             of_members(its_own ? its_own->r : quorum->r));
+  }
+  builder.AddStandIns(walk, read.peer_of);
+  return placed;
+}
+
+Result<Topology::Placed> Topology::Place(ring::Token token, const BucketProperties& bucket,
+                                         const wire::QuorumOptions& request) const {
+  if (has_regions_ || bucket.spread != 0) {
+    const auto nearest = NearestRegion(bucket.replicas());
+    return nearest ? PlaceIn(*nearest, token, bucket, request) : StoredNowhere(bucket);
+  }
+  const Live& read = live_[reading_];
+  const ring::PartitionId partition = read.layout.PartitionOf(token);
+  return PlaceBy(read, token, bucket, request,
+                 [partition](const Live& live) { return live.layout.Walk(partition); });
+}
+
+Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token token,
+                                           const BucketProperties& bucket,
+                                           const wire::QuorumOptions& request) const {
+  const ring::PartitionId partition = newest().PartitionOf(token);
+  const ReplicaCount n = bucket.replicas();
+  BucketProperties there = QuorumPropertiesOf(bucket);
+  std::array<List, Placement::kLayoutsMax> voters;
+  std::array<std::span<const ring::MemberIndex>, Placement::kLayoutsMax> walks;
+  const Live* read = nullptr;
+  uint8_t most_replicas = 0;
+  for (size_t i = 0; i < live_.size(); ++i) {
+    uint8_t replicas = 0;
+    ForEachRegion(live_[i], n, [&](const ring::Layout::Region& each, uint8_t count) {
+      if (!bucket.one_order() && each.id() != region) return;
+      replicas = static_cast<uint8_t>(replicas + count);
+      walks[i] = each.Walk(partition);
+    });
+    if (replicas == 0) continue;
+    if (bucket.one_order()) walks[i] = voters[i] = ListOf(live_[i], region, partition, n);
+    if (read == nullptr || i == reading_) read = &live_[i];
+    // A layout with a region that is being removed has more voters than the next, and all count.
+    if (CountsBefore(live_[i])) {
+      there.n_before = std::max(there.n_before.value_or(0), replicas);
+    } else {
+      there.n = most_replicas = std::max(most_replicas, replicas);
+    }
+  }
+  if (read == nullptr) return StoredNowhere(bucket);
+  auto placed = PlaceBy(*read, token, there, request, [&](const Live& live) {
+    return walks[static_cast<size_t>(&live - live_.data())];
+  });
+  if (placed && bucket.one_order()) {
+    placed->placement.votes_across_regions = !std::has_single_bit(RegionsOf(n));
+  } else if (placed) {
+    placed->placement.other_regions = ring::WithoutRegion(RegionsOf(n), region);
+  }
+  return placed;
+}
+
+std::optional<uint8_t> Topology::LeastWriteQuorum(const BucketProperties& bucket,
+                                                  ring::RegionMask regions) const {
+  std::optional<uint8_t> least;
+  for (ring::RegionId region; region.value < ring::kRegionsMax; ++region.value) {
+    if (!ring::HasRegion(regions, region)) continue;
+    const auto placed = PlaceIn(region, {}, bucket, {});
+    if (placed) least = std::min(placed->quorum.w, least.value_or(UINT8_MAX));
+  }
+  return least;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,63 @@
+// What a write leaves behind besides its records, so that others can finish or undo it: a page in
+// the journal and receipts for a failover (node/features/leaders/), and a note in the outbox for
+// other regions (node/features/regions/outbox.h). One for each PutOp.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "node/features/commands/batch_write.h"
+#include "node/operation.h"
+
+namespace eddy::node {
+
+class WriteNotes {
+ public:
+  // The write that the notes are about; lives for one call.
+  struct Write {
+    const Coordination& coordination;
+    const BatchWrite* batch;  // null: it has one record
+
+    size_t rows() const { return batch != nullptr ? batch->size() : 1; }
+    const std::string& key(size_t row) const {
+      return batch != nullptr ? batch->key(row) : coordination.key;
+    }
+  };
+  enum class Ending : uint8_t { kDone, kOnlyHere, kOther };  // kOnlyHere: and its outcome unknown
+
+  // Of the commands whose result a batch is.
+  void SetReceipts(std::string receipts) { receipts_ = std::move(receipts); }
+
+  // Call these two before the write's verbs are added to the effects.
+  void OpenJournal(OpContext& context, Write write);
+  void NoteInOutbox(OpContext& context, Write write, bool is_hint);
+  // This node has applied the write. `reply`: what its command answers.
+  void CompleteReceipts(Write write, std::string_view reply);
+  // Likewise. `patch` and `record` are those of a write with one record.
+  void NotePatches(OpContext& context, Write write, std::string_view patch,
+                   std::string_view record) const;
+  // For a replica.
+  void AttachTo(wire::WriteRequest* request) const {
+    request->outbox = outbox_mark_;
+    if (!receipts_.empty()) request->receipts = receipts_;
+  }
+  // This node's store has failed after the write went to the other replicas.
+  void StoreFailed(OpContext& context) const;
+  void CloseJournal(OpContext& context, Write write, Ending ending);
+
+ private:
+  // Whether the write is the result of a command that its client's node may send again.
+  bool HasReceipts(const Coordination& coordination) const {
+    return !coordination.one_order && (coordination.origin.command || !receipts_.empty());
+  }
+
+  std::string receipts_;
+  std::optional<uint32_t> journal_page_;
+  wire::OutboxMark outbox_mark_;
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,115 @@
+#include "server/admin/changes/change_gate.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "server/admin/changes/bucket_moves.h"
+#include "server/admin/changes/region_checks.h"
+
+namespace eddy::server {
+
+namespace {
+
+// Other changes may have come first.
+Result<BucketMove> PrepareDeferredMove(const cluster::Cluster& cluster,
+                                       const node::BucketTable& buckets,
+                                       const cluster::SettingsOrder& order) {
+  auto move = PrepareMove(cluster, buckets, order);
+  if (!move || move->order.cancels_move()) return move;
+  if (!MayWait(order, buckets, move->buckets))
+    return Fail(Code::kConflict, "the consistency of a bucket would change");
+  if (Status ok = CheckRegionsOfBuckets(cluster.layouts()->newest(), buckets, move->buckets); !ok) {
+    return std::unexpected(ok.error());
+  }
+  return move;
+}
+
+}  // namespace
+
+ChangeGate::Facts ChangeGate::FactsOf(const cluster::Cluster& cluster, const node::Node& node) {
+  const ring::LayoutHistory& layouts = *cluster.layouts();
+  Facts facts{.oldest = layouts.oldest().version(),
+              .reading = layouts.ReadBySome(),
+              .newest = layouts.newest().version(),
+              .settings = cluster.settings().version(),
+              .has_asked_to_go = cluster.has_asked_to_go(),
+              .is_cancelling = cluster.IsCancelling(),
+              .orders = cluster.orders(),
+              .faults = MemberFaults::Of(cluster, node, cluster.orders())};
+  for (const cluster::SettingsOrder& order : cluster.waiting().deferred()) {
+    if (!cluster.Waits(order.id)) facts.deferred.push_back(order.id);
+  }
+  return facts;
+}
+
+void ChangeGate::JudgeOrders(Now now, const node::Node& node, cluster::Cluster* cluster) {
+  const bool has_work = !cluster->orders().empty() || !cluster->waiting().deferred().empty() ||
+                        cluster->IsCancelling();
+  if (!has_work || cluster->layouts()->newest().Find(cluster->id()) == nullptr) {
+    judged_.reset();
+    permission_ = {};
+  } else if (Facts facts = FactsOf(*cluster, node); judged_ != facts) {
+    judged_ = std::move(facts);
+    const ChangeJudge judge(*cluster, node, cluster->orders());
+    permission_ = judge.Judge(cluster->orders());
+    if (cluster->IsCancelling() && !judge.HasMajority()) {
+      permission_.waiting.emplace_back(
+          "the last change is cancelled: waits for a majority of the members");
+    }
+    JudgeMoves(now, node, cluster);
+  }
+  cluster->Permit(now, permission_);
+}
+
+void ChangeGate::JudgeMoves(Now now, const node::Node& node, cluster::Cluster* cluster) {
+  const ChangeJudge judge(*cluster, node);
+  const std::vector<cluster::SettingsOrder> orders = cluster->waiting().deferred();
+  // Each is judged by the result of the one before it.
+  bool is_voting = !permission_.changes.empty() || judged_->deferred.size() < orders.size();
+  for (const cluster::SettingsOrder& order : orders) {
+    if (cluster->Waits(order.id)) continue;
+    auto move = PrepareDeferredMove(*cluster, node.buckets(), order);
+    if (!move) {
+      if (!cluster->settings().HasMade(order.id)) {
+        cluster->Announce(
+            now, {.by = order.by, .at = now.wall},
+            DescribeMove(order) + ": dropped, because another change has overtaken it");
+      }
+      cluster->DropDeferred(order.id);
+      continue;
+    }
+    const bool cancels = move->order.cancels_move() && judge.HasMajority();
+    std::string obstacle = cancels ? "" : judge.ObstacleToMove(move->buckets);
+    if (obstacle.empty() && (cancels || !is_voting) &&
+        cluster->Order(now, std::move(move->order))) {
+      is_voting = true;
+      continue;
+    }
+    if (obstacle.empty()) obstacle = "the changes before it";
+    permission_.waiting.push_back(DescribeMove(order) + ": waits for " + obstacle);
+  }
+}
+
+void ChangeGate::EndCancelledChange(Now now, const node::Node& node, cluster::Cluster* cluster) {
+  if (now.monotonic < check_ending_at_) return;
+  const auto ending = cluster->CancelledChangeEnding();
+  if (ending == cluster::Membership::Ending::kImpossible) return;
+  if (ending == cluster::Membership::Ending::kUnconfirmed) {
+    check_ending_at_ = now.monotonic + std::chrono::milliseconds(500);
+    // The members that answer must have said that they do not read by the cancelled layout.
+    const ChangeJudge judge(*cluster, node);
+    const ring::LayoutHistory& layouts = *cluster->layouts();
+    const auto may_object = [&](const ring::Member& member) {
+      return judge.Answers(member.id) &&
+             layouts.ProgressOf(member.id).acked < layouts.newest().version();
+    };
+    if (std::ranges::any_of(layouts.newest().members(), may_object) || !judge.HasMajority() ||
+        !judge.OlderLayoutsStopService()) {
+      return;
+    }
+  }
+  cluster->EndCancelledChange(now);
+}
+
+}  // namespace eddy::server

@@ -1,0 +1,252 @@
+#include "server/admin/changes/new_losses.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/text/figures.h"
+#include "ring/machine.h"
+#include "server/admin/bucket_rules.h"
+#include "server/admin/changes/replica_moves.h"
+#include "server/config/cluster_buckets.h"
+#include "server/insight/verdict/bucket_rules.h"
+
+namespace eddy::server {
+
+namespace {
+
+// The regions of the bucket in `before` if none of their members with data is in `after`.
+std::string RegionsLostBetween(const ring::Layout& before, const ring::Layout& after,
+                               const node::BucketProperties& bucket) {
+  std::vector<std::string> names;
+  for (const ring::Layout::Region& region : before.regions()) {
+    if (ReplicasIn(before, region, bucket) == 0) continue;
+    const bool survives = std::ranges::any_of(before.members(), [&](const ring::Member& member) {
+      return member.region == region.name() && member.weight > 0 &&
+             after.Find(member.id) != nullptr;
+    });
+    if (survives) return {};
+    names.push_back(ring::ShownRegionName(region.name()));
+  }
+  return names.empty() ? "" : Listed(names);
+}
+
+std::string RegionsLostSince(uint64_t recorded, std::span<const ring::Layout> live,
+                             const node::BucketTable& table, const std::string& name) {
+  for (size_t i = 0; i < live.size(); ++i) {
+    const node::BucketProperties bucket =
+        PropertiesIn(live[i], table, PropertiesNamed(table, name));
+    for (const ring::Layout& later : live.subspan(i + 1)) {
+      std::string regions = RegionsLostBetween(live[i], later, bucket);
+      if (regions.empty()) continue;
+      if (later.version() > recorded) return regions;
+      break;
+    }
+  }
+  return {};
+}
+
+// Of a member of the layout `since`; 0 if it still is one.
+uint64_t RemovedIn(const ring::LayoutHistory& layouts, NodeId id, uint64_t since) {
+  for (const ring::Layout& layout : layouts.live()) {
+    if (layout.version() > since && layout.Find(id) == nullptr) return layout.version();
+  }
+  return 0;
+}
+
+// The version since which the removed members can have been a write quorum of the partition by
+// themselves; 0 if they cannot. Every acknowledged write has a quorum in `layout`.
+uint64_t QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
+                      const insight::ReplicaGroup& group, bool sloppy,
+                      ring::PartitionId partition) {
+  std::vector<ring::MemberIndex> writers = group.ReplicasOf(layout, partition);
+  const size_t primaries = writers.size();
+  if (sloppy) {
+    const auto walk = layout.FindRegion(group.shares.front().region)->Walk(partition);
+    writers.assign(walk.begin(), walk.end());
+  }
+  std::set<std::string_view> machines;  // of the primary replicas
+  std::set<std::string_view> removed_machines;
+  size_t removed = 0;
+  size_t removed_primaries = 0;
+  uint64_t lost_in = 0;
+  for (size_t i = 0; i < writers.size(); ++i) {
+    const ring::Member& member = layout.member(writers[i]);
+    if (i < primaries) machines.insert(ring::MachineOf(member.name));
+    const uint64_t removed_in = RemovedIn(layouts, member.id, layout.version());
+    if (removed_in == 0) continue;
+    ++removed;
+    if (i < primaries) ++removed_primaries;
+    removed_machines.insert(ring::MachineOf(member.name));
+    lost_in = std::max(lost_in, removed_in);
+  }
+  const insight::QuorumRule& quorum = group.quorums.back();
+  const size_t machines_needed = std::min(group.quorums[machines.size() - 1].w, machines.size());
+  const bool is_quorum = removed >= quorum.w && removed_primaries >= quorum.pw &&
+                         removed_machines.size() >= machines_needed;
+  return is_quorum ? lost_in : 0;
+}
+
+// The groups whose write quorums the bucket's acknowledged writes depend on. An eventual bucket
+// gives up its last writes with a removed region by design, and the removal reports their age.
+std::vector<insight::ReplicaGroup> GroupsAtStake(const insight::BucketRules& rules,
+                                                 const insight::BucketClass& buckets) {
+  std::vector<insight::ReplicaGroup> groups = buckets.groups[rules.reading];
+  if (groups.size() == 1) return groups;
+  std::erase_if(groups, [&](const insight::ReplicaGroup& group) {
+    const auto* const region = rules.layouts[rules.reading].FindRegion(group.shares.front().region);
+    return buckets.w_regions > 1 || rules.layouts.back().FindRegion(region->id()) == nullptr;
+  });
+  return groups;
+}
+
+// Where one bucket is stored in each live layout.
+class ReplicaHistory {
+ public:
+  ReplicaHistory(const ring::LayoutHistory& layouts, const node::BucketTable& table,
+                 const std::string& name)
+      : layouts_(layouts), filled_(layouts.ReadBySome()) {
+    for (const ring::Layout& layout : layouts.live()) {
+      const node::BucketProperties bucket =
+          PropertiesIn(layout, table, PropertiesNamed(table, name));
+      for (const ring::Layout::Region& region : layout.regions()) {
+        shares_.push_back({&layout, &region, ReplicasIn(layout, region, bucket)});
+      }
+    }
+  }
+
+  // The version that removed the last member that may have held the partition; 0 if one remains.
+  uint64_t LostIn(ring::PartitionId partition) const {
+    uint64_t lost_in = 0;
+    for (const Share& share : shares_) {
+      const uint64_t version = share.layout->version();
+      for (const ring::MemberIndex index :
+           share.region->PreferenceList(partition, share.replicas)) {
+        const NodeId id = share.layout->member(index).id;
+        const uint64_t removed_in = RemovedIn(layouts_, id, version);
+        // A member copies only for the newest layout, so it may have skipped those in between.
+        const bool has_copy = version == layouts_.oldest().version() || version == filled_ ||
+                              version == layouts_.ProgressOf(id).synced;
+        if (removed_in == 0 && has_copy) return 0;
+        lost_in = std::max(lost_in, removed_in);
+      }
+    }
+    return lost_in;
+  }
+
+ private:
+  struct Share {
+    const ring::Layout* layout;
+    const ring::Layout::Region* region;
+    size_t replicas;
+  };
+
+  const ring::LayoutHistory& layouts_;
+  const uint64_t filled_;  // all replicas of this layout have their data
+  std::vector<Share> shares_;
+};
+
+// The recorded loss of the bucket plus the new one; nullopt if there is no new one.
+std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
+                                            const node::BucketTable& table,
+                                            const insight::BucketRules& rules,
+                                            const std::string& name,
+                                            const insight::LostBuckets& recorded) {
+  const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
+  if (std::ranges::any_of(layouts.live(), spans_regions)) {
+    const std::string regions = RegionsLostSince(recorded.layout, layouts.live(), table, name);
+    if (!regions.empty()) return ring::BucketLoss::WithRegion(regions);
+  }
+  const ring::Layout& newest = layouts.newest();
+  ring::BucketLoss before = recorded.Of(name);
+  if (before.is_corruption) before = {};  // the greater loss takes its place
+  if (before.is_whole()) return std::nullopt;
+  const ReplicaHistory replicas(layouts, table, name);
+  const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
+  const insight::BucketClass& buckets = *insight::FindClass(rules, name);
+  const std::vector<insight::ReplicaGroup> groups = GroupsAtStake(rules, buckets);
+  // The mark of a colocated database has one partition, which stands for all its keys.
+  const auto only = insight::OnlyPartitionOf(newest, name);
+  ring::BucketLoss loss{.partition_bits = only ? 0 : newest.partition_bits(), .refuses = refuses};
+  bool has_news = false;
+  for (uint32_t i = 0; i < ring::PartitionCount(loss.partition_bits); ++i) {
+    const ring::PartitionId partition = only.value_or(ring::PartitionId{i});
+    const bool is_gone = replicas.LostIn(partition) > recorded.layout;
+    const bool is_new = is_gone || std::ranges::any_of(groups, [&](const auto& group) {
+                          return QuorumLostIn(layouts, rules.layouts[rules.reading], group,
+                                              buckets.sloppy, partition) > recorded.layout;
+                        });
+    const bool was_marked = std::ranges::binary_search(before.partitions, i);
+    if (!is_new && !was_marked) continue;
+    has_news |= is_new;
+    loss.partitions.push_back(i);
+    if (!is_gone && (!was_marked || std::ranges::binary_search(before.outdated, i)))
+      loss.outdated.push_back(i);
+  }
+  return has_news ? std::optional(std::move(loss)) : std::nullopt;
+}
+
+bool RemovesMembers(const ring::LayoutHistory& layouts) {
+  const auto is_removed = [&](const ring::Member& member) {
+    return layouts.newest().Find(member.id) == nullptr;
+  };
+  return std::ranges::any_of(layouts.live(), [&](const ring::Layout& layout) {
+    return std::ranges::any_of(layout.members(), is_removed);
+  });
+}
+
+}  // namespace
+
+std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
+                                                  const node::BucketTable& table,
+                                                  const insight::LostBuckets& recorded) {
+  if (!RemovesMembers(layouts)) return std::nullopt;
+  const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
+  insight::LostBuckets lost{.layout = layouts.newest().version()};
+  bool has_news = false;
+  std::set<std::string> names = DistinctBuckets(table);
+  for (const auto& [name, loss] : recorded.losses) {
+    if (!loss.empty() || name != kBuiltInParent) names.insert(name);
+  }
+  // The empty name comes first, so an intact bucket is listed only as an exception from that.
+  for (const std::string& name : names) {
+    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded);
+    has_news |= grown.has_value();
+    ring::BucketLoss loss = grown.value_or(recorded.Of(name));
+    if (!loss.empty() || lost.Contains(name)) lost.losses[name] = std::move(loss);
+  }
+  // The first table is created empty.
+  if (lost.Contains("")) lost.losses.try_emplace(std::string(kBuiltInParent));
+  return has_news ? std::optional(std::move(lost)) : std::nullopt;
+}
+
+std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,
+                                                   const node::BucketTable& table,
+                                                   const insight::LostBuckets& recorded) {
+  if (buckets.empty()) return std::nullopt;
+  const std::set<std::string> distinct = DistinctBuckets(table);
+  insight::LostBuckets lost = recorded;
+  for (const std::string& name : distinct) {
+    // The empty name comes first, so an intact bucket is listed only as an exception from that.
+    if (buckets.contains(name) || lost.Contains(""))
+      lost.losses.try_emplace(name, recorded.Of(name));
+    if (buckets.contains(name) && !recorded.Contains(name))
+      lost.losses[name] = ring::BucketLoss::ToCorruption();
+  }
+  if (buckets.contains("")) {
+    // Buckets without properties of their own, which were reopened after an earlier loss.
+    for (auto& [name, loss] : lost.losses) {
+      if (loss.empty() && !distinct.contains(name) && name != kBuiltInParent)
+        loss = ring::BucketLoss::ToCorruption();
+    }
+    lost.losses.try_emplace(std::string(kBuiltInParent));
+  }
+  return lost.losses == recorded.losses ? std::nullopt : std::optional(std::move(lost));
+}
+
+}  // namespace eddy::server

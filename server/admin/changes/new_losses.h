@@ -1,0 +1,28 @@
+// Derives which data may have been lost with its replicas. Pure.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "node/routing/bucket.h"
+#include "ring/layout_history.h"
+#include "server/insight/settings/lost_buckets.h"
+
+namespace eddy::server {
+
+// `recorded` plus what the live layouts have lost since; nullopt if that is nothing. A partition is
+// lost when all members that held it, in all regions, are removed or replaced before another member
+// has copied it. A region is lost when that happens to all its members with data. A partition
+// is outdated when it happens to enough members to have acknowledged a write by themselves.
+std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
+                                                  const node::BucketTable& table,
+                                                  const insight::LostBuckets& recorded);
+
+// `recorded` plus a loss to corruption for those of `buckets` that have no loss yet; nullopt if
+// that changes nothing. The names are those of DistinctBuckets.
+std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,
+                                                   const node::BucketTable& table,
+                                                   const insight::LostBuckets& recorded);
+
+}  // namespace eddy::server

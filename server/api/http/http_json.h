@@ -1,0 +1,29 @@
+// JSON on the HTTP door: replies, and errors with the status that tells programs what to do. Pure
+// functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <nlohmann/json.hpp>
+
+#include "base/status.h"
+#include "server/api/http/http_message.h"
+
+namespace eddy::server {
+
+inline constexpr std::string_view kJsonType = "application/json";
+
+int HttpStatusOf(Code code);
+// {"error": {"code": .., "text": ..}}
+nlohmann::ordered_json ErrorObject(std::string_view code, std::string_view text);
+
+// As `name`, or in padded Base64 as `name`_base64 where they are not UTF-8, or have control
+// characters other than tab and line ends, each of which would become six.
+void SetBytesInJson(const std::string& name, std::string_view bytes,
+                    nlohmann::ordered_json* object);
+
+HttpReply JsonReply(int status, const nlohmann::ordered_json& json);
+HttpReply RefuseInJson(int status, std::string_view text, Code code = Code::kInvalidArgument);
+
+}  // namespace eddy::server

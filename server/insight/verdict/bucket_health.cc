@@ -1,0 +1,436 @@
+#include "server/insight/verdict/bucket_health.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "node/routing/placement_builder.h"
+#include "ring/machine.h"
+#include "server/insight/verdict/liveness.h"
+#include "server/insight/verdict/regions.h"
+
+namespace eddy::insight {
+
+namespace {
+
+using MemberList = std::vector<ring::MemberIndex>;
+
+// What the clients of one ready node can use.
+struct Vantage {
+  std::string region;
+  std::set<NodeId> reached;
+  std::set<NodeId> writable;  // those of them with disk space
+  bool is_promoted = false;
+
+  friend auto operator<=>(const Vantage&, const Vantage&) = default;
+};
+
+std::set<Vantage> VantagesOf(const std::vector<NodeView>& views) {
+  std::set<NodeId> full;
+  for (const NodeView& view : views) {
+    if (IsOutOfSpace(view)) full.insert(view.member.id);
+  }
+  std::set<Vantage> vantages;
+  for (const NodeView& view : views) {
+    if (!view.ready()) continue;
+    const std::set<NodeId> reached = ReachedBy(view, views);
+    Vantage vantage{.region = view.member.region,
+                    .reached = reached,
+                    .writable = reached,
+                    .is_promoted = IsPromoted(view)};
+    for (const NodeId id : full) vantage.writable.erase(id);
+    vantages.insert(std::move(vantage));
+  }
+  if (vantages.empty()) vantages.emplace();
+  return vantages;
+}
+
+// The members of all live layouts, numbered as the peers of a node.
+struct NumberedPeers {
+  explicit NumberedPeers(const BucketRules& rules) {
+    std::map<NodeId, node::PeerIndex> peers;
+    std::map<std::string_view, size_t> machines;
+    for (const ring::Layout& layout : rules.layouts) {
+      peer_of.emplace_back();
+      for (const ring::Member& member : layout.members()) {
+        const auto [peer, is_new] =
+            peers.emplace(member.id, node::PeerIndex{static_cast<uint16_t>(ids.size())});
+        peer_of.back().push_back(peer->second);
+        if (!is_new) continue;
+        ids.push_back(member.id);
+        machine_of.push_back(
+            machines.emplace(ring::MachineOf(member.name), machines.size()).first->second);
+      }
+    }
+    const auto shares = [](const ring::Layout& each) {
+      return ring::ShareMachines(each.members());
+    };
+    if (std::ranges::none_of(rules.layouts, shares)) machine_of.clear();
+  }
+
+  std::vector<NodeId> ids;
+  std::vector<size_t> machine_of;
+  std::vector<std::vector<node::PeerIndex>> peer_of;  // by layout and member
+};
+
+// A group of one live layout.
+struct LiveGroup {
+  size_t layout = 0;
+  const ReplicaGroup* group = nullptr;
+};
+
+// The replicas of one partition as a coordinator places them. Reads use the first of the groups.
+class ReplicaSet {
+ public:
+  ReplicaSet(const BucketRules& rules, const NumberedPeers& peers, const BucketClass& buckets,
+             std::span<const LiveGroup> groups, ring::PartitionId partition)
+      : peers_(peers),
+        layout_(rules.layouts[groups.front().layout]),
+        group_(*groups.front().group),
+        primaries_(group_.ReplicasOf(layout_, partition)) {
+    node::PlacementBuilder builder(peers.machine_of, &placement_);
+    for (const LiveGroup& each : groups) {
+      const MemberList owners = each.group->ReplicasOf(rules.layouts[each.layout], partition);
+      size_t w = each.group->quorums.back().w;
+      if (&each != &groups.front()) w = std::min(w, owners.size());
+      builder.AddList(owners, peers.peer_of[each.layout], {.w = static_cast<uint8_t>(w)},
+                      [&](size_t machines) { return each.group->quorums[machines - 1]; });
+    }
+    if (buckets.sloppy && group_.shares.size() == 1) {
+      builder.AddStandIns(layout_.FindRegion(group_.shares.front().region)->Walk(partition),
+                          peers.peer_of[groups.front().layout]);
+    }
+    placement_.linearizable = buckets.linearizable;
+    machines_ = static_cast<size_t>(placement_.MachinesOf(readers()));
+  }
+
+  Service Reads(const std::set<NodeId>& up) const {
+    if (placement_.linearizable) {
+      return placement_.IsWriteQuorum(Owners(up)) ? Service::kServed : Service::kRefused;
+    }
+    const node::PlaceMask primaries = Owners(up) & readers();
+    if (Reaches(primaries, &QuorumRule::r)) return Service::kServed;
+    // Without any primary replica, a node does not claim that the key is absent.
+    const bool with_fallbacks = primaries != 0 && Reaches(primaries, &QuorumRule::pr) &&
+                                Reaches(primaries, &QuorumRule::r, Fallbacks(up));
+    return with_fallbacks ? Service::kFallback : Service::kRefused;
+  }
+
+  Service Writes(const Vantage& vantage) const {
+    const auto pw = static_cast<uint8_t>(group_.quorums.back().pw);
+    const node::PlaceMask owners = Owners(vantage.writable);
+    if (placement_.Suffices(owners, 0, pw)) return Service::kServed;
+    const size_t fallbacks = Fallbacks(vantage.writable);
+    // A node with a full disk hands its clients' writes to a primary replica, but to no fallback.
+    if (owners == 0 && (Owners(vantage.reached) != 0 || fallbacks < Fallbacks(vantage.reached))) {
+      return Service::kRefused;
+    }
+    const node::PlaceMask held = HeldByFallbacks(vantage);
+    return placement_.Suffices(owners, held, pw) ? Service::kFallback : Service::kRefused;
+  }
+
+  Tolerance Serving(const std::set<NodeId>& up) const {
+    MemberList writers = primaries_;
+    for (const node::PeerIndex peer : placement_.stand_ins) {
+      writers.push_back(*layout_.IndexOf(peers_.ids[peer.value]));
+    }
+    Tolerance tolerance = ToleranceOf(layout_, writers, up, NeededFor(&QuorumRule::w));
+    tolerance.Lower(ToleranceOf(layout_, primaries_, up, NeededFor(&QuorumRule::r)));
+    tolerance.Lower(ToleranceOf(layout_, primaries_, up, NeededFor(&QuorumRule::pw)));
+    return tolerance;
+  }
+
+  // So many must remain that every write quorum has one of them.
+  Tolerance Kept(const std::set<NodeId>& up) const {
+    const Needed w = NeededFor(&QuorumRule::w);
+    return ToleranceOf(layout_, primaries_, up,
+                       {.members = primaries_.size() + 1 - std::min(w.members, primaries_.size()),
+                        .machines = machines_ + 1 - w.machines});
+  }
+
+ private:
+  using Figure = size_t QuorumRule::*;
+
+  node::PlaceMask readers() const { return placement_.write_sets[0].places; }
+
+  node::PlaceMask Owners(const std::set<NodeId>& up) const {
+    node::PlaceMask places = 0;
+    for (size_t place = 0; place < placement_.replicas.size(); ++place) {
+      if (up.contains(peers_.ids[placement_.replicas[place].value]))
+        places |= node::PlaceBit(place);
+    }
+    return places;
+  }
+
+  size_t Fallbacks(const std::set<NodeId>& up) const {
+    const auto is_up = [&](node::PeerIndex peer) { return up.contains(peers_.ids[peer.value]); };
+    return static_cast<size_t>(std::ranges::count_if(placement_.stand_ins, is_up));
+  }
+
+  // A coordinator first gives the places of unreachable replicas to fallback nodes. Only those that
+  // are left over can take the place of a node that then refuses the write for its full disk.
+  node::PlaceMask HeldByFallbacks(const Vantage& vantage) const {
+    node::PlaceMask asked = Owners(vantage.reached);
+    node::PlaceMask held = 0;
+    size_t left_over = 0;
+    for (const node::PeerIndex peer : placement_.stand_ins) {
+      const NodeId id = peers_.ids[peer.value];
+      if (!vantage.reached.contains(id)) continue;
+      const node::PlaceMask place = placement_.PlacesOfStandIns(asked, 1);
+      asked |= place;
+      if (!vantage.writable.contains(id)) continue;
+      held |= place;
+      if (place == 0) ++left_over;
+    }
+    return held | placement_.PlacesOfStandIns(Owners(vantage.writable) | held, left_over);
+  }
+
+  Needed NeededFor(Figure figure) const {
+    return {.members = group_.quorums.back().*figure,
+            .machines = std::min(group_.quorums[machines_ - 1].*figure, machines_)};
+  }
+
+  bool Reaches(node::PlaceMask places, Figure figure, size_t fallbacks = 0) const {
+    const Needed needed = NeededFor(figure);
+    return static_cast<size_t>(node::CountPlaces(places)) + fallbacks >= needed.members &&
+           static_cast<size_t>(placement_.MachinesOf(places)) + fallbacks >= needed.machines;
+  }
+
+  const NumberedPeers& peers_;
+  const ring::Layout& layout_;
+  const ReplicaGroup& group_;
+  const MemberList primaries_;
+  node::Placement placement_;
+  size_t machines_ = 0;  // of the primaries
+};
+
+const std::string& RegionOfGroup(const ReplicaGroup& group) { return group.shares.front().region; }
+
+// As node::Topology::IsAvailable.
+bool IsRegionAvailable(const ring::Layout& layout, const std::string& region,
+                       const std::set<NodeId>& reached) {
+  size_t holders = 0;
+  size_t up = 0;
+  for (const ring::Member& member : layout.members()) {
+    if (member.region != region || member.weight == 0) continue;
+    ++holders;
+    if (reached.contains(member.id)) ++up;
+  }
+  return 2 * up > holders;
+}
+
+// Where the requests of one node's clients go. Requires a bucket that some region stores.
+class BucketRoute {
+ public:
+  BucketRoute(const BucketRules& rules, const BucketClass& buckets, const Vantage& vantage)
+      : rules_(rules), peers_(rules), buckets_(buckets), vantage_(vantage) {
+    const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
+    for (const ReplicaGroup& group : groups) {
+      if (IsRegionAvailable(rules.layouts[rules.reading], RegionOfGroup(group), vantage.reached)) {
+        available_.push_back(&group);
+      }
+      if (!buckets.has_home && RegionOfGroup(group) == vantage.region) group_ = &group;
+    }
+    if (group_ == nullptr) group_ = available_.empty() ? &groups.front() : available_.front();
+    lacks_vote_ = buckets.needs_vote && groups.size() > 1 && !vantage.is_promoted &&
+                  !rules.layouts.back().IsMajority(vantage.reached);
+  }
+
+  PartitionService Serve(ring::PartitionId partition) const {
+    if (lacks_vote_) return {.reads = Service::kRefused, .writes = Service::kRefused};
+    const ReplicaSet replicas = ReplicasOf(rules_.reading, *group_, partition);
+    PartitionService service{.reads = replicas.Reads(vantage_.reached),
+                             .writes = replicas.Writes(vantage_)};
+    if (!MeetsRegionQuorum(partition)) service.writes = Service::kRefused;
+    if (!ReachesNextRegions(partition)) service.writes = Service::kRefused;
+    return service;
+  }
+
+ private:
+  ring::RegionId RegionIdOf(size_t layout, const ReplicaGroup& group) const {
+    return rules_.layouts[layout].FindRegion(RegionOfGroup(group))->id();
+  }
+
+  // While data moves, a write needs a quorum in every live layout.
+  ReplicaSet ReplicasOf(size_t layout, const ReplicaGroup& group,
+                        ring::PartitionId partition) const {
+    std::vector<LiveGroup> groups = {{layout, &group}};
+    for (size_t other = 0; other < rules_.layouts.size(); ++other) {
+      if (other == layout) continue;
+      const auto same = std::ranges::find_if(buckets_.groups[other], [&](const ReplicaGroup& each) {
+        return buckets_.linearizable || RegionIdOf(other, each) == RegionIdOf(layout, group);
+      });
+      if (same != buckets_.groups[other].end()) groups.push_back({other, &*same});
+    }
+    return {rules_, peers_, buckets_, groups, partition};
+  }
+
+  // A write also waits for the regions that will serve its client
+  // (node/features/regions/regions.h).
+  bool ReachesNextRegions(ring::PartitionId partition) const {
+    const size_t newest = rules_.layouts.size() - 1;
+    if (newest == rules_.reading || buckets_.linearizable || buckets_.w_regions > 1) return true;
+    const auto stores = [&](const ReplicaGroup& group) {
+      return ReplicasOf(newest, group, partition).Writes(vantage_) != Service::kRefused;
+    };
+    const std::vector<ReplicaGroup>& next = buckets_.groups[newest];
+    const auto serves_now = [&](const ReplicaGroup& group) {
+      return RegionIdOf(newest, group) == RegionIdOf(rules_.reading, *group_);
+    };
+    const auto own = std::ranges::find(next, vantage_.region, RegionOfGroup);
+    if (own != next.end()) return serves_now(*own) || stores(*own);
+    return std::ranges::any_of(next, serves_now) || std::ranges::all_of(next, stores);
+  }
+
+  bool MeetsRegionQuorum(ring::PartitionId partition) const {
+    if (buckets_.w_regions == 1) return true;
+    const auto stores = [&](const ReplicaGroup* group) {
+      return ReplicasOf(rules_.reading, *group, partition).Writes(vantage_) != Service::kRefused;
+    };
+    return std::cmp_greater_equal(std::ranges::count_if(available_, stores), buckets_.w_regions);
+  }
+
+  const BucketRules& rules_;
+  const NumberedPeers peers_;
+  const BucketClass& buckets_;
+  const Vantage& vantage_;
+  std::vector<const ReplicaGroup*> available_;
+  const ReplicaGroup* group_ = nullptr;
+  bool lacks_vote_ = false;
+};
+
+std::vector<ring::PartitionId> PartitionsWithKeys(const BucketRules& rules,
+                                                  const BucketClass& buckets) {
+  if (buckets.partition) return {*buckets.partition};
+  std::vector<ring::PartitionId> all(rules.layouts[rules.reading].partition_count());
+  for (uint32_t i = 0; i < all.size(); ++i) all[i].value = i;
+  return all;
+}
+
+std::vector<PartitionService> ServiceFrom(const std::set<Vantage>& vantages,
+                                          const BucketRules& rules, const BucketClass& buckets) {
+  const std::vector<ring::PartitionId> partitions = PartitionsWithKeys(rules, buckets);
+  std::vector<PartitionService> services(partitions.size());
+  if (buckets.groups[rules.reading].empty()) {
+    services.assign(partitions.size(), {.reads = Service::kRefused, .writes = Service::kRefused});
+    return services;
+  }
+  for (const Vantage& vantage : vantages) {
+    const BucketRoute route(rules, buckets, vantage);
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      const PartitionService service = route.Serve(partitions[i]);
+      services[i].reads = std::max(services[i].reads, service.reads);
+      services[i].writes = std::max(services[i].writes, service.writes);
+    }
+  }
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const ring::Token token =
+        ring::TokensOf(partitions[i], rules.layouts[rules.reading].partition_bits()).first;
+    services[i].is_lost = buckets.loss.Contains(token);
+    if (buckets.loss.Refuses(token)) services[i].reads = services[i].writes = Service::kRefused;
+  }
+  return services;
+}
+
+void JudgeTolerance(const BucketRules& rules, const std::vector<NodeView>& views,
+                    BucketVerdict* verdict) {
+  std::set<NodeId> ready;
+  std::set<NodeId> writable;
+  std::set<std::string> regions;
+  for (const NodeView& view : views) {
+    if (!view.ready()) continue;
+    ready.insert(view.member.id);
+    regions.insert(view.member.region);
+    if (!IsOutOfSpace(view)) writable.insert(view.member.id);
+  }
+  const BucketClass& buckets = verdict->buckets;
+  const NumberedPeers peers(rules);
+  Tolerance serving{.nodes = UINT32_MAX, .zones = UINT32_MAX};
+  Tolerance kept = serving;
+  for (size_t layout = 0; layout < rules.layouts.size(); ++layout) {
+    for (const ReplicaGroup& group : buckets.groups[layout]) {
+      // The clients of a region that is down use the other regions.
+      if (!buckets.linearizable && !regions.contains(RegionOfGroup(group))) continue;
+      const LiveGroup live{layout, &group};
+      for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
+        const ReplicaSet replicas(rules, peers, buckets, {&live, 1}, partition);
+        serving.Lower(replicas.Serving(writable));
+        if (layout == rules.reading) kept.Lower(replicas.Kept(ready));
+      }
+    }
+  }
+  if (kept.nodes == UINT32_MAX) return;
+  verdict->serving = serving;
+  verdict->kept = kept;
+}
+
+void DescribePlacement(const BucketRules& rules, BucketVerdict* verdict) {
+  const ring::Layout& layout = rules.layouts[rules.reading];
+  const BucketClass& buckets = verdict->buckets;
+  verdict->shares = SharesOf(rules, buckets);
+  if (verdict->is_stored) verdict->region_loss = RegionLoss::kNothing;
+  for (const ReplicaGroup::Share& share : verdict->shares) {
+    verdict->region_loss = std::max(verdict->region_loss, LossWith(rules, buckets, share.region));
+    if (!buckets.partition) continue;
+    const auto walk = layout.FindRegion(share.region)->Walk(*buckets.partition);
+    for (const ring::MemberIndex member : walk.first(share.replicas)) {
+      verdict->replicas.push_back(layout.member(member).name);
+    }
+  }
+}
+
+}  // namespace
+
+std::vector<PartitionService> ServiceOf(const BucketRules& rules, const BucketClass& buckets,
+                                        const std::vector<NodeView>& views) {
+  return ServiceFrom(VantagesOf(views), rules, buckets);
+}
+
+std::vector<BucketVerdict> JudgeBuckets(const BucketRules& rules,
+                                        const std::vector<NodeView>& views) {
+  const std::set<Vantage> vantages = VantagesOf(views);
+  std::vector<BucketVerdict> verdicts;
+  for (const BucketClass& buckets : rules.classes) {
+    BucketVerdict verdict{
+        .buckets = buckets, .is_stored = !buckets.groups[rules.reading].empty(), .worst = {}};
+    for (const PartitionService& service : ServiceFrom(vantages, rules, buckets)) {
+      verdict.worst.reads = std::max(verdict.worst.reads, service.reads);
+      verdict.worst.writes = std::max(verdict.worst.writes, service.writes);
+      verdict.worst.is_lost |= service.is_lost;
+      if (service.is_impaired()) ++verdict.partitions_impaired;
+      verdict.is_partial |= !service.is_impaired();
+    }
+    DescribePlacement(rules, &verdict);
+    if (buckets.loss.region.empty()) JudgeTolerance(rules, views, &verdict);
+    if (verdict.worst.is_impaired()) verdict.serving = {};
+    verdicts.push_back(std::move(verdict));
+  }
+  return verdicts;
+}
+
+bool HasKeysWithoutReplica(const BucketRules& rules, const std::vector<NodeView>& views) {
+  std::set<NodeId> answering;
+  for (const NodeView& view : views) {
+    if (IsUp(view, views)) answering.insert(view.member.id);
+  }
+  const ring::Layout& layout = rules.layouts[rules.reading];
+  for (const BucketClass& buckets : rules.classes) {
+    const std::vector<ReplicaGroup>& groups = buckets.groups[rules.reading];
+    if (groups.empty()) continue;
+    for (const ring::PartitionId partition : PartitionsWithKeys(rules, buckets)) {
+      const auto has_replica = [&](const ReplicaGroup& group) {
+        return std::ranges::any_of(
+            group.ReplicasOf(layout, partition),
+            [&](ring::MemberIndex each) { return answering.contains(layout.member(each).id); });
+      };
+      if (std::ranges::none_of(groups, has_replica)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace eddy::insight

@@ -1,0 +1,34 @@
+#include "tests/simulator/bugs/leader_bugs.h"
+
+#include <variant>
+#include <vector>
+
+namespace eddy::sim {
+
+void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
+  auto* const notice = std::get_if<wire::LeaderNotice>(message);
+  if (notice == nullptr) return;
+  std::vector<wire::MemberReport>& reports = notice->reports;
+  if (bug == PlantedBug::kLeadsByOwnView) {
+    for (; reports.size() > 1; reports.pop_back()) {
+      reports.front().lacks.push_back(reports.back().node);
+    }
+  } else if (bug == PlantedBug::kFailedDiskLeads) {
+    for (wire::MemberReport& report : reports) {
+      if (report.candidacy.store_failed) report.candidacy = {};
+    }
+  } else if (bug == PlantedBug::kSlowNodeLeads) {
+    notice->echo = {};
+  } else if (bug == PlantedBug::kStallsUnmeasured) {
+    notice->times.stalls.reset();
+  } else if (bug == PlantedBug::kLoopStallsUntold) {
+    if (notice->times.stalls) notice->times.stalls->loop = {};
+  } else if (bug == PlantedBug::kSlowNodeKeepsKeys) {
+    for (wire::MemberReport& report : reports)
+      report.candidacy.eventual_penalty = wire::Penalty::kNone;
+  } else if (bug == PlantedBug::kReturnsAtOnce) {
+    notice->times.ready_for = {};
+  }
+}
+
+}  // namespace eddy::sim

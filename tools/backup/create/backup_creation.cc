@@ -1,0 +1,375 @@
+#include "tools/backup/create/backup_creation.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/text/figures.h"
+#include "base/version.h"
+#include "ring/machine.h"
+#include "server/insight/settings/restores.h"
+#include "server/insight/verdict/liveness.h"
+#include "tools/backup/create/backup_cut.h"
+#include "tools/backup/create/backup_pause.h"
+#include "tools/backup/create/backup_reports.h"
+#include "tools/ctl/admin_json.h"
+#include "tools/ctl/cluster/settings_calls.h"
+#include "tools/ctl/cluster_terms.h"
+#include "tools/ctl/data/bucket_rule_calls.h"
+#include "tools/ctl/data/lost_bucket_calls.h"
+#include "tools/ctl/interrupt.h"
+#include "tools/ctl/progress.h"
+#include "tools/ctl/session.h"
+
+namespace eddy::tools {
+
+namespace {
+
+// As opposed to a refusal of this user or program, or another backup that is in the way.
+bool IsFaultOfNode(const Error& error) {
+  if (error.code == Code::kConflict)
+    return error.text.contains("disk was nearly full") ||
+           error.text.contains("since the node started") || error.text.contains("undo.save");
+  return error.code != Code::kDenied && error.code != Code::kUnsupported &&
+         error.code != Code::kInvalidArgument;
+}
+
+}  // namespace
+
+Status BackupCreation::AskCluster() {
+  auto place = OpenBackupPlace(options_.location);
+  if (!place) return std::unexpected(place.error());
+  place_ = std::move(*place);
+  const auto status = AskStatus(global_);
+  if (!status) return std::unexpected(status.error());
+  if (CheckForLostKeys(global_, *status, "").value_or(true)) {
+    manifest_.without.emplace_back(kLostReplicas);
+  }
+  auto terms = AskTerms(global_);
+  if (!terms) return std::unexpected(terms.error());
+  buckets_ = std::move(terms->buckets);
+  manifest_.software = "eddyctl " + std::string(FullVersion());
+  manifest_.cluster = status->cluster;
+  manifest_.identity = AskClusterIdentity(global_, *status);
+  manifest_.layout_version = status->layout_version;
+  manifest_.partitions = status->partitions;
+  return ChooseMembers(*status);
+}
+
+Status BackupCreation::ChooseMembers(const wire::NodeStatus& status) {
+  // A node that is only slow belongs in the backup.
+  GlobalOptions patient = global_;
+  patient.member_timeout = global_.timeout;
+  const std::vector<insight::NodeView> views = AskMemberViews(patient, status);
+  members_ = std::make_unique<BackupMembers>(views, AskBucketRules(global_, status, views));
+  for (const std::string& name : options_.without) {
+    bool is_known = false;
+    for (const insight::NodeView& view : views) {
+      if (view.member.name != name && ring::MachineOf(view.member.name) != name) continue;
+      is_known = true;
+      members_->LeaveOut(view.member.name);
+    }
+    // A service goes on when the member has been removed.
+    if (is_known || options_.every_seconds > 0) continue;
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("there is no member {} to skip: eddyctl members lists them", Quoted(name)));
+  }
+  if (members_->included().empty())
+    return Fail(views.empty() ? Code::kUnavailable : Code::kInvalidArgument,
+                "no node is left to back up");
+  is_rebalancing_ = status.layout_newest != status.layout_version;
+  Status enough;
+  for (const insight::NodeView& view : views) {
+    const std::string& name = view.member.name;
+    if (std::ranges::count(members_->left_out(), name, &wire::MemberStatus::name) > 0) continue;
+    if (IsRefusal(view.status)) return std::unexpected(view.status.error());
+    is_rebalancing_ = is_rebalancing_ || view.member.standing != wire::Standing::kMember;
+    std::string why;
+    if (!view.status) {
+      why = view.status.error().text;
+    } else if (view.status->node != view.member.id) {
+      why = view.status->reason;
+    } else if (insight::IsOutOfSpace(view)) {
+      why =
+          "its disk is nearly full, and a backup would keep deleted files there: free some disk "
+          "space first";
+    }
+    if (!why.empty())
+      enough = LeaveOut(name, {Code::kUnavailable, fmt::format("node {}: {}", name, why)});
+  }
+  return enough;
+}
+
+Status BackupCreation::LeaveOut(const std::string& name, const Error& why) {
+  if (!members_->LeaveOut(name)) return std::unexpected(why);
+  absences_.push_back(why.text);
+  const Status covered = members_->CheckCoverage();
+  if (covered) return {};
+  if (why.text.contains("free some disk space")) {
+    return Fail(
+        why.code,
+        why.text +
+            ", or lower disk_reserve_percent in [storage] and reload the node; then try again");
+  }
+  return Fail(why.code, fmt::format("{}; {}. Start or repair the missing nodes and try again, or "
+                                    "accept that and skip them with --without",
+                                    why.text, covered.error().text));
+}
+
+Status BackupCreation::Make() {
+  if (Status locked = place_->LockForCreate(); !locked) return locked;
+  for (;;) {
+    Status made = Begin();
+    if (made) made = Fetch();
+    if (made) made = ReadRows();
+    if (made) return Finish();
+    if (!node_failed_ || Interrupted() || !IsFaultOfNode(made.error())) return made;
+    if (Status spared = LeaveOut(failed_node_, made.error()); !spared) return spared;
+  }
+}
+
+Status BackupCreation::Begin() {
+  sources_.clear();
+  flaws_.clear();
+  manifest_.nodes.clear();
+  node_failed_ = false;
+  const auto list = place_->List();
+  if (!list) return std::unexpected(list.error());
+  for (const FoundBackup& backup : list->backups) {
+    if (!backup.manifest || backup.manifest->cluster == manifest_.cluster) continue;
+    return Fail(Code::kWrongCluster,
+                fmt::format("{} holds backups of cluster {}, but this is cluster {}: use a "
+                            "separate directory for each cluster",
+                            options_.location.path, backup.manifest->cluster, manifest_.cluster));
+  }
+  earlier_ = *list;
+  // Rounds that keep failing must not fill the place. Those at the ends have the most to reuse.
+  if (options_.every_seconds > 0 && list->partials.size() > 3) {
+    (void)place_->RemovePartials({list->partials.begin() + 1, list->partials.end() - 2});
+  }
+  ChooseId(*list);
+  auto writer = place_->Begin(manifest_.id, options_.full ? std::nullopt : std::optional(*list));
+  if (!writer) return std::unexpected(writer.error());
+  writer_ = std::move(*writer);
+  if (options_.every_seconds > 0) writer_->TrustStoredFiles();
+  return MakeSources();
+}
+
+void BackupCreation::ChooseId(const BackupList& list) {
+  for (manifest_.created_at = WallTimeNow();;
+       manifest_.created_at += std::chrono::milliseconds(1)) {
+    manifest_.id = BackupIdAt(manifest_.created_at);
+    path_ = place_->PathOf(manifest_.id);
+    const bool taken = std::ranges::count(list.backups, path_, &FoundBackup::path) > 0 ||
+                       std::ranges::count(list.partials, path_ + kPartialSuffix) > 0;
+    if (!taken) return;
+  }
+}
+
+Status BackupCreation::MakeSources() {
+  for (const wire::MemberStatus& member : members_->included()) {
+    if (!IsBackupName(member.name)) {
+      return Fail(Code::kUnsupported,
+                  fmt::format("the name of node {} cannot be used as a directory name: skip the "
+                              "node with --without, or rename it",
+                              Quoted(member.name)));
+    }
+    auto sink = writer_->SinkFor(member.name);
+    if (!sink) return std::unexpected(sink.error());
+    BackupFetchOptions options{.id = manifest_.id, .supersede = options_.supersede};
+    for (const BackupFlaw& flaw : options_.damaged) {
+      if (flaw.where.starts_with(member.name + "/"))
+        options.damaged.insert(flaw.where.substr(member.name.size() + 1));
+    }
+    sources_.push_back(
+        {.name = member.name,
+         .id = member.id,
+         .address = AddressOf(member),
+         .fetch = std::make_unique<BackupFetch>(std::move(options), std::move(*sink))});
+  }
+  return {};
+}
+
+void BackupCreation::NoteRestores() {
+  if (IsWithinRestore(manifest_)) return;
+  for (const wire::MemberStatus& member : members_->included()) {
+    const auto process =
+        AskJson(global_, AddressOf(member), "process.show", nlohmann::ordered_json::object());
+    std::vector<insight::RestoreView> restores;
+    if (process) insight::AddRestoresOfProcess(*process, &restores);
+    if (!restores.empty()) manifest_.without.emplace_back(kRestOfRestore);
+    // A member that is cut off may have outdated settings.
+    if (!restores.empty() || (process && member.reachable)) return;
+  }
+}
+
+Status BackupCreation::Cut() {
+  const BackupCut cut{.id = manifest_.id,
+                      .supersede = options_.supersede,
+                      .members = members_->included(),
+                      .left_out = members_->left_out(),
+                      .layouts = members_->Layouts(),
+                      .patience = std::chrono::minutes(members_->CanSpareAnyOne() ? 1 : 10)};
+  auto history = TakeCheckpoints(global_, cut, buckets_, &failed_node_);
+  // The rules of a backup user may list only the calls of an earlier version.
+  is_history_denied_ = !history && history.error().code == Code::kDenied;
+  if (!history && !is_history_denied_) return std::unexpected(history.error());
+  if (history) manifest_.history = std::move(*history);
+  if (manifest_.history) {
+    for (const BackupSource& source : sources_) source.fetch->RequireExisting();
+    return {};
+  }
+  if (is_rebalancing_) {
+    global_.output.Note(
+        "The cluster is rebalancing, so the backup may miss keys of buckets with n = 1. Make "
+        "another backup after `eddyctl cluster wait` returns.");
+  }
+  paused_ = TakeCheckpointsInPause(global_, cut);
+  return {};
+}
+
+Status BackupCreation::Fetch() {
+  Progress progress("MiB", options_.shows_progress);
+  Status alive;
+  const auto report = [&]() -> Status {
+    uint64_t done = 0;
+    uint64_t total = 0;
+    for (const BackupSource& source : sources_) {
+      done += source.fetch->bytes_fetched() + source.fetch->bytes_kept();
+      total += source.fetch->bytes_total();
+    }
+    progress.Update(done, total, done >> 20);
+    if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
+    return alive = writer_->KeepAlive();
+  };
+  NoteRestores();
+  Status fetched = Cut();
+  if (fetched) NoteRestores();
+  if (fetched) fetched = TransferBackup(global_, options_.rate_mib << 20, report, &sources_);
+  progress.Hide();
+  ReleaseBackup(global_, manifest_.id, sources_);
+  const bool place_failed = !alive || std::ranges::any_of(sources_, [](const auto& source) {
+    return source.fetch->sink_failed();
+  });
+  node_failed_ = !fetched && !place_failed;
+  for (const BackupSource& source : sources_) {
+    fetched_bytes_ += source.fetch->bytes_fetched();
+    if (source.has_failed) failed_node_ = source.name;
+  }
+  return fetched;
+}
+
+Status BackupCreation::ReadRows() {
+  Progress progress("MiB checked", options_.shows_progress);
+  uint64_t done = 0;
+  for (BackupSource& source : sources_) {
+    BackupNode node{.name = source.name,
+                    .id = source.id,
+                    .software = source.software,
+                    .rows = std::nullopt,
+                    .files = source.fetch->files()};
+    const auto directory = writer_->DirectoryOf(source.name);
+    if (directory && !options_.unverified) {
+      auto checked = CheckRows(*directory, manifest_.cluster, node, [&](uint64_t bytes) {
+        done += bytes;
+        progress.Update(done, std::nullopt, done >> 20);
+        return !Interrupted();
+      });
+      if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
+      if (!checked) {
+        node_failed_ = true;
+        failed_node_ = source.name;
+        return Fail(checked.error().code,
+                    fmt::format("node {}: the files fetched from it are unreadable: {}",
+                                source.name, checked.error().text));
+      }
+      node.rows = checked->rows;
+      flaws_.insert(flaws_.end(), checked->flaws.begin(), checked->flaws.end());
+    }
+    manifest_.nodes.push_back(std::move(node));
+  }
+  return {};
+}
+
+// From here on it is a backup.
+Status BackupCreation::Finish() {
+  for (const wire::MemberStatus& member : members_->left_out())
+    manifest_.without.push_back(member.name);
+  Status committed = writer_->Commit(manifest_, {{kBucketsFileName, buckets_.Encode()}});
+  if (!committed) return committed;
+  if (!writer_->warning().empty()) global_.output.Aside("WARNING: " + writer_->warning());
+  if (Status removed = place_->RemovePartials(earlier_.partials); !removed) {
+    global_.output.Note(removed.error().text);
+  }
+  WarnOfGaps();
+  WarnOfEarlierCluster();
+  if (!HasAllWrites()) return {};
+  insight::BackupRecord news{.made = insight::BackupEvent{.at = manifest_.created_at,
+                                                          .id = manifest_.id,
+                                                          .destination = options_.location.path,
+                                                          .without = manifest_.without,
+                                                          .every_seconds = options_.every_seconds}};
+  if (manifest_.rows()) news.verified = VerificationOf(options_.location, manifest_, flaws_);
+  ReportToCluster(global_, news, &manifest_);
+  return {};
+}
+
+bool BackupCreation::LacksWantedHistory() const {
+  if (manifest_.history) return false;
+  const auto keeps_history = [this](const auto& bucket) {
+    return buckets_.TextOf(bucket.first, "point_in_time") == "true";
+  };
+  // Only the settings show tables, but a backup user may not be allowed to read them.
+  return std::ranges::any_of(buckets_.OwnProperties(), keeps_history) ||
+         AnyKeepsHistory(AskSettings(global_).value_or(nlohmann::ordered_json::object()));
+}
+
+void BackupCreation::WarnOfGaps() const {
+  for (const std::string& absence : absences_)
+    global_.output.Aside("WARNING: the other replicas suffice, but this backup lacks " + absence);
+  if (const Status covered = members_->CheckCoverage(); !covered) {
+    global_.output.Aside(fmt::format(
+        "WARNING: {}, so this one does not count as the last good backup.", covered.error().text));
+  } else if (members_->left_out().size() > 1) {
+    global_.output.Aside(
+        "WARNING: if the missing nodes are cut off and still serve clients, this backup lacks the "
+        "writes that they accept with sloppy quorums.");
+  }
+  if (IsWithinRestore(manifest_)) {
+    global_.output.Aside(
+        "WARNING: a restore is unfinished, so this backup does not count as the last good one. "
+        "'eddyctl status' shows how to continue or abandon the restore.");
+  }
+  if (is_history_denied_) {
+    global_.output.Aside(
+        "WARNING: this backup covers no earlier points in time: allow its user the admin calls "
+        "undo.save and undo.show.");
+  } else if (LacksWantedHistory()) {
+    global_.output.Aside(
+        "WARNING: this backup covers no earlier points in time, although a bucket or table has "
+        "point_in_time, because a node keeps no history. Follow the advice of 'eddyctl doctor', "
+        "and make another backup.");
+  }
+  if (!paused_) {
+    global_.output.Aside(
+        "WARNING: transactions that ran during the backup may be in it only in part: " +
+        paused_.error().text);
+  }
+}
+
+void BackupCreation::WarnOfEarlierCluster() const {
+  if (earlier_.backups.empty()) return;
+  const FoundBackup& last = earlier_.backups.back();
+  if (!last.manifest || last.manifest->IsOfSameCluster(manifest_)) return;
+  global_.output.Aside(fmt::format(
+      "WARNING: the previous backup is of another cluster named {} (id {}). "
+      "If this cluster has lost that data, restore it: eddyctl backup restore {} --backup {}",
+      manifest_.cluster, last.cluster_id, options_.location.Words(), last.manifest->id));
+}
+
+}  // namespace eddy::tools

@@ -1,0 +1,98 @@
+// The making of one backup. If a node fails on the way and the others suffice, it begins again
+// without that node, and reuses what it has stored. It holds the lock of the place for as long as
+// it lives. One thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "tools/backup/backup_location.h"
+#include "tools/backup/bucket_settings.h"
+#include "tools/backup/create/backup_members.h"
+#include "tools/backup/create/backup_transfer.h"
+#include "tools/ctl/command.h"
+
+namespace eddy::tools {
+
+struct CreationOptions {
+  BackupLocation location;
+  std::vector<std::string> without;
+  uint64_t rate_mib = 0;
+  bool supersede = false;
+  bool unverified = false;
+  bool full = false;
+  bool shows_progress = false;
+  // Not 0 in a round of `backup run`, which leaves the reading of stored files to its verification.
+  uint64_t every_seconds = 0;
+  std::vector<BackupFlaw> damaged;  // these files are fetched again
+};
+
+class BackupCreation {
+ public:
+  // Borrows both.
+  BackupCreation(const GlobalOptions& global, const CreationOptions& options)
+      : global_(global), options_(options) {}
+
+  // Chooses the members, and changes nothing.
+  [[nodiscard]] Status AskCluster();
+  // Requires AskCluster. Prints warnings, and reports a good backup to the cluster.
+  [[nodiscard]] Status Make();
+
+  // Whether the error of Make is about a node, rather than the place.
+  bool node_failed() const { return node_failed_; }
+  bool has_begun() const { return writer_ != nullptr; }
+  const std::string& path() const { return path_; }
+  const BackupManifest& manifest() const { return manifest_; }
+  const std::vector<BackupSource>& sources() const { return sources_; }
+  // In the rows that were read.
+  const std::vector<BackupFlaw>& flaws() const { return flaws_; }
+  uint64_t fetched_bytes() const { return fetched_bytes_; }
+  bool HasAllWrites() const {
+    return !FollowsLoss(manifest_) && !IsWithinRestore(manifest_) &&
+           members_->CheckCoverage().has_value();
+  }
+
+ private:
+  Status ChooseMembers(const wire::NodeStatus& status);
+  // Fails with `why` and the next step if the other members do not suffice.
+  Status LeaveOut(const std::string& name, const Error& why);
+  Status Begin();
+  void ChooseId(const BackupList& list);
+  Status MakeSources();
+  // Before and after the cut, because a restore may end or begin in between.
+  void NoteRestores();
+  Status Cut();
+  Status Fetch();
+  Status ReadRows();
+  Status Finish();
+  bool LacksWantedHistory() const;
+  void WarnOfGaps() const;
+  // On the first backup of a cluster that has replaced another.
+  void WarnOfEarlierCluster() const;
+
+  const GlobalOptions& global_;
+  const CreationOptions& options_;
+  std::unique_ptr<BackupPlace> place_;
+  std::unique_ptr<BackupMembers> members_;
+  std::vector<std::string> absences_;  // why members were left out
+  BucketSettings buckets_;
+  bool is_rebalancing_ = false;
+  uint64_t fetched_bytes_ = 0;
+
+  // Of the last attempt.
+  std::unique_ptr<BackupWriter> writer_;
+  BackupManifest manifest_;
+  BackupList earlier_;
+  std::string path_;
+  std::vector<BackupSource> sources_;
+  std::vector<BackupFlaw> flaws_;
+  bool is_history_denied_ = false;
+  Status paused_;  // an error if transactions had to be paused, and could not be
+  bool node_failed_ = false;
+  std::string failed_node_;
+};
+
+}  // namespace eddy::tools

@@ -1,0 +1,21 @@
+// Tells the cluster about its backups (server/insight/settings/backup_record.h). One thread.
+#pragma once
+
+#include <vector>
+
+#include "server/insight/settings/backup_record.h"
+#include "tools/backup/backup_location.h"
+#include "tools/backup/create/backup_check.h"
+#include "tools/ctl/command.h"
+
+namespace eddy::tools {
+
+// Sends `news`, whose times are by this machine's clock, to the members that can be reached. Sends
+// nothing to a cluster other than that of `backup`, unless that is null. False: no member took it.
+bool ReportToCluster(const GlobalOptions& global, const insight::BackupRecord& news,
+                     const BackupManifest* backup);
+
+insight::BackupEvent VerificationOf(const BackupLocation& location, const BackupManifest& backup,
+                                    const std::vector<BackupFlaw>& flaws);
+
+}  // namespace eddy::tools

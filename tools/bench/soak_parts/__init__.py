@@ -1,0 +1,1 @@
+"""The workloads and checkers of tools/bench/soak.py."""
