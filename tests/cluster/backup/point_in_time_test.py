@@ -215,7 +215,7 @@ def add_to_cart(client: RespClient, number: int) -> None:
 
 
 class ProcedureTest(PastCase):
-    """Follows "Restore to a point in time" in docs/operate/backup.md."""
+    """Follows "Restore to a point in time" in docs/operate/restore.md."""
 
     def test_a_bank_a_queue_and_a_cart_return_to_the_moment_before(self) -> None:
         self.use(Cluster(3, ("--standalone-port", str(harness.STANDALONE)), environment={"EDDY_BOOTSTRAP_DATABASES": "linearizable"}))
