@@ -54,7 +54,7 @@ class GettingStartedTest(unittest.TestCase):
         self.follow("README.md")
 
     def test_the_tour(self):
-        self.follow("docs/tour.md")
+        self.follow("docs/start/tour.md")
 
 
 if __name__ == "__main__":
