@@ -150,6 +150,7 @@ void Cluster::OnPhase() {
     case Phase::kHealing:
       LetIn(true);
       CountWhileHintsTravel();
+      if (plan_.admission) backlog_.Observe(world_.now, redis_->unanswered());
       if (!Healed()) break;
       healed_as_ = NewestLayout()->version();
       if (plan_.limp != Limp::kNone && !limped_) {
@@ -206,23 +207,32 @@ void Cluster::OnPhase() {
       break;
   }
   if (phase_ == Phase::kOver) return;
-  if (world_.now > phase_ends_by_) {
-    TellDifferences();
-    static constexpr std::array<std::string_view, 10> kUnfinished = {
-        "",
-        "the replicas did not catch up while clients wrote",
-        "the cluster did not heal",
-        "a node limped too long",
-        "hints were left undelivered",
-        "the replicas did not converge",
-        "equal replicas were not found equal",
-        "the clients could not read their keys",
-        "tombstones were left behind",
-        "operations were left in flight"};
-    return checker_.Fail(
-        fmt::format("faults have stopped, and {}", kUnfinished[static_cast<size_t>(phase_)]));
+  if (world_.now > phase_ends_by_ && !(AwaitsOnlyBacklog() && backlog_.IsShrinking(world_.now))) {
+    return OnPhaseOverdue();
   }
   world_.Schedule(kPhasePeriod, Event{.kind = Event::Kind::kPhase, .node = {}, .peer = {}});
+}
+
+void Cluster::OnPhaseOverdue() {
+  TellDifferences();
+  if (AwaitsOnlyBacklog()) {
+    return checker_.Fail(
+        fmt::format("faults have stopped, and a backlog of {} Redis commands has stopped shrinking",
+                    redis_->unanswered()));
+  }
+  static constexpr std::array<std::string_view, 10> kUnfinished = {
+      "",
+      "the replicas did not catch up while clients wrote",
+      "the cluster did not heal",
+      "a node limped too long",
+      "hints were left undelivered",
+      "the replicas did not converge",
+      "equal replicas were not found equal",
+      "the clients could not read their keys",
+      "tombstones were left behind",
+      "operations were left in flight"};
+  checker_.Fail(
+      fmt::format("faults have stopped, and {}", kUnfinished[static_cast<size_t>(phase_)]));
 }
 
 // No hint is left, and no operation that could make another one.
@@ -232,7 +242,13 @@ bool Cluster::Delivered() const {
   });
 }
 
-bool Cluster::Healed() const {
+bool Cluster::Healed() const { return HealedButForRedisClients() && (!redis_ || redis_->idle()); }
+
+bool Cluster::AwaitsOnlyBacklog() const {
+  return phase_ == Phase::kHealing && plan_.admission && HealedButForRedisClients();
+}
+
+bool Cluster::HealedButForRedisClients() const {
   const ring::Layout* newest = NewestLayout();
   const bool all_ready = std::ranges::all_of(nodes_, [&](const auto& node) {
     return node->ready() && !node->stopping() && node->Settled() &&
@@ -246,8 +262,7 @@ bool Cluster::Healed() const {
            node->settings().replicas_since() <= newest->version();
   });
   return all_ready && all_staged && all_set && KnowEachOther() && workload_->idle() &&
-         (!redis_ || redis_->idle()) && (!tables_ || tables_->idle()) &&
-         newest->members().size() == plan_.nodes &&
+         (!tables_ || tables_->idle()) && newest->members().size() == plan_.nodes &&
          std::ranges::none_of(newest->members(), &ring::Member::leaving);
 }
 

@@ -14,6 +14,7 @@
 
 #include "ring/layout.h"
 #include "tests/simulator/availability/availability.h"
+#include "tests/simulator/checkers/backlog_checker.h"
 #include "tests/simulator/checkers/backup_judge.h"
 #include "tests/simulator/checkers/checker.h"
 #include "tests/simulator/checkers/claim_judge.h"
@@ -166,6 +167,10 @@ class Cluster final : public Machines, public Door, public FaultTarget {
   // Whether clients felt it where they need not.
   void CheckLimp();
   bool Healed() const;
+  bool HealedButForRedisClients() const;
+  // Whether healing waits only for Redis commands that have queued for admission.
+  bool AwaitsOnlyBacklog() const;
+  void OnPhaseOverdue();
   bool Delivered() const;
   void ConvergeNext();
   // All replicas hold the same bytes, and nobody else holds any.
@@ -210,6 +215,7 @@ class Cluster final : public Machines, public Door, public FaultTarget {
 
   Phase phase_ = Phase::kBreaking;
   VirtualTime phase_ends_by_;
+  BacklogChecker backlog_;
   uint64_t healed_as_ = 0;  // the version of the layout then
   std::optional<NodeIndex> limping_;
   bool limped_ = false;

@@ -185,7 +185,7 @@ std::optional<uint32_t> DrawManyNodes(Random random) {
 
 // Some machines run several members, mostly not the same number. The first nodes are one of each.
 void DrawCores(Random random, const PlanOptions& options, Plan* plan) {
-  if (plan->seed <= kPinnedSeedsMax || !random.Chance(1, 3)) return;
+  if (!random.Chance(1, 3)) return;
   if (!options.nodes) plan->nodes = static_cast<uint32_t>(random.Between(4, 8));
   if (plan->nodes < 2) return;
   const uint64_t wanted = random.Chance(3, 4) ? random.Between(3, 4) : random.Between(1, 2);
@@ -321,6 +321,15 @@ void Focus(std::string_view focus, Random* random, const PlanOptions& options, P
   *plan = std::move(focused);
 }
 
+// Half of the runs keep the limits that eddyd has.
+void DrawLogLimits(Random random, Plan* plan) {
+  const size_t row_kept_bytes_max = random.Below(uint64_t{4} << random.Below(8));
+  const size_t log_pages_max = random.Between(1, 8);
+  if (random.Chance(1, 2)) return;
+  plan->node.row_kept_bytes_max = row_kept_bytes_max;
+  plan->node.log_pages_max = log_pages_max;
+}
+
 PlanOptions WithAnyFocus(PlanOptions options) {
   options.focus = kFocusAny;
   return options;
@@ -343,16 +352,14 @@ void DrawRedis(Random random, const PlanOptions& options, Plan* plan) {
                  .burst_max = plan->focus == kFocusOverload ? 8u : 3u};
   if (linearizable) plan->redis->database = RedisPlan::kLinearizableDatabase;
   plan->redis->has_log = options.log;
-  if (options.seed > kPinnedSeedsMax) {
-    Random pages(options.seed ^ 0x70616765);
-    plan->node.row_kept_bytes_max = pages.Below(uint64_t{4} << pages.Below(8));
-    plan->node.log_pages_max = pages.Between(1, 8);
-  }
+  DrawLogLimits(Random(options.seed ^ 0x70616765), plan);
   plan->node.chunks.reach_bytes = node::NodeOptions().chunks.reach_bytes;
   if (plan->node.anti_entropy_period == Duration{} || !plan->focus.empty()) {
     plan->node.anti_entropy_period = seconds(random.Between(2, 6));
   }
-  if (options.seed < kFirstSeedWithCache || options.seed % 2 == 0) return;
+  if (options.seed % 2 == 0) return;
+  // The checker of log entries runs only in odd seeds without a cache.
+  if (options.log && Random(options.seed ^ 0x656e7472).Chance(1, 2)) return;
   plan->redis->cache = plan->redis->database != 0 && random.Chance(2, 3) ? 0u : 3u;
   // By the seed, so that the draws below stay as they were.
   const uint64_t variant = options.seed / 2;
@@ -401,8 +408,6 @@ Plan DrawPlan(const PlanOptions& options) {
   DrawCores(Random(options.seed ^ 0x636f7265), options, &plan);
   plan.partition_bits = static_cast<unsigned>(random.Between(0, 6));
   plan.node.lease_wait = milliseconds(random.Between(100, 1'000));
-  // The seeds between these catch rare injected bugs, and have to keep their events for that.
-  plan.node.gathers_reads = options.seed <= 10 || options.seed > 3'000;
   // So that the sets that clients make lie in several records.
   plan.node.chunks.elements = 4;
   // So that short lists and streams are trimmed by clearings too.
@@ -410,7 +415,7 @@ Plan DrawPlan(const PlanOptions& options) {
   // And that a turn has no room for all commands on one.
   if (options.seed % 11 < 5) plan.node.chunks.reach_bytes = 0;
   // So that score orders are built, and commands on several elements run, in slices.
-  if (options.seed > kPinnedSeedsMax && options.seed % 7 == 3) plan.node.chunks.slice_elements = 2;
+  if (options.seed % 7 == 3) plan.node.chunks.slice_elements = 2;
   plan.node.patch_bytes_min = 0;
   // Here a turn is one event, and seldom has a second read.
   plan.node.lone_reads = options.seed % 5 == 0 ? 1 : 0;
@@ -460,9 +465,9 @@ Plan DrawPlan(const PlanOptions& options) {
   DrawReplicaChanges(Random(options.seed ^ 0x7265706c), &plan);
   plan.edits = Random(options.seed ^ 0x65646974).Chance(1, 3);
   plan.registers = Random(options.seed ^ 0x72656773).Chance(1, 3);
-  plan.claims = plan.registers && options.seed > kPinnedSeedsMax && options.seed % 2 == 0;
+  plan.claims = plan.registers && options.seed % 2 == 0;
   plan.transactions = Random(options.seed ^ 0x74786e73).Chance(1, 3);
-  plan.backups = plan.transactions && options.seed > kPinnedSeedsMax && options.seed % 2 == 1;
+  plan.backups = plan.transactions && options.seed % 2 == 1;
   DrawRedis(Random(options.seed ^ 0x72657370), options, &plan);
   for (size_t kind = 0; kind < kFaults; ++kind) {
     if (options.without[kind]) plan.faults.every[kind].reset();
@@ -475,8 +480,7 @@ Plan DrawPlan(const PlanOptions& options) {
     plan.scan_changes_max = limits.Between(1, 3);
     plan.node.garbage_entries_max = limits.Between(4, 64);
     const Duration period = plan.node.anti_entropy_period;
-    plan.converges_under_writes =
-        options.seed > kPinnedSeedsMax && period > Duration{} && period <= seconds(6);
+    plan.converges_under_writes = period > Duration{} && period <= seconds(6);
   }
   return plan;
 }

@@ -367,14 +367,6 @@ struct PlanOptions {
 };
 
 inline constexpr uint32_t kNodesMax = 50;
-// Tests rely on what the seeds up to this one do, so newer kinds of worlds are drawn beyond it.
-inline constexpr uint64_t kPinnedSeedsMax = 1'600;
-// From here on, half of the runs with Redis clients have a cache too.
-inline constexpr uint64_t kFirstSeedWithCache = 2'201;
-// From here on, the nodes of every mode end a cancelled change at once, as eddyd does.
-inline constexpr uint64_t kFirstSeedWithQuickCancel = 900'000'000;
-// From here on, the nodes of every mode measure the stalls of their links and disks.
-inline constexpr uint64_t kFirstSeedWithStallTimes = 910'000'000;
 
 Plan DrawPlan(const PlanOptions& options);
 

@@ -18,7 +18,9 @@ void PlantInLeaderNotice(PlantedBug bug, wire::PeerMessage* message) {
       if (report.candidacy.store_failed) report.candidacy = {};
     }
   } else if (bug == PlantedBug::kSlowNodeLeads) {
+    // Both the echoes of notices and the pings that measure stalls would reveal it.
     notice->echo = {};
+    notice->times.stalls.reset();
   } else if (bug == PlantedBug::kStallsUnmeasured) {
     notice->times.stalls.reset();
   } else if (bug == PlantedBug::kLoopStallsUntold) {

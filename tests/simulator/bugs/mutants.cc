@@ -67,6 +67,16 @@ void NarrowHunt(PlantedBug bug, RunOptions* options) {
 bool MayExpose(PlantedBug bug, uint64_t seed) {
   const PlanOptions options = OptionsOfHunt(bug, seed).plan;
   if (bug == PlantedBug::kRepairAwaitsRest) return DrawPlan(options).converges_under_writes;
+  if (bug == PlantedBug::kCoresAreMachines) return !DrawPlan(options).machine_of.empty();
+  if (bug == PlantedBug::kAbsentIsBlind || bug == PlantedBug::kDeleteUnnoticed) {
+    return DrawPlan(options).claims;
+  }
+  if (bug == PlantedBug::kPauseIgnored) return DrawPlan(options).backups;
+  if (bug >= PlantedBug::kEvictedReturns && bug <= PlantedBug::kCountsExpired) {
+    const Plan plan = DrawPlan(options);
+    return plan.redis && plan.redis->cache;
+  }
+  if (bug == PlantedBug::kSlowAskedFirst) return DrawPlan(options).limp != Limp::kNone;
   if (bug == PlantedBug::kStrandedWriteCrosses)
     return DrawRegionPlan(options).regions->strands_writes;
   if (bug == PlantedBug::kLoopStallsUntold) {
@@ -132,15 +142,8 @@ std::string FormatCatchingSeeds(const CatchingSeeds& seeds) {
 Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known,
                   uint32_t tries_max) {
   Mutant mutant{.bug = bug};
-  uint64_t first = 1;
-  if (const auto seed = known.find(bug); seed != known.end()) {
-    mutant = RunMutant(bug, seed->second);
-    for (const uint64_t begin : {kPinnedSeedsMax + 1, kFirstSeedWithCache}) {
-      if (seed->second >= begin) first = begin;
-    }
-  }
-  for (uint64_t seed = first; seed <= seeds_max && tries_max > 0 && mutant.violation.empty();
-       ++seed) {
+  if (const auto seed = known.find(bug); seed != known.end()) mutant = RunMutant(bug, seed->second);
+  for (uint64_t seed = 1; seed <= seeds_max && tries_max > 0 && mutant.violation.empty(); ++seed) {
     if (!MayExpose(bug, seed)) continue;
     mutant = RunMutant(bug, seed);
     --tries_max;

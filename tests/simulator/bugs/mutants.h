@@ -29,8 +29,7 @@ std::string FormatCatchingSeeds(const CatchingSeeds& seeds);
 RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed);
 
 // Tries the known seed, and then the seeds up to `seeds_max`, until the bug is caught. The search
-// begins where the known seed's kind of world does, because earlier seeds have no such world. It
-// ends after `tries_max` seeds.
+// skips seeds whose world lacks what the bug needs, and ends after `tries_max` others.
 Mutant HuntMutant(PlantedBug bug, uint64_t seeds_max, const CatchingSeeds& known = {},
                   uint32_t tries_max = UINT32_MAX);
 

@@ -281,6 +281,7 @@ enum class PlantedBug : uint16_t {
   kLeaderUnwatched,      // subscribers stay connected to a node that is cut off
   // Of admission (tests/simulator/node/sim_admission.h).
   kWaitsExpireLate,  // requests that have waited too long are refused only every five seconds
+  kReplyLost,        // now and then the reply to an admitted request does not reach its connection
   kCount
 };
 
@@ -542,7 +543,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "message-gap-ignored",
                         "invalidation-late",
                         "leader-unwatched",
-                        "waits-expire-late"};
+                        "waits-expire-late",
+                        "reply-lost"};
 
 constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kWaitsExpireLate; }
 constexpr bool IsOfConnections(PlantedBug bug) {

@@ -594,8 +594,7 @@ void SimNode::TakeReport() {
 void SimNode::TickAdmin() {
   if (admin_) {
     if (views_.empty()) admin_->Tick(ProcessNow());
-  } else if (setting_.plan->seed >= kFirstSeedWithQuickCancel &&
-             cluster_->CancelledChangeEnding() == cluster::Membership::Ending::kSafe) {
+  } else if (cluster_->CancelledChangeEnding() == cluster::Membership::Ending::kSafe) {
     cluster_->EndCancelledChange(ProcessNow());
   }
 }
@@ -613,12 +612,6 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
           notice != nullptr && setting_.plan->omits_link_reports) {
         notice->reports.clear();
         notice->clock = {};
-      }
-      // As from version 0.4, so that no pings change the worlds of older seeds.
-      if (auto* notice = std::get_if<wire::LeaderNotice>(&message);
-          notice != nullptr && !setting_.plan->HasSickness() &&
-          setting_.plan->seed < kFirstSeedWithStallTimes) {
-        notice->times.stalls.reset();
       }
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);

@@ -55,6 +55,7 @@ void RedisClients::Send(ConnectionId id, const std::vector<RedisCommand>& comman
   Connection& connection = connections_.at(id);
   CHECK(!commands.empty() && connection.expected == 0);
   connection.expected = commands.size();
+  unanswered_ += commands.size();
   connection.then = std::move(then);
   for (const RedisCommand& command : commands) {
     if (world_.trace.told()) {
@@ -73,6 +74,7 @@ void RedisClients::Send(ConnectionId id, const std::vector<RedisCommand>& comman
 void RedisClients::Close(ConnectionId id) {
   const auto closed = connections_.extract(id);
   const Connection& connection = closed.mapped();
+  unanswered_ -= connection.expected - connection.replies.size();
   if (!connection.connected) return;
   nodes_[connection.node.value]->server().HangUp(&connection.socket);
   nodes_[connection.node.value]->NotifySockets();
@@ -113,6 +115,7 @@ void RedisClients::Add(ConnectionId id, RedisReply reply) {
                                            "redis_failed"};
   Connection& connection = connections_.at(id);
   CHECK(connection.replies.size() < connection.expected);
+  --unanswered_;
   ++counters_[kCounters[std::to_underlying(reply.outcome)]];
   if (world_.trace.told()) {
     world_.trace.Tell(world_.now, "redis #{} <- n{} {}", std::to_underlying(id),

@@ -56,6 +56,8 @@ class RedisClients {
   void OnEvent(const Event& event);
 
   bool idle() const { return connections_.empty(); }
+  // The commands on open connections that have no reply yet.
+  size_t unanswered() const { return unanswered_; }
   // Of all replies so far, by outcome.
   const std::map<std::string, uint64_t>& counters() const { return counters_; }
 
@@ -78,6 +80,7 @@ class RedisClients {
   const std::vector<std::unique_ptr<SimNode>>& nodes_;
   std::map<ConnectionId, Connection> connections_;
   uint64_t opened_ = 0;
+  size_t unanswered_ = 0;
   std::map<std::string, uint64_t> counters_;
 };
 

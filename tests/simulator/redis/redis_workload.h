@@ -34,6 +34,7 @@ class RedisWorkload final : RedisContext {
   void Begin();
   void Quiesce() { stage_ = Stage::kQuiet; }
   bool idle() const { return clients_.idle(); }
+  size_t unanswered() const { return clients_.unanswered(); }
   // Call repeatedly once the replicas are equal. True: all final checks have been made.
   bool Finish();
   // In its place, for a run that ends with its faults.

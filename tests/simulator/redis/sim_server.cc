@@ -307,6 +307,9 @@ bool SimServer::PlantInRequest(wire::ClientRequest* request, Done* done) {
       told(std::move(reply));
     };
   }
+  if (setting_.bug == PlantedBug::kReplyLost && random_.Chance(1, 20)) {
+    *done = [untold = std::move(*done)](wire::ClientReply&&) {};
+  }
   if (setting_.bug == PlantedBug::kDoneIsBusy && request->IsWrite() && random_.Chance(1, 10)) {
     *done = [told = std::move(*done)](wire::ClientReply&& reply) mutable {
       reply.error = Error{Code::kBusy, "nothing done"};

@@ -12,10 +12,6 @@
 
 namespace eddy::sim {
 
-// Earlier seeds stay as they were when they were recorded in catching_seeds.txt.
-constexpr uint64_t kFirstStallingSeed = 30;
-constexpr uint64_t kFirstWipingSeed = 100;
-
 static void DrawTables(const PlanOptions& options, Plan* plan) {
   using std::chrono::milliseconds;
   Random random(options.seed ^ 0x7461'626c'6573);
@@ -58,13 +54,13 @@ static void DrawTables(const PlanOptions& options, Plan* plan) {
   }
   // A majority survives the loss of one disk, but a global table may show what only that one has.
   plan->faults.wipes_max = 1;
-  if (tables.global_parent || options.seed < kFirstWipingSeed || options.seed % 2 == 1) {
+  if (tables.global_parent || options.seed % 2 == 1) {
     plan->faults.every[static_cast<size_t>(Fault::kWipe)].reset();
   }
   plan->limp = Limp::kNone;
   plan->edits = plan->claims = plan->sessions = plan->transactions = plan->backups = false;
   plan->redis.reset();
-  if (options.seed < kFirstStallingSeed || options.seed % 2 == 0) return;
+  if (options.seed % 2 == 0) return;
   tables.stores_stall = tables.requests_fail = allows(Fault::kSlowDisk);
   // Slow syncs on a fast network let a page return before a row that it lists is on any disk.
   if (random.Chance(1, 3)) {

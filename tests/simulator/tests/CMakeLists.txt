@@ -1,5 +1,5 @@
 eddy_test(simulator_test IN simulator_test
-  SOURCES ../../wire/messages.cc checker_test.cc clock_test.cc determinism_test.cc item_history_test.cc large_siblings_test.cc
+  SOURCES ../../wire/messages.cc backlog_test.cc checker_test.cc clock_test.cc determinism_test.cc item_history_test.cc large_siblings_test.cc
           minimize_test.cc network_test.cc next_version_test.cc planted_bugs_test.cc scenario_files_test.cc scenario_test.cc seeds_test.cc
           backfill_races_test.cc directed_table.cc item_tombstones_test.cc large_ring_test.cc page_races_test.cc sequence_history_test.cc
           table_snapshot_test.cc
@@ -15,14 +15,14 @@ set_tests_properties(simulator_long_test simulator_rewind_long_test PROPERTIES T
 eddy_python_test(log_model_test SCRIPT log_model_test.py)
 # Both builds must be of the same sources: `./dev test --deep` sees to it.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # The simulator runs seeds on every core. Machines with several cores begin at seed 1601.
+  # The simulator runs seeds on every core.
   eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..30 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
-  eddy_python_test(sim_compilers_cores_test SCRIPT compilers_test.py ARGS 1601..1630 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
+  eddy_python_test(sim_compilers_more_test SCRIPT compilers_test.py ARGS 31..60 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   foreach(mode linearizable log)
-    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1591..1610 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
+    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1..20 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   endforeach()
   foreach(mode admission regions streams tables)  # their seeds take twice as long
-    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1596..1605 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
+    eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1..10 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   endforeach()
   eddy_python_test(sim_compilers_rewind_test SCRIPT compilers_test.py ARGS 1..20 --rewind TIMEOUT 900 COST 20 PROCESSORS 2 DEEP)
   # g++ 12 destroys some temporaries of a co_await twice (server/task.h), which clang's sanitizers cannot see.

@@ -99,7 +99,7 @@ TEST(Seeds, KeepEveryPromise) {
 
 TEST(ChosenSeeds, KeepEveryPromiseWithSeveralCoresAndWithKeysThatComeAndGo) {
   size_t worlds = 0;
-  for (uint64_t seed = kPinnedSeedsMax + 1; worlds < 100; ++seed) {
+  for (uint64_t seed = 401; worlds < 100; ++seed) {
     const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
     if (plan.machine_of.empty() && !plan.claims) continue;
     if (!IsSwept(++worlds)) continue;
@@ -145,7 +145,7 @@ TEST(PinnedSeeds, KeepEveryPromiseAfterAnOperatorsMistakes) {
 TEST(ChosenSeeds, KeepEveryPromiseWithACache) {
   size_t worlds = 0;
   uint64_t evicted = 0;
-  for (uint64_t seed = kFirstSeedWithCache; worlds < 30; ++seed) {
+  for (uint64_t seed = 401; worlds < 30; ++seed) {
     const Plan plan = DrawPlan({.seed = seed, .nodes = {}, .operations_per_second = {}});
     if (!plan.redis || !plan.redis->cache) continue;
     if (!IsSwept(++worlds)) continue;
@@ -297,7 +297,8 @@ TEST(LogSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (const uint64_t run : Sweep(1, 80)) {
     RunOptions options;
-    options.plan.seed = run % 2 == 0 ? kFirstSeedWithCache + run / 2 : run;
+    // The deep tier then has more odd seeds, which divide between caches and checks of log entries.
+    options.plan.seed = run + 1;
     options.plan.log = true;
     const Report report = RunWorld(options);
     ASSERT_EQ(report.violation, "") << "eddy-sim --log --seed " << options.plan.seed << " --trace";
@@ -330,8 +331,7 @@ TEST(TableSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (const uint64_t run : Sweep(1, 44)) {
     RunOptions options;
-    // Machines with several cores begin beyond the pinned seeds.
-    options.plan.seed = run % 4 == 0 ? kPinnedSeedsMax + run : run;
+    options.plan.seed = run;
     options.plan.tables = true;
     options.plan.regions = run > 40;
     const Report report = RunWorld(options);
@@ -351,7 +351,7 @@ TEST(StreamSeeds, KeepEveryPromise) {
   std::map<std::string, uint64_t> counters;
   for (const uint64_t run : Sweep(1, 104)) {
     RunOptions options;
-    options.plan.seed = run % 4 == 0 ? kPinnedSeedsMax + run : run;
+    options.plan.seed = run;
     options.plan.tables = options.plan.streams = true;
     options.plan.regions = run > 100;
     options.length = kStreamsLength;

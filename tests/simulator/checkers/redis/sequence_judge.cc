@@ -28,8 +28,7 @@ class SequenceJudge final : public RedisJudge {
 
   void Step() override {
     SetAndReadPair();
-    for (int clients = 0; clients < 3 && HasFreeClient(); ++clients) {
-      ++open_;
+    for (int clients = 0; clients < 3; ++clients) {
       std::vector<RedisCommand> commands = {{"SADD", "sequences", "same"}};
       for (uint64_t left = random_.Between(2, 4); left > 0; --left) {
         commands.push_back(DrawCommand());
@@ -50,14 +49,6 @@ class SequenceJudge final : public RedisJudge {
   }
 
  private:
-  // With admission, these keys may count as large, so that their writes run one at a time and may
-  // each wait for a minute. Ever new clients would then queue more work than fits in the run.
-  bool HasFreeClient() const {
-    constexpr size_t kClientsWithAdmission = 400;
-    const Plan& plan = context_.plan();
-    return !plan.admission || plan.seed <= kPinnedSeedsMax || open_ < kClientsWithAdmission;
-  }
-
   void SetAndReadPair() {
     const std::string mark = fmt::format("m{}", ++marks_);
     context_.Ask({{"MSET", "left", mark, "right", mark}}, [](const RedisClients::Replies&) {});
@@ -97,7 +88,6 @@ class SequenceJudge final : public RedisJudge {
   }
 
   void Note(const std::vector<RedisCommand>& commands, const RedisClients::Replies& replies) {
-    --open_;
     std::vector<SequenceHistory::Command> done;
     for (size_t i = 1; i < commands.size(); ++i) {
       if (!replies[i].done()) continue;
@@ -112,7 +102,6 @@ class SequenceJudge final : public RedisJudge {
   RedisContext& context_;
   Random& random_;
   uint64_t marks_ = 0;
-  size_t open_ = 0;  // pipelines without all their replies
   SequenceHistory history_;
 };
 
