@@ -124,6 +124,17 @@ class Rules(unittest.TestCase):
         for line in ("auto bytes = *config_.memory_limit_bytes;\n", "auto bytes = plan_.limit / 8;\n"):
             self.assertEqual((count("server/shard.h", line), count("server/config/plan.h", line)), (1, 0))
 
+    def test_a_run_that_depends_on_the_size_of_its_seed(self):
+        def count(path, condition):
+            found = self.findings(source_rules_test, {path: HEADER + f"bool b = {condition};\n"})
+            return sum("size of a seed" in finding for finding in found)
+        for condition in ("options.seed > 3'000", "plan->seed >= kFirst", "plan().seed <= last", "seed_ < 10",
+                          "kFirst <= setting_.plan->seed", "10 > plan().seed", "plan.seed <\n    kFirst"):
+            self.assertEqual(count("tests/simulator/node/sim_node.h", condition), 1, condition)
+            self.assertEqual(count("tests/simulator/tests/seeds.h", condition), 0, condition)
+        for condition in ("plan.seed % 7 < 4", "2 < plan->seed % 7", "plan->seed << 16", "seed >> 1 == other"):
+            self.assertEqual(count("tests/simulator/node/sim_node.h", condition), 0, condition)
+
     def test_a_test_that_sleeps(self):
         self.fires(source_rules_test, "tests/core_test.cc", "void T() { usleep(100); }\n", "does not sleep")
         self.fires(source_rules_test, "tests/cluster_test.py", "time.sleep(1)\n", "does not sleep")

@@ -39,6 +39,10 @@ EVERYWHERE = [
 ]
 # Reading the setting, or arithmetic on the plan's copy of it.
 DIVIDES_MEMORY = re.compile(r"\w(\(\))?(\.|->)memory_limit_bytes\b|\b(plan|memory)_?(\(\))?(\.|->)limit\s*(/|\*|>>)")
+# A seed on either side of <, <=, > or >=. Its remainder, as in `2 < seed % 7`, has nothing to do with its size.
+SIZE_OF_SEED = re.compile(r"seed_?(\(\))?\s+[<>]=?\s|\s[<>]=?\s+[\w.()>-]*seed_?\b(?!(\(\))?\s*%)")
+# These count through seeds, and decide nothing about a run.
+CHOOSES_SEEDS = ("tests/simulator/tests/", "tests/simulator/eddy_sim.cc", "tests/simulator/bugs/mutants.cc")
 SLEEP = re.compile(r"\b(sleep_for|sleep_until|usleep|nanosleep|uv_sleep|time\.sleep|sleep)\s*\(")
 # Between two looks at a condition with a deadline a test may wait a moment; the line says so.
 POLL = re.compile(r"(//|#) poll\b")
@@ -56,6 +60,7 @@ def findings(root):
         yield from everywhere(source)
         yield from coroutines(source)
         yield from memory_plan(source)
+        yield from seed_sizes(source)
         part = table.part_of(source.path)
         if part and part.pure:
             yield from pure(source)
@@ -115,6 +120,15 @@ def memory_plan(source):
     for number, code in enumerate(source.code_lines, 1):
         if DIVIDES_MEMORY.search(code):
             yield source.at(number, "takes its own part of memory_limit: add it to server/config/memory_plan.h")
+
+
+def seed_sizes(source):
+    """The tests run small seeds, which must be a fair sample of all."""
+    if not source.path.startswith("tests/simulator/") or source.path.startswith(CHOOSES_SEEDS):
+        return
+    for match in SIZE_OF_SEED.finditer(source.code):
+        yield source.at(source.code.count("\n", 0, match.start()) + 1,
+                        "depends on the size of a seed: draw the choice from a Random, and record the catching seeds again")
 
 
 def sleeps(path, code_lines, lines):
