@@ -150,7 +150,7 @@ set_links() {
 
 link() {
   [[ -n $(node_region 1) ]] || die "there is no cluster with regions: $script up --regions 2 --fresh starts one"
-  programs=$(cat "$cluster_dir/programs" 2>/dev/null) || programs=build/$preset/bin
+  programs=$(readlink -e "$cluster_dir/bin") || programs=build/$preset/bin
   if [[ $# == 2 && $1 == cut ]]; then
     grep -qxF "region = \"$2\"" "$cluster_dir"/n*/eddy.toml || die "there is no region '$2'; eddyctl region list shows the regions"
     set_links "$round_trip_ms" "$2"
@@ -179,6 +179,11 @@ up() {
   done
   [[ -z $nodes || $nodes =~ ^[1-9][0-9]?$ ]] || die "--nodes takes a number from 1 to 99, not '$nodes'"
   [[ -z $regions || ($regions == [23] && -z $nodes) ]] || die "--regions takes 2 or 3, and starts three nodes in each: leave --nodes out"
+  # Only --bin leaves an absolute link.
+  if [[ -z $programs && $(readlink "$cluster_dir/bin") == /* ]]; then
+    programs=$(readlink "$cluster_dir/bin")
+    say "Using the programs in $programs, as before. To compile your own instead, remove the link .eddy/bin."
+  fi
   if [[ -z $programs ]]; then
     is_supported_system || check_other_system
     programs=build/$preset/bin compiles=1
@@ -226,7 +231,7 @@ up() {
       write_config "$k" "$seeds" "${standalone:-0}" "$( ((regions == 0)) || printf '%s' "${region_names[(k - 1) / 3 % regions]}")"
     start_node "$k"
   done
-  say "$programs" >"$cluster_dir/programs"  # for `link`
+  ln -sfn "$([[ $programs == /* ]] || printf ../)$programs" "$cluster_dir/bin"  # for the PATH, `link` and the next `up`
   wait_ready "$size"
   ((regions == 0)) || set_links "$round_trip_ms"
 
