@@ -1,8 +1,7 @@
-"""The programs in docs/develop/applications.md, as they stand there, against three real nodes of which one dies half-way; and
-client/examples/jobs.py, of which a worker dies as well. library_test.py and http_clients_test.py run the other examples."""
+"""client/examples/jobs.py against three real nodes, of which one dies half-way, as does a worker.
+library_test.py and http_clients_test.py run the other examples."""
 
 import os
-import re
 import subprocess
 import sys
 import tempfile
@@ -11,25 +10,9 @@ import unittest
 import harness
 
 ROOT = os.environ["EDDY_ROOT"]
-PAGE = os.path.join(ROOT, "docs", "develop", "applications.md")
 
 
 class ExamplesTest(unittest.TestCase):
-    def test_every_program_of_the_page_does_what_it_says(self):
-        with open(PAGE, encoding="utf-8") as file:
-            programs = re.findall(r"^```python\n(.*?)^```$", file.read(), re.MULTILINE | re.DOTALL)
-        self.assertGreaterEqual(len(programs), 4)
-        with harness.Cluster(flags=("--standalone-port", str(harness.STANDALONE))) as cluster:
-            place = {"__name__": "examples"}
-            for number, program in enumerate(programs):
-                for k, node in enumerate(cluster.nodes):
-                    program = program.replace("127.0.0.%d" % (k + 1), node.address)
-                exec(compile(program, "%s, program %d" % (PAGE, number + 1), "exec"), place)
-                if number == 2:
-                    master = place["db"].connection_pool.get_master_address()[0]
-                    next(node for node in cluster.nodes if node.address == master).kill()
-            self.assertEqual(place["db"].get("session:7"), b"ann")
-
     def test_a_queue_loses_no_job(self):
         jobs = {"job%d" % k for k in range(60)}
         with harness.Cluster() as cluster, tempfile.TemporaryDirectory() as folder:

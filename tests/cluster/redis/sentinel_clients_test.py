@@ -1,6 +1,7 @@
 """Software written for Sentinel, and HAProxy, keep working when the node that they use is killed. For the long tier.
 
-Needs Debian's haproxy, python3-celery and ruby-sidekiq, and npm's ioredis in NODE_PATH. A test whose program is missing skips."""
+Needs Debian's haproxy, python3-celery and ruby-sidekiq, and npm's ioredis and bullmq in NODE_PATH.
+A test whose program is missing skips."""
 
 import os
 import shutil
@@ -9,15 +10,14 @@ import sys
 import unittest
 
 import harness
+import manual_pages
 import redis
 from harness import READY_SECONDS, STANDALONE, wait_until
 
-# Each program takes the Sentinels from the variable HOSTS. A job adds its argument to the set "done".
+# These three programs continue the settings that the manual prints. A job adds its argument to the set "done".
+SETTINGS = "docs/develop/connect/job-queues.md"
 CELERY = """
-import os, sys
-from celery import Celery
-app = Celery("jobs", broker=";".join(f"sentinel://{host}:6379" for host in os.environ["HOSTS"].split()))
-app.conf.broker_transport_options = {"master_name": "mymaster"}
+import sys
 
 @app.task(name="mark")
 def mark(name):
@@ -31,11 +31,6 @@ else:
 """
 
 SIDEKIQ = """
-require "sidekiq"
-options = { url: "redis://mymaster", sentinels: ENV["HOSTS"].split.map { |host| { host: host, port: 6379 } } }
-Sidekiq.configure_server { |config| config.redis = options }
-Sidekiq.configure_client { |config| config.redis = options }
-
 class Mark
   include Sidekiq::Worker
   def perform(name) = Sidekiq.redis { |redis| redis.sadd("done", [name]) }
@@ -43,6 +38,14 @@ end
 Mark.perform_async(ARGV[0]) unless Sidekiq.server?
 """
 
+BULLMQ = """
+const client = new (require("ioredis"))(connection).on("error", () => {});
+queue.on("error", () => {});
+if (process.argv[2] === "work") new Worker("jobs", (job) => client.sadd("done", job.name), { connection }).on("error", console.error);
+else queue.add(process.argv[2], {}).then(() => process.exit(0));
+"""
+
+# It takes the Sentinels from the variable HOSTS.
 IOREDIS = """
 const Redis = require("ioredis");
 const redis = new Redis({ name: "mymaster", sentinels: process.env.HOSTS.split(" ").map((host) => ({ host, port: 6379 })) });
@@ -84,6 +87,9 @@ class SentinelClients(unittest.TestCase):
             file.write(text)
         return path
 
+    def with_settings(self, language, program):
+        return manual_pages.with_addresses(manual_pages.program(SETTINGS, language), self.cluster.nodes) + program
+
     def agreed_master(self):
         masters = {redis.Redis(node.address, STANDALONE).sentinel_get_master_addr_by_name("mymaster")[0].decode()
                    for node in self.cluster.nodes}
@@ -113,14 +119,21 @@ class SentinelClients(unittest.TestCase):
         if not succeeds(sys.executable, "-c", "import celery"):
             self.skipTest("python3-celery is not installed")
         self.start()
-        program = [sys.executable, self.write("jobs.py", CELERY)]
+        program = [sys.executable, self.write("jobs.py", self.with_settings("python", CELERY))]
         self.assert_worker_fails_over([*program, "work"], program)
 
     @unittest.skipUnless(shutil.which("sidekiq"), "ruby-sidekiq is not installed")
     def test_sidekiq(self):
         self.start()
-        program = self.write("jobs.rb", SIDEKIQ)
+        program = self.write("jobs.rb", self.with_settings("ruby", SIDEKIQ))
         self.assert_worker_fails_over(["sidekiq", "--require", program, "--concurrency", "2"], ["ruby", program])
+
+    def test_bullmq(self):
+        if not succeeds("node", "-e", "require('bullmq')"):
+            self.skipTest("bullmq is not in NODE_PATH")
+        self.start()
+        program = ["node", self.write("jobs.js", self.with_settings("js", BULLMQ))]
+        self.assert_worker_fails_over([*program, "work"], program)
 
     def test_ioredis(self):
         if not succeeds("node", "-e", "require('ioredis')"):

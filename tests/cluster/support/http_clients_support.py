@@ -5,11 +5,11 @@ import http.client
 import http.server
 import os
 import pathlib
-import re
 import subprocess
 import threading
 
 import harness
+import manual_pages
 
 ROOT = pathlib.Path(os.environ["EDDY_ROOT"])
 
@@ -23,8 +23,8 @@ def run(*words, **options):
 
 def example(page, language):
     """All code blocks of a page as one program, and the output that the comments after its print calls promise."""
-    program = "\n".join(re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL))
-    return program, "".join(f"{line}\n" for line in re.findall(r"(?:print|console\.log)\(.*\);? +(?:#|//) (.*)", program))
+    program = manual_pages.program(page, language)
+    return program, manual_pages.promised(program)
 
 
 @contextlib.contextmanager
