@@ -11,7 +11,9 @@ import tempfile
 import unittest
 
 sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "cluster", "support"))
+sys.path.insert(0, os.path.join(os.environ["EDDY_ROOT"], "tests", "lint"))
 import debian13_test  # noqa: E402
+import doc_links_test  # noqa: E402
 import harness  # noqa: E402
 from commands import ROOT, Commands  # noqa: E402
 
@@ -27,6 +29,11 @@ exec chroot --userspec={NOBODY}:{NOBODY} "$0" /usr/bin/env -i PATH=/usr/bin:/bin
 def release(out, *parts):
     must("./dev", "release", *parts, "--bin", harness.BIN, "--out", str(out), seconds=SECONDS)
     return out
+
+
+def dead_links(folder):
+    """Leaves out the paths in backticks, because those name files of the source."""
+    return [finding for finding in doc_links_test.findings(folder) if not finding.endswith("` does not exist")]
 
 
 class FilesTest(unittest.TestCase):
@@ -48,6 +55,18 @@ class FilesTest(unittest.TestCase):
         for name in ("eddy", "libeddy0", "libeddy-dev"):
             self.assertIn("======== libflatbuffers-dev", (documents / name / "third-party.txt").read_text())
         self.assertTrue((documents / "eddy/docs/reference/openapi.yaml").exists())
+        self.assertEqual(dead_links(documents / "eddy"), [])
+
+    def test_the_manual_of_the_archive_needs_no_checkout(self):
+        (archive,) = release(self.folder, "archive").glob("*.tar.gz")
+        must("tar", "-xf", str(archive), "-C", str(self.folder), "--strip-components=1")
+        self.assertEqual(dead_links(self.folder), [])
+        for page in ("README.md", "docs/start/tour.md"):
+            text = (self.folder / page).read_text()
+            self.assertIn("\n./cluster up\n", text)
+            self.assertNotIn("./dev", text)
+        self.assertIn("curl -X PUT", (self.folder / "README.md").read_text())
+        must("env", "-C", str(self.folder / "client/python"), sys.executable, "-c", "import eddy_client")
 
     def test_a_mistake_writes_and_deletes_nothing(self):
         (self.folder / "mine").touch()
@@ -132,9 +151,10 @@ class ArchiveTest(unittest.TestCase):
         checkout = self.folder / "checkout"  # without sources, and without the developer's own .eddy
         shutil.copytree(os.path.join(ROOT, "tools/dev"), checkout / "tools/dev")
         dev = shutil.copy(os.path.join(ROOT, "dev"), str(checkout))
-        said = must(*ISOLATED, "sh", "-ec", '"$0" ip link set lo up; cd "$1"; "$2" up --bin bin --nodes 1; "$2" down',
+        said = must(*ISOLATED, "sh", "-ec", '"$0" ip link set lo up; cd "$1"; "$2" up --bin bin --nodes 1; "$2" down; '
+                    '"$2" up; "${2%dev}.eddy/bin/eddyctl" health; "$2" down',
                     self.busybox, str(self.unpacked), dev)
-        self.assertIn("Nodes stopped: 1.", said)
+        self.assertEqual(said.count("Nodes stopped: 1."), 2)
 
     def test_each_library_has_its_licence(self):
         notices = (self.unpacked / "licences/third-party.txt").read_text()

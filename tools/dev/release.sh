@@ -34,6 +34,17 @@ bundle_programs() {
   cp -r /usr/share/common-licenses "$1/licences/" # the notices refer to these texts
 }
 
+# bundle_manual TREE: the manual and the clients, for a reader who has no checkout.
+bundle_manual() {
+  {
+    sed 's|](\.\./\.\./\.\./|](|' tools/packaging/archive/README.md
+    sed -n '/^## Write, read/,$p' README.md | sed '/^## Look inside/,/^## APIs/{/^## APIs/!d}'
+  } >"$1/README.md"
+  git ls-files -z client/python client/javascript | xargs -0 cp --parents -t "$1"
+  tools/packaging/manual.sh "$1"
+  find "$1"/docs/{start,concepts,develop} -name '*.md' -exec sed -i -E 's#\./dev (up|down|link)\b#./cluster \1#g' {} +
+}
+
 release_archive() {
   local name tree
   name=eddy-$version-linux-$(uname -m)
@@ -41,7 +52,8 @@ release_archive() {
   install binutils patchelf
   bundle_programs "$tree"
   mkdir "$tree/share"
-  cp -r README.md CHANGELOG.md LICENSE compose.yaml docs tools/packaging/archive/cluster "$made/RELEASE" "$tree/"
+  cp LICENSE compose.yaml tools/packaging/archive/cluster "$made/RELEASE" "$tree/"
+  bundle_manual "$tree"
   cp tools/dev/cluster.sh "$tree/libexec/"
   cp tools/packaging/{eddy.toml,eddyd.service,eddy-backup.service} docker/{alerts.yml,grafana.json} "$tree/share/"
   tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX --mtime="@$SOURCE_DATE_EPOCH" -c "$name" |
