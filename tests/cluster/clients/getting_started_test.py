@@ -5,7 +5,6 @@ Blocks in JavaScript that need ioredis run only in the long tier, which has it i
 
 import contextlib
 import io
-import itertools
 import os
 import pathlib
 import re
@@ -139,6 +138,7 @@ class PartitionTest(unittest.TestCase):
         many, few = (names["client"] for names in sessions)
         token, elsewhere = self.key_with_replicas_among_few("sessions", 1), self.key_with_replicas_among_few("sessions", 0)
         counter = self.key_with_replicas_among_few("redis", 1)
+        majority = int(self.replicas_among_few("redis:0", "jobs") == 2)
         many.put("sessions", token, "ann", w=3)
         counters[0]["db"].incrby(counter, 10)
         self.assertEqual(self.cluster.nodes[0].get(counter, "--bucket", "redis", "-r", "3"), "10")
@@ -153,9 +153,9 @@ class PartitionTest(unittest.TestCase):
         few.put("sessions", elsewhere, "bob")
         self.assertEqual(few.get("sessions", elsewhere).value, b"bob")
         self.assertEqual([names["db"].incrby(counter, more) for names, more in zip(counters, (5, 2))], [15, 12])
-        self.assertIsNotNone(locks[0]["acquire"]())
-        self.assertEqual(queues[0]["db"].rpush("jobs", "mail bob"), 1)
-        for refused in (locks[1]["acquire"], lambda: queues[1]["work"]("jobs:worker2")):
+        self.assertIsNotNone(locks[majority]["acquire"]())
+        self.assertEqual(queues[majority]["db"].rpush("jobs", "mail bob"), 1)
+        for refused in (locks[1 - majority]["acquire"], lambda: queues[1 - majority]["work"]("jobs:worker2")):
             self.assertRaisesRegex(redis.ResponseError, "CLUSTERDOWN", refused)
 
         for node in self.sides[1]:
@@ -169,12 +169,11 @@ class PartitionTest(unittest.TestCase):
             reader.follow(f"docs/develop/recipes/{recipe}.md", ["python"])
         return [reader.names for reader in readers]
 
+    def replicas_among_few(self, bucket, key):
+        return len(re.findall(rb"(?m)^replica +n[45] ", self.cluster.nodes[0].ctl("ring", key, "--bucket", bucket).stdout))
+
     def key_with_replicas_among_few(self, bucket, count):
-        for key in map(str, itertools.count()):
-            replicas = self.cluster.nodes[0].ctl("ring", key, "--bucket", bucket).stdout.decode()
-            if len(re.findall(r"(?m)^replica +n[45] ", replicas)) == count:
-                return key
-            self.assertLess(int(key), 200, replicas)
+        return next(key for key in map(str, range(200)) if self.replicas_among_few(bucket, key) == count)
 
     def split(self):
         for node in self.sides[1]:
