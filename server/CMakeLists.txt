@@ -102,7 +102,7 @@ eddy_library(eddy_server
           admin/admin_compact.cc monitor/space_reclaimer.cc admin/admin_undo.cc store/undo_keeper.cc
           api/quorum_view.cc
           monitor/disk_monitor.cc monitor/lost_records.cc monitor/monitor.cc monitor/node_events.cc monitor/metrics/node_metrics.cc
-          monitor/readiness_log.cc
+          monitor/readiness_log.cc monitor/writer_names.cc
           admin/admin_backups.cc monitor/last_backup.cc monitor/log_buffer.cc monitor/metrics/stream_metrics.cc
           admin/admin.cc admin/changes/admin_changes.cc admin/settings/leader_checks.cc admin/changes/region_checks.cc
           admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc

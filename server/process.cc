@@ -457,6 +457,7 @@ void Process::Tick() {
     peers_->transport().JudgeLinks(
         [&](const node::LinkUse& use) { return shard_->node().JudgeLink(moment.monotonic, use); });
     monitor_->events().WriteOn(&*inspector_);
+    monitor_->RefreshWriterNames(&*inspector_);
     admin_->CheckBackup();
     listeners_->ReportFileShortage();
     listeners_->CheckTimes(moment.monotonic);

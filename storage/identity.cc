@@ -10,6 +10,7 @@
 #include "storage/features/chunk_summaries.h"
 #include "storage/hints/hint_key.h"
 #include "storage/records/record_codec.h"
+#include "storage/witnessed_leases.h"
 
 namespace eddy::storage {
 
@@ -146,32 +147,6 @@ Result<std::optional<uint64_t>> ReadClean(Engine* engine) {
   return begin;
 }
 
-Status ReadWitnessed(Engine* engine, std::map<ActorId, Lease>* witnessed) {
-  std::string damaged;
-  const Status scanned = engine->Scan(Space::kMeta, kWitnessRows, kWitnessRowsEnd,
-                                      [&](std::string_view key, std::string_view stored) {
-                                        const std::optional<ActorId> actor =
-                                            ActorId::FromHex(key.substr(kWitnessRows.size()));
-                                        std::string value(stored);
-                                        const bool sealed = UnsealRow(key, &value).has_value();
-                                        ByteReader reader(value);
-                                        Lease lease;
-                                        lease.begin = reader.U64();
-                                        lease.end = reader.U64();
-                                        lease.boot = reader.U64();
-                                        if (!actor.has_value() || !sealed || !reader.AtEnd()) {
-                                          damaged = key;
-                                          return false;
-                                        }
-                                        lease.actor = *actor;
-                                        witnessed->emplace(*actor, lease);
-                                        return true;
-                                      });
-  if (!scanned.has_value()) return scanned;
-  if (!damaged.empty()) return Damaged(damaged);
-  return {};
-}
-
 // Reads every hint there is: they are bounded, and soon delivered.
 Status ReadHints(Engine* engine, std::map<NodeId, HintUsage>* hints) {
   return engine->Scan(Space::kHints, {}, {}, [&](std::string_view key, std::string_view row) {
@@ -203,6 +178,32 @@ Status UnmaskIdentity(Engine* engine, DirectoryIdentity* identity) {
 }
 
 }  // namespace
+
+Status ReadWitnessed(Engine* engine, std::map<ActorId, Lease>* witnessed) {
+  std::string damaged;
+  const Status scanned = engine->Scan(Space::kMeta, kWitnessRows, kWitnessRowsEnd,
+                                      [&](std::string_view key, std::string_view stored) {
+                                        const std::optional<ActorId> actor =
+                                            ActorId::FromHex(key.substr(kWitnessRows.size()));
+                                        std::string value(stored);
+                                        const bool sealed = UnsealRow(key, &value).has_value();
+                                        ByteReader reader(value);
+                                        Lease lease;
+                                        lease.begin = reader.U64();
+                                        lease.end = reader.U64();
+                                        lease.boot = reader.U64();
+                                        if (!actor.has_value() || !sealed || !reader.AtEnd()) {
+                                          damaged = key;
+                                          return false;
+                                        }
+                                        lease.actor = *actor;
+                                        witnessed->emplace(*actor, lease);
+                                        return true;
+                                      });
+  if (!scanned.has_value()) return scanned;
+  if (!damaged.empty()) return Damaged(damaged);
+  return {};
+}
 
 // Which format it has; 0: nobody has founded it. The row comes first: the others may mean something
 // else in a newer format.

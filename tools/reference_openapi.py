@@ -32,12 +32,14 @@ ARGUMENT_SCHEMAS = {
     "slots": array(array(INTEGER)),
     "unused": array(STRING),
 }
+# The port sets these from the caller's rights. Listing one would turn its call from a GET into a POST for generated clients.
+PORT_ARGUMENTS = {"values"}
 
 
 def admin_path(call: Any, document: str) -> str:
     name = call["call"]
     schemas = {argument: ARGUMENT_SCHEMAS.get(f"{name} {argument}") or ARGUMENT_SCHEMAS.get(argument, "{}")
-               for argument in call["arguments"]}
+               for argument in call["arguments"] if argument not in PORT_ARGUMENTS}
     # A query string can carry only strings and numbers, and read-only calls accept POST too.
     is_get = call["method"] == "GET" and set(schemas.values()) <= {STRING, BYTES, INTEGER}
     title = name.title().replace(".", "").replace("_", "")

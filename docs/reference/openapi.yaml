@@ -516,12 +516,18 @@ components:
         nodes: {type: array, items: {type: object}}
         converged: {type: boolean}
         verdict: {type: array, items: {type: string}}
+        writers: {type: object, additionalProperties: {type: string}}
+        clock: {type: array, items: {type: object}}
+        versions: {type: array, items: {type: object}}
+        versions_left_out: {type: integer, format: int64}
     KeyShowResponse:
       type: object
       properties:
         "n": {type: integer, format: int64}
         record: {}
         hints: {type: array, items: {type: object}}
+        actor: {type: string}
+        writers: {type: object, additionalProperties: {type: string}}
     KeyTraceResponse:
       type: object
       properties:

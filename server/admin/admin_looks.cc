@@ -18,8 +18,10 @@
 #include "model/types/elements.h"
 #include "ring/token.h"
 #include "server/admin/admin_calls.h"
+#include "server/api/http/http_json.h"
 #include "server/api/key_lister.h"
 #include "server/insight/keys/collection_json.h"
+#include "server/insight/keys/vector_clocks.h"
 #include "storage/hints/hint_key.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
@@ -58,7 +60,22 @@ void SetField(const lattice::Sibling& sibling, types::Type type, Json* shown) {
   }
 }
 
-// Of a record that is there; without the values, which are the clients' affair.
+// Takes what it shows from `budget_bytes`.
+void SetShownValue(std::string_view value, size_t* budget_bytes, Json* shown) {
+  size_t bytes = std::min({value.size(), kShownValueBytesMax, *budget_bytes});
+  *budget_bytes -= bytes;
+  if (bytes < value.size()) {
+    (*shown)["value_truncated"] = true;
+    // Text that ends in half a character would be shown as binary.
+    for (int i = 0; i < 3 && bytes > 0 && (static_cast<uint8_t>(value[bytes]) & 0xc0) == 0x80;
+         ++i) {
+      --bytes;
+    }
+  }
+  SetBytesInJson("value", value.substr(0, bytes), shown);
+}
+
+// Of a record that is there, with the values of strings.
 Json Describe(const lattice::Record& record, std::string_view encoded, WallTime now) {
   const bool has_parts = types::HasParts(record);
   const types::Elements key(record, now);
@@ -68,6 +85,7 @@ Json Describe(const lattice::Record& record, std::string_view encoded, WallTime 
         {{"actor", interval.actor.ToHex()}, {"after", interval.after}, {"last", interval.last}});
   }
   Json siblings = Json::array();
+  size_t budget_bytes = kShownValuesBytesMax;
   size_t notes = 0;  // which show in the expiries of the values
   for (const lattice::Sibling& sibling : record.siblings()) {
     if (siblings.size() == kDescribedMax) break;
@@ -81,6 +99,7 @@ Json Describe(const lattice::Record& record, std::string_view encoded, WallTime 
         types::IsString(sibling) ? types::ExpiryOfString(record, &sibling) : sibling.expires_at;
     if (until != lattice::Sibling::kNever) shown["expires_at_ms"] = Milliseconds(until);
     shown["bytes"] = sibling.value.size();
+    if (types::IsString(sibling)) SetShownValue(sibling.value, &budget_bytes, &shown);
     if (has_parts) SetField(sibling, key.type(), &shown);
     siblings.push_back(std::move(shown));
   }
@@ -146,8 +165,15 @@ AdminAnswer ShowKey(storage::Engine* engine, const LookSubject& subject, const J
     if (!hint) return std::unexpected(hint.error());
     if (!hint->is_null()) hints.push_back({{"owner", owner.ToHex()}, {"record", *hint}});
   }
-  return Json{
-      {"n", subject.buckets.Find(**bucket).n}, {"record", *record}, {"hints", std::move(hints)}};
+  Json writers = Json::object();
+  for (const auto& [actor, name] : subject.writers) writers[actor.ToHex()] = name;
+  Json shown = {{"n", subject.buckets.Find(**bucket).n},
+                {"record", *record},
+                {"hints", std::move(hints)},
+                {"actor", subject.actor.ToHex()},
+                {"writers", std::move(writers)}};
+  if (arguments.value("values", Json(true)) != true) insight::RemoveValues(&shown);
+  return shown;
 }
 
 AdminAnswer PageOfSiblings(storage::Engine* engine, const LookSubject& subject,

@@ -177,6 +177,9 @@ void AdminRouter::RunOnRows(wire::AdminRequest request, Front::Answered answered
   for (const auto& [owner, usage] : parts_.shard.store().turns().hints().usage()) {
     subject.hint_owners.push_back(owner);
   }
+  subject.actor = parts_.shard.node().actor();
+  subject.writers = parts_.monitor.writer_names().names();
+  subject.writers[subject.actor] = context_.config.name;
   RunOnInspector<wire::AdminRequest, wire::AdminReply>(
       &parts_.inspector, std::move(request),
       [subject = std::move(subject)](storage::Engine* engine, const wire::AdminRequest& asked) {

@@ -21,6 +21,7 @@
 #include "server/insight/doctor/doctor.h"
 #include "server/insight/events.h"
 #include "server/insight/keys/explain.h"
+#include "server/insight/keys/vector_clocks.h"
 #include "server/insight/repair.h"
 #include "server/insight/tasks.h"
 #include "server/insight/transfers.h"
@@ -319,7 +320,10 @@ Questions ExplainQuestions(const ClusterSubject& subject, const Json& arguments)
   const auto key = KeyAskedBy(subject, arguments);
   if (!key) return std::unexpected(key.error());
   auto questions = WithoutArguments({"key.show", "repair.status", "cluster.ring"});
-  questions[0].arguments = arguments.dump();
+  // Members of older versions refuse the argument, so this node removes the values itself.
+  Json shown = arguments;
+  shown.erase("values");
+  questions[0].arguments = shown.dump();
   questions[2].arguments = Json{{"partition", key->partition}, {"replicas", key->n}}.dump();
   return questions;
 }
@@ -333,6 +337,9 @@ AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
   for (const MemberAnswers& member : answers) {
     nodes.push_back(
         {.id = member.member.id, .name = member.member.name, .shown = JsonOf(member, 0)});
+    if (auto& shown = nodes.back().shown; shown && arguments.value("values", Json(true)) != true) {
+      insight::RemoveValues(&*shown);
+    }
     if (const auto repair = JsonOf(member, 1)) {
       insight::ReadRepairStatus(*repair, asked->partition, &nodes.back());
     }

@@ -169,6 +169,17 @@ class AdminAccess {
   access::KeyUse use_;
 };
 
+// The right to a call about a key does not include its value.
+bool MayGetKeyOfCall(const Authority* authority, const Caller& caller,
+                     const wire::AdminRequest& request) {
+  const AdminAnswer arguments = AdminArgumentsOf(request);
+  if (!arguments) return false;
+  AdminAccess call(request.call);
+  access::Request read = call.WithKeys(*arguments);
+  read.command = kGet;
+  return authority->Allows(caller, read);
+}
+
 // Everybody shares the user `default`, so there what the client says of itself is worth keeping.
 // So is any user's claim to be a restore, which the review of settings and the next restore read.
 std::string AuthorOf(const Caller& caller, const nlohmann::ordered_json& claim) {
@@ -317,11 +328,15 @@ Status AuthorizeCall(Authority* authority, std::string_view user, wire::AdminReq
       !authority->Allows(caller, AdminAccess("keys.top").WithKeys(nlohmann::ordered_json()));
   const bool hides_buckets = call->Takes("bucket_names") &&
                              !authority->Allows(caller, AdminAccess("config.show").WithoutKeys());
-  if (!hides_passwords && !hides_keys && !hides_buckets && !call->Takes("by")) return {};
+  const bool hides_values = call->Takes("values") && !MayGetKeyOfCall(authority, caller, *request);
+  if (!hides_passwords && !hides_keys && !hides_buckets && !hides_values && !call->Takes("by")) {
+    return {};
+  }
   AdminAnswer arguments = AdminArgumentsOf(*request);
   if (!arguments) return std::unexpected(arguments.error());
   if (hides_passwords) (*arguments)["passwords"] = false;
   if (hides_keys) (*arguments)["hot_keys"] = false;
+  if (hides_values) (*arguments)["values"] = false;
   if (hides_buckets) (*arguments)["bucket_names"] = false;
   if (call->Takes("by")) {
     std::string author = AuthorOf(caller, (*arguments)["by"]);

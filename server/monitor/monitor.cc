@@ -106,6 +106,7 @@ Monitor::Monitor(const ProcessContext& context, const MonitoredParts& parts, con
       events_(context),
       disk_(context, &events_, start.reopened ? std::optional(start.at) : std::nullopt),
       last_backup_(context.config.engine == EngineKind::kMemory ? "" : context.config.data_dir),
+      writer_names_(context.config.engine == EngineKind::kMemory ? "" : context.config.data_dir),
       undo_keeper_(&parts.shard.undo(), &parts.engine, context.loop),
       readiness_(&context.log),
       refusals_(&context.limited_log) {
@@ -230,6 +231,21 @@ void Monitor::Tick(MonotonicTime now) {
   }
   UpdateWriteRefusal();
   if (readiness_.Note(now, WhyNotReady())) parts_.exposure.Warn(&context_.log);
+}
+
+void Monitor::RefreshWriterNames(Inspector* thread) {
+  const node::Node& node = parts_.shard.node();
+  WriterNames::Sources sources{
+      .own_actor = node.actor(), .own_name = context_.config.name, .members = {}};
+  if (const ring::LayoutHistory* const layouts = parts_.cluster.layouts()) {
+    for (const ring::Layout& layout : layouts->live()) {
+      for (const ring::Member& member : layout.members()) sources.members[member.id] = member.name;
+    }
+  }
+  for (const TableSize& table : node.Tables()) {
+    if (table.table == "witnessed-leases") sources.witnessed_count = table.size;
+  }
+  writer_names_.Refresh(std::move(sources), thread);
 }
 
 void Monitor::MeasureDisk() {

@@ -18,6 +18,7 @@
 #include "server/monitor/node_events.h"
 #include "server/monitor/readiness_log.h"
 #include "server/monitor/space_reclaimer.h"
+#include "server/monitor/writer_names.h"
 #include "server/peers/refusals.h"
 #include "server/process_context.h"
 #include "server/store/undo_keeper.h"
@@ -41,6 +42,8 @@ class Monitor {
 
   // The checks that need a system call or much time. About once a second.
   void Sample(MonotonicTime now);
+  // Learns the names of new writers, on that thread. About once a second.
+  void RefreshWriterNames(Inspector* thread);
   // All other checks.
   void Tick(MonotonicTime now);
   // Ends its threads. The loop must run once more after it.
@@ -63,6 +66,7 @@ class Monitor {
   DiskMonitor& disk() { return disk_; }
   const DiskMonitor& disk() const { return disk_; }
   LastBackup& last_backup() { return last_backup_; }
+  const WriterNames& writer_names() const { return writer_names_; }
   void NoteCheckpoint(bool is_held) { holds_checkpoint_ = is_held; }
   // Null for the engine in memory.
   SpaceReclaimer* reclaimer() { return reclaimer_ ? &*reclaimer_ : nullptr; }
@@ -87,6 +91,7 @@ class Monitor {
   DiskFigures space_;
   bool holds_checkpoint_ = false;  // of a backup
   LastBackup last_backup_;
+  WriterNames writer_names_;
   UndoKeeper undo_keeper_;
   std::optional<SpaceReclaimer> reclaimer_;
   ReadinessLog readiness_;

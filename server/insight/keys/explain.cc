@@ -14,6 +14,7 @@
 #include "model/record/record.h"
 #include "ring/token.h"
 #include "server/insight/keys/element_differences.h"
+#include "server/insight/keys/vector_clocks.h"
 
 namespace eddy::insight {
 
@@ -188,6 +189,7 @@ Json ToJson(Json named, const KeyAsked& asked, const std::vector<NodeOfKey>& nod
   }
   object["converged"] = explained.verdict.converged;
   object["verdict"] = explained.verdict.sentences;
+  AddVectorClocks(nodes, &object);
   return object;
 }
 

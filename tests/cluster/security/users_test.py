@@ -195,6 +195,14 @@ class UsersTest(unittest.TestCase):
                 self.assertNotRegex(self.http(call["call"], "watcher:w", arguments)[1], secret, call["call"])
         for path in ("key.show?bucket=redis&key=cart:1", "siblings.page?bucket=shop", "settings.show", "cluster.doctor"):
             self.assertEqual(self.http(path, "tenant:t")[0], 200, path)
+        root.execute_command("ACL SETUSER", "auditor", "on", "#" + hashlib.sha256(b"a").hexdigest(), "allkeys", "+@admin")
+        root.set("cart:1", "apples")
+        for call in ("key.show", "key.explain"):
+            path = call + "?bucket=redis&key=cart:1"
+            harness.wait_until(lambda path=path: "apples" in self.http(path, "tenant:t")[1], "the value")
+            for login, query in (("auditor:a", ""), ("auditor:a", "&values=true"), ("tenant:t", "&values=false")):
+                status, text = self.http(path + query, login)
+                self.assertEqual((status, "time_ms" in text, "apples" in text), (200, True, False), (call, login, query))
         self.assertEqual(self.http("process.show", "watcher:w")[0], 200)
         doctor = self.ctl(self.n1, "doctor", environment={"EDDY_USER": "watcher", "EDDY_PASSWORD": "w"})
         self.assertEqual(doctor.returncode, OK, doctor)

@@ -16,17 +16,21 @@
 #include <nlohmann/json.hpp>
 
 #include "base/limits.h"
+#include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "base/text/words.h"
 #include "model/types/collection.h"
 #include "model/types/reply.h"
 #include "server/insight/keys/collection_json.h"
 #include "server/insight/keys/key_version.h"
+#include "server/insight/keys/vector_clocks.h"
 #include "storage/records/record_codec.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/backup/export/shown_values.h"
+#include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/clock_form.h"
 #include "tools/ctl/session.h"
 #include "wire/context_token.h"
 
@@ -61,6 +65,7 @@ struct GetOptions : KeyOptions {
   bool no_values = false;
   bool show_version = false;
   std::optional<lattice::Dot> dot;
+  std::string clocks;  // empty: readable on a terminal only, because scripts read the dots
 };
 
 void AddKeyOptions(Verb verb, KeyOptions* options) {
@@ -342,8 +347,43 @@ std::string VersionIn(const wire::ClientReply& reply) {
   return insight::ShownVersion(reply, record && *record ? &**record : nullptr, NodeClock().Now());
 }
 
+// The vector clock of a reply, for people.
+struct ReadableClock {
+  insight::WriterByActor writers;
+  Json clock;
+};
+
+// nullopt: the stored form is wanted. The names need an admin call, which a reader may be refused.
+std::optional<ReadableClock> ReadableClockOf(const GlobalOptions& global, const GetOptions& options,
+                                             const wire::ClientReply& reply) {
+  const Output& output = global.output;
+  const bool is_for_people = options.all && output.out_is_terminal() && !output.json();
+  if (options.clocks.empty() ? !is_for_people : options.clocks != kReadableClocks) {
+    return std::nullopt;
+  }
+  const Json key = {{"bucket_base64", EncodeBase64(options.bucket, Base64::kStandard)},
+                    {"key_base64", EncodeBase64(options.key, Base64::kStandard)}};
+  Result<Json> explained = std::unexpected(kUnreadable);
+  for (const auto& node : AddressesOf(global).value_or(std::vector<client::Address>())) {
+    explained = AskJson(global, node, "key.explain", key);
+    if (explained || IsRefusal(explained)) break;
+  }
+  const auto context = wire::DecodeContextToken(reply.context, options.bucket, options.key);
+  if (!explained || !explained->contains("writers") || !context) {
+    output.Note("the writers' names are not available: " +
+                (explained ? "the node runs an older version" : explained.error().text));
+    return std::nullopt;
+  }
+  insight::WriterByActor writers;
+  for (const auto& [actor, name] : explained->at("writers").items()) {
+    if (name.is_string()) writers[actor] = name.get<std::string>();
+  }
+  Json clock = insight::ClockOf(*context, writers);
+  return ReadableClock{.writers = std::move(writers), .clock = std::move(clock)};
+}
+
 ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::ClientReply& reply,
-                  const ShownCollection& collection) {
+                  const ShownCollection& collection, const std::optional<ReadableClock>& readable) {
   Json object;
   SetKey(options, &object);
   if (const std::string version = VersionIn(reply); !version.empty()) object["version"] = version;
@@ -355,7 +395,10 @@ ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::C
   Json siblings = Json::array();
   for (const wire::ShownSibling& sibling : reply.siblings) {
     siblings.push_back(SiblingObject(sibling, collection));
+    if (readable)
+      siblings.back()["writer"] = insight::WriterOf(readable->writers, sibling.dot.actor);
   }
+  if (readable) object["clock"] = readable->clock;
   object["siblings"] = std::move(siblings);
   SetReply(reply, &object);
   output.Json(object);
@@ -363,17 +406,29 @@ ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::C
 }
 
 void ShowSiblings(const Output& output, const wire::ClientReply& reply,
-                  const ShownCollection& collection) {
+                  const ShownCollection& collection, const std::optional<ReadableClock>& readable) {
   output.Line(fmt::format("{} sibling{}, {} of {} replicas answered", reply.siblings.size(),
                           reply.siblings.size() == 1 ? "" : "s", reply.answered, reply.needed));
+  if (readable) {
+    output.Line(fmt::format(
+        "clock {}{}", insight::ClockText(readable->clock),
+        reply.siblings.size() > 1 ? "; the siblings are concurrent: none has seen another" : ""));
+  }
   for (const wire::ShownSibling& sibling : reply.siblings) {
     output.Line("");
-    std::string line = fmt::format("dot {}  time {}  {} bytes", lattice::DotToText(sibling.dot),
+    const std::string origin =
+        readable ? fmt::format("written by {0} ({0}:{1})",
+                               insight::WriterOf(readable->writers, sibling.dot.actor),
+                               sibling.dot.counter)
+                 : "dot " + lattice::DotToText(sibling.dot);
+    std::string line = fmt::format("{}  time {}  {} bytes", origin,
                                    FormatWallTime(sibling.timestamp.wall()), ValueBytes(sibling));
     if (sibling.expires_at != lattice::Sibling::kNever) {
       line += "  expires " + FormatWallTime(sibling.expires_at);
     }
     output.Line(line);
+    // It is how such a value is fetched.
+    if (readable && sibling.left_out_bytes) output.Line("--dot " + lattice::DotToText(sibling.dot));
     if (collection) {
       output.Line(ToText(insight::ToJson(*collection)));
     } else if (!sibling.left_out_bytes) {
@@ -422,9 +477,10 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
                        {"See them with --all (--no-values: only their sizes); resolve them with a "
                         "put, which replaces them all"});
   }
-  if (output.json()) return ShowJson(output, options, reply, collection);
+  const std::optional<ReadableClock> readable = ReadableClockOf(global, options, reply);
+  if (output.json()) return ShowJson(output, options, reply, collection, readable);
   if (options.all) {
-    ShowSiblings(output, reply, collection);
+    ShowSiblings(output, reply, collection, readable);
   } else if (collection) {
     output.Value(ToText(insight::ToJson(*collection)));
   } else {
@@ -454,7 +510,8 @@ void AddKeyCommands(Verb app) {
   AddKeyOptions(get, get_options.get());
   AddReadOptions(get, get_options.get());
   const Option all =
-      get.Flag("--all", &get_options->all, "Show all siblings, with their dots and times");
+      get.Flag("--all", &get_options->all, "Show all siblings, with their writers and times");
+  AddClocksOption(get, &get_options->clocks, "readable on a terminal").Needs(all);
   get.Flag("--no-values", &get_options->no_values, "Show the siblings without their values")
       .Needs(all);
   const auto read_dot = [get_options](const std::string& text) -> Status {

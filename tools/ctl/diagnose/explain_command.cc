@@ -19,8 +19,10 @@
 #include "client/routing.h"
 #include "server/insight/keys/explain.h"
 #include "server/insight/keys/key_verdict.h"
+#include "server/insight/keys/vector_clocks.h"
 #include "tools/backup/export/json_lines.h"
 #include "tools/ctl/command.h"
+#include "tools/ctl/data/clock_form.h"
 #include "tools/ctl/data/staleness_calls.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
@@ -39,6 +41,7 @@ struct ExplainOptions {
   std::string bucket = "default";
   std::string key;
   ItemOptions item;
+  std::string clocks{kReadableClocks};
 };
 
 std::string Time(const Json& ms) {
@@ -63,7 +66,32 @@ std::string Context(const Json& record) {
   return fmt::format("{{{}}}", fmt::join(intervals, " "));
 }
 
-std::string Summary(const Json& record) {
+// "v1 and v2", "n1, n2 and n3", or "12 versions".
+std::string Several(const Json& list) {
+  constexpr size_t kListedMax = 6;
+  if (list.size() > kListedMax && list.front().is_number()) {
+    return fmt::format("{} versions", list.size());
+  }
+  std::vector<std::string> names;
+  for (const Json& each : list) {
+    names.push_back(each.is_number() ? "v" + each.dump() : each.get<std::string>());
+  }
+  return Listed(names);
+}
+
+// "newer than v1; concurrent with v3", of a version or a record.
+std::string Relations(const Json& object) {
+  std::vector<std::string> relations;
+  for (const auto& [member, words] :
+       {std::pair("newer_than", "newer than"), std::pair("older_than", "older than"),
+        std::pair("concurrent_with", "concurrent with")}) {
+    const Json& others = object.at(member);
+    if (!others.empty()) relations.push_back(fmt::format("{} {}", words, Several(others)));
+  }
+  return fmt::format("{}", fmt::join(relations, "; "));
+}
+
+std::string Summary(const Json& record, bool stored) {
   if (record.is_null()) return "nothing";
   if (record.contains("error")) return "corrupt: " + record.at("error").get<std::string>();
   const size_t siblings = record.at("siblings").size();
@@ -81,30 +109,108 @@ std::string Summary(const Json& record) {
     what =
         fmt::format("a {} of {} element{}", type, FormatCount(elements), elements == 1 ? "" : "s");
   }
-  return fmt::format("{}, record {}, {}, context {}", what,
-                     record.at("digest").get<std::string>().substr(0, 8),
-                     FormatBytes(record.at("bytes").get<uint64_t>()), Context(record));
+  if (!stored && !record.at("versions").empty()) {
+    what += fmt::format(" ({})", Several(record.at("versions")));
+  }
+  return fmt::format(
+      "{}, record {}, {}, {}", what, record.at("digest").get<std::string>().substr(0, 8),
+      FormatBytes(record.at("bytes").get<uint64_t>()),
+      stored ? "context " + Context(record) : "clock " + insight::ClockText(record.at("clock")));
 }
 
-void PrintRecord(const Output& output, const Json& record, std::string_view indent) {
+// "6 B", and the expiry if there is one.
+std::string SizeAndExpiry(const Json& sibling) {
+  std::string text = FormatBytes(sibling.at("bytes").get<uint64_t>());
+  if (const auto at = sibling.find("expires_at_ms"); at != sibling.end()) {
+    const auto now =
+        std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+    const bool past = at->get<int64_t>() <= now.time_since_epoch().count();
+    text += fmt::format(", {} {}", past ? "expired" : "expires", Time(*at));
+  }
+  return text;
+}
+
+// "'pears'  written by n1 (n1:7) at 2026-01-31T12:00:00.000Z, 5 B"
+std::string ReadableSibling(const Json& sibling) {
+  std::string what = ElementName(sibling);
+  if (sibling.contains("value_base64")) what = "binary";
+  if (sibling.contains("value")) {
+    const std::string value = sibling.at("value");
+    const bool is_unknown = value.empty() && sibling.contains("value_truncated");
+    what = is_unknown ? "" : Quoted(value);
+  }
+  return fmt::format("{0}{1}written by {2} ({2}:{3}) at {4}, {5}", what, what.empty() ? "" : "  ",
+                     sibling.at("writer").get<std::string>(), sibling.at("counter").get<uint64_t>(),
+                     Time(sibling.at("time_ms")), SizeAndExpiry(sibling));
+}
+
+void PrintVersions(const Output& output, const Json& shown) {
+  const Json& versions = shown.at("versions");
+  if (versions.empty()) return;
+  output.Line("versions:");
+  for (const Json& version : versions) {
+    const std::string label = fmt::format("  v{}  ", version.at("number").get<size_t>());
+    output.Line(label + ReadableSibling(version));
+    std::string relations = Relations(version);
+    if (version.at("replaced").get<bool>() && version.at("older_than").empty()) {
+      relations += relations.empty() ? "replaced or deleted" : "; replaced or deleted";
+    }
+    if (!relations.empty()) output.Line(std::string(label.size(), ' ') + relations);
+  }
+  if (const size_t more = shown.value("versions_left_out", size_t{0}); more > 0) {
+    output.Line(fmt::format("  .. and {} more; --json has them in each node's record", more));
+  }
+  output.Line("");
+}
+
+// The lines below its summary.
+void PrintRecord(const Output& output, const Json& record, bool stored) {
   if (record.is_null() || record.contains("error")) return;
+  if (!stored) {
+    if (const std::string relations = Relations(record); !relations.empty()) {
+      output.Line("    " + relations);
+    }
+    if (!record.contains("type")) return;  // its siblings are among the versions
+  }
   constexpr size_t kShownMax = 20;
   size_t shown = 0;
-  const WallTime now(std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch()));
   for (const Json& sibling : record.at("siblings")) {
     if (record.contains("type") && shown++ == kShownMax) {
-      return output.Line(fmt::format("{}.. and more; --json has them", indent));
-    }
-    std::string expiry;
-    if (const auto at = sibling.find("expires_at_ms"); at != sibling.end()) {
-      const bool past = WallTime(std::chrono::milliseconds(at->get<int64_t>())) <= now;
-      expiry = fmt::format(", {} {}", past ? "expired" : "expires", Time(*at));
+      return output.Line("    .. and more; --json has them");
     }
     const std::string name = ElementName(sibling);
-    output.Line(fmt::format("{}{}{}{}  written {}, {}{}", indent, Dot(sibling),
-                            name.empty() ? "" : "  ", name, Time(sibling.at("time_ms")),
-                            FormatBytes(sibling.at("bytes").get<uint64_t>()), expiry));
+    output.Line(stored ? fmt::format("    {}{}{}  written {}, {}", Dot(sibling),
+                                     name.empty() ? "" : "  ", name, Time(sibling.at("time_ms")),
+                                     SizeAndExpiry(sibling))
+                       : "    " + ReadableSibling(sibling));
+  }
+}
+
+// `rows`: the `nodes` of insight::ToJson.
+void PrintCopies(const Output& output, const std::vector<NodeOfKey>& nodes, const Json& rows,
+                 bool stored) {
+  for (const Json& row : rows) {
+    const std::string name = row.at("name");
+    const bool owner = row.at("owner");
+    if (row.contains("error")) {
+      const std::string error = row.at("error");
+      if (owner) output.Line(fmt::format("{}  does not answer: {}", name, error));
+    } else if (const Json& record = row.at("record"); owner || !record.is_null()) {
+      output.Line(fmt::format("{}  {}{}", name, Summary(record, stored),
+                              owner ? "" : " (not a replica; waiting for handoff)"));
+      PrintRecord(output, record, stored);
+    }
+  }
+  for (const Json& row : rows) {
+    for (const Json& hint : row.value("hints", Json::array())) {
+      const std::string id = hint.at("owner");
+      const auto owner =
+          std::ranges::find_if(nodes, [&](const NodeOfKey& node) { return node.id.ToHex() == id; });
+      output.Line(fmt::format("{}  hint for {}: {}", row.at("name").get<std::string>(),
+                              owner != nodes.end() ? owner->name : id.substr(0, 8),
+                              Summary(hint.at("record"), stored)));
+      PrintRecord(output, hint.at("record"), stored);
+    }
   }
 }
 
@@ -182,11 +288,11 @@ ExitCode Show(const GlobalOptions& global, ExplainOptions options) {
       AskStaleness(global, *status).value_or(std::map<std::string, insight::BucketStaleness>());
   const auto stale = staleness.find(options.bucket);
 
+  Json named = Json::object();
+  SetBytes("bucket", options.bucket, &named);
+  SetBytes("key", options.key, &named);
+  Json shown = insight::ToJson(std::move(named), asked, nodes, *ring, explained);
   if (output.json()) {
-    Json named = Json::object();
-    SetBytes("bucket", options.bucket, &named);
-    SetBytes("key", options.key, &named);
-    Json shown = insight::ToJson(std::move(named), asked, nodes, *ring, explained);
     if (stale != staleness.end()) shown["staleness"] = insight::ToJson(stale->second);
     output.Json(shown);
     return ExitCode::kOk;
@@ -203,34 +309,9 @@ ExitCode Show(const GlobalOptions& global, ExplainOptions options) {
                             fmt::join(by.names, ", ")));
   }
   output.Line("");
-  for (const NodeOfKey& node : nodes) {
-    const bool owner = owners.contains(node.name);
-    if (!node.shown) {
-      if (owner) {
-        output.Line(fmt::format("{}  does not answer: {}", node.name, node.shown.error().text));
-      }
-      continue;
-    }
-    const Json& record = node.shown->at("record");
-    if (owner || !record.is_null()) {
-      output.Line(fmt::format("{}  {}{}", node.name, Summary(record),
-                              owner ? "" : " (not a replica; waiting for handoff)"));
-      PrintRecord(output, record, "    ");
-    }
-  }
-  for (const NodeOfKey& node : nodes) {
-    if (!node.shown) continue;
-    for (const Json& hint : node.shown->at("hints")) {
-      const auto owner = std::ranges::find_if(nodes, [&](const NodeOfKey& other) {
-        return other.id.ToHex() == hint.at("owner").get<std::string>();
-      });
-      output.Line(fmt::format(
-          "{}  hint for {}: {}", node.name,
-          owner != nodes.end() ? owner->name : hint.at("owner").get<std::string>().substr(0, 8),
-          Summary(hint.at("record"))));
-      PrintRecord(output, hint.at("record"), "    ");
-    }
-  }
+  const bool stored = options.clocks == kStoredClocks;
+  if (!stored) PrintVersions(output, shown);
+  PrintCopies(output, nodes, shown.at("nodes"), stored);
   output.Line("");
   const bool all_answer = std::ranges::all_of(nodes, [&](const NodeOfKey& node) {
     return node.shown.has_value() || !owners.contains(node.name);
@@ -264,6 +345,7 @@ void AddExplainCommand(Verb app) {
       explain,
       explain.Take("--bucket", &options->bucket, "The key's bucket [default]").Value("NAME"),
       &options->item);
+  AddClocksOption(explain, &options->clocks, "readable");
   explain.Does([options](const GlobalOptions& global) { return Show(global, *options); });
 }
 
