@@ -1,6 +1,7 @@
 eddy_python_test(any_keys_test SCRIPT any_keys_test.py)
 eddy_python_test(cluster_identity_test SCRIPT cluster_identity_test.py)
 eddy_python_test(collections_test SCRIPT collections_test.py COST 15)
+eddy_python_test(concept_examples_test SCRIPT concept_examples_test.py COST 60)
 eddy_python_test(conditions_test SCRIPT conditions_test.py QUICK)
 eddy_python_test(examples_test SCRIPT examples_test.py)
 eddy_python_test(follow_test SCRIPT follow_test.py COST 15)
