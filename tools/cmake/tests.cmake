@@ -58,7 +58,8 @@ endfunction()
 # (standard library, python3-redis). It finds the programs that were built in EDDY_BIN and the tree in EDDY_ROOT. The
 # interpreter is Debian's, since another one in the PATH does not see Debian's python3-redis.
 # COST is the usual duration, by which ctest starts long tests first. PROCESSORS is the number of ctest's jobs that the test
-# takes. A test is in the gate tier unless it is QUICK, DEEP or LONG. A LONG test finds EDDY_LONG set.
+# takes. A test is in the gate tier unless it is QUICK, DEEP or LONG. A LONG test finds EDDY_LONG set. A QUICK test
+# may run no programs but eddyd and eddyctl, because `./dev test` runs it before it compiles the others.
 function(eddy_python_test name)
   cmake_parse_arguments(ARG "QUICK;DEEP;LONG" "SCRIPT;TIMEOUT;COST;PROCESSORS" "ARGS" ${ARGN})
   if(NOT ARG_TIMEOUT)
@@ -74,6 +75,7 @@ function(eddy_python_test name)
   endif()
   eddy_add_test(${name} ${tier} /usr/bin/python3 ${PROJECT_SOURCE_DIR}/tests/python_runner.py
                 ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGS})
+  set_property(TEST ${name} APPEND PROPERTY LABELS python)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
     ENVIRONMENT "EDDY_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};EDDY_ROOT=${CMAKE_SOURCE_DIR};PYTHONDONTWRITEBYTECODE=1")
   foreach(property COST PROCESSORS)

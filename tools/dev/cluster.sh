@@ -102,6 +102,15 @@ start_node() {
   started[$1]=$!
 }
 
+# readiness K: succeeds if node K is ready, and prints the reason if it is not.
+readiness() {
+  if [[ -x $programs/eddyctl ]]; then
+    "$programs/eddyctl" health --node "127.0.0.$1" 2>&1
+  else  # the first start, which compiles eddyctl while the nodes serve
+    curl --silent --fail-with-body --noproxy '*' --max-time 2 "http://127.0.0.$1:7480/readyz"
+  fi
+}
+
 # wait_ready NODES: until all of them answer and are ready, or one that was started has ended, or it is too late.
 wait_ready() {
   local k deadline=$((SECONDS + ready_seconds)) running said
@@ -118,13 +127,12 @@ wait_ready() {
     done
     # Each for itself: those that join are no members yet, and those that have left will never be ready.
     for ((k = 1; running == $1 && k <= $1; k++)); do
-      said=$("$programs/eddyctl" health --node "127.0.0.$k" 2>&1) ||
-        [[ $said == *"removed from the cluster"* ]] || running=0
+      said=$(readiness "$k") || [[ $said == *"removed from the cluster"* ]] || running=0
     done
     if ((running == $1)); then return 0; fi
     sleep 0.1
   done
-  "$programs/eddyctl" status --node 127.0.0.1 >&2 || true
+  [[ ! -x $programs/eddyctl ]] || "$programs/eddyctl" status --node 127.0.0.1 >&2 || true
   die "not all nodes were ready within $ready_seconds s; their logs are .eddy/n*/eddyd.log"
 }
 
@@ -212,7 +220,7 @@ up() {
 
   if [[ -n $compiles ]]; then
     ! is_supported_system || install "${build_packages[@]}" curl redis-tools  # the last two for the README's examples
-    compile eddyd eddyctl
+    if command -v curl >/dev/null; then compile eddyd; else compile eddyd eddyctl; fi
   fi
   local standalone
   standalone=$(standalone_port 1)
@@ -233,7 +241,6 @@ up() {
   done
   ln -sfn "$([[ $programs == /* ]] || printf ../)$programs" "$cluster_dir/bin"  # for the PATH, `link` and the next `up`
   wait_ready "$size"
-  ((regions == 0)) || set_links "$round_trip_ms"
 
   say "Eddy is up: $size nodes, $((size - running)) of them started just now."
   printf '  %-4s %-18s %-18s %-18s %-24s %s\n' node native redis 'redis standalone' http log
@@ -244,9 +251,21 @@ up() {
   cat <<TXT
 
 Try (any node takes any request):
-  $programs/eddyctl put greeting "hello, ring"
-  $programs/eddyctl get greeting --node 127.0.0.$size
+  curl -X PUT -d 'hello, ring' http://127.0.0.1:7480/kv/demo/greeting
+  curl http://127.0.0.$size:7480/kv/demo/greeting
   redis-cli -h 127.0.0.1 -p 7379 set shop:cart:7 "two apples"
+The web console is at http://127.0.0.1:7480/
+TXT
+  if [[ -n $compiles ]]; then
+    [[ -x $programs/eddyctl ]] || printf '\n%s\n' "The nodes serve now, so you can try that in another terminal. Next is eddyctl, the admin tool."
+    compile eddyctl
+  fi
+  ((regions == 0)) || set_links "$round_trip_ms"
+  cat <<TXT
+
+Try the admin tool:
+  $programs/eddyctl put greeting "hello, ring"
+  $programs/eddyctl status
 TXT
   ((regions == 0)) || cat <<TXT
 n1 to n3 are in region eu, and n4 to n6 in us, $round_trip_ms ms away:
