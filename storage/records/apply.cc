@@ -15,6 +15,7 @@
 #include "model/types/command.h"
 #include "model/types/excerpt_edit.h"
 #include "model/types/reply.h"
+#include "model/types/string_notes.h"
 #include "storage/features/voted/chunk_log.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/outcomes.h"
@@ -58,11 +59,27 @@ std::unexpected<Error> CommandIsDamaged() {
   return Fail(Code::kInvalidArgument, "a command that is damaged");
 }
 
+// Adds the siblings that `put` makes redundant, so that a repeated put does not pile them up. Only
+// a put may do that: its fresh dot survives whatever removes the earlier ones concurrently, whereas
+// two joins could each keep the sibling that the other has dropped.
+void AddEqualSiblings(const Record& record, const lattice::Sibling& put, CausalContext* replaced) {
+  for (const lattice::Sibling& sibling : record.siblings()) {
+    if (types::IsString(sibling) && sibling.value == put.value &&
+        types::ExpiryOfString(record, &sibling) <= put.expires_at) {
+      replaced->Add({sibling.dot.actor, sibling.dot.counter - 1, sibling.dot.counter});
+    }
+  }
+}
+
 Result<std::string> ApplyPut(PutVerb* put, std::string_view stored, uint64_t remembered_since,
                              uint32_t* siblings) {
   Result<Record> record = DecodeOutline(stored);
   if (!record.has_value()) return std::unexpected(record.error());
-  if (put->seen.has_value() && !ReplacesAll(*put->seen, {}, *record)) record = DecodeRecord(stored);
+  if (put->seen.has_value() && !ReplacesAll(*put->seen, {}, *record)) {
+    record = DecodeRecord(stored);
+    if (!record.has_value()) return std::unexpected(record.error());
+    AddEqualSiblings(*record, put->sibling, &*put->seen);
+  }
   const lattice::Dot dot = put->sibling.dot;
   const CausalContext& seen = put->seen.has_value() ? *put->seen : record->context();
   if (record->context().LastOf(dot.actor).last >= dot.counter ||

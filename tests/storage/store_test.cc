@@ -380,7 +380,7 @@ TEST_F(StoreTest, ARecordOverTheLimitIsRefusedAndWhatIsStoredStays) {
 
 TEST_F(StoreTest, AtTheCapOnlyAPutThatReplacesASiblingIsTaken) {
   const auto put = [&](std::optional<CausalContext> seen) {
-    PutVerb verb = MakePut("v", std::move(seen));
+    PutVerb verb = MakePut(std::to_string(counter_), std::move(seen));
     verb.siblings_max = 2;
     return verb;
   };
@@ -400,7 +400,7 @@ TEST_F(StoreTest, AtTheCapOnlyAPutThatReplacesASiblingIsTaken) {
 
 TEST_F(StoreTest, SiblingsThatHaveExpiredDoNotCountTowardsTheCap) {
   const auto put = [&](int64_t now_ms, int64_t expires_ms) {
-    PutVerb verb = MakePut("v", CausalContext());
+    PutVerb verb = MakePut(std::to_string(now_ms), CausalContext());
     verb.sibling.timestamp.value = static_cast<uint64_t>(now_ms) << 16;
     verb.sibling.expires_at = WallTime(std::chrono::milliseconds(expires_ms));
     verb.siblings_max = 1;

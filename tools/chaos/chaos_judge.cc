@@ -355,6 +355,7 @@ class KeyJudge {
     for (const size_t index : live_) {
       const Write& write = writes_[index];
       if (write.by == &put || !put.told.Covers(write.dot) || put.seen.Covers(write.dot)) continue;
+      if (written_by_.at(write.by->number).size() > 1) continue;  // another attempt may replace it
       Break(kDishonest, put, fmt::format("claims to have seen {}, and had not", Name(write)));
     }
   }
@@ -366,7 +367,7 @@ class KeyJudge {
     } else {
       for (const size_t index : live_) {
         const Write& write = writes_[index];
-        if (!read.told.Covers(write.dot) || Shows(read, write.dot)) continue;
+        if (!read.told.Covers(write.dot) || AccountsFor(read, *write.by)) continue;
         Break(kForgotten, read,
               fmt::format("claims to have seen {}, which no client replaced, and does not show it",
                           Name(write)));
@@ -377,6 +378,15 @@ class KeyJudge {
 
   static bool Shows(const ChaosOperation& read, const Dot& dot) {
     return std::ranges::find(read.shown, dot, &ChaosShown::dot) != read.shown.end();
+  }
+
+  // A put that was retried may have several dots, and each may have replaced the others, because
+  // their values are equal. So it is enough that one of them is shown, or was replaced by a client.
+  bool AccountsFor(const ChaosOperation& read, const ChaosOperation& put) const {
+    return std::ranges::any_of(written_by_.at(put.number), [&](size_t index) {
+      const Write& write = writes_[index];
+      return Shows(read, write.dot) || (write.replaced && read.told.Covers(write.dot));
+    });
   }
 
   void JudgeShown(const ChaosOperation& read) {
@@ -499,7 +509,7 @@ class KeyJudge {
       if (!own) continue;
       const bool covered = read.told.Covers(*own);
       const Write& write = writes_[place_of_.at(*own)];
-      const bool forgotten = !key_.last_writer && !write.replaced && !Shows(read, *own);
+      const bool forgotten = !key_.last_writer && !write.replaced && !AccountsFor(read, *put);
       if (covered && !forgotten) continue;
       ++lost;
       Break(kLost, read,

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import subprocess
 import tempfile
 import unittest
@@ -18,9 +19,11 @@ class LargeSiblingsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = Cluster(3)
         cls.nodes = cls.cluster.nodes
-        with tempfile.NamedTemporaryFile(dir=cls.cluster.folder, delete=False) as file:
-            file.write(os.urandom(PHOTO_BYTES))
-            cls.photo = file.name
+        cls.photos = []
+        for _ in range(4):
+            with tempfile.NamedTemporaryFile(dir=cls.cluster.folder, delete=False) as file:
+                file.write(os.urandom(PHOTO_BYTES))
+                cls.photos.append(file.name)
 
     @classmethod
     def tearDownClass(cls):
@@ -28,11 +31,12 @@ class LargeSiblingsTest(unittest.TestCase):
 
     def crowd(self, key):
         """Each node takes a photo from somebody who has read none."""
-        upload = ("put", key, "--file", self.photo, "--blind", *TIMEOUT)
-        uploads = [subprocess.Popen([harness.EDDYCTL, "--node", node.address, *upload]) for node in self.nodes]
+        upload = ("put", key, "--blind", *TIMEOUT, "--file")
+        uploads = [subprocess.Popen([harness.EDDYCTL, "--node", node.address, *upload, photo])
+                   for node, photo in zip(self.nodes, self.photos)]
         self.assertEqual([ended.wait(60) for ended in uploads], [harness.OK] * 3)
         harness.wait_until(lambda: self.is_equal(key), "all owners to hold the same", 120, every=0.5)
-        refused = self.nodes[0].ctl(*upload)
+        refused = self.nodes[0].ctl(*upload, self.photos[3])
         self.assertEqual(refused.returncode, harness.USAGE, refused.stderr)
         self.assertIn(b"eddyctl put does", harness.as_if_local(refused.stderr))
 
@@ -52,8 +56,8 @@ class LargeSiblingsTest(unittest.TestCase):
         listed = json.loads(node.ctl("get", "ctl", "--all", "--no-values", "--json", *TIMEOUT).stdout)["siblings"]
         self.assertEqual([sibling["bytes"] for sibling in listed], [PHOTO_BYTES] * 3)
         self.assertNotIn("value", listed[0])
-        with open(self.photo, "rb") as file:
-            self.assertEqual(node.ctl("get", "ctl", "--dot", listed[1]["dot"], *TIMEOUT).stdout, file.read())
+        one = node.ctl("get", "ctl", "--dot", listed[1]["dot"], *TIMEOUT).stdout
+        self.assertTrue(any(one == pathlib.Path(photo).read_bytes() for photo in self.photos[:3]))
         settled = node.ctl("put", "ctl", "one", *TIMEOUT)
         self.assertEqual(settled.returncode, harness.OK, settled.stderr)
         self.assertEqual(node.ctl("get", "ctl", *TIMEOUT).stdout, b"one")

@@ -66,9 +66,10 @@ class MemoryLimitTest(unittest.TestCase):
 
     def test_many_clients_read_large_siblings_through_replicas_and_through_another_node(self):
         with self.nodes(4) as nodes, nodes[0].resp() as client:
-            for _ in range(2):
-                client.ask("EDDY.PUT", "default", "photo", VALUE * 4, "W", 3)
-            self.assert_all_read(nodes, ("EDDY.GET", "default", "photo"), lambda reply: reply[1] == [VALUE * 4] * 2, clients=32)
+            photos = [VALUE * 4 + mark for mark in (b"1", b"2")]
+            for photo in photos:
+                client.ask("EDDY.PUT", "default", "photo", photo, "W", 3)
+            self.assert_all_read(nodes, ("EDDY.GET", "default", "photo"), lambda reply: sorted(reply[1]) == photos, clients=32)
 
     def assert_all_change(self, nodes, command_of, clients=24):
         """Returns the replies."""

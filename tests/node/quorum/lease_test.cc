@@ -71,7 +71,7 @@ TEST(Lease, ContextsOfANewActorStayShort) {
   bench.LoseActor("old");
   for (int i = 0; i < 10; ++i) {
     for (const char* key : {"a", "b"}) {
-      bench.Submit(PutOf(key, "v"));
+      bench.Submit(PutOf(key, std::to_string(i)));
       bench.Sync();
     }
   }

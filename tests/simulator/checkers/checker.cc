@@ -301,6 +301,22 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
     MarkReplaced(&key, swept);
     write.seen = std::move(swept);
   }
+  // Only attempts of one operation have equal values. The coordinator replaces those that it holds.
+  if (!operation.writes.empty()) {
+    const auto record = storage::DecodeRecord(applied.record);
+    CHECK(record.has_value());
+    for (const uint32_t attempt : operation.writes) {
+      const lattice::Dot dot = key.writes[attempt].dot;
+      if (key.writes[attempt].expires_at > sibling.expires_at || !record->context().Covers(dot)) {
+        continue;
+      }
+      if (std::ranges::count(record->siblings(), dot, &lattice::Sibling::dot) > 0) {
+        Fail(fmt::format("{}: stored beside its equal {}", Name(*number), Describe(dot)));
+      }
+      write.seen.Add({dot.actor, dot.counter - 1, dot.counter});
+    }
+    MarkReplaced(&key, write.seen);
+  }
   key.writes.push_back(std::move(write));
   key.live.push_back(index);
   if (sibling.expires_at != lattice::Sibling::kNever) key.expiring.push_back(index);

@@ -131,6 +131,14 @@ TEST_F(ChaosJudgeTest, FindsAWriteThatIsClaimedToBeSeenAndIsNotThere) {
               UnorderedElementsAre(Key("nothing is lost"), Key("seen is shown or replaced")));
 }
 
+TEST_F(ChaosJudgeTest, AcceptsThatARetryReplacesItsEqualAttemptButNotThatBothVanish) {
+  const auto put = Put({kA, 1});
+  Read({{kA, 1}, {kB, 1}}, {{{kB, 1}, put}});
+  EXPECT_TRUE(Judge(false).kept());
+  Final(1, {{kA, 1}, {kB, 1}}, {});
+  EXPECT_EQ(Judge().lost, 1);
+}
+
 TEST_F(ChaosJudgeTest, FindsALossWhereTheLastWriterWins) {
   key_ = 2;
   Put({kA, 1});
