@@ -8,7 +8,7 @@ eddy_library(eddy_insight
           verdict/bucket_names.cc verdict/region_risks.cc verdict/regions.cc verdict/restore_verdict.cc settings/restores.cc
           verdict/safe_stop.cc verdict/upgrade.cc
           verdict/bucket_health.cc verdict/bucket_rules.cc verdict/cluster_verdict.cc verdict/liveness.cc settings/lost_buckets.cc
-          verdict/missing_trees.cc settings/table_definition.cc
+          verdict/broken_links.cc verdict/missing_trees.cc settings/table_definition.cc
           doctor/doctor.cc doctor/doctor_access.cc doctor/doctor_config.cc doctor/doctor_data.cc doctor/doctor_keys.cc
           doctor/doctor_limits.cc doctor/doctor_outages.cc
           settings/backup_record.cc doctor/doctor_backups.cc doctor/doctor_machines.cc doctor/doctor_members.cc doctor/doctor_network.cc

@@ -10,6 +10,7 @@
 
 #include "base/text/figures.h"
 #include "ring/machine.h"
+#include "server/insight/verdict/broken_links.h"
 #include "server/insight/verdict/missing_trees.h"
 #include "server/insight/verdict/regions.h"
 #include "server/insight/verdict/safety.h"
@@ -37,23 +38,11 @@ bool SaysItReaches(const NodeView& view, NodeId other) {
   return found == members.end() || found->reachable;
 }
 
-std::string JoinedNames(const std::vector<NodeView>& views, const std::set<NodeId>& ids) {
-  return fmt::format(
-      "{}",
-      fmt::join(NamesOf(views, [&](const NodeView& view) { return ids.contains(view.member.id); }),
-                ", "));
-}
-
 void AdviseOnReach(const std::vector<NodeView>& views, Health* health) {
-  const std::set<std::set<NodeId>> reach = WithinReach(views);
-  if (reach.size() < 2) return;
-  std::vector<std::string> sides;
-  for (const std::set<NodeId>& side : reach) sides.push_back(JoinedNames(views, side));
-  std::ranges::sort(sides);
-  health->advice.push_back(fmt::format(
-      "The network is partitioned; only these groups of nodes reach each other: {}. Check TCP and "
-      "UDP on the peer port. Writes on each side reach the others when the network recovers.",
-      fmt::join(sides, " | ")));
+  if (WithinReach(views).size() < 2) return;
+  health->advice.emplace_back(
+      "Check TCP and UDP on the peer port between the nodes that do not reach each other. Their "
+      "writes reach the other side when the network recovers.");
 }
 
 void Advise(const std::vector<NodeView>& views, Health* health) {
@@ -143,7 +132,7 @@ bool HasQuorum(const ring::Layout& layout, std::span<const ring::MemberIndex> re
   return 2 * replicas_reached > replicas.size() && 2 * machines_reached.size() > machines.size();
 }
 
-// "n3 is down", "n1 and n2 are down".
+// "n3 is not ready", "n1 and n2 are not ready".
 std::string NodesThat(const std::vector<std::string>& names, std::string_view state) {
   return fmt::format("{} {} {}", Listed(names), names.size() == 1 ? "is" : "are", state);
 }
@@ -154,13 +143,13 @@ std::string SayWhatFailed(const std::vector<NodeView>& views, bool cut) {
   const auto unready =
       NamesOf(views, [](const NodeView& view) { return view.status && !view.ready(); });
   std::vector<std::string> parts;
-  if (!down.empty()) parts.push_back(NodesThat(down, "down"));
+  if (!down.empty()) parts.push_back(NodesThat(down, "down or cut off"));
   if (!unready.empty()) parts.push_back(NodesThat(unready, "not ready"));
   const auto full = NamesOf(views, IsOutOfSpace);
   if (!full.empty()) parts.push_back(NodesThat(full, "out of disk space"));
   if (parts.empty())
-    return fmt::format("all {} nodes are ready, but not all reach each other", views.size());
-  if (cut) parts.emplace_back("not all of the other nodes reach each other");
+    return fmt::format("all {} nodes are ready, but {}", views.size(), SayBrokenLinks(views));
+  if (cut) parts.push_back(SayBrokenLinks(views));
   return fmt::format("{}", fmt::join(parts, ", and "));
 }
 

@@ -52,7 +52,7 @@ class StatusTest(unittest.TestCase):
             waited = n1.ctl("wait", "--safe-to-stop", "n3", "--json")
             self.assertEqual((waited.returncode, json.loads(waited.stdout)["safe_to_stop"]), (OK, False))
             n3.kill()
-            self.assertIn("NOT SAFE: n3 is down. Bucket 'audit' refuses writes. All other buckets are", said(n1, "status"))
+            self.assertIn("NOT SAFE: n3 is down or cut off. Bucket 'audit' refuses writes. All other buckets are", said(n1, "status"))
             self.assertIn("bucket 'audit' refuses writes", [each["text"] for each in complaints(n1)])
 
             self.assertEqual(n1.ctl("user", "set", "ann", "on", "allkeys", "allcommands", ">secret").returncode, OK)

@@ -274,7 +274,7 @@ TEST_F(BucketVerdictTest, NamesTheBucketsThatTolerateFewerFailures) {
             "if any 1 node fails, except in buckets 'audit' and 'thumbs'.");
   EXPECT_THAT(SayKept(verdict.safety), testing::EndsWith("; fewer for bucket 'thumbs'"));
   EXPECT_EQ(Judge(1).health.headline,
-            "NOT SAFE: n1 is down. Bucket 'thumbs' refuses reads for some keys. Bucket "
+            "NOT SAFE: n1 is down or cut off. Bucket 'thumbs' refuses reads for some keys. Bucket "
             "'audit' refuses writes. All other buckets are readable and writable.");
 }
 

@@ -105,7 +105,7 @@ TEST(Health, WritesNeedAMajorityOfReplicasWithDiskSpace) {
     EXPECT_THAT(health.headline, HasSubstr("fewer than 2 of 3 replicas that accept writes"));
   }
   EXPECT_THAT(JudgeWithFullDisks(3, 1, 1).headline,
-              HasSubstr("n3 is down, and n1 is out of disk space"));
+              HasSubstr("n3 is down or cut off, and n1 is out of disk space"));
 }
 
 TEST(Health, NothingIsWritableWhenAllDisksAreFull) {
@@ -141,9 +141,10 @@ TEST(Health, OneOfThreeDownIsDegradedAndNamed) {
   const Health health = JudgeWithDown(3, 1);
   EXPECT_EQ(health.verdict, Verdict::kDegraded);
   EXPECT_EQ(health.failures_tolerated, 0U);
-  EXPECT_THAT(health.headline,
-              HasSubstr("DEGRADED: n1 is down. All keys are readable and writable. One more "
-                        "failure would make some keys unavailable."));
+  EXPECT_THAT(
+      health.headline,
+      HasSubstr("DEGRADED: n1 is down or cut off. All keys are readable and writable. One more "
+                "failure would make some keys unavailable."));
   EXPECT_THAT(health.advice, ElementsAre(HasSubstr("connection refused")));
 }
 
@@ -197,10 +198,11 @@ TEST(Health, NodesThatAreReadyAndDoNotReachEachOtherAreNotSafe) {
   const wire::NodeStatus status = StatusOf(5);
   const Health health = Judge(*client::LayoutOf(status), ViewsOfSides(5, 2));
   EXPECT_EQ(health.verdict, Verdict::kImpaired);
-  EXPECT_THAT(health.headline, HasSubstr("all 5 nodes are ready, but not all reach each other"));
+  EXPECT_THAT(health.headline,
+              HasSubstr("all 5 nodes are ready, but n1 and n2 are cut off from n3, n4 and n5."));
   EXPECT_GT(health.partitions_impaired, 0u);
   EXPECT_EQ(health.failures_tolerated, 0u);
-  EXPECT_THAT(health.advice, ElementsAre(HasSubstr("n1, n2 | n3, n4, n5")));
+  EXPECT_THAT(health.advice, ElementsAre(HasSubstr("peer port")));
 }
 
 TEST(Health, OneThatReachesNobodyIsNotTakenForWellEvenIfOthersDoWithoutIt) {
@@ -212,8 +214,20 @@ TEST(Health, OneThatReachesNobodyIsNotTakenForWellEvenIfOthersDoWithoutIt) {
   EXPECT_EQ(health.verdict, Verdict::kDegraded);
   EXPECT_EQ(health.partitions_impaired, 0u);
   EXPECT_EQ(health.failures_tolerated, 0u);
-  EXPECT_THAT(health.headline, HasSubstr("not all reach each other"));
-  EXPECT_THAT(health.advice, ElementsAre(HasSubstr("n1, n2 | n1, n2, n3 | n2, n3")));
+  EXPECT_THAT(health.headline, HasSubstr("but the link between n1 and n3 is broken."));
+  EXPECT_THAT(health.advice, ElementsAre(HasSubstr("peer port")));
+}
+
+TEST(Health, BrokenLinksAreNamedUpToALimitAndThenCounted) {
+  const auto headline = [](uint32_t links) {
+    std::vector<NodeView> views = ViewsOfSides(9, 9);
+    for (uint32_t i = 0; i < links; ++i) views[2 * i].status->members[2 * i + 1].reachable = false;
+    return Judge(*client::LayoutOf(StatusOf(9)), views).headline;
+  };
+  EXPECT_THAT(headline(3), HasSubstr(", and the link between n5 and n6 is broken. "));
+  EXPECT_THAT(headline(4), HasSubstr("n5 and n6 is broken, and 1 more link is broken. "));
+  EXPECT_THAT(Judge(*client::LayoutOf(StatusOf(3)), ViewsOfSides(3, 2)).headline,
+              HasSubstr("but n3 is cut off from n1 and n2. "));
 }
 
 TEST(Health, DifferentLayoutsAreSaid) {
