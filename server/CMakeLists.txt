@@ -107,7 +107,7 @@ eddy_library(eddy_server
           admin/admin.cc admin/changes/admin_changes.cc admin/settings/leader_checks.cc admin/changes/region_checks.cc
           admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/settings/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc
-          admin/admin_tasks.cc admin/cluster_answers.cc admin/member_rounds.cc admin/changes/replica_moves.cc
+          admin/admin_tasks.cc admin/cluster_answers.cc admin/cluster_links.cc admin/member_rounds.cc admin/changes/replica_moves.cc
           admin/settings/settings_sync.cc admin/settings/settings_waits.cc
           admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc
           api/changes/cache_feed.cc
@@ -117,7 +117,7 @@ eddy_library(eddy_server
           api/http/http_admin.cc api/http/http_changes.cc api/http/http_conditions.cc api/http/http_browser.cc api/http/http_door.cc
           api/http/http_hosts.cc api/http/http_items.cc api/http/http_json.cc api/http/http_keys.cc api/http/http_kv.cc
           api/http/http_message.cc
-          api/http/http_page.cc api/http/http_tables.cc api/http/http_transaction.cc
+          api/http/http_page.cc api/http/http_test_cluster.cc api/http/http_tables.cc api/http/http_transaction.cc
           peers/fault_gate.cc peers/fault_table.cc peers/gossip_door.cc peers/handshake.cc net/input_buffer.cc
           api/native/native_door.cc peers/peer_dialling.cc peers/peer_transport.cc peers/refusals.cc net/socket_address.cc
           net/tcp_connection.cc

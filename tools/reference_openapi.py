@@ -22,7 +22,7 @@ def array(items: str) -> str:
 ARGUMENT_SCHEMAS = {
     **dict.fromkeys(["by", "digest", "id", "kind", "level", "node", "order", "since"], STRING),
     **dict.fromkeys(["bucket_base64", "cursor", "key_base64", "prefix_base64"], BYTES),
-    **dict.fromkeys(["after_ms", "clock_offset_ms", "least", "most", "ms", "partition", "replicas", "wait_ms"], INTEGER),
+    **dict.fromkeys(["after_ms", "clock_offset_ms", "end", "least", "most", "ms", "partition", "replicas", "wait_ms"], INTEGER),
     **dict.fromkeys(["disk_full", "hot_keys", "passwords", "plan", "staged", "wait"], BOOLEAN),
     "buckets_base64": array(BYTES),
     "changes": array(reference("MembershipChange")),

@@ -367,6 +367,35 @@ components:
             properties:
               partition: {type: integer, format: int64}
               equal_ms_ago: {type: integer, format: int64, nullable: true}
+    ClusterLinksResponse:
+      type: object
+      properties:
+        nodes:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              error: {type: string}
+              fault_injection: {type: boolean}
+              peers:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    name: {type: string}
+                    reachable: {type: boolean}
+                    gossip: {type: string}
+                    read_us: {type: integer, format: int64, nullable: true}
+                    hints: {type: integer, format: int64}
+                    relay: {type: string}
+                    cut: {type: boolean}
+    ClusterTraceResponse:
+      type: object
+      properties:
+        requests: {type: array, items: {type: object}}
+        under_way: {type: boolean}
+        silent: {type: array, items: {type: string}}
     ClusterRingResponse:
       type: object
       properties:
@@ -532,6 +561,7 @@ components:
       type: object
       properties:
         begun: {type: boolean}
+        ended: {type: boolean}
         requests: {type: array, items: {type: object}}
     KeysPageResponse:
       type: object
@@ -1252,6 +1282,18 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/ClusterHistoryResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/v1/cluster.links:
+    get:
+      operationId: clusterLinks
+      tags: [admin]
+      summary: "Shows which members reach each other, and the hints that they hold for each other."
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterLinksResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
   /admin/v1/cluster.order:
     post:
       operationId: clusterOrder
@@ -1404,6 +1446,23 @@ paths:
           description: The result.
           content:
             application/json: {schema: {$ref: "#/components/schemas/ClusterTasksResponse"}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/v1/cluster.trace:
+    get:
+      operationId: clusterTrace
+      tags: [admin]
+      summary: "Traces this node's next HTTP request for a key on all members, or returns the trace."
+      parameters:
+        - {name: "id", in: query, schema: {type: string}}
+        - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "key_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "end", in: query, schema: {type: integer, format: int64}}
+      responses:
+        "200":
+          description: The result.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ClusterTraceResponse"}}
         default: {$ref: "#/components/responses/Error"}
 
   /admin/v1/cluster.transfers:
@@ -1560,6 +1619,7 @@ paths:
         - {name: "id", in: query, schema: {type: string}}
         - {name: "bucket_base64", in: query, schema: {type: string, format: byte}}
         - {name: "key_base64", in: query, schema: {type: string, format: byte}}
+        - {name: "end", in: query, schema: {type: integer, format: int64}}
       responses:
         "200":
           description: The result.

@@ -136,6 +136,12 @@ AdminAnswer TraceKey(const ProcessSubject& process, const Json& arguments) {
   }
   if (Status ok = CheckKey(*bucket, *key); !ok) return std::unexpected(ok.error());
   if (process.tracer == nullptr) return Fail(Code::kUnsupported, "this node has no clients");
+  const auto end = NumberWithin(arguments, "end", 0, 1);
+  if (!end) return std::unexpected(end.error());
+  if (*end == 1U) {
+    process.tracer->End(id->get<std::string>());
+    return Json{{"ended", true}};
+  }
   const auto trace = process.tracer->Find(
       id->get<std::string>(),
       storage::EncodeKey(

@@ -14,6 +14,7 @@
 #include "server/admin/admin_undo.h"
 #include "server/admin/bucket_rules.h"
 #include "server/admin/cluster_answers.h"
+#include "server/admin/cluster_links.h"
 #include "server/admin/settings/admin_settings.h"
 #include "server/store/backup_keeper.h"
 
@@ -137,6 +138,8 @@ constexpr std::array kTable = {
               "bootstraps a cluster although some seeds are unreachable"},
     AdminCall{"cluster.history", ShowLayoutLog, kLooks,
               "lists past membership changes and who requested them"},
+    AdminCall{"cluster.links", &kClusterLinksCall, kLooks,
+              "shows which members reach each other, and the hints that they hold for each other"},
     AdminCall{"cluster.order",
               OrderCluster,
               kChangesIt,
@@ -173,6 +176,12 @@ constexpr std::array kTable = {
               {{kBucketNames}}},
     AdminCall{"cluster.tasks", &kClusterTasksCall, kLooks,
               "lists long-running tasks and data transfers on all members"},
+    AdminCall{"cluster.trace",
+              &kClusterTraceCall,
+              kLooks,
+              "traces this node's next HTTP request for a key on all members, or returns the trace",
+              {{{"id"}, kBucketArgument, kKeyArgument, {"end", ArgumentKind::kNumber}}},
+              Reveals::kKey},
     AdminCall{"cluster.transfers", ShowTransfers, kLooks,
               "shows the data that this node is receiving and handing over"},
     AdminCall{"compact.start",
@@ -211,7 +220,7 @@ constexpr std::array kTable = {
               TraceKey,
               kLooks,
               "starts tracing requests for a key, or returns the trace",
-              {{{"id"}, kBucketArgument, kKeyArgument}},
+              {{{"id"}, kBucketArgument, kKeyArgument, {"end", ArgumentKind::kNumber}}},
               Reveals::kKey},
     AdminCall{"keys.top",
               ShowKeyLoads,

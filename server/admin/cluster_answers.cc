@@ -21,6 +21,7 @@
 #include "server/insight/doctor/doctor.h"
 #include "server/insight/events.h"
 #include "server/insight/keys/explain.h"
+#include "server/insight/keys/trace.h"
 #include "server/insight/keys/vector_clocks.h"
 #include "server/insight/repair.h"
 #include "server/insight/tasks.h"
@@ -69,14 +70,6 @@ Result<wire::NodeStatus> StatusOf(const ClusterSubject& subject, const MemberAns
   auto status = wire::DecodeStatusReply((*frame)->payload);
   if (!status) return std::unexpected(UnreadableAnswer());
   return std::move(status->second);
-}
-
-Result<Json> JsonOf(const MemberAnswers& member, size_t question) {
-  const auto& said = member.said.at(question);
-  if (!said) return std::unexpected(said.error());
-  Json json = Json::parse(said->result, nullptr, false);
-  if (!json.is_object()) return std::unexpected(UnreadableAnswer());
-  return json;
 }
 
 std::optional<Json> KnownJson(const MemberAnswers& member, size_t question) {
@@ -356,6 +349,36 @@ AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
                          insight::ExplainKey(*asked, nodes, *owners));
 }
 
+// ---- cluster.trace
+
+Questions TraceQuestions(const ClusterSubject&, const Json& arguments) {
+  auto questions = WithoutArguments({"key.trace"});
+  questions[0].arguments = arguments.dump();
+  return questions;
+}
+
+AdminAnswer TraceOfAll(const ClusterSubject& subject, const Json&,
+                       const std::vector<MemberAnswers>& answers) {
+  insight::TraceNotes notes;
+  Json silent = Json::array();
+  for (const MemberAnswers& member : answers) {
+    const bool is_own = member.member.id == subject.status.node;
+    auto said = JsonOf(member, 0);
+    if (!said && is_own) return said;
+    if (!said) silent.push_back(member.member.name);
+    if (!said || !said->contains("requests")) continue;
+    // The caller waits for the request that it sends here, not for those of other nodes' clients.
+    std::erase_if(said->at("requests").get_ref<Json::array_t&>(), [&](const Json& request) {
+      return request.contains("door") && (!is_own || request.at("door") != "http");
+    });
+    notes[member.member.name] = *std::move(said);
+  }
+  Json requests = insight::PutTogether(notes, "");
+  const bool under_way = insight::IsUnderWay(requests);
+  return Json{
+      {"requests", std::move(requests)}, {"under_way", under_way}, {"silent", std::move(silent)}};
+}
+
 // ---- Calls with the argument `node`
 
 Result<MemberQuestions> ForwardToNode(std::vector<wire::MemberStatus> members,
@@ -391,7 +414,16 @@ const ClusterCall kClusterEventsCall{EventsQuestions, EventsOfAll};
 const ClusterCall kClusterTasksCall{TasksQuestions, TasksOfAll};
 const ClusterCall kClusterRecoveryCall{RecoveryQuestions, RecoveryOfAll};
 const ClusterCall kClusterRepairCall{RepairQuestions, RepairOfAll};
+const ClusterCall kClusterTraceCall{TraceQuestions, TraceOfAll};
 const ClusterCall kExplainKeyCall{ExplainQuestions, ExplainToAll};
+
+Result<Json> JsonOf(const MemberAnswers& member, size_t question) {
+  const auto& said = member.said.at(question);
+  if (!said) return std::unexpected(said.error());
+  Json json = Json::parse(said->result, nullptr, false);
+  if (!json.is_object()) return std::unexpected(UnreadableAnswer());
+  return json;
+}
 
 wire::AdminReply StatusAnswer(RequestId id, const wire::NodeStatus& status) {
   wire::AdminReply reply{.id = id, .error = {}, .result = {}, .data = {}};

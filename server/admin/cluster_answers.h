@@ -9,6 +9,7 @@
 //   cluster.tasks    as 'eddyctl tasks --json' and 'eddyctl transfers --json'
 //   cluster.recovery as 'eddyctl bucket list --recovery --json'
 //   cluster.repair   as 'eddyctl repair status --json'
+//   cluster.trace    as 'eddyctl trace --next --json', for this node's HTTP clients
 //   key.explain      as 'eddyctl explain --json'
 //
 // A call that takes the argument `node` is forwarded to that member.
@@ -61,7 +62,11 @@ extern const ClusterCall kClusterEventsCall;
 extern const ClusterCall kClusterTasksCall;
 extern const ClusterCall kClusterRecoveryCall;
 extern const ClusterCall kClusterRepairCall;
+extern const ClusterCall kClusterTraceCall;
 extern const ClusterCall kExplainKeyCall;
+
+// A member's answer to one of the questions, or why there is none.
+Result<nlohmann::ordered_json> JsonOf(const MemberAnswers& member, size_t question);
 
 struct MemberQuestions {
   std::vector<wire::MemberStatus> members;

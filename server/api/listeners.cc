@@ -396,7 +396,8 @@ void Listeners::Serve(const Backend& backend) {
                             .hosts_of_orders = hosts,
                             .tables = backend.tables,
                             .cors_origins = SplitNames(context_.config.cors_origins),
-                            .identity = &native_.hello()});
+                            .identity = &native_.hello(),
+                            .is_test_cluster = context_.config.fault_injection});
   cache_feed_.emplace(&backend.admin->change_hub(), &resp_clients_.tracking());
   resp_clients_.lua().set_on_busy(options_.on_script_busy);
   backend.shard->node().SetProgramRunner([this](const node::ProgramInput& input) {

@@ -3,7 +3,8 @@
 //
 // A page can have its visitor's browser send requests elsewhere. Those with a JSON body, which
 // orders must have, a browser sends only where the other side has agreed; this door does so only
-// for DynamoDB's API and the origins that the operator lists. It refuses the others as well, by
+// for DynamoDB's API and the origins that the operator lists, and in a test cluster for the
+// members' consoles (server/api/http/http_test_cluster.h). It refuses the others as well, by
 // what the browser says of the page. Pure functions.
 #pragma once
 

@@ -21,6 +21,7 @@
 #include "server/api/http/http_kv.h"
 #include "server/api/http/http_page.h"
 #include "server/api/http/http_tables.h"
+#include "server/api/http/http_test_cluster.h"
 #include "server/api/http/http_transaction.h"
 #include "server/auth/door_access.h"
 #include "server/insight/verdict/cluster_verdict.h"
@@ -248,16 +249,27 @@ class HttpSession final : public Session {
 
   void OnRequest(HttpRequest request) {
     const Asked asked{.keep_alive = request.keep_alive, .head = request.method == HTTP_HEAD};
+    const bool is_test_cluster = door_->options_.is_test_cluster;
+    member_origin_ = is_test_cluster && !IsPagePath(request.path())
+                         ? MemberOrigin(request, door_->front_->layout())
+                         : std::string();
     const std::optional<HttpHosts>& hosts = door_->options_.hosts;
     if (hosts && !request.host.empty() && !hosts->Knows(request.host)) {
       if (IsDynamoDbRequest(request)) return Reply(RefuseDynamoDbRequest(request, 421), asked);
       return Reply(RefuseHost(request.host), asked);
     }
+    if (!member_origin_.empty() && request.method == HTTP_OPTIONS) {
+      return Reply(ConsolePreflight(), asked);
+    }
     if (const auto answer = AnswerPreflight(request, door_->options_.cors_origins)) {
       return Reply(*answer, asked);
     }
     if (door_->tables_ != nullptr && IsDynamoDbRequest(request)) return AskTables(request, asked);
-    if (IsPagePath(request.path())) return Reply(PageReply(request), asked);
+    if (IsPagePath(request.path())) {
+      const auto others =
+          is_test_cluster ? ConsoleAddresses(door_->front_->layout()) : std::vector<std::string>();
+      return Reply(PageReply(request, others), asked);
+    }
     const bool from_page = IsFromPage(request);
     Authority* const authority = door_->options_.authority;
     const auto user = HttpUser(authority, request, *outlet_, from_);
@@ -318,7 +330,7 @@ class HttpSession final : public Session {
   }
 
   std::optional<HttpReply> RefuseBrowser(const HttpRequest& request) const {
-    if (request.Header("origin") == nullptr) return std::nullopt;
+    if (request.Header("origin") == nullptr || !member_origin_.empty()) return std::nullopt;
     const auto& own = door_->options_.hosts_of_orders;
     return RefuseForeignPage(request, own ? &*own : nullptr,
                              LoginIn(request) != nullptr || !outlet_->certified_name().empty());
@@ -501,6 +513,9 @@ class HttpSession final : public Session {
   }
 
   void Reply(const HttpReply& reply, const Asked& asked) {
+    if (!member_origin_.empty()) {
+      return Reply(SharedWith(std::exchange(member_origin_, {}), reply), asked);
+    }
     standing_.reset();
     if (!asked.keep_alive) return End(reply, asked.head);
     outlet_->out()->append(FormatHttp(reply, true, /*head_only=*/true, door_->Date()));
@@ -527,7 +542,8 @@ class HttpSession final : public Session {
   std::unique_ptr<KeyWait> wait_;
   std::unique_ptr<EventStream> stream_;
   std::optional<Standing> standing_;
-  size_t left_bytes_ = 0;  // of the input, by the last Consume
+  std::string member_origin_;  // of the request, if a member's console may read its reply
+  size_t left_bytes_ = 0;      // of the input, by the last Consume
   bool asking_ = false;
   bool ended_ = false;
 };

@@ -48,6 +48,7 @@ struct HttpOptions {
   TableService* tables = nullptr;              // borrowed; null: there are none
   std::vector<std::string> cors_origins = {};  // whose pages may use DynamoDB's API
   const wire::Hello* identity = nullptr;       // borrowed; for the headers of /livez
+  bool is_test_cluster = false;                // see server/api/http/http_test_cluster.h
 };
 
 class HttpSession;

@@ -23,7 +23,7 @@ std::string HashOf(std::string_view digits) {
 
 }  // namespace
 
-HttpReply PageReply(const HttpRequest& request) {
+HttpReply PageReply(const HttpRequest& request, std::span<const std::string> other_addresses) {
   if (request.method != HTTP_GET && request.method != HTTP_HEAD) {
     return {.status = 405,
             .type = "text/plain; charset=utf-8",
@@ -31,11 +31,13 @@ HttpReply PageReply(const HttpRequest& request) {
             .headers = {{"Allow", "GET, HEAD"}}};
   }
   const DoorPage& page = PageOfDoor();
+  std::string reachable = "'self'";
+  for (const std::string& address : other_addresses) reachable += " " + address;
   std::string policy = fmt::format(
-      "default-src 'none'; script-src 'sha256-{}'; style-src 'sha256-{}'; connect-src 'self'; "
+      "default-src 'none'; script-src 'sha256-{}'; style-src 'sha256-{}'; connect-src {}; "
       "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
       "require-trusted-types-for 'script'; trusted-types 'none'",
-      HashOf(page.script_sha256), HashOf(page.style_sha256));
+      HashOf(page.script_sha256), HashOf(page.style_sha256), reachable);
   return {.type = "text/html; charset=utf-8",
           .body = std::string(page.html),
           .headers = {{"Content-Security-Policy", std::move(policy)},

@@ -3,6 +3,8 @@
 // what it shows, as whoever logs in there. Pure functions.
 #pragma once
 
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "server/api/http/http_message.h"
@@ -17,7 +19,8 @@ struct DoorPage {
 const DoorPage& PageOfDoor();
 
 inline bool IsPagePath(std::string_view path) { return path == "/"; }
-// With a policy that lets the browser run its own script alone, and reach this door alone.
-HttpReply PageReply(const HttpRequest& request);
+// With a policy that lets the browser run its own script alone, and reach only this port and
+// `other_addresses`, each HOST:PORT.
+HttpReply PageReply(const HttpRequest& request, std::span<const std::string> other_addresses);
 
 }  // namespace eddy::server

@@ -106,6 +106,8 @@ class KeyTracer {
   // The trace of that name. A new one begins to look at the key, and null comes back; kBusy: others
   // trace as much as may be.
   Result<const KeyTrace*> Find(const std::string& name, const std::string& key, MonotonicTime now);
+  // Frees its place for another one.
+  void End(const std::string& name) { traces_.erase(name); }
   // Forgets those whose time is over.
   void Tick(MonotonicTime now);
 

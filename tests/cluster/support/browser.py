@@ -120,8 +120,15 @@ class Page:
                 found.append(event["params"]["entry"]["text"])
         return found
 
-    def picture(self, path, whole=False):
-        shot = self.send("Page.captureScreenshot", captureBeyondViewport=whole)
+    def picture(self, path, whole=False, element=None):
+        """Of the window, of the whole page, or of the element with that selector."""
+        how = {"captureBeyondViewport": whole}
+        if element:
+            self.run("document.querySelector('header').style.position = 'static'")
+            how = {"captureBeyondViewport": True, "clip": self.run("""(({top, height}) => (
+                {x: 0, y: top + scrollY, width: innerWidth, height, scale: 1}))(document.querySelector(%s).getBoundingClientRect())"""
+                                                                   % json.dumps(element))}
+        shot = self.send("Page.captureScreenshot", **how)
         with open(path, "wb") as file:
             file.write(base64.b64decode(shot["data"]))
 

@@ -79,7 +79,8 @@ async function loadNodeCounts() {
   const elections = Number(metrics.match(/^eddy_log_elections_total (\d+)/m)?.[1] ?? 0);
   const rows = [...metrics.matchAll(/^eddy_dynamodb_requests_total\{operation="(\w+)",outcome="(\w+)"\} ([1-9]\d*)/gm)]
     .map(([, operation, outcome, requests]) => [operation, outcome.replace('_', ' '), count(Number(requests))]);
-  render($('node-counts'), [elections, rows], () => [
-    h('p', {}, `${plural(elections, 'election')} started for databases with a log.`),
-    rows.length > 0 ? table([['Operation', 'name'], ['Outcome'], ['Requests', 'n']], rows) : h('p', {}, 'No DynamoDB requests.')]);
+  say($('elections'), elections > 0 ? `This node has started ${plural(elections, 'leader election')} for databases with a log.` : '');
+  // The console itself lists the tables.
+  $('nodecounts').hidden = rows.every(([operation]) => operation === 'ListTables');
+  render($('node-counts'), rows, () => table([['Operation', 'name'], ['Outcome'], ['Requests', 'n']], rows));
 }

@@ -52,7 +52,7 @@ function assignPartitions(run) {
 async function countBuckets() {
   const run = {running: true, stopped: false, refusal: null, records: 0, usage: new Map(), tables: new Map(),
     left: new Set(Array(ring.partitions).keys()),
-    skipped: new Set(seen.status.nodes.filter((node) => stateOf(node) !== 'well').map((node) => node.name))};
+    skipped: new Set(seen.status.nodes.filter((node) => node.error || stateOf(node) !== 'well').map((node) => node.name))};
   buckets.count = run;
   showCountProgress(run);
   for (let assigned = assignPartitions(run); assigned.size > 0 && !run.stopped; assigned = assignPartitions(run)) {
@@ -102,16 +102,27 @@ function sizesOfPlacements(placements) {
   return sizes;
 }
 
+// A new cluster has sixteen Redis databases, which would hide the buckets that are in use.
+const isDatabase = (name) => /^redis(:\d+)?$/.test(name);
+function tableWithoutEmpty(columns, entries, isEmpty, rowOf) {
+  const [empty, used] = [entries.filter(isEmpty), entries.filter((each) => !isEmpty(each))];
+  return [used.length > 0 && table(columns, used.map(rowOf)),
+    empty.length > 0 && h('details', {}, h('summary', {}, 'Empty Redis databases'), table(columns, empty.map(rowOf)))];
+}
+
 // One row for the buckets that follow the same rules. Their names need a login.
 function showPlacement(status) {
   const nameOf = (name) => (name === '' ? '(all others)' : visible(name));
   const byName = (a, b) => (a.names[0] ?? '').localeCompare(b.names[0] ?? '', 'en', {numeric: true});
   const sizes = sizesOfPlacements(status.buckets);
-  const rows = status.buckets.filter((each) => each.text).sort(byName).slice(0, kBucketRowsMax).map((each) => [
+  const placements = status.buckets.filter((each) => each.text).sort(byName).slice(0, kBucketRowsMax);
+  const isEmpty = (each) => sizes !== null && !sizes.get(each) && each.names.length > 0 && each.names.every(isDatabase);
+  const withRegions = (cell) => (hasRegions(status) ? [cell] : []);
+  const rowOf = (each) => [
     each.names.map(nameOf).join(', ') || plural(each.count, 'bucket'), each.text.consistency, each.text.replicas, each.leader ?? '–',
-    each.text.survives, each.text.region_loss, sizes && each.names.length > 0 ? bytes(sizes.get(each) ?? 0) : '–']);
-  render($('bucket-placement'), rows, () =>
-    table([['Bucket', 'name'], ['Consistency'], ['Replicas'], ['Leader'], ['Survives'], ['If a region is lost'], ['Size', 'n']], rows));
+    each.text.survives, ...withRegions(each.text.region_loss), sizes && each.names.length > 0 ? bytes(sizes.get(each) ?? 0) : '–'];
+  render($('bucket-placement'), placements.map(rowOf), () => tableWithoutEmpty(
+    [['Bucket', 'name'], ['Consistency'], ['Replicas'], ['Leader'], ['Survives'], ...withRegions(['If a region is lost']), ['Size', 'n']], placements, isEmpty, rowOf));
 }
 
 function showBuckets() {
@@ -127,10 +138,11 @@ function showBuckets() {
   const size = (name) => run?.usage.get(name)?.bytes ?? 0;
   const largest = names.sort((a, b) => size(b) - size(a) || a.localeCompare(b)).slice(0, kBucketRowsMax);
   render($('bucket-sizes'), [run?.at, buckets.configured], () => [
-    names.length > 0 && table([['Bucket', 'name'], ['Keys', 'n'], ['Size', 'n'], ['Keys with siblings', 'n'], ['Settings']], largest.map((name) => [
+    ...tableWithoutEmpty([['Bucket', 'name'], ['Keys', 'n'], ['Size', 'n'], ['Keys with siblings', 'n'], ['Settings']], largest,
+      (name) => complete && isDatabase(name) && !run.usage.get(name)?.keys, (name) => [
       h('button', {type: 'button', class: 'plain key', title: 'List its keys', onclick: () => browseBucket(name)}, readable(name)),
       figure(name, 'keys', count), figure(name, 'bytes', bytes), figure(name, 'keys_with_siblings', count),
-      buckets.configured.includes(name) ? h('a', {href: '#settings'}, 'custom') : 'default'])),
+      buckets.configured.includes(name) ? h('a', {href: '#settings'}, 'custom') : 'default']),
     names.length > largest.length && h('p', {class: 'quiet'}, `The ${largest.length} largest of ${count(names.length)} buckets.`),
     names.length === 0 && complete && h('p', {}, 'No bucket holds data yet.'),
     !run && h('p', {class: 'quiet'}, 'Sizes are not counted automatically in a cluster this large, because counting reads every record once.'),

@@ -98,6 +98,7 @@ function showTraffic() {
     chart('Read latency', axis, percentiles('get'), took),
     chart('Write latency', axis, percentiles('put'), took),
     ...resourceCharts(axis, range.stepMs, names));
+  $('repair-charts').replaceChildren(...repairCharts());
   for (const update of charts.readouts) update();
 }
 
@@ -106,5 +107,7 @@ function setUpCharts() {
     charts.range = range;
     showTraffic();
   }}, range.label)));
-  for (const type of ['pointermove', 'pointerleave']) $('charts').addEventListener(type, pointAtCharts);
+  for (const type of ['pointermove', 'pointerleave']) {
+    for (const id of ['charts', 'repair-charts']) $(id).addEventListener(type, pointAtCharts);
+  }
 }

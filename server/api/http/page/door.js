@@ -1,4 +1,4 @@
-// ---- The door that this page came from, and nothing else
+// ---- Calls to the node that this page came from. Only in a test cluster can it call the others.
 
 class Silence extends Error {}
 class Refusal extends Error {
@@ -13,12 +13,14 @@ class Refusal extends Error {
 const kLogin = 'eddy.login';
 let login = JSON.parse(sessionStorage.getItem(kLogin) ?? 'null');
 
-async function ask(path, body, wait = 5000, more = {}) {
-  const headers = {'X-Eddy-Page': '1', ...more};
+function ask(path, body, wait = 5000, headers = {}) {
+  return send(path, body === undefined ? {headers} : {method: 'POST', body: JSON.stringify(body), headers: {'Content-Type': 'application/json', ...headers}}, wait);
+}
+
+async function send(path, request, wait) {
+  const headers = {'X-Eddy-Page': '1', ...request.headers};
   if (login) headers.Authorization = login.header;
-  if (body !== undefined) headers['Content-Type'] ??= 'application/json';
-  const how = {headers, cache: 'no-store', redirect: 'error', signal: AbortSignal.timeout(wait)};
-  if (body !== undefined) Object.assign(how, {method: 'POST', body: JSON.stringify(body)});
+  const how = {...request, headers, cache: 'no-store', redirect: 'error', signal: AbortSignal.timeout(wait)};
   let reply;
   let said;
   try {
@@ -68,7 +70,7 @@ async function callEachNode(name) {
   const answers = {received: [], missing: [], refusal: null};
   await inParallel(seen.status?.nodes ?? [], async ({name: node, error: down}) => {
     if (answers.refusal) return;
-    if (down) return answers.missing.push({node, reason: 'down'});
+    if (down) return answers.missing.push({node, reason: 'down or cut off'});
     try {
       const answer = await retried(() => call(name, `?node=${encodeURIComponent(node)}`));
       answers.received.push({node, at: Date.now(), answer});

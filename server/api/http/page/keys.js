@@ -42,69 +42,54 @@ function showStream({entries, groups, last_id: lastId}) {
       groups.map((group) => [element(group.name), group.last_delivered_id, count(group.consumers), count(group.pending)]))];
 }
 
-function showSiblings(read) {
+// With `explained`, several versions are shown with their writers and relations.
+function showSiblings(read, explained) {
   const siblings = read.siblings ?? [];
   if (siblings.length === 0) return [h('p', {class: 'answer'}, 'This key does not exist.')];
   const several = siblings.length > 1;
+  const isExplained = explained?.versions?.length > 1 && siblings.every((sibling) => explained.versions.some((version) => version.dot === sibling.dot));
   return [
     several && h('p', {class: 'answer'}, `${siblings.length} siblings: these values were written concurrently.`),
-    h('ol', {class: several ? 'siblings' : 'siblings one'}, siblings.map((sibling) => h('li', {},
+    isExplained ? showVersions(explained, siblings) : h('ol', {class: several ? 'siblings' : 'siblings one'}, siblings.map((sibling) => h('li', {},
       h('p', {class: 'of'}, [sibling.type, sibling.written_ms && `written ${moment(sibling.written_ms)}`, sibling.bytes !== undefined && bytes(sibling.bytes),
         sibling.expires_at_ms && `expires ${moment(sibling.expires_at_ms)}`].filter(Boolean).join(' · ')),
       showBytes(sibling))))];
 }
 
-function holds(record) {
-  if (record === undefined) return '';
-  if (record === null) return 'nothing';
-  if (record.error) return `a corrupt record: ${record.error}`;
-  if (record.type === 'none') return 'expired elements';
-  if (record.type === 'stream' || record.type === 'hyperloglog') return `a ${record.type}`;
-  if (record.type && record.type !== 'string') return `a ${record.type} of ${plural(record.elements, 'element')}`;
-  return record.siblings.length === 0 ? 'a tombstone' : record.type === 'string' ? 'a counter' :
-    record.siblings.length === 1 ? 'one value' : `${record.siblings.length} siblings`;
-}
-function showReplicas(bucket, key, explained) {
-  const versions = new Set(explained.nodes.filter((node) => node.owner && !node.error).map((node) => node.record?.digest));
-  const held = explained.nodes.filter((node) => node.owner || node.record || node.hints?.length);
-  return h('div', {class: 'replicas'},
-    h('h3', {}, explained.converged ? 'All replicas agree' : versions.size > 1 ? 'The replicas differ' : 'Not all replicas are confirmed'),
-    explained.verdict.length > 0 && h('ul', {class: explained.converged ? '' : 'advice'}, explained.verdict.map((text) => h('li', {}, text))),
-    versions.size > 1 && h('p', {}, command(`eddyctl repair --key=${shellQuoted(key)} --bucket=${shellQuoted(bucket)} --wait`)),
-    h('div', {class: 'wide'}, h('table', {}, h('thead', {}, h('tr', {}, ['Node', 'Stores', 'Digest', 'Size'].map((name) => h('th', {scope: 'col'}, name)))),
-      h('tbody', {}, held.flatMap((node) => [
-        h('tr', {class: node.error ? 'gone' : ''}, h('th', {scope: 'row'}, node.name, !node.owner && h('small', {}, ' not a replica')),
-          h('td', {}, node.error ?? holds(node.record)), h('td', {}, h('code', {}, node.record?.digest?.slice(0, 8) ?? '')),
-          h('td', {}, node.record?.bytes ? bytes(node.record.bytes) : '')),
-        ...(node.hints ?? []).map((hint) => h('tr', {}, h('th', {scope: 'row'}, node.name),
-          h('td', {}, `hint for ${seen.status?.nodes.find((each) => each.id === hint.owner)?.name ?? hint.owner.slice(0, 8)}: ${holds(hint.record)}`),
-          h('td', {}, h('code', {}, hint.record?.digest?.slice(0, 8) ?? '')), h('td'))),
-      ])))),
-    h('p', {class: 'quiet'}, `Partition ${explained.partition}, N = ${explained.n}. ` + (explained.partition_equal_ms_ago === null ?
-      'Anti-entropy has not verified it since one of its replicas started.' : `Anti-entropy verified it ${lasting(explained.partition_equal_ms_ago / 1000)} ago.`)));
-}
-
-async function readKey(bucket, key) {
-  const path = keyPath(bucket, key) + '?all=true';
-  const sizes = await ask(path + '&values=false');
+// `path`: as keyPath returns it, perhaps on another node. `more`: further parameters.
+async function readKey(path, more = '') {
+  const sizes = await ask(`${path}?all=true&values=false${more}`);
   const together = sum((sizes.siblings ?? []).map((sibling) => sibling.bytes ?? 0));
-  return together > kValuesMax ? sizes : ask(path);
+  return together > kValuesMax ? sizes : ask(`${path}?all=true${more}`);
 }
 
 let latestSearch = 0;  // results of earlier lookups and searches are dropped
 
-async function lookUp(bucket, key) {
+// A read would repair replicas that differ before anybody has seen them, so then the versions show the values.
+const showsWithoutRead = (explained) => replicasDiffer(explained) && explained.versions?.length > 0 &&
+  explained.versions.every((version) => hasValue(version) && !version.value_truncated);
+
+// `journey`: the request that was just sent for this key, if any.
+async function lookUp(bucket, key, journey = null) {
   const found = $('found');
   const search = ++latestSearch;
   found.setAttribute('aria-busy', 'true');
-  const query = `?bucket=${urlEncoded(bucket)}&key=${urlEncoded(key)}`;
-  const [read, explained] = await Promise.allSettled([readKey(bucket, key), call('key.explain', query)]);
+  const outcome = (run) => run().then((value) => ({value}), (error) => ({error}));
+  const {value: explained, error: unexplained} = await outcome(() => explainKey(bucket, key));
+  const fallbacks = explained ? await fallbacksOf(explained).catch(() => []) : [];
+  const {value: read = null, error: unread} = journey?.reply?.siblings ? {value: journey.reply} :
+    explained && showsWithoutRead(explained) ? {} : await outcome(async () => readKey(keyPath(bucket, key)));
   if (search !== latestSearch) return;
-  ring.key = explained.status === 'fulfilled' ? explained.value.partition : null;
+  ring.key = explained?.partition ?? null;
   showSpoke();
   found.replaceChildren(
-    h('div', {class: 'read'}, h('h3', {}, h('code', {}, readable(key))), read.status === 'fulfilled' ? showSiblings(read.value) : whyNot(read.reason)),
-    explained.status === 'fulfilled' ? showReplicas(bucket, key, explained.value) : h('div', {class: 'replicas'}, whyNot(explained.reason)));
+    h('div', {class: 'read'}, h('h3', {}, h('code', {}, readable(key))),
+      unread ? whyNot(unread) : read ? showSiblings(read, explained) :
+        [h('p', {class: 'answer'}, 'The replicas hold different versions. The console has not read the key, because that would repair them.'), showVersions(explained)],
+      read && mergeable(read) && h('p', {}, h('button', {type: 'button', id: 'merge', onclick: () => beginMerge(read)}, 'Merge the siblings'))),
+    explained ? showReplicas(bucket, key, explained, fallbacks) : h('div', {class: 'replicas'}, whyNot(unexplained)),
+    requestForms({bucket, key, read, explained, last: journey?.request}),
+    journey ? showJourney(journey, explained ? replicasOf(explained) : []) : '');
   found.removeAttribute('aria-busy');
 }
 

@@ -38,7 +38,7 @@ function notice(before, status) {
   for (const node of status.nodes) {
     const old = then.get(node.name);
     if (!old) note(`${node.name} joined`);
-    else if (node.error && !old.error) note(`${node.name} stopped responding`);
+    else if (node.error && !old.error) note(`${node.name} stopped responding${node.up ? ` to ${status.said_by}` : ''}`);
     else if (old.error && !node.error && node.uptime_seconds > 10) note(`${node.name} is responding again`);
   }
   const now = new Set(status.nodes.map((node) => node.name));

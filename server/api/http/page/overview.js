@@ -2,10 +2,11 @@
 
 const seen = {status: null, at: 0, tasks: null, doctor: null, repair: null, recovery: null, silentSince: 0};
 
-const stateOf = (node) => (node.error && !node.up ? 'gone' : node.ready && !damageOf(node) ? 'well' : 'half');
+// A node that others reach is well, as in the status: the fault is the link's.
+const stateOf = (node) => (node.error ? (node.up ? 'well' : 'gone') : node.ready && !damageOf(node) ? 'well' : 'half');
 const damageOf = (node) => node.counters?.now_damaged_partitions ?? 0;
 function sayState(node) {
-  if (node.error) return node.up ? 'up, but did not answer' : 'down';
+  if (node.error) return node.up ? `up, but did not answer ${seen.status.said_by}` : 'down or cut off';
   const more = node.standing ? `, ${node.standing}` : '';
   if (!node.ready) return `not ready${more}`;
   return damageOf(node) ? `ready, repairing ${plural(damageOf(node), 'partition')}` : `ready${more}`;
@@ -30,10 +31,11 @@ function showSafety(status) {
     [sentence(restore.text), `To continue it${restore.running ? ' if it dies' : ''}: ${restore.continue}`, `To abandon it: ${restore.abandon}`])];
   render($('advice'), advice, () => advice.map((text) => h('li', {}, text)));
   const damaged = status.nodes.filter(damageOf);
+  const silent = status.nodes.filter((node) => node.error && status.safety.unproven.includes(node.name)).map((node) => node.name);
   const facts = [
     ['Availability', status.sentences.serving],
     ['Durability', status.sentences.kept],
-    ['Anti-entropy', status.sentences.proven],
+    ['Anti-entropy', silent.length > 0 ? `unknown while ${listed(silent)} ${silent.length === 1 ? 'does' : 'do'} not answer` : status.sentences.proven],
     ['Hints', status.sentences.hints],
     ...(status.sentences.lag ? [['Region lag', 'From ' + status.sentences.lag]] : []),
     ...(status.backups ? [['Backup', status.backups.text]] : []),

@@ -36,11 +36,13 @@ every(() => (seen.silentSince ? 3 : 2), async () => {
     notice(seen.status, status);
     noteRequests(Date.now(), status.nodes);
     noteResources(Date.now(), status.nodes);
+    noteRepairs(Date.now(), status.nodes);
     await lookAtRing(status);
     Object.assign(seen, {status, at: Date.now(), silentSince: 0});
     say($('cluster'), status.cluster);
     showAll();
     showTraffic();
+    if (links.rows.size > 0) showNetwork();
     if ($('table-list').shownOf) showTables();
     const summary = (of) => JSON.stringify([of?.verdict, of?.nodes.map(stateOf)]);
     if (summary(before) !== summary(status)) for (const turn of turns.slice(1)) take(turn);
@@ -64,6 +66,8 @@ const kept = (name, what, show) => async () => {
   }
   show();
 };
+every(() => (links.why ? 20 : ring.members.length > kDrawnNodesMax ? 5 : 2), loadLinks);
+every(() => 2, refreshCart);
 every(() => (seen.tasks?.transfers?.moving ? 2 : 6), kept('tasks', 'cluster.tasks', showMoves));
 every(() => 20, kept('events', 'cluster.events', () => {}));
 every(() => 20, kept('doctor', 'cluster.doctor', showDoctor));
@@ -103,6 +107,10 @@ $('who-form').addEventListener('submit', logIn);
 $('who-not').addEventListener('click', () => $('who').close());
 for (const head of document.querySelectorAll('th[data-by]')) head.addEventListener('click', () => orderBy(head.dataset.by));
 $('find').addEventListener('submit', find);
+$('cut').addEventListener('submit', submitCut);
+$('heal').addEventListener('click', () => changeLinks(healLinks));
+$('cart-next').addEventListener('click', advanceCart);
+$('cart-stop').addEventListener('click', stopCart);
 $('crowds-find').addEventListener('click', findCrowds);
 $('count-buckets').addEventListener('click', toggleCount);
 $('table-filter').addEventListener('submit', (event) => {

@@ -112,7 +112,7 @@ function drawRing() {
     return mark;
   });
   if (many) marks.unshift(...zoneArcs());
-  $('ring').replaceChildren($('ring-is'), svg('g', {id: 'flows'}), svg('g', {}, cells), svg('g', {id: 'proof'}), svg('g', {id: 'spoke'}), svg('g', {}, marks));
+  $('ring').replaceChildren($('ring-is'), svg('g', {id: 'flows'}), svg('g', {}, cells), svg('g', {id: 'proof'}), svg('g', {id: 'spoke'}), svg('g', {id: 'broken'}), svg('g', {}, marks));
   for (const element of $('ring').querySelectorAll('[data-node]')) {
     element.addEventListener('pointerenter', () => pointAt(element.dataset.node));
     element.addEventListener('pointerleave', () => pointAt(null));

@@ -1,0 +1,216 @@
+"""The web console shows a Dynamo at work: links, a key's journey, vector clocks, hints and the guided cart.
+With EDDY_PICTURES=FOLDER there is a picture of each step afterwards."""
+
+import http.client
+import json
+import os
+import unittest
+
+from browser import Page, find_chromium
+from harness import HTTP, LONG, OK, Cluster, wait_until
+
+PICTURES = os.environ.get("EDDY_PICTURES")
+FAULTS = ("--enable-fault-injection",)
+# Anti-entropy would otherwise repair a stale replica before the read that is to repair it.
+NO_ANTI_ENTROPY = {"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}
+MARKUP = "<img src=x onerror='document.title=1'>"
+
+
+def origin(node):
+    return f"http://{node.address}:{HTTP}"
+
+
+def exchange(node, method, path, headers, body=None):
+    connection = http.client.HTTPConnection(node.address, HTTP, timeout=60)
+    try:
+        connection.request(method, path, body, headers)
+        reply = connection.getresponse()
+        reply.read()
+        return reply
+    finally:
+        connection.close()
+
+
+class Console(Page):
+    def __init__(self, cluster, **how):
+        super().__init__(**how)
+        self.open(origin(cluster.nodes[0]))
+        self.wait(f"document.querySelectorAll('.matrix tbody tr').length === {len(cluster.nodes)}", "the links")
+
+    def shows(self, selector, text):
+        self.wait(f"document.querySelector({json.dumps(selector)})?.innerText.includes({json.dumps(text)})")
+
+    def texts(self, selector):
+        return self.run(f"[...document.querySelectorAll({json.dumps(selector)})].map((each) => each.textContent)")
+
+    def submit(self, form, **fields):
+        self.run(f"""for (const [name, value] of Object.entries({json.dumps(fields)})) {{
+            $('{form}').elements[name][typeof value === 'boolean' ? 'checked' : 'value'] = value;
+        }}
+        $('{form}').requestSubmit()""")
+        self.wait("!$('found').hasAttribute('aria-busy')")
+
+    def press_enter(self):
+        for kind in ("keyDown", "keyUp"):
+            self.send("Input.dispatchKeyEvent", type=kind, key="Enter", windowsVirtualKeyCode=13, text="\r")
+
+    def snapshot(self, name, section):
+        """Also checks that nothing is wider than the window."""
+        assert self.run("document.documentElement.scrollWidth <= document.documentElement.clientWidth"), name
+        if not PICTURES:
+            return
+        self.picture(os.path.join(PICTURES, name + ".png"), element=section)
+
+
+@unittest.skipUnless(find_chromium(), "there is no Chromium: ./dev setup installs it")
+class ConsoleTest(unittest.TestCase):
+    def open(self, cluster, **how):
+        page = self.enterContext(Console(cluster, **how))
+        self.addCleanup(lambda: self.assertEqual(page.complaints(), []))
+        return page
+
+    def play_cart(self, cluster, page, name):
+        """By keyboard alone. Returns the text of each step."""
+        page.wait("!$('cart').hidden && allLinks().every((link) => link.state === 'up')")
+        page.run("$('cart-next').focus()")
+        page.snapshot(f"{name}-0", "#cart")
+        story = []
+        for step in range(1, 8):
+            page.press_enter()
+            page.wait(f"!cart.busy && (cart.done === {step} || cart.error)", f"step {step}", seconds=120)
+            self.assertEqual(page.text("#cart-error"), "")
+            story.append(page.text("#cart-story"))
+            page.snapshot(f"{name}-{step}", "#cart")
+            read = ("get", page.run("cart.key"), "--bucket", "playground", "--all", "-r", "3")
+            if step == 4:
+                page.shows("#cart-state", "hint for")
+                page.wait("document.querySelectorAll('#cart-state .hint').length >= 2", "hints in both directions")
+                page.shows("#headline", "down or cut off")
+                page.shows("#hints", "for delivery")
+                page.shows(".matrix", "dead")
+                page.snapshot(f"{name}-gossip", "#gossip")
+                page.snapshot(f"{name}-verdict", ".first")
+            if step == 6:
+                self.assertEqual(page.texts("#cart-story .value"), ["bread", "bread, pears", "bread, plums"])
+                self.assertEqual(page.texts("#cart-story .relation"), ["concurrent with #2", "concurrent with #1"])
+                self.assertRegex(cluster.nodes[1].ctl(*read).stdout, rb"(?s)pears.*plums|plums.*pears")
+        self.assertEqual(cluster.nodes[1].get(page.run("cart.key"), "--bucket", "playground"), "bread, pears, plums")
+        self.assertEqual(page.texts("#cart-story .relation"), ["the only version"])
+        page.wait("sum(repairs.samples.map((each) => each.delivered)) > 0", "delivered hints in the chart")
+        page.snapshot(f"{name}-repair", "#repair")
+        return story
+
+    def test_the_cart_takes_writes_on_both_sides_of_five_nodes(self):
+        cluster = self.enterContext(Cluster(5, FAULTS))
+        delay = {"peer": "n2", "way": "out", "delay_ms": 1}
+        for node in cluster.nodes[2:]:
+            node.admin("fault.set", rules=[delay])
+        story = self.play_cart(cluster, self.open(cluster, width=1280), "cart")
+        self.assertIn("sloppy quorum", story[3])
+        self.assertRegex(story[3], r"when n\d and n\d had stored the write \(W = 2\)\. n\d keeps a hint for n\d")
+        for node in cluster.nodes[2:]:
+            self.assertEqual([rule["delay_ms"] for rule in node.admin("fault.show")["rules"]], [1], "other faults stay")
+
+    def test_the_cart_works_with_three_nodes_on_a_phone(self):
+        cluster = self.enterContext(Cluster(3, FAULTS))
+        story = self.play_cart(cluster, self.open(cluster, width=390, height=844, dark=True), "phone")
+        self.assertIn("W = 1", story[3])
+
+    def test_a_broken_link_is_a_link_and_a_read_repairs_the_replica_behind_it(self):
+        cluster = self.enterContext(Cluster(3, FAULTS, environment=NO_ANTI_ENTROPY))
+        n1, n2, _ = cluster.nodes
+        self.assertEqual(n1.put(MARKUP, "old", "-w", "3"), OK)
+        page = self.open(cluster, width=1280)
+        page.shows("#network-state", "Every node reaches every other node")
+        page.snapshot("links-up", "#gossip")
+        page.submit("cut", one="n1", other="n3", relay=False)
+        page.shows(".matrix", "no link")
+        page.submit("find", key=MARKUP)
+        page.submit("write", value=MARKUP, quorum="2")
+        self.assertIn("when n1 and n2 had stored the write (W = 2)", page.text("#found .journey"))
+        words = "All 3 nodes are ready, but the link between n1 and n3 is broken."
+        page.shows("#network-state", words)
+        self.assertIn(words[1:].encode(), n2.ctl("status").stdout)
+        page.wait("document.querySelectorAll('#ring .wire.broken, #network .wire.broken').length === 2")
+        self.assertIn("3 of 3", page.text("#eye"))
+        page.snapshot("link-broken-verdict", ".first")
+
+        page.shows("#hints", "1 hint")
+        page.snapshot("link-broken", "#gossip")
+        page.snapshot("key-written", "#keys")
+
+        page.submit("find", key=MARKUP)
+        self.assertEqual(page.texts("#found .versions .value"), ["old", MARKUP])
+        self.assertEqual(page.texts("#found .relation"), ["older than #2", "newer than #1"])
+        page.snapshot("key-stale", "#keys")
+        page.submit("read", quorum="3", via="n2")
+        self.assertIn("Read repair updated n3", page.text("#found .journey"))
+        page.snapshot("key-repaired", "#keys")
+        self.assertEqual(page.texts("#found img"), [])
+
+        page.run("$('heal').click()")
+        page.shows("#hints", "No hints are waiting")
+        page.shows("#network-state", "Every node reaches every other node")
+        page.run("$('cut').relay.checked = true; document.querySelector('#network .wire').dispatchEvent(new Event('click'))")
+        wait_until(lambda: n1.ctl("get", "any", "-r", "3", "--direct") and "via n3" in page.text(".matrix"), "the relay", every=0.25)
+        page.snapshot("link-relayed", "#gossip")
+
+    def test_siblings_are_merged_and_no_link_is_cut_without_fault_injection(self):
+        cluster = self.enterContext(Cluster(4))
+        n1, n2 = cluster.nodes[:2]
+        for node, item in ((n1, "pears"), (n2, "plums")):
+            self.assertEqual(node.put("cart", item, "--blind", "-w", "3", "--ttl", "1h"), OK)
+        page = self.open(cluster, width=1280, dark=True)
+        self.assertEqual(page.run("['cart', 'cut', 'nodecounts'].map((id) => $(id).hidden)"), [True] * 3)
+        self.assertEqual(page.texts("#network .clickable"), [])
+        page.wait("document.querySelector('#bucket-placement details:not([open])')?.textContent.includes('redis:')")
+        self.assertNotIn("redis:", page.text("#buckets"))
+        page.snapshot("calm", "body")
+
+        page.submit("find", key="cart")
+        self.assertEqual(page.texts("#found .relation"), ["concurrent with #2", "concurrent with #1"])
+        self.assertEqual(page.texts("#found .placed td:nth-child(2)"), ["replica"] * 3 + ["fallback"])
+        page.snapshot("key-siblings", "#keys")
+        page.run("$('merge').click()")
+        self.assertEqual(sorted(page.run("document.activeElement.value").split("\n")), ["pears", "plums"])
+        page.submit("write", value="pears, plums", quorum="3")
+        self.assertEqual(n2.get("cart"), "pears, plums")
+        self.assertIn("expires", page.text("#found .read"))
+        for _ in range(9):  # more than the traces that a node keeps at a time
+            page.submit("read", quorum="2")
+            self.assertIn("had answered (R = 2)", page.text("#found .journey"))
+        page.resize(390, 844)
+        page.snapshot("key-phone", "#keys")
+
+    def test_a_large_ring_has_a_matrix(self):
+        cluster = self.enterContext(Cluster(24 if LONG else 9, FAULTS))
+        page = self.open(cluster, width=1280)
+        self.assertEqual(page.texts("#network svg"), [])
+        self.assertEqual(page.texts(".matrix tbody th"), [node.name for node in cluster.nodes])
+        cluster.nodes[-1].kill()
+        page.submit("cut", one="n2", other="n3", relay=False)
+        page.wait(f"document.querySelectorAll('.matrix .gone').length === {len(cluster.nodes) + 1}", "a column and a pair")
+        page.snapshot("large", "#gossip")
+        page.resize(390, 844)
+        page.snapshot("large-phone", "#gossip")
+
+
+class OriginTest(unittest.TestCase):
+    def test_only_members_of_a_test_cluster_may_call_each_other_from_a_browser(self):
+        for flags in (FAULTS, ()):
+            with Cluster(2, flags) as cluster:
+                n1, n2 = cluster.nodes
+                wait_until(lambda: len(n1.admin("cluster.show")["members"]) == 2, "both members")
+                policy = exchange(n1, "GET", "/", {}).getheader("Content-Security-Policy")
+                self.assertEqual(f"{n2.address}:{HTTP}" in policy, bool(flags))
+                for page in (origin(n2), origin(n2) + "0", f"http://{n2.address}", origin(n2) + ".example", "null"):
+                    allowed = page if flags and page == origin(n2) else None
+                    headers = {"Origin": page, "Sec-Fetch-Site": "cross-site", "Content-Type": "application/json"}
+                    for path in ("/admin/v1/fault.set", "/kv/default/key"):
+                        self.assertEqual(exchange(n1, "OPTIONS", path, headers).getheader("Access-Control-Allow-Origin"), allowed)
+                    reply = exchange(n1, "POST", "/admin/v1/fault.set", headers, '{"rules": []}')
+                    self.assertEqual((reply.status, reply.getheader("Access-Control-Allow-Origin")), (200 if allowed else 403, allowed))
+
+
+if __name__ == "__main__":
+    unittest.main()
