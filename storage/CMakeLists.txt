@@ -9,7 +9,8 @@ eddy_library(eddy_storage
           records/record_sizes.cc records/record_sketch.cc features/log/clearings.cc features/log/log_outcomes.cc features/log/log_row.cc
           census/live_tokens.cc
           features/outbox_rows.cc features/resend_rows.cc
-          features/voted/outcomes.cc records/record_patch.cc store.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc
+          features/voted/outcomes.cc records/record_patch.cc store.cc
+          store_writes.cc store_commit.cc pending_results.cc store_upkeep.cc trees/tree_keeper.cc turns.cc verb.cc
           features/voted/voted.cc
           census/bucket_directory.cc census/bucket_tally.cc census/census.cc census/census_verb.cc census/live_keys.cc
           census/partition_counts.cc records/lifetime.cc census/token_schedule.cc

@@ -13,22 +13,21 @@
 // having been there: a record that comes into being where none was is remembered only since then,
 // even if the others say that we wrote some of it. So a partition that was dropped and acquired
 // again, and a row that somebody removed by hand, need nobody to notice.
+//
+// store.cc reads, store_writes.cc stages writes, and store_commit.cc gives them to the engine.
 #pragma once
 
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <limits>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
-#include "base/flat_map.h"
 #include "base/hash.h"
 #include "base/status.h"
 #include "model/record/record.h"
@@ -43,9 +42,11 @@
 #include "storage/fetch.h"
 #include "storage/hints/hint_ledger.h"
 #include "storage/identity.h"
+#include "storage/pending_results.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
 #include "storage/records/record_cache.h"
+#include "storage/records/record_codec.h"
 #include "storage/records/record_sizes.h"
 #include "storage/staged_writes.h"
 #include "storage/trees/tree_keeper.h"
@@ -101,7 +102,7 @@ class Store {
   std::optional<std::string> PeekExactly(std::string_view key, Tier tier);
 
   // Whether a write of this record waits for a sync; or of one that has the same hash.
-  bool AwaitsSync(std::string_view key) const { return unsynced_tokens_.contains(HashOfKey(key)); }
+  bool AwaitsSync(std::string_view key) const { return pending_.AwaitsSync(key); }
 
   // Before and after ScanPage runs on another thread. The first narrows the scan to where its
   // bucket has rows, and returns its result if that is known without reading.
@@ -145,9 +146,9 @@ class Store {
   void ReportEventsTo(EventObserver observer) { events_ = std::move(observer); }
 
   // Verbs executed and not yet known durable: what a bound on memory is set on.
-  size_t waiting() const { return staged_.size() + unsynced_.size(); }
+  size_t waiting() const { return pending_.size(); }
   // Something waits for Commit.
-  bool staged() const { return !turn_.empty() || !staged_.empty(); }
+  bool staged() const { return !turn_.empty() || pending_.has_staged(); }
   void ShrinkCache(size_t bytes) { cache_.Shrink(bytes); }
   const RecordCache& cache() const { return cache_; }
   const HintLedger& hints() const { return hints_; }
@@ -174,17 +175,6 @@ class Store {
     Logging logging;
     size_t before = 0;
     size_t after = 0;
-  };
-  struct Waiting {
-    uint64_t id;
-    Durability durability;
-    std::optional<uint64_t> token;    // HashOfKey of the record written
-    std::optional<std::string> read;  // what a reader that waits will be shown
-    std::optional<std::string> left;  // what a removal left, or an overwrite found
-    std::optional<NodeId> hint_owner;
-    std::optional<FoundDamage> damage = {};
-    uint64_t commit = 0;                            // set when committed
-    std::optional<std::string> chunk_changed = {};  // its key
   };
 
   // A verb that is being executed.
@@ -241,11 +231,11 @@ class Store {
                           ActorId twin_of = {});
   // False: it has to be fetched first.
   Result<bool> LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch, Found* found);
-  // The verb ends when what it has written, or found to be there already, is as durable as it asks
-  // for. `left`: the record that its result carries.
-  void Await(const StoreVerb& verb, const std::optional<FoundDamage>& damage,
-             std::optional<std::string> left);
 
+  // Of a record as it is stored; 0: there is none.
+  static size_t RowBytes(std::string_view key, std::string_view record) {
+    return record.empty() ? 0 : key.size() + record.size() + kRecordSealBytes;
+  }
   // As hash trees know it; nullopt: there is no record.
   static std::optional<Digest> DigestOf(std::string_view record);
   // `*hint_key`: holds the key of a hint.
@@ -303,8 +293,6 @@ class Store {
   void Cache(std::string_view key, std::string_view record, uint64_t remembered_since,
              uint8_t patches_left = 0, std::optional<Digest> known_digest = {});
   void Book(Logging logging);
-  void Finish(Waiting* waiting, const Status& status, std::vector<StoreResult>* results);
-  void Release(uint64_t token);
 
   // The records that this turn writes, which a scan does not see yet.
   TreeKeeper::Changes StagedChanges() const;
@@ -328,18 +316,9 @@ class Store {
   RowObserver table_rows_;        // likewise
   EventObserver events_;          // likewise
 
-  // The turn under way: what it writes, and the verbs that wait for that.
+  // The turn under way: what it writes, and the verbs that wait for that or for a sync.
   StagedWrites turn_;
-  std::vector<Waiting> staged_;
-
-  // Committed, waiting for a sync; in commit order.
-  std::deque<Waiting> unsynced_;
-  // By HashOfKey of a record that a staged or unsynced verb wrote: how many did.
-  FlatMap<uint64_t, uint32_t> unsynced_tokens_;
-  // Those of them whose sync failed, each counted once above: the next sync that does not fail
-  // covers them, and until then a crash could take back what they would show.
-  std::set<uint64_t> sync_failed_tokens_;
-  uint64_t commits_ = 0;
+  PendingResults pending_;
 
   // Whose dots are ours; none: it has a twin, and the next row of the actor's names another one.
   ActorId actor_;

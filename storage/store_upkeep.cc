@@ -148,7 +148,7 @@ void Store::FinishScan(const StoreVerb& verb, StoreResult* page) const {
     *page = {.id = verb.id, .record = std::unexpected(BeingRepaired())};
   }
   if (census_.IsDroppedBucket(std::get<ScanVerb>(verb.action).bucket)) *page = DroppedPage(verb.id);
-  if (unsynced_tokens_.empty()) return;
+  if (!pending_.has_unsynced_keys()) return;
   for (ScannedRow& row : page->rows) {
     if (AwaitsSync(row.key)) row.digest = {};
   }
@@ -197,7 +197,7 @@ bool Store::Execute(const Call& call, const SummaryVerb* summary) {
     StageRecord(place, std::string(stored.record), stored.remembered_since, Logging::kLogged, 0,
                 true, died_at);
   }
-  staged_.push_back(Waiting{verb.id, Durability::kOs, {}, {}, {}, {}});
+  pending_.Add(verb.id, Durability::kOs);
   return true;
 }
 

@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/ids.h"
+#include "base/limits.h"
 #include "base/status.h"
 #include "base/time.h"
 #include "ring/member.h"
@@ -34,6 +35,14 @@ class MessageBuilder : public FlatBufferBuilder {
  public:
   using FlatBufferBuilder::FlatBufferBuilder;
 };
+
+// A record key is a bucket and a key with a few bytes around them (storage/records/key.h checks the
+// rest).
+inline constexpr size_t kRecordKeyBytesMax = kBucketBytesMax + kKeyBytesMax + 64;
+
+inline bool IsRecordKey(std::string_view key) {
+  return !key.empty() && key.size() <= kRecordKeyBytesMax;
+}
 
 inline std::unexpected<Error> Malformed(std::string_view what) {
   return Fail(Code::kCorruption, "a malformed " + std::string(what));

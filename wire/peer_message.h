@@ -576,7 +576,7 @@ struct FailureNotice {
   friend bool operator==(const FailureNotice&, const FailureNotice&) = default;
 };
 
-// Records for another region (node/features/regions/parcel.h).
+// Records for another region (node/background/parcel.h).
 struct Parcel {
   uint64_t op = 0;
   std::string compressed;

@@ -20,7 +20,7 @@
 namespace eddy::wire {
 
 // ClientRequest::restore_run of a restore that the cluster has not recorded. It may read what
-// another restore has locked (node/features/commands/restore_locks.h). Recorded runs have greater
+// another restore has locked (node/routing/restore_locks.h). Recorded runs have greater
 // numbers.
 inline constexpr uint64_t kUnrecordedRun = 1;
 

@@ -1,4 +1,4 @@
-#include "wire/region_codec.h"
+#include "wire/bodies/region_codec.h"
 
 #include <string>
 #include <vector>

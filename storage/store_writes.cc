@@ -1,0 +1,397 @@
+// How a store executes a write: it finds the stored record, applies the verb, and stages the
+// result.
+#include <algorithm>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/limits.h"
+#include "base/ordered_bucket.h"
+#include "model/types/chunks/chunks.h"
+#include "storage/features/log/log_row.h"
+#include "storage/features/voted/chunk_log.h"
+#include "storage/features/voted/voted.h"
+#include "storage/hints/hint_key.h"
+#include "storage/records/apply.h"
+#include "storage/records/key.h"
+#include "storage/records/lifetime.h"
+#include "storage/records/record_codec.h"
+#include "storage/records/record_patch.h"
+#include "storage/store.h"
+
+namespace eddy::storage {
+
+namespace {
+
+// What a RemoveVerb answers. Of a dry run, takes back what it has made of `record`.
+std::string EndRemoval(const StoreVerb& verb, std::string_view stored, std::string* record) {
+  if (!std::get<RemoveVerb>(verb.action).dry_run) return *record;
+  const bool removed = record->empty() && !stored.empty();
+  if (removed) *record = stored;
+  return removed ? verb.key : std::string();
+}
+
+// Whether `joined` holds a value that `stored` has not seen, also as what a transaction is to make
+// of the key.
+bool HasNewValues(std::string_view joined, std::string_view stored) {
+  const Result<Voted> after = DecodeVoted(joined);
+  const Result<Voted> before = DecodeVoted(stored);
+  if (!after || !before) return true;
+  if (!after->held.empty() && after->held != before->held) return true;
+  if (after->record == before->record || after->record == before->held) return false;
+  if (IsVoted(joined) && HasVotedChunks(joined)) return HasUnseenElements(joined, stored);
+  const Result<lattice::Record> theirs = DecodeOutline(after->record);
+  const Result<lattice::Record> ours = DecodeOutline(before->record);
+  if (!theirs || !ours) return true;
+  return !std::ranges::all_of(theirs->siblings(), [&](const lattice::Sibling& sibling) {
+    return ours->context().Covers(sibling.dot);
+  });
+}
+
+// Removals and most joins have no result before they are durable.
+Stage FirstStageOf(const StoreVerb& verb) {
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  const bool is_quiet =
+      join != nullptr ? !join->shows_record : std::holds_alternative<RemoveVerb>(verb.action);
+  return is_quiet ? Stage::kDurable : Stage::kApplied;
+}
+
+bool PatchesLogRow(const StoreVerb& verb) {
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  return join != nullptr && IsPatch(join->record) && IsLogKey(verb.key);
+}
+
+// If this replica holds another row, the patches stay, and the batch is refused for them.
+// True: the vote repeats `last`, so the patch for the row stays too, and needs no write.
+bool TakeRecordsFromLogRow(std::string_view row, const LastLogRow& last,
+                           std::span<StoreVerb> vote) {
+  const Digest digest = last.Is(row) ? last.facts().digest : RecordDigest(row);
+  bool repeats = false;
+  for (StoreVerb& verb : vote) {
+    auto* const join = std::get_if<JoinVerb>(&verb.action);
+    if (join == nullptr) continue;
+    const auto part = PartNamedBy(join->record, row, digest);
+    if (!part) continue;
+    if (last.Is(*part) && last.Has(verb.key)) {
+      repeats = true;
+    } else {
+      join->record = CopyForStore(*part);
+    }
+  }
+  return repeats;
+}
+
+std::string_view RecordKeyIn(Space space, std::string_view row_key) {
+  return space == Space::kHints ? row_key.substr(kHintOwnerBytes) : row_key;
+}
+
+}  // namespace
+
+Result<bool> Store::LoadToWrite(const StoreVerb& verb, const Place& place, Fetch* fetch,
+                                Found* found) {
+  const Result<std::optional<Stored>> loaded = Load(place, fetch, &found->row, &verb);
+  if (loaded.has_value()) {
+    if (loaded->has_value()) found->stored = **loaded;
+    return loaded->has_value();
+  }
+  if (loaded.error().code != Code::kCorruption) return std::unexpected(loaded.error());
+  if (place.space == Space::kData) {
+    found->damage = NoteBad(place.key);
+  } else if (!found->row.empty()) {
+    // What is bad is there still, as it was read.
+    found->bad_hint_bytes = place.key.size() + found->row.size();
+  }
+  const auto* remove = std::get_if<RemoveVerb>(&verb.action);
+  const bool removes_bad = remove != nullptr && remove->if_bad && place.space == Space::kHints;
+  if (!removes_bad && !std::holds_alternative<JoinVerb>(verb.action)) {
+    return std::unexpected(loaded.error());
+  }
+  if (place.space == Space::kData) census_.Forget(place.key);
+  return true;
+}
+
+bool Store::ExecuteWrite(const Call& call) {
+  Found found;
+  Step step = FindPlace(call, &found);
+  if (step == Step::kReady) step = PrepareWrite(call, &found);
+  if (step == Step::kReady) StageWrite(call, &found);
+  return step != Step::kLacksRow;
+}
+
+Store::Step Store::FindPlaceInBatch(const Call& call, Found* found) {
+  const Step step = FindPlace(call, found);
+  std::string_view& record = found->stored.record;
+  const bool is_own = record.data() == found->row.data() || last_row_.Is(record) ||
+                      std::ranges::any_of(call.fetch->rows, [&](const FetchedRow& fetched) {
+                        return fetched.record.data() == record.data();
+                      });
+  // Loading the next row may evict this one from the cache.
+  if (step == Step::kReady && !is_own) record = found->row = std::string(record);
+  return step;
+}
+
+void Store::NoteIfAbsent(const Found& found, Fetch* fetch) const {
+  const Place& place = found.place;
+  if (place.space != Space::kData || !fetch->rows.empty() || !found.stored.record.empty() ||
+      found.damage || turn_.HasRecord(Space::kData, place.key)) {
+    return;
+  }
+  fetch->rows.push_back({.name = {place.space, std::string(place.key)},
+                         .remembered_since = Result<uint64_t>(uint64_t{0})});
+}
+
+bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
+                         std::vector<StoreResult>* results) {
+  const auto call = [&](size_t i) { return Call{&verbs[i], &fetches[i], results}; };
+  std::vector<Found> found(verbs.size());
+  // The log's row comes first, because a whole record can replace a stored one without reading it.
+  const auto log = static_cast<size_t>(std::ranges::find_if(verbs, PatchesLogRow) - verbs.begin());
+  bool repeats_row = false;
+  if (log < verbs.size()) {
+    const Step step = FindPlaceInBatch(call(log), &found[log]);
+    if (step != Step::kReady) return step == Step::kRefused;
+    repeats_row = TakeRecordsFromLogRow(found[log].stored.record, last_row_, verbs);
+    // With no record before or after, StageWrite only waits for the sync.
+    if (repeats_row) found[log].stored = Stored();
+  }
+  bool lacks_rows = false;
+  for (size_t i = 0; i < verbs.size(); ++i) {
+    if (i == log) continue;
+    const Step step = FindPlaceInBatch(call(i), &found[i]);
+    if (step == Step::kRefused) return true;
+    lacks_rows |= step == Step::kLacksRow;
+  }
+  if (lacks_rows) {
+    for (size_t i = 0; i < verbs.size(); ++i) NoteIfAbsent(found[i], &fetches[i]);
+    return false;
+  }
+  for (size_t i = 0; i < verbs.size(); ++i) {
+    if (repeats_row && i == log) continue;
+    if (PrepareWrite(call(i), &found[i]) == Step::kRefused) return true;
+  }
+  for (size_t i = 0; i < verbs.size(); ++i) StageWrite(call(i), &found[i]);
+  return true;
+}
+
+Store::Step Store::RefuseWrite(const Call& call, const Found& found, const Error& error,
+                               ActorId twin_of) {
+  call.Answer({.id = call.verb->id,
+               .stage = FirstStageOf(*call.verb),
+               .record = std::unexpected(error),
+               .damage = found.damage,
+               .twin_of = twin_of});
+  return Step::kRefused;
+}
+
+Store::Step Store::FindPlace(const Call& call, Found* found) {
+  if (std::optional<Error> refuses = Refuses(*call.verb)) {
+    call.Refuse(*std::move(refuses));
+    return Step::kRefused;
+  }
+  found->place = PlaceOf(*call.verb, &found->hint_key);
+  const Result<bool> loaded = LoadToWrite(*call.verb, found->place, call.fetch, found);
+  if (!loaded.has_value()) return RefuseWrite(call, *found, loaded.error());
+  return *loaded ? Step::kReady : Step::kLacksRow;
+}
+
+Store::Step Store::PrepareWrite(const Call& call, Found* found) {
+  StoreVerb& verb = *call.verb;
+  const auto refuse = [&](const Error& error, ActorId twin_of = {}) {
+    return RefuseWrite(call, *found, error, twin_of);
+  };
+  Stored& stored = found->stored;
+  if (stored.record.empty()) stored.remembered_since = minted_ + 1;
+  found->remembered_since = std::max(stored.remembered_since, forgotten_ + 1);
+  // Of a write of our own, the last dot that was minted for it.
+  std::optional<lattice::Dot> minted;
+  if (const auto* put = std::get_if<PutVerb>(&verb.action)) minted = put->sibling.dot;
+  if (const auto* edit = std::get_if<EditVerb>(&verb.action)) {
+    const types::EditTerms& terms = edit->terms;
+    minted = {terms.author.actor, terms.first_counter + terms.dots - 1};
+  }
+  if (minted) minted_ = std::max(minted_, minted->counter);
+  if (const auto* join = std::get_if<JoinVerb>(&verb.action)) {
+    minted_ = std::max(minted_, join->minted);
+  }
+  Applied& applied = found->applied;
+  Result<std::string> record =
+      Apply(&verb, stored.record, found->remembered_since, {actor_, minted_}, &applied);
+  if (!record.has_value()) {
+    if (record.error().code == Code::kBusy) {
+      const Result<Voted> voted = DecodeVoted(stored.record);
+      call.Answer({.id = verb.id,
+                   .stage = FirstStageOf(verb),
+                   .record = std::unexpected(record.error()),
+                   .reply = verb.key,
+                   .damage = found->damage,
+                   .promised = voted.has_value() ? voted->promised.number : 0});
+      return Step::kRefused;
+    }
+    if (record.error().code != Code::kConflict || applied.unseen) return refuse(record.error());
+    const ActorId twin_of = minted ? minted->actor : actor_;
+    // Whoever hears of it takes another actor, and what this one has written is theirs to know.
+    if (twin_of == actor_) actor_ = {};
+    return refuse(record.error(), twin_of);
+  }
+  // Or replicas would copy the rows of a deleted table back to each other.
+  if (stored.record.empty() && std::holds_alternative<JoinVerb>(verb.action) &&
+      census_.IsDropped(verb.key)) {
+    found->record.clear();
+    return Step::kReady;
+  }
+  if (refuse_new_values_ && !IsSpared(verb) && std::holds_alternative<JoinVerb>(verb.action) &&
+      HasNewValues(*record, stored.record)) {
+    return refuse(*refuse_new_values_);
+  }
+  if (verb.hint_owner && record->size() > stored.record.size() && !hints_.Admit(*verb.hint_owner)) {
+    return refuse({Code::kBusy,
+                   fmt::format("this node keeps {} bytes of hints for that replica already "
+                               "(hint_bytes_max): start that node, or remove it from the cluster",
+                               hints_.bytes_max())});
+  }
+  found->record = *std::move(record);
+  return Step::kReady;
+}
+
+void Store::StageWrite(const Call& call, Found* found) {
+  const StoreVerb& verb = *call.verb;
+  const Place& place = found->place;
+  const Stored& stored = found->stored;
+  Applied& applied = found->applied;
+  std::string& record = found->record;
+  const bool removes = std::holds_alternative<RemoveVerb>(verb.action);
+  const Stage stage = FirstStageOf(verb);
+  if (stage == Stage::kApplied) {
+    StoreResult& result = call.results->emplace_back();
+    result.id = verb.id;
+    const bool is_vote = std::holds_alternative<JoinVerb>(verb.action) && IsLogKey(verb.key);
+    result.record = is_vote ? std::string() : record;
+    result.siblings = applied.siblings;
+    result.reply = std::move(applied.reply);
+    if (!applied.patch.empty()) result.patch = applied.patch;
+    result.remembered_since = found->remembered_since;
+  }
+  PendingResults::Waiting& waiting = pending_.AddWrite(verb);
+  waiting.damage = found->damage;
+  waiting.left =
+      removes ? std::optional(EndRemoval(verb, stored.record, &record)) : std::move(applied.held);
+  Logging logging = verb.durability == Durability::kMemory ? Logging::kUnlogged : Logging::kLogged;
+  // What is stored unchanged is covered by the next sync only if it is in the log.
+  const bool covered = logging == Logging::kUnlogged || !wrote_unlogged_;
+  if (record == stored.record && found->bad_hint_bytes == 0 && (covered || record.empty())) {
+    return;
+  }
+  if (undo_.active() && SaveRecord(verb, *found)) logging = Logging::kLogged;
+  std::optional<Digest> digest;
+  if (trees_ != nullptr && place.space == Space::kData) {
+    digest = DigestOf(record);
+    std::optional<Digest> known =
+        applied.patch.empty() ? stored.outlined : BaseOfPatch(applied.patch);
+    if (last_row_.Is(stored.record)) known = last_row_.facts().digest;
+    trees_->Change(place.key, known ? known : DigestOf(stored.record), digest);
+  }
+  // A reader who asks from now on waits until it is as durable as it is to be. A promise is no
+  // change, and what is removed is dead or held by others.
+  const bool is_change =
+      place.space == Space::kData && !removes && !std::holds_alternative<PromiseVerb>(verb.action);
+  if (changes_ != nullptr && is_change) changes_->Note(place.key);
+  if (place.space == Space::kData && IsOrderedKey(place.key)) {
+    if (table_rows_ && is_change) table_rows_(place.key, record);
+    StageMark(verb, *found, record);
+  }
+  if (is_change && IsForeignJoin(verb) && !ChunkIn(place.key).empty() && record != stored.record) {
+    waiting.chunk_changed = place.key;
+  }
+  const size_t bytes_before =
+      found->bad_hint_bytes > 0 ? found->bad_hint_bytes : RowBytes(place.key, stored.record);
+  const auto died_at =
+      place.space == Space::kData ? CountWrite(verb, stored, record) : std::nullopt;
+  StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
+              verb.background, died_at, applied.patch, digest);
+  // What was read is the past now, for the verbs that wait behind this one.
+  call.fetch->rows.clear();
+}
+
+void Store::StageMark(const StoreVerb& verb, const Found& found, std::string_view record) {
+  const std::string_view key = found.place.key;
+  const std::optional<WaitingEvents> events = EventsIn(key, record);
+  const bool is_unknown = found.damage.has_value();  // the stored row cannot be read
+  const bool had_events = EventsIn(key, found.stored.record).has_value();
+  if (!events && !had_events && !is_unknown) return;
+  if (events) NeedFormat(kFormatOfTableStreams);
+  if (events.has_value() != had_events || is_unknown) {
+    Write mark = MarkWrite(key, events.has_value());
+    StageMeta(std::move(mark.key), std::move(mark.value));
+  }
+  if (events_)
+    events_(key, events ? &*events : nullptr, std::holds_alternative<EditVerb>(verb.action));
+}
+
+void Store::StageMeta(std::string key, std::optional<std::string> value) {
+  turn_.AddMeta({Space::kMeta, std::move(key), std::move(value)});
+}
+
+void Store::NeedFormat(uint32_t format) {
+  if (format <= std::max(format_, kFormatFounded)) return;
+  format_ = format;
+  StageFormats();
+  if (auto row = summaries_.NoteFormat(format)) turn_.AddMeta(*std::move(row));
+}
+
+void Store::StageFormats() {
+  const Result<uint32_t> said = FormatOf(engine_);
+  // A row that cannot be read may name any format in use, and a lower one would let older versions
+  // in.
+  const uint32_t stored = said.value_or(common_format_);
+  const bool has_both = stored >= kFormatOfFinishedUpgrades;
+  format_ = std::max(format_, has_both ? FormatOfRows(engine_).value_or(stored) : stored);
+  directory_format_ = std::max({directory_format_, format_, stored});
+  if (directory_format_ != said) StageMeta(FormatRowKey(), FormatRowValue(directory_format_));
+  if (directory_format_ >= kFormatOfFinishedUpgrades) {
+    StageMeta(RowsFormatRowKey(), RowsFormatRowValue(format_));
+  }
+}
+
+void Store::StageRecord(const Place& place, std::string record, uint64_t remembered_since,
+                        Logging logging, size_t bytes_before, bool background,
+                        std::optional<WallTime> died_at, std::string_view patch,
+                        std::optional<Digest> digest) {
+  if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
+  wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
+  NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
+  if (format_ < kFormatOfNotes && HasNotes(record)) NeedFormat(kFormatOfNotes);
+  const std::string_view key = RecordKeyIn(place.space, place.key);
+  if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
+  if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);
+  if (format_ < kFormatOfTableStreams && IsStreamBucket(BucketIn(key))) {
+    NeedFormat(kFormatOfTableStreams);
+  }
+  if (IsVoted(record) && IsLogKey(key)) NeedFormat(FormatOfLogRow(record));
+  // Its key, too, is one that older versions cannot read.
+  const std::string_view chunk = place.space == Space::kData ? ChunkIn(place.key) : "";
+  if (types::IsOfConsumers(chunk)) NeedFormat(kFormatOfConsumerChunks);
+  if (types::IsOfPending(chunk)) NeedFormat(kFormatOfPendingChunks);
+  if (!chunk.empty())
+    NeedFormat(types::IsOfStream(chunk) ? kFormatOfStreamChunks : kFormatOfChunks);
+  StagedWrite* staged = turn_.FindRecord(place.space, place.key);
+  if (staged == nullptr) {
+    staged = &turn_.AddRecord(place.space, place.key);
+    staged->logging = logging;
+    staged->background = background;
+    if (place.space == Space::kHints) staged->hint_bytes_before = bytes_before;
+    if (!patch.empty()) staged->patch = patch;
+  } else {
+    // The record holds what both verbs wrote, so it is logged if one of them asks for it.
+    if (logging == Logging::kLogged) staged->logging = Logging::kLogged;
+    staged->background &= background;
+    if (!staged->patch.empty())
+      staged->patch = patch.empty() ? "" : ComposePatches(staged->patch, patch);
+    staged->write.value.reset();
+  }
+  if (!record.empty()) staged->write.value = std::move(record);
+  staged->remembered_since = remembered_since;
+  staged->died_at = died_at;
+  staged->digest = digest;
+}
+
+}  // namespace eddy::storage
