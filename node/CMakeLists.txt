@@ -1,57 +1,56 @@
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 eddy_library(eddy_node
-  SOURCES quorum/actor_lease.cc routing/bucket.cc core.cc core_layouts.cc core_reaping.cc quorum/disk_generation.cc quorum/lease_keeper.cc
-          node.cc operation.cc health/peers.cc
-          routing/read_choice.cc features/commands/restore_locks.cc routing/staleness.cc routing/staleness_target.cc routing/topology.cc
-          features/commands/batch_write.cc features/listing/chunk_page.cc features/commands/digest_read.cc
-          features/commands/commit/elect_op.cc routing/forward_op.cc
-          quorum/get_answer.cc quorum/get_op.cc features/listing/key_list.cc routing/lost_data.cc operations.cc quorum/put_op.cc
-          routing/parked_requests.cc quorum/recent_requests.cc quorum/served_op.cc quorum/writes.cc
-          features/commands/transactions/ask.cc features/commands/blocking/blocked_clients.cc features/commands/blocking/blocking.cc
-          features/commands/chunks/chunk_books.cc features/commands/chunks/chunk_reader.cc
-          features/commands/reads/read_run.cc features/commands/reads/read_runs.cc
-          features/commands/blocking/blocking_runs.cc features/commands/chunks/collection_runs.cc features/commands/lock_waits.cc
-          features/commands/commit/commit.cc features/commands/commit/log_commit.cc features/commands/commit/quorum_commit.cc
-          features/commands/commit/vote_commit.cc
-          features/commands/chunks/large_request.cc features/commands/programs/long_scripts.cc
-          features/commands/programs/program_evaluator.cc features/commands/programs/program_queues.cc
-          features/commands/programs/paced_reads.cc features/commands/sliced_runs.cc
-          features/commands/commands.cc features/commands/edit_queue.cc features/commands/executor.cc
-          features/commands/transactions/finish_op.cc features/commands/key_reader.cc
-          features/commands/key_writer.cc features/commands/chunks/large_command.cc features/commands/request_kind.cc
-          features/commands/run.cc features/commands/transactions/transaction_op.cc
-          features/commands/transactions/transactions.cc features/commands/transactions/unsettled_keys.cc
-          features/commands/blocking/waiting_room.cc
-          anti_entropy/anti_entropy.cc background.cc background/background_budget.cc background/errand.cc tombstones/fences.cc
-          background/handover.cc hinted_handoff/hint_delivery.cc anti_entropy/mender.cc tombstones/reaper.cc anti_entropy/segment.cc
-          anti_entropy/sync_exchange.cc
-          features/listing/item_list.cc features/listing/range_page.cc features/listing/dropped_rows.cc background/partition_scan.cc
-          features/commands/chunks/summary_build.cc
-          features/commands/transactions/key_trial.cc features/commands/chunks/voted_chunks.cc features/commands/chunks/order_builds.cc
+  SOURCES background.cc core.cc health_keeper.cc layout_follower.cc leader_hooks.cc node.cc operation.cc operations.cc quorum_path.cc
+          readiness.cc request_router.cc request_steps.cc tombstone_witness.cc write_notes.cc
+          anti_entropy/anti_entropy.cc anti_entropy/mender.cc anti_entropy/segment.cc anti_entropy/sync_exchange.cc
           anti_entropy/sync_page.cc anti_entropy/sync_row.cc anti_entropy/sync_server.cc anti_entropy/syncing.cc anti_entropy/tree_build.cc
           anti_entropy/tree_comparison.cc
-          features/listing/key_count.cc tombstones/garbage_scan.cc tombstones/reaper_finding.cc background/scrubber.cc tombstones/sweep.cc
-          core_health.cc features/leaders/leader_choice.cc health/link_monitor.cc health/node_health.cc health/stall_window.cc
-          features/leaders/leadership.cc quorum/overwrite.cc features/leaders/write_lanes.cc write_notes.cc features/leaders/write_router.cc
-          core_failures.cc features/leaders/hang_detector.cc features/leaders/batch_journal.cc features/leaders/crash_recovery.cc
-          features/leaders/outcome_op.cc features/leaders/receipts.cc
-          features/leaders/command_ids.cc features/leaders/resender.cc features/leaders/rollback_op.cc
+          background/background_budget.cc background/errand.cc background/handover.cc background/parcel.cc background/partition_scan.cc
+          background/scrubber.cc
+          health/link_monitor.cc health/node_health.cc health/peers.cc health/stall_window.cc
+          hinted_handoff/fallbacks.cc hinted_handoff/hint_delivery.cc
+          quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
+          quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/served_op.cc quorum/shown_record.cc
+          quorum/writes.cc
+          routing/bucket.cc routing/bucket_regions.cc routing/coordinator_choice.cc routing/forward_op.cc routing/lost_data.cc
+          routing/parked_requests.cc routing/read_choice.cc routing/restore_locks.cc routing/staleness.cc routing/staleness_target.cc
+          routing/topology.cc
+          tombstones/fences.cc tombstones/garbage_scan.cc tombstones/reaper.cc tombstones/reaper_finding.cc tombstones/sweep.cc
           features/caches/caches.cc features/caches/evictor.cc features/caches/key_uses.cc features/caches/use_reports.cc
-          features/caches/write_credit.cc features/commands/write_size.cc
-          features/log/clearing_sweeps.cc features/log/cold_read.cc features/log/listings.cc features/log/messages/log_pages.cc
-          features/log/messages/page_reads.cc features/leaders/confirmations.cc
-          features/log/append_op.cc features/log/connection_order.cc features/log/hot_collections.cc features/log/database_log.cc
-          features/log/database_logs.cc features/log/log_entry.cc features/log/log_writer.cc
-          features/commands/programs/reply_gate.cc features/log/messages/direct_messages.cc features/log/move_holds.cc
-          features/log/log_expiry.cc features/log/messages/log_messages.cc features/log/messages/reply_records.cc
-          features/log/vote_patches.cc
-          features/log/replica_backlog.cc quorum/shown_record.cc
-          routing/bucket_regions.cc features/regions/homes.cc features/regions/outbox.cc features/regions/parcel.cc
-          features/regions/parcel_receiver.cc features/regions/parcel_sender.cc
-          features/regions/dropped_hints.cc features/regions/region_lag.cc features/regions/region_queue.cc features/regions/region_waits.cc
-          features/regions/regions.cc
-          features/regions/far_sends.cc features/regions/home_reports.cc features/regions/link_window.cc features/regions/recent_patches.cc
-          features/regions/vote_lease.cc
+          features/caches/write_credit.cc
+          features/commands/commands.cc features/commands/digest_read.cc features/commands/edit_queue.cc features/commands/executor.cc
+          features/commands/key_reader.cc features/commands/key_writer.cc features/commands/lock_waits.cc features/commands/request_kind.cc
+          features/commands/run.cc features/commands/sliced_runs.cc features/commands/write_size.cc
+          features/commands/blocking/blocked_clients.cc features/commands/blocking/blocking.cc features/commands/blocking/blocking_runs.cc
+          features/commands/blocking/waiting_room.cc
+          features/commands/chunks/chunk_books.cc features/commands/chunks/chunk_reader.cc features/commands/chunks/collection_runs.cc
+          features/commands/chunks/large_command.cc features/commands/chunks/large_request.cc features/commands/chunks/order_builds.cc
+          features/commands/chunks/summary_build.cc features/commands/chunks/voted_chunks.cc
+          features/commands/commit/commit.cc features/commands/commit/elect_op.cc features/commands/commit/log_commit.cc
+          features/commands/commit/quorum_commit.cc features/commands/commit/vote_commit.cc
+          features/commands/programs/long_scripts.cc features/commands/programs/paced_reads.cc
+          features/commands/programs/program_evaluator.cc features/commands/programs/program_queues.cc
+          features/commands/programs/reply_gate.cc
+          features/commands/reads/read_run.cc features/commands/reads/read_runs.cc
+          features/commands/transactions/ask.cc features/commands/transactions/finish_op.cc features/commands/transactions/key_trial.cc
+          features/commands/transactions/transaction_op.cc features/commands/transactions/transactions.cc
+          features/commands/transactions/unsettled_keys.cc
+          features/leaders/batch_journal.cc features/leaders/command_ids.cc features/leaders/confirmations.cc
+          features/leaders/crash_recovery.cc features/leaders/hang_detector.cc features/leaders/leader_choice.cc
+          features/leaders/leader_path.cc features/leaders/leadership.cc features/leaders/outcome_op.cc features/leaders/receipts.cc
+          features/leaders/resender.cc features/leaders/rollback_op.cc features/leaders/write_lanes.cc features/leaders/write_router.cc
+          features/listing/chunk_page.cc features/listing/dropped_rows.cc features/listing/item_list.cc features/listing/key_count.cc
+          features/listing/key_list.cc features/listing/range_page.cc
+          features/log/append_op.cc features/log/clearing_sweeps.cc features/log/cold_read.cc features/log/connection_order.cc
+          features/log/database_log.cc features/log/database_logs.cc features/log/hot_collections.cc features/log/listings.cc
+          features/log/log_entry.cc features/log/log_expiry.cc features/log/log_path.cc features/log/log_writer.cc
+          features/log/move_holds.cc features/log/replica_backlog.cc features/log/vote_patches.cc
+          features/log/messages/direct_messages.cc features/log/messages/log_messages.cc features/log/messages/log_pages.cc
+          features/log/messages/page_reads.cc features/log/messages/reply_records.cc
+          features/regions/dropped_hints.cc features/regions/far_sends.cc features/regions/home_reports.cc features/regions/homes.cc
+          features/regions/link_window.cc features/regions/outbox.cc features/regions/parcel_receiver.cc features/regions/parcel_sender.cc
+          features/regions/recent_patches.cc features/regions/region_lag.cc features/regions/region_queue.cc
+          features/regions/region_waits.cc features/regions/regions.cc features/regions/vote_lease.cc
   LINKS eddy_base eddy_cluster eddy_gossip eddy_lattice eddy_ring eddy_storage eddy_types eddy_wire fmt::fmt ${ZSTD_LIBRARY})
 
 # At -O1, g++ 12 mistakes the buffer of a short string in a std::variant for one that is freed.

@@ -3,21 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include <fmt/core.h>
-
 #include "base/check.h"
-#include "base/limits.h"
 #include "base/text/words.h"
 #include "node/cluster/messages.h"
-#include "node/features/listing/item_list.h"
-#include "node/features/listing/key_list.h"
-#include "node/routing/lost_data.h"
 #include "ring/planner.h"
 #include "ring/token.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
-#include "wire/restore_request.h"
 
 namespace eddy::node {
 
@@ -47,31 +40,9 @@ ring::Layout Alone(ring::Member self, unsigned partition_bits) {
   return std::move(plan->layout);
 }
 
-// Such a lease would keep clients from the key long after its restore has stopped.
-bool HasOverlongRestoreLease(const wire::ClientRequest& request, WallTime now) {
-  constexpr std::chrono::minutes kLeaseMax{10};
-  const auto* const restore = std::get_if<wire::RestoreAction>(&request.action);
-  if (restore == nullptr || !restore->chunk.empty()) return false;
-  const auto record = storage::DecodeOutline(restore->record);
-  return record && wire::IsBeingRestored(record->context(), now + kLeaseMax);
-}
-
 bool HasVotedRecord(const wire::WriteRequest& request) {
   const auto is_voted = [](const wire::KeyedRecord& each) { return storage::IsVoted(each.record); };
   return storage::IsVoted(request.record) || std::ranges::any_of(request.more, is_voted);
-}
-
-// It would change the item without an event.
-Status CheckRestoreOfItem(const BucketTable& buckets, const wire::ClientRequest& request) {
-  if (!std::holds_alternative<wire::RestoreAction>(request.action)) return {};
-  const auto items = buckets.item_buckets().find(request.bucket);
-  if (items == buckets.item_buckets().end() || !items->second.has_stream) return {};
-  // A restore adds the backup's context to an item that it has just written with an event.
-  if (request.restore_run != 0 && Writes::OnlyDeletes(request)) return {};
-  return Fail(Code::kInvalidArgument,
-              fmt::format("nothing restored: table {} has a stream, which would miss the change. "
-                          "Restore again with this release's eddyctl, or disable the stream first",
-                          items->second.table));
 }
 
 }  // namespace
@@ -91,273 +62,28 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
       random_(random),
       operations_(options_, static_cast<uint32_t>(random_.Next()),
                   [this](const std::string& key) { commands_.room().Change(key); }),
-      leases_(services_, identity.node, std::move(identity.witnessed)),
-      recovery_(services_, identity.resend) {
+      leases_(quorum_services_, identity.node, std::move(identity.witnessed)),
+      recovery_(services_, identity.resend),
+      health_(services_,
+              {peers, router.leadership(), readiness_, background.mender(), commands_.blocking(),
+               regions_},
+              view.member && !identity.common_format.empty()) {
   for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
   background.caches().SetLogs(&logs_);
   topology.Follow(buckets);
-  may_have_returned_ = view.member && !identity.common_format.empty();
-  Follow(Now{}, std::move(view));
-}
-
-bool Node::Core::Ready(std::string_view* reason) const {
-  if (!exclusion.empty()) {
-    *reason = exclusion;
-    return false;
-  }
-  if (!view_.member) {
-    *reason = view_.awaits;
-    return false;
-  }
-  if (!leases_.confirmed()) *reason = "waiting for the other members to confirm its lease";
-  if (recovery_.active()) *reason = "asking the other replicas about its last writes";
-  return leases_.confirmed() && !recovery_.active();
+  OpContext context = Context(Now{});
+  layouts_.Follow(context, std::move(view));
 }
 
 // --- Requests
 // -------------------------------------------------------------------------------------------------
 
-void Node::Core::Route(Now now, Origin origin, wire::ClientRequest&& request, Routing&& routing) {
+void Node::Core::Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) {
   OpContext context = Context(now);
-  NoticeStall(now.monotonic);
-  const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
-  if (std::string_view reason; !Ready(&reason)) {
-    return refuse(
-        {Code::kUnavailable,
-         fmt::format("nothing done: this node is {} ({}); try again in a moment, or "
-                     "another node",
-                     view_.member && exclusion.empty() ? "starting" : "not a member", reason)});
-  }
-  if (auto ok = CheckKey(request.bucket, request.key); !ok) return refuse(ok.error());
-  // Only where a client's request arrives, because a restore causes requests between nodes.
-  if (const ring::BucketLoss* const loss = buckets.LossOf(request.bucket);
-      loss != nullptr && !origin.forwarder() && !origin.Is<ToNobody>()) {
-    if (auto ok = CheckNotLost(*loss, request); !ok) return refuse(ok.error());
-  }
-  const bool is_table = IsOrderedBucket(request.bucket);
-  if (is_table) {
-    if (auto ok = buckets.CheckTable(request.bucket); !ok) return refuse(ok.error());
-    if (auto ok = CheckRestoreOfItem(buckets, request); !ok) return refuse(ok.error());
-  }
-  if (const auto* const list = std::get_if<wire::ListAction>(&request.action)) {
-    const bool awaits_log = origin.has_client() && buckets.Find(request.bucket).log;
-    if (list->step != wire::ListAction::Step::kPage && !awaits_log) {
-      return Answer(context, origin, {});
-    }
-    return awaits_log ? logs_.List(context, origin, std::move(request))
-                      : List(context, origin, std::move(request));
-  }
-  const ring::Token token = ring::TokenOf(request.bucket, request.key);
-  const BucketProperties& bucket = buckets.Find(request.bucket);
-  const bool has_regions = topology.spans_regions();
-  const Duration wait = request.deadline == Duration{}
-                            ? options_.deadline_default
-                            : std::min(request.deadline, options_.deadline_max);
-  MonotonicTime deadline = now.monotonic + wait;
-  origin.patient |= origin.Is<ToClient>() && request.deadline == Duration{};
-  HomeState home = HomeState::kNone;
-  if (has_regions && origin.has_client()) [[unlikely]] {
-    home = regions_.HomeStateOf(context, request.bucket);
-    if (!regions_.Admit(context, home, origin, &request, &deadline, &routing)) return;
-  }
-  const auto placed = has_regions ? regions_.Place(&origin, bucket, request)
-                                  : topology.Place(token, bucket, request.quorum);
-  if (!placed) return refuse(placed.error());
-  if (bucket.w_regions > 1 && request.IsWrite()) {
-    if (auto ok = regions_.CanMeetRegionQuorum(bucket); !ok) return refuse(ok.error());
-  }
-  if (operations_.full()) {
-    counters.Add(Count::kRefusedBusy);
-    return refuse({Code::kBusy, fmt::format("nothing done: {} operations are in flight on this "
-                                            "node; slow down, or try another node",
-                                            operations_.size())});
-  }
-  const uint64_t op = operations_.NextId();
-  const Placement& placement = placed->placement;
-  if (bucket.is_cache() && !origin.forwarder()) {
-    background.caches().NoteUse(context, request, token, placement, bucket);
-  }
-  RecentWrite* const known = request.IsWrite() ? operations_.recent().Find(request.id) : nullptr;
-  const bool handed_on = known != nullptr && known->state == RecentWrite::State::kHandedOn;
-  const bool sloppy = placed->quorum.sloppy;
-  const bool damaged = background.mender().Holds(token.value);
-  const auto forward = [&](PeerIndex to) {
-    auto& made = operations_.Make<ForwardOp>(op, origin, std::move(request), deadline, placement,
-                                             sloppy, to, std::move(routing));
-    operations_.Settle(op, made, made.Begin(context));
-  };
-  if (request.IsWrite() || bucket.log) {
-    const WriteRouter::Target target{
-        .placement = placement,
-        .token = token.value,
-        .sloppy = sloppy,
-        .linearizable = bucket.one_order() && !(is_table && IsIndexBucket(request.bucket)),
-        .colocated = request.bucket.starts_with(ring::kTogetherPrefix),
-        .logged = bucket.log,
-        .overwrites = Writes::Overwrites(bucket, request),
-        .damaged = damaged,
-        .no_room = no_room,
-        .known = known,
-        .has_home = home != HomeState::kNone,
-        .runs_here = home == HomeState::kNone || home == HomeState::kHere,
-        .awaits_home = home == HomeState::kLeaving};
-    const auto to = router.Route(context, target, &origin, &request, deadline, &routing);
-    if (!to) return;
-    if (*to != kSelf && !request.IsWrite()) return forward(*to);
-    if (*to != kSelf) {
-      origin.awaited_regions = 0;  // the coordinator waits
-      operations_.recent().HandedOn(request.id, *to);
-      if (resender_.Covers(origin, request, bucket, placed->quorum)) {
-        router.Identify(*to, target, request, &origin, &routing);
-      }
-      return forward(*to);
-    }
-    if (logs_.IsConverting(request.bucket)) {
-      Awaited conversion{Awaited::Kind::kConversion, request.bucket};
-      return parked_.Park(context, std::move(conversion), {origin, std::move(request), deadline});
-    }
-    if (bucket.log && AwaitsMove(context, origin, &request, deadline)) return;
-    if (bucket.log && origin.has_client() && !origin.forwarder()) {
-      const bool is_resendable =
-          request.IsWrite() && resender_.Covers(origin, request, bucket, placed->quorum);
-      if (is_resendable) router.Identify(kSelf, target, request, &origin, &routing);
-      router.Keep(origin, request, deadline);
-    }
-    if (bucket.log && IsReadRun(request)) {
-      return commands_.read_runs().Begin(context, origin, std::move(request), deadline);
-    }
-  } else if (IsReadRun(request)) {
-    return commands_.read_runs().Begin(context, origin, std::move(request), deadline);
-  } else if (const auto here = ReadsHere(context, origin, placement, sloppy, damaged); !here) {
-    return refuse(here.error());
-  } else if (!*here) {
-    routing.may_lose_home = home != HomeState::kNone && regions_.MayLoseHome(bucket, placement);
-    return forward(kSelf);
-  }
-  if ((known == nullptr || handed_on) && commands_.pause().Stops(now.monotonic, origin, request)) {
-    request.deadline = wait;
-    return parked_.Park(context, {Awaited::Kind::kEndOfPause},
-                        {origin, std::move(request), deadline});
-  }
-  Coordination coordination{
-      .op = op,
-      .origin = origin,
-      .bucket = std::move(request.bucket),
-      .client_key = std::move(request.key),
-      .key = {},
-      .quorum = placed->quorum,
-      .asked = request.quorum,
-      .conflict = bucket.conflict,
-      .durability = bucket.one_order() ? storage::Durability::kSync
-                                       : bucket.durability.value_or(options_.durability),
-      .deadline = deadline,
-      .placement = placed->placement,
-      .epoch = topology.epoch(),
-      .one_order = bucket.votes_on_keys(),
-      .logged = bucket.log,
-      .done_below = request.done_below,
-  };
-  if (request.sent_ago > Duration{}) {
-    coordination.repeats_since = now.monotonic - request.sent_ago;
-  }
-  coordination.key =
-      storage::EncodeKey({token.value, coordination.bucket, coordination.client_key});
-  if (!request.seen.empty()) {
-    auto seen = lattice::Seen::Decode(request.seen);
-    if (!seen) return refuse(seen.error());
-    coordination.seen = *std::move(seen);
-  }
-  if (auto* get = std::get_if<wire::GetAction>(&request.action)) {
-    if (wire::IsRestoreRead(request)) wire::MakeOrdinaryRead(get);
-    if (bucket.log) return commands_.Begin(context, std::move(coordination), std::move(*get));
-    auto& made = operations_.Make<GetOp>(std::move(coordination), std::move(*get));
-    return operations_.Settle(op, made, made.Begin(context));
-  }
-  if (bucket.one_order() && HasOverlongRestoreLease(request, context.now.wall)) {
-    return refuse(Error{Code::kInvalidArgument,
-                        "nothing restored: the key's lease is too long; check the nodes' clocks"});
-  }
-  coordination.origin.answers_retries = !request.id.IsNone();
-  if (known != nullptr && !handed_on && RecogniseRetry(context, &coordination, known)) return;
-  if (handed_on) operations_.recent().Forget(coordination.origin.request);
-  CoordinateWrite(context, bucket, std::move(coordination), std::move(request));
-}
-
-bool Node::Core::AwaitsMove(OpContext& context, const Origin& origin, wire::ClientRequest* request,
-                            MonotonicTime deadline) {
-  auto hold = origin.has_client() ? moves_.Admit(context.now.monotonic, *request) : std::nullopt;
-  if (!hold) return false;
-  parked_.Park(context, {Awaited::Kind::kMove, *std::move(hold)},
-               {origin, std::move(*request), deadline});
-  return true;
-}
-
-void Node::Core::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
-  auto& list = std::get<wire::ListAction>(request.action);
-  const Duration wait = std::max<Duration>(request.deadline, options_.deadline_default);
-  const MonotonicTime deadline = context.now.monotonic + std::min(wait, options_.deadline_max);
-  if (list.count) {
-    return background.CountKeys(context, origin, std::move(request.bucket), deadline,
-                                list.complete_replica);
-  }
-  const BucketProperties& bucket = buckets.Find(request.bucket);
-  const unsigned partition_bits = topology.layout().partition_bits();
-  RangePage::Range range = list.end.empty()
-                               ? RangeOfKeys(list, partition_bits)
-                               : RangeOfItems(request.bucket, std::move(list), options_);
-  auto placed = topology.Place({storage::TokenOfKey(range.from)}, bucket, request.quorum);
-  if (placed && operations_.full()) placed = std::unexpected(TooManyOperations());
-  if (!placed) return AnswerError(context, origin, placed.error(), 0, 0);
-  const uint64_t op = operations_.NextId();
-  auto& page = operations_.Make<RangePage>(Coordination{.op = op,
-                                                        .origin = origin,
-                                                        .bucket = std::move(request.bucket),
-                                                        .quorum = placed->quorum,
-                                                        .deadline = deadline,
-                                                        .placement = placed->placement,
-                                                        .epoch = topology.epoch(),
-                                                        .one_order = bucket.votes_on_keys()},
-                                           std::move(range), bucket.replicas(), partition_bits);
-  operations_.Settle(op, page, page.Begin(context));
-}
-
-void Node::Core::CoordinateWrite(OpContext& context, const BucketProperties& bucket,
-                                 Coordination&& coordination, wire::ClientRequest&& request) {
-  if (bucket.one_order()) leases_.NoteVote();
-  if (bucket.closed && !Writes::OnlyDeletes(request)) {
-    return AnswerError(context, coordination.origin,
-                       {Code::kInvalidArgument,
-                        fmt::format("nothing done: bucket {} is closed, or being dropped: it takes "
-                                    "nothing but deletes",
-                                    coordination.bucket)},
-                       0, 0);
-  }
-  if (auto* const edit = std::get_if<wire::EditAction>(&request.action)) {
-    commands_.Begin(context, std::move(coordination), std::move(*edit));
-    return;
-  }
-  // An overwrite takes its turn, or it would land between a command's read and its write.
-  const bool takes_turn = !commands_.executor().IsFree(coordination.key) &&
-                          Writes::Overwrites(bucket, request) && !coordination.repeats_since;
-  // An index entry is written once and removed once, so it needs no vote.
-  if ((!coordination.linearizable() || IsIndexBucket(coordination.bucket)) && !takes_turn) {
-    return writes_.Begin(context, bucket, std::move(coordination), std::move(request));
-  }
-  auto command = writes_.AsCommand(coordination, request);
-  if (!command) return AnswerError(context, coordination.origin, command.error(), 0, 0);
-  command->only_deletes = Writes::OnlyDeletes(request);
-  if (takes_turn) {
-    commands_.Begin(context, std::move(coordination), wire::EditAction{std::move(command->words)});
-  } else {
-    commands_.Begin(context, std::move(coordination), *std::move(command));
-  }
-}
-
-bool Node::Core::RecogniseRetry(OpContext& context, Coordination* retry, RecentWrite* recent) {
-  if (recent->state != RecentWrite::State::kUnderWay) return writes_.Repeat(context, retry, recent);
-  counters.Add(Count::kRetriesRecognised);
-  context.recent.AddRetry(retry->origin);
-  return true;
+  // A blocked client asks anew whenever its key changes.
+  const bool is_new = origin.Is<ToBlockedClient>() && !origin.command;
+  if (is_new && layouts_.RefusesWhileLeaving(context, origin)) return;
+  Route(context, Origin(origin), std::move(request), {});
 }
 
 void Node::Core::BeginAdmittedWrites(Now now) {
@@ -380,7 +106,9 @@ void Node::Core::ResumeWork(OpContext& context) {
   while (router.has_work()) {
     std::vector<ParkedWrite> due = router.TakeDue(context, topology.others());
     for (ParkedWrite& write : due) {
-      Route(context.now, write.origin, std::move(write.request), std::move(write.routing));
+      // A context of its own, so that no answer is blamed on the peer that was heard last.
+      OpContext own = Context(context.now);
+      Route(own, Origin(write.origin), std::move(write.request), std::move(write.routing));
     }
     commands_.Advance(context);
     if (due.empty()) break;
@@ -410,7 +138,7 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
   const auto peer = peers.Meet(from);
   if (!peer || *peer == kSelf) return counters.Add(Count::kRefusedMalformed);
   OpContext context = Context(now);
-  NoticeStall(now.monotonic);
+  health_.NoticeStall(now.monotonic);
   const bool was_reachable = peers.Reachable(*peer);
   peers.Heard(*peer);
   if (!was_reachable && peers.Reachable(*peer)) {
@@ -418,9 +146,8 @@ void Node::Core::Receive(Now now, NodeId from, wire::PeerMessage&& message) {
     context.Send(*peer,
                  wire::FailureNotice{.kind = wire::FailureNotice::Kind::kHung, .node = from});
   }
-  hangs.Heard(now.monotonic, *peer);
-  const bool is_early = recovery_.active() || (!leases_.MayVote() && AsksForVote(message));
-  if (is_early && RefusesWhileRecovering(context, *peer, message)) return;
+  health_.hangs().Heard(now.monotonic, *peer);
+  if (readiness_.Refuses(context, *peer, message)) return;
   std::visit(
       [&]<class Body>(Body& body) {
         if constexpr (cluster::kIsOfCluster<Body>) {
@@ -566,23 +293,23 @@ void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardRequest
                                          ? std::optional(context.now.monotonic - *request.waited)
                                          : std::nullopt,
                       .command = request.command};
-  Route(context.now, origin, std::move(request.request),
+  Route(context, Origin(origin), std::move(request.request),
         {.passed_over = request.passed_over, .round = request.round});
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::LeaderNotice& notice) {
-  Leadership& leadership = router.leadership();
-  const wire::Fitness before = leadership.FitnessOf(from);
-  leadership.Receive(context.now.monotonic, from, notice);
-  MeasureLink(context.now.monotonic, from, notice);
-  JudgeRestart(context.now.monotonic, notice);
-  if (leadership.FitnessOf(from) != before) commands_.blocking().NoteNewLeaders();
-  // The sender takes over keys by that layout when this node acknowledges, which may be before
-  // gossip has brought the news.
-  if (notice.layout > reading_) {
-    read_elsewhere_ = std::max(read_elsewhere_, notice.layout);
-    FollowLayouts(context);
+  health_.Receive(context.now.monotonic, from, notice);
+  layouts_.NoteReadElsewhere(context, notice.layout);
+}
+
+void Node::Core::Handle(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {
+  // The sender has done without this node.
+  if (notice.kind == wire::FailureNotice::Kind::kHung && notice.node == id()) {
+    health_.NoteMissedBy(context.now.monotonic, from);
+    return lease.EndRounds();
   }
+  health_.Receive(context, from, notice);
+  resender_.Receive(context, notice);
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ForwardReply&& reply) {
@@ -685,7 +412,7 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
   peers.Up(peer, now.monotonic);
   if (topology.IsMember(peer)) lease.EndRounds();
   NoteConnectionChanged(peer);
-  hangs.Heard(now.monotonic, peer);
+  health_.hangs().Heard(now.monotonic, peer);
   recovery_.PeerUp(context, peer);
   FollowReadiness();
   router.Reset(peer);
@@ -698,7 +425,7 @@ void Node::Core::PeerUp(Now now, PeerIndex peer) {
 void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   OpContext context = Context(now);
   peers.Down(peer, closed);
-  NoteMissedBy(now.monotonic, peer);
+  health_.NoteMissedBy(now.monotonic, peer);
   NoteConnectionChanged(peer);
   resender_.PeerDown(context, peer);
   router.Reset(peer);
@@ -709,9 +436,16 @@ void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
   Resume(context);
 }
 
+void Node::Core::FollowReadiness() {
+  if (readiness_.TakeStart()) background.Begin();
+  background.Pause(recovery_.active());
+  regions_.Pause(!readiness_.has_started() || recovery_.active());
+  health_.UpdateStanding();
+}
+
 void Node::Core::BeginStop() {
-  stops_ = true;
-  UpdateStanding();
+  readiness_.BeginStop();
+  health_.UpdateStanding();
   commands_.blocking().BeginStop();
   regions_.BeginStop();
   background.BeginStop();
@@ -719,41 +453,39 @@ void Node::Core::BeginStop() {
 
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
-  TickHangs(context);
-  TickHealth(now.monotonic);
-  ticked_at_ = now.monotonic;
+  health_.Tick(context);
   receipts.Tick(now.monotonic);
-  journal.Tick(now.monotonic, stops_, !hints.empty(), &effects);
+  journal.Tick(now.monotonic, readiness_.is_stopping(), !hints.empty(), &effects);
   commands_.unsettled().Tick(context);
   operations_.OnTick(context);
   logs_.Tick(context);
   commands_.Tick(context);
-  ReportProgress(context);
+  layouts_.ReportProgress(context, operations() == 0);
   background.Tick(context);
   leases_.Tick(context);
   recovery_.Tick(context);
   budget.Tick(now.monotonic);
   background.Run(context);
-  BelieveSilentNeighbours(now.monotonic);
+  layouts_.BelieveSilentNeighbours(now.monotonic);
   if (regions_.Tick(context)) {
     commands_.blocking().NoteNewLeaders();
     router.Wake();
   }
   logs_.EndConversions(router.leadership());
   direct_messages_.Tick(context, topology.others());
-  moves_.Tick(now.monotonic);
+  requests_.moves().Tick(now.monotonic);
   parked_.Tick(context, this, [&](const Awaited& awaited) {
-    if (awaited.kind == Awaited::Kind::kMove) return moves_.Lasts(awaited.name);
+    if (awaited.kind == Awaited::Kind::kMove) return requests_.moves().Lasts(awaited.name);
     if (awaited.kind == Awaited::Kind::kConversion) return logs_.IsConverting(awaited.name);
     if (awaited.kind == Awaited::Kind::kHome)
       return IsChanging(regions_.HomeStateOf(context, awaited.name));
     return awaited.kind == Awaited::Kind::kEndOfPause && commands_.pause().Lasts(now.monotonic);
   });
-  TickReaping(context);
+  tombstones_.Tick(context);
   FollowReadiness();
   router.Tick(context, topology.others());
   Resume(context);
-  tick_due_at_ = now.monotonic + (operations() == 0 ? kIdleTickPeriod : kTickPeriod);
+  health_.ExpectTickAt(now.monotonic + (operations() == 0 ? kIdleTickPeriod : kTickPeriod));
 }
 
 std::array<TableSize, Node::kTables> Node::Core::Tables() const {

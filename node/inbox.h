@@ -3,14 +3,16 @@
 // handler has returned (Commands::Advance).
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "node/features/leaders/write_lanes.h"
-#include "node/features/listing/chunk_page.h"
 #include "node/operation.h"
+#include "node/routing/internal_commands.h"
+#include "node/routing/routing_state.h"
 #include "wire/client_message.h"
 
 namespace eddy::node {
@@ -25,8 +27,16 @@ struct LargeRequest {
   std::string record = {};
 };
 
-// Tells the leader of a key that a chunk was restored without it, so its index is out of date.
-inline constexpr std::string_view kRestoredCommand = "EDDY.RESTORED";
+// A page of the chunks of one large collection (node/features/listing/chunk_page.h).
+struct ChunkPage {
+  uint64_t program = 0;  // that has asked
+  std::string key;       // encoded: that of the collection
+  // By chunk; nullopt: the replicas differ. Where summaries were wanted, some or all are such
+  // (model/types/chunks/chunk_summary.h).
+  std::map<std::string, std::optional<std::string>> records = {};
+  std::string next = {};  // the first chunk behind it; empty: that was the last page
+  std::optional<Error> error = {};
+};
 
 // A forwarded write with a wire::CommandId whose leader has failed before it answered.
 struct LostWrite {

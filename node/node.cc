@@ -23,11 +23,11 @@ void Node::Submit(Now now, uint64_t ticket, wire::ClientRequest&& request) {
                       .since = now.monotonic,
                       .read_bytes_max = core_->read_bytes_max};
   OpContext context = core_->Context(now);
-  if (core_->RefusesWhileLeaving(now, origin)) [[unlikely]]
+  if (core_->layouts().RefusesWhileLeaving(context, origin)) [[unlikely]]
     return;
   Caches& caches = core_->background.caches();
   if (!caches.has_limits() || caches.Admit(context, origin, &request)) {
-    core_->Coordinate(now, origin, std::move(request));
+    core_->Route(context, Origin(origin), std::move(request), {});
   }
   core_->Resume(context);
 }
@@ -87,11 +87,17 @@ void Node::ExpectRequest() const { core_->ExpectRequest(); }
 
 void Node::StoreFailed(const Error& error) { core_->StoreFailed(error); }
 
-void Node::Follow(Now now, cluster::View view) { core_->Follow(now, std::move(view)); }
+void Node::Follow(Now now, cluster::View view) {
+  OpContext context = core_->Context(now);
+  core_->layouts().Follow(context, std::move(view));
+}
 
-void Node::Follow(Now now, BucketTable buckets) { core_->Follow(now, std::move(buckets)); }
+void Node::Follow(Now now, BucketTable buckets) {
+  OpContext context = core_->Context(now);
+  core_->layouts().Follow(context, std::move(buckets));
+}
 
-const cluster::Report& Node::report() const { return core_->report(); }
+const cluster::Report& Node::report() const { return core_->layouts().report(); }
 
 void Node::PeerUp(Now now, NodeId peer) {
   if (const auto index = core_->peers.Meet(peer)) core_->PeerUp(now, *index);
@@ -102,7 +108,8 @@ void Node::PeerDown(Now now, NodeId peer, bool closed) {
 }
 
 void Node::PeerBusy(Now now, NodeId peer) {
-  if (const auto index = core_->peers.Find(peer)) core_->hangs.Heard(now.monotonic, *index);
+  if (const auto index = core_->peers.Find(peer))
+    core_->health().hangs().Heard(now.monotonic, *index);
 }
 
 void Node::NoteScriptTime(Now now, MonotonicTime since) {
@@ -117,7 +124,7 @@ PauseState Node::pause_state(Now now) const {
 }
 void Node::NoRoom(bool refused, bool caches_too) {
   if (std::exchange(core_->no_room, refused) && !refused) core_->lease.EndRounds();
-  core_->UpdateStanding();
+  core_->health().UpdateStanding();
   core_->background.caches().NoRoom(refused, caches_too);
 }
 
@@ -183,7 +190,7 @@ void Node::Tick(Now now) { core_->Tick(now); }
 Duration Node::TickPeriod() const {
   std::string_view reason;
   const bool idle = core_->operations() == 0 && core_->background.in_flight() == 0 &&
-                    !core_->regions().is_busy() && core_->Ready(&reason);
+                    !core_->regions().is_busy() && core_->readiness().Ready(&reason);
   return idle && !core_->EndsSoon() ? kIdleTickPeriod : kTickPeriod;
 }
 
@@ -191,7 +198,14 @@ void Node::BeginStop() { core_->BeginStop(); }
 
 bool Node::hands_over() const { return core_->router.leadership().handing_over(); }
 
-void Node::NoteStore(const StoreState& store) { core_->health.NoteStore(store); }
+void Node::NoteStore(const StoreState& store) { core_->health().own().NoteStore(store); }
+
+void Node::NoteCpuTime(Duration used) { core_->health().own().NoteCpuTime(used); }
+
+bool Node::IsOverdue(NodeId member) const {
+  const auto peer = core_->peers.Find(member);
+  return peer && core_->health().IsOverdue(*peer);
+}
 
 wire::Candidacy Node::CandidacyOf(NodeId member) const {
   const auto peer = core_->peers.Find(member);
@@ -221,19 +235,47 @@ std::optional<Node::Leaders> Node::LeadersOf(std::string_view database) const {
   return leaders;
 }
 
-bool Node::LacksLeader(std::string_view database) const { return core_->LacksLeader(database); }
+bool Node::LacksLeader(std::string_view database) const {
+  return core_->health().LacksLeader(database);
+}
 
 LinkVerdict Node::JudgeLink(MonotonicTime now, const LinkUse& use) {
   const auto peer = core_->peers.Find(use.peer);
   if (!peer) return {.peer = use.peer};
   // The traffic that returns when a slow node has given up its keys must not end its penalty.
-  core_->links.NoteUse(now, *peer, use, core_->health.penalty() != wire::Penalty::kSlow);
-  LinkVerdict verdict = core_->links.VerdictOn(*peer);
+  core_->health().links().NoteUse(now, *peer, use,
+                                  core_->health().own().penalty() != wire::Penalty::kSlow);
+  LinkVerdict verdict = core_->health().links().VerdictOn(*peer);
   verdict.has_penalty = core_->peers.Lags(*peer);
   return verdict;
 }
 
-Node::HealthFigures Node::health_figures() const { return core_->Figures(); }
+HealthFigures Node::health_figures() const { return core_->health().Figures(); }
+
+NodeReport Node::Describe() const {
+  const Background& background = core_->background;
+  const auto& queues = core_->commands().blocking().queue_databases();
+  std::vector<NodeId> hint_owners;
+  for (const auto& [owner, notes] : core_->hints.notes()) hint_owners.push_back(owner);
+  return {.background_in_flight = background.in_flight(),
+          .background_bytes_per_second = core_->budget.bytes_per_second(),
+          .hint_owners = std::move(hint_owners),
+          .compares = background.anti_entropy().enabled(),
+          .trees_known = background.trees().known(),
+          .trees_wanted = background.trees().wanted(),
+          .trees_missing = background.trees().missing(),
+          .tree_progress = background.trees().progress(),
+          .syncs_asked = background.anti_entropy().asked(),
+          .syncs_left = background.anti_entropy().asked_left(),
+          .scrubbing = background.scrubber().reading(),
+          .fills = background.anti_entropy().fills(),
+          .filled = background.anti_entropy().filled(),
+          .partitions_to_hand_over = background.handover().left(),
+          .score_order_bytes = core_->commands().executor().chunks().order_bytes(),
+          .log_row_bytes = core_->logs().row_bytes(),
+          .queue_databases = {queues.begin(), queues.end()},
+          .is_promoted = core_->regions().is_promoted()};
+}
 
 void Node::TakeEffects(Effects* effects) {
   core_->EndTurn();
@@ -270,8 +312,8 @@ std::string_view Node::WhyUnhealthy() const {
 
 const Effects& Node::effects() const { return core_->effects; }
 
-bool Node::Ready(std::string_view* reason) const { return core_->Ready(reason); }
-void Node::Exclude(std::string_view reason) { core_->exclusion = reason; }
+bool Node::Ready(std::string_view* reason) const { return core_->readiness().Ready(reason); }
+void Node::Exclude(std::string_view reason) { core_->readiness().Exclude(reason); }
 lattice::History Node::history() const { return core_->lease.history(); }
 size_t Node::operations_in_flight() const { return core_->operations(); }
 
@@ -287,32 +329,19 @@ size_t Node::HeldRecordBytes() const {
   return bytes;
 }
 
-size_t Node::log_row_bytes() const { return core_->logs().row_bytes(); }
 Duration Node::SweepAge(WallTime now) const { return core_->logs().SweepAge(now); }
-size_t Node::score_order_bytes() const {
-  return core_->commands().executor().chunks().order_bytes();
-}
 
 std::array<TableSize, Node::kTables> Node::Tables() const { return core_->Tables(); }
-size_t Node::background_in_flight() const { return core_->background.in_flight(); }
 std::optional<MonotonicTime> Node::equal_since() const {
   return core_->background.anti_entropy().EqualSince();
 }
-bool Node::compares() const { return core_->background.anti_entropy().enabled(); }
-size_t Node::trees_known() const { return core_->background.trees().known(); }
-size_t Node::trees_wanted() const { return core_->background.trees().wanted(); }
-size_t Node::trees_missing() const { return core_->background.trees().missing(); }
-TreeProgress Node::tree_progress() const { return core_->background.trees().progress(); }
 std::optional<uint64_t> Node::BytesOfPartition(uint32_t partition) const {
   return core_->background.scrubber().BytesOf(partition);
 }
-std::optional<uint32_t> Node::scrubbing() const { return core_->background.scrubber().reading(); }
 unsigned Node::background_percent() const {
   return static_cast<unsigned>(core_->budget.share() * 100 / BackgroundBudget::kWhole);
 }
-uint64_t Node::background_bytes_per_second() const { return core_->budget.bytes_per_second(); }
 NodeFilling Node::Filling() const { return core_->background.anti_entropy().Filling(core_->peers); }
-size_t Node::partitions_to_hand_over() const { return core_->background.handover().left(); }
 std::vector<SyncState> Node::SyncStates() const {
   return core_->background.anti_entropy().States();
 }
@@ -320,27 +349,11 @@ size_t Node::StartSync(Now now, std::optional<uint32_t> partition) {
   return core_->background.StartSync(now.monotonic, partition);
 }
 size_t Node::StopSyncs(Now now) { return core_->background.StopSyncs(now.monotonic); }
-size_t Node::syncs_asked() const { return core_->background.anti_entropy().asked(); }
-size_t Node::syncs_left() const { return core_->background.anti_entropy().asked_left(); }
 const HintBook& Node::hint_book() const { return core_->hints; }
 uint64_t Node::life() const { return core_->lease.lease().boot; }
 const ring::Layout& Node::layout() const { return core_->topology.layout(); }
-size_t Node::fills() const { return core_->background.anti_entropy().fills(); }
-size_t Node::filled() const { return core_->background.anti_entropy().filled(); }
-size_t Node::damaged_partitions() const { return core_->background.mender().partitions(); }
-bool Node::has_outdated_disk() const { return core_->background.mender().catches_up(); }
-size_t Node::damaged_ranges() const { return core_->background.mender().ranges(); }
 bool Node::handed_over() const { return core_->background.handover().done(); }
-std::vector<std::string> Node::QueueDatabases() const {
-  const auto& databases = core_->commands().blocking().queue_databases();
-  return {databases.begin(), databases.end()};
-}
 
-std::vector<NodeId> Node::HintOwners() const {
-  std::vector<NodeId> owners;
-  for (const auto& [owner, notes] : core_->hints.notes()) owners.push_back(owner);
-  return owners;
-}
 NodeId Node::id() const { return core_->id(); }
 ActorId Node::actor() const { return core_->lease.actor(); }
 
@@ -382,7 +395,6 @@ uint64_t Node::parcel_records() const {
 }
 void Node::HoldParcels(bool holds) { core_->regions().HoldParcels(holds); }
 bool Node::Promote() { return core_->regions().Promote(); }
-bool Node::is_promoted() const { return core_->regions().is_promoted(); }
 bool Node::RunsHomeOf(Now now, std::string_view bucket) {
   OpContext context = core_->Context(now);
   return core_->regions().RunsHomeOf(context, bucket);

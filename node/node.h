@@ -24,8 +24,6 @@
 #include "base/random.h"
 #include "base/table_size.h"
 #include "base/time.h"
-#include "model/types/chunks/chunks.h"
-#include "node/background/background_budget.h"
 #include "node/cluster/view.h"
 #include "node/effects.h"
 #include "node/features/commands/programs/program.h"
@@ -34,6 +32,8 @@
 #include "node/health/link_state.h"
 #include "node/health/store_state.h"
 #include "node/hinted_handoff/hint_book.h"
+#include "node/node_options.h"
+#include "node/node_report.h"
 #include "node/routing/bucket.h"
 #include "node/routing/staleness.h"
 #include "ring/layout.h"
@@ -45,144 +45,8 @@
 
 namespace eddy::node {
 
-struct NodeOptions {
-  // Of the ring that it goes by while it knows no cluster.
-  unsigned partition_bits = ring::kPartitionBitsDefault;
-  Duration deadline_default = std::chrono::seconds(2);
-  Duration deadline_max = std::chrono::seconds(60);
-  // When a read asks one more replica: after what 19 in 20 take another one, within these.
-  Duration hedge_min = std::chrono::milliseconds(5);
-  Duration hedge_max = std::chrono::milliseconds(200);
-  // Who usually takes more than twice as long as another one that could be asked instead, and this
-  // besides, is asked after that one: far enough that noise does not move the load about, and that
-  // zones which are close share it.
-  Duration slack = std::chrono::milliseconds(1);
-  // Among equally good replicas, a read prefers one that other reads have asked in the same turn.
-  bool gathers_reads = true;
-  // How long a request waits for a reachable replica before it uses a fallback node in its place.
-  // That replica may be only slow, and then quorums with the fallback node need not overlap.
-  Duration stand_in_after = std::chrono::milliseconds(1400);
-  // How long a starting node waits for its peers to confirm its lease before it goes on without
-  // them.
-  Duration lease_wait = std::chrono::seconds(1);
-  // How long a blocked client waits for its leader to confirm that it has left.
-  Duration leave_wait = std::chrono::milliseconds(250);
-  size_t operations_max = 64 * 1024;       // in flight; beyond: kBusy
-  size_t recent_requests_max = 64 * 1024;  // remembered for retries
-  size_t value_bytes_max = 16 * 1024 * 1024;
-  types::ChunkLimits chunks;       // of collections
-  uint32_t range_rows_max = 1024;  // that a replica lists of a table at once
-  // Of what running scripts write beyond the size of their keys
-  // (node/features/commands/programs/growth_gate.h), and as much again of their large replies
-  // (node/features/commands/programs/reply_gate.h).
-  size_t script_growth_bytes_max = size_t{4} << 20;
-  // Of the records of all keys of one transaction or script, which are in memory together.
-  size_t program_record_bytes_max = size_t{128} << 20;
-  // Of the records of answered writes that still wait for a slow replica, besides the largest.
-  // Beyond, that replica gets hints.
-  size_t lingering_bytes_max = size_t{32} << 20;
-  // Of a record with so many bytes an edit sends only what has changed
-  // (storage/records/record_patch.h).
-  size_t patch_bytes_min = 384;
-  // A longer reply does not go into the row of a replicated log
-  // (node/features/log/messages/reply_records.h).
-  size_t row_reply_bytes_max = size_t{16} << 10;
-  // Of the old replies and messages in that row. More go into pages
-  // (node/features/log/messages/log_pages.h), and so many pages are rewritten as one.
-  size_t row_kept_bytes_max = size_t{4} << 10;
-  size_t log_pages_max = 256;
-  // So many reads for edits in a turn go each by itself, and the others together
-  // (node/features/commands/digest_read.h). Where turns have more than that, only in some of them.
-  size_t lone_reads = 1;
-  storage::Durability durability = storage::Durability::kSync;
-  BackgroundBudget::Options background;
-  // How often each pair of owners compares each partition; zero: never.
-  Duration anti_entropy_period = std::chrono::seconds(60);
-  // How long a deleted or expired key is seen to be dead before it is forgotten, when all members
-  // can be reached (node/tombstones/reaper.h); zero: never.
-  Duration reap_after = std::chrono::hours(1);
-  // Of each of the census's schedules of garbage (storage/census/token_schedule.h).
-  size_t garbage_entries_max = 32 * 1024;
-  // Keys of caches whose last use is remembered (node/features/caches/key_uses.h).
-  size_t key_uses_max = 128 * 1024;
-  // Of the census's lists of the keys of caches (storage/census/live_keys.h).
-  size_t cache_lists_bytes_max = size_t{16} << 20;
-  // The part of a size limit that all nodes together may write between two counts of the bucket
-  // (node/features/caches/write_credit.h).
-  uint64_t cache_credit_percent = 5;
-  // How often all that is stored is read, and so checked; zero: only after a start.
-  Duration scrub_period = std::chrono::days(7);
-  // How old a hash tree becomes before it is built anew; zero: any age.
-  Duration tree_age_max = std::chrono::days(7);
-  // Of the notes that wait for one region. Beyond, they are dropped
-  // (node/features/regions/outbox.h).
-  uint64_t outbox_bytes_max = uint64_t{1} << 30;
-  // Of the records that are on their way to one region (node/features/regions/parcel_sender.h).
-  size_t parcel_bytes_max = size_t{16} << 20;
-};
-
-// A partition that this node shares with other owners.
-struct SyncState {
-  uint32_t partition = 0;
-  // Of the owner and number of replicas that was found equal least lately; nullopt: one never was.
-  std::optional<MonotonicTime> equal_at;
-  // Of those with whom it is for this node to begin; MonotonicTime::max() if there are none.
-  std::optional<MonotonicTime> begun_equal_at;
-  bool under_way = false;
-};
-
-// What this node copies from one that held it before, because the newest layout gives it to this
-// one. A partition is compared with each of those that held it, and for each number of replicas
-// that buckets have.
-struct FillSource {
-  NodeId from;
-  size_t comparisons = 0;
-  size_t copied = 0;   // of them, after which all was here that the other one had
-  size_t checked = 0;  // likewise, when nobody could write past this node any more
-  uint64_t records = 0;
-  uint64_t bytes = 0;
-};
-struct NodeFilling {
-  std::optional<MonotonicTime> since;  // nullopt: nothing is to be filled
-  std::vector<FillSource> sources;
-  size_t partitions = 0;
-  size_t copied = 0;              // of them, that one of the former owners has given whole
-  size_t checked = 0;             // that all have, when nobody could write past this node any more
-  std::vector<uint32_t> missing;  // the partitions that are not copied
-};
-
-// The builds of the Merkle trees that this node lacks.
-struct TreeProgress {
-  size_t failing = 0;                          // partitions whose builds fail again and again
-  std::optional<MonotonicTime> began_at = {};  // of the build that runs; nullopt: none does
-  uint64_t token = 0;                          // that it has reached
-};
-
-// How long another member's answers usually take this node of late, or its own store; nothing where
-// clients have had no need of it lately.
-struct AnswerTimes {
-  std::optional<Duration> read;
-  std::optional<Duration> write;  // until it is durable there; of its own store, until it is taken
-  // Others are asked before it, since one of these takes so much longer than theirs.
-  bool slow = false;
-};
-
-// Of a pause of transactions (node/features/commands/transactions/transaction_pause.h).
-struct PauseState {
-  bool paused = false;
-  uint64_t running = 0;  // transactions and scripts that this node runs or finishes
-  // Changes whenever it begins one of them, and with a restart. A reader that meets a lock makes it
-  // finish a transaction even during a pause.
-  uint64_t activity = 0;
-};
-
 class Node {
  public:
-  // While something is under way, so that deadlines and hedges are met; and else, when there is
-  // only gossip to keep up and background work to begin.
-  static constexpr Duration kTickPeriod = std::chrono::milliseconds(5);
-  static constexpr Duration kIdleTickPeriod = std::chrono::milliseconds(50);
-
   // `self`: this process as a member of a cluster, its id that of `identity`.
   Node(NodeOptions options, BucketTable buckets, ring::Member self, cluster::View view,
        storage::Identity identity, Random random);
@@ -239,7 +103,7 @@ class Node {
   // The peer's process runs, although its event loop has been busy for long.
   void PeerBusy(Now now, NodeId peer);
   // A script has kept this node or a peer busy until now
-  // (node/features/commands/programs/script_time.h). Unlike all other functions, this one may be
+  // (node/routing/script_time.h). Unlike all other functions, this one may be
   // called from within the program runner.
   void NoteScriptTime(Now now, MonotonicTime since);
   // Whether the store refuses what needs room (storage/store.h): clients' puts then go to another
@@ -307,12 +171,8 @@ class Node {
   bool IsOverdue(NodeId member) const;
   // Call it for each member of this region, at least once a second.
   LinkVerdict JudgeLink(MonotonicTime now, const LinkUse& use);
-  struct HealthFigures {
-    bool is_slow = false;  // unlike the penalty, this ends soon after its cause
-    uint64_t link_stalls = 0;
-    size_t leaderless_databases = 0;
-  };
   HealthFigures health_figures() const;
+  NodeReport Describe() const;
 
   // Moves the effects out; `*effects` is cleared first, and its capacity reused.
   void TakeEffects(Effects* effects);
@@ -331,32 +191,18 @@ class Node {
   bool runs_commands() const;
   // Of the records that those hold. Visits each that is running.
   size_t HeldRecordBytes() const;
-  size_t score_order_bytes() const;  // of the sorted sets that it leads
-  size_t log_row_bytes() const;      // the largest among the replicated logs that it leads
-  // For how long a flush or another range delete in those has waited for the end of its sweep.
+  // For how long a flush or another range delete in a log that it leads has waited for its sweep.
   Duration SweepAge(WallTime now) const;
-  size_t background_in_flight() const;
   // Each is within its bound after every call, or the node is wrong.
   static constexpr size_t kTables = 10;
   std::array<TableSize, kTables> Tables() const;
   // The oldest moment at which one of the other owners of one of this node's partitions was last
   // found to hold the same as this node; nullopt: one never was, or nobody compares.
   std::optional<MonotonicTime> equal_since() const;
-  // Whether it keeps hash trees and compares them; of how many partitions it knows them by now.
-  bool compares() const;
-  size_t trees_known() const;
-  // Of how many partitions it wants them, and of how many of those it does not know them yet.
-  size_t trees_wanted() const;
-  size_t trees_missing() const;
-  TreeProgress tree_progress() const;
   // Of the partition's keys and records here; nullopt: not counted yet.
   std::optional<uint64_t> BytesOfPartition(uint32_t partition) const;
-  // The partition that the pass over all records (node/background/scrubber.h) has come to; nullopt:
-  // there is none now.
-  std::optional<uint32_t> scrubbing() const;
   // What background work may use now of its rate, in percent: less than 100 while clients feel it.
   unsigned background_percent() const;
-  uint64_t background_bytes_per_second() const;  // 0: without a limit
   // One for each partition, ascending.
   std::vector<SyncState> SyncStates() const;
   // Compares the partition, or all, as soon as may be, with those other owners with whom it is for
@@ -365,35 +211,15 @@ class Node {
   // What StartSync began goes back to its usual turn, but for what is under way at this moment: how
   // many comparisons that were left.
   size_t StopSyncs(Now now);
-  // Of the comparisons that StartSync began since there were none: how many, and how many of them
-  // have not ended equal yet.
-  size_t syncs_asked() const;
-  size_t syncs_left() const;
   // For whom there may be hints here, numbered anew in each life of the node.
   const HintBook& hint_book() const;
   // A random number of this start.
   uint64_t life() const;
   // The layout that reads go by; this node alone, before it knows a cluster.
   const ring::Layout& layout() const;
-  // How many comparisons with former owners this node has to make before it holds what the newest
-  // layout gives it, and how many of them are made.
-  size_t fills() const;
-  size_t filled() const;
-  // Of how many partitions, and ranges of tokens in them (storage/damage.h), this replica has lost
-  // something that it is being brought back from the others.
-  size_t damaged_partitions() const;
-  size_t damaged_ranges() const;
-  // They are damaged because the node has started from an old copy of its data directory.
-  bool has_outdated_disk() const;
   NodeFilling Filling() const;
-  // Partitions still to be looked through for what others should hold; and whether nothing is held
-  // here any more that they should.
-  size_t partitions_to_hand_over() const;
+  // Whether nothing is held here any more that others should hold.
   bool handed_over() const;
-  // For whom there may be hints here (node/hinted_handoff/hint_book.h), in the order of their ids.
-  std::vector<NodeId> HintOwners() const;
-  // The colocated databases in which a client of this node has run a blocking command.
-  std::vector<std::string> QueueDatabases() const;
   NodeId id() const;
   ActorId actor() const;
   bool Reachable(NodeId peer) const;
@@ -409,7 +235,6 @@ class Node {
   bool LacksVote(std::string_view bucket) const;
   // Lets it serve such buckets until its side has the vote again. False: it has the vote now.
   bool Promote();
-  bool is_promoted() const;
   // Whether it would coordinate a command of this bucket with a home at this moment.
   bool RunsHomeOf(Now now, std::string_view bucket);
   // Whether its store may still have rows about keys that it had given away by that mark: records,

@@ -4,7 +4,6 @@
 
 #include "node/features/leaders/write_router.h"
 #include "node/inbox.h"
-#include "node/node.h"
 #include "node/quorum/recent_requests.h"
 #include "node/routing/forward_op.h"
 

@@ -17,14 +17,14 @@
 #include "node/background/background_budget.h"
 #include "node/counters.h"
 #include "node/effects.h"
-#include "node/features/commands/programs/script_time.h"
 #include "node/health/peers.h"
 #include "node/hinted_handoff/hint_book.h"
-#include "node/node.h"
+#include "node/node_options.h"
 #include "node/origin.h"
 #include "node/quorum/hedge_budget.h"
 #include "node/routing/bucket.h"
 #include "node/routing/placement.h"
+#include "node/routing/script_time.h"
 #include "node/routing/staleness.h"
 
 namespace eddy::node {

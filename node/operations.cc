@@ -5,6 +5,17 @@
 
 namespace eddy::node {
 
+uint64_t Operations::AddLeaseRow(const storage::Lease& lease) {
+  const uint64_t id = NextId();
+  Make<LeaseRow>(LeaseRow{lease});
+  return id;
+}
+
+void Operations::ServeLease(OpContext& context, PeerIndex from,
+                            const wire::LeaseAnnouncement& announced, uint64_t round_floor) {
+  Make<ServedLease>(context, NextId(), from, announced, round_floor);
+}
+
 void Operations::OnStore(OpContext& context, Operation* operation, storage::StoreResult&& result) {
   const uint64_t id = result.id;
   std::visit(

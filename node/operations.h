@@ -21,6 +21,7 @@
 #include "node/operation_table.h"
 #include "node/quorum/get_op.h"
 #include "node/quorum/put_op.h"
+#include "node/quorum/quorum_services.h"
 #include "node/quorum/recent_requests.h"
 #include "node/quorum/served_op.h"
 #include "node/routing/forward_op.h"
@@ -37,7 +38,7 @@ inline Error TooManyOperations() {
   return {Code::kBusy, "too many operations are in flight on this node; slow down"};
 }
 
-class Operations {
+class Operations final : public QuorumOperations {
  public:
   using Operation = std::variant<GetOp, PutOp, ElectOp, RangePage, ForwardOp, DigestRead,
                                  ServedRead, ServedDigests, ServedWrite, ServedLease, LeaseRow,
@@ -52,7 +53,7 @@ class Operations {
         on_write_(std::move(on_write)) {}
 
   const OperationTable<Operation>& table() const { return table_; }
-  bool full() const { return table_.full(); }
+  bool full() const override { return table_.full(); }
   size_t size() const { return table_.size(); }
   uint64_t NextId() const { return table_.NextId(); }
   RecentRequests& recent() { return recent_; }
@@ -63,11 +64,15 @@ class Operations {
   Op& Make(Args&&... args) {
     return table_.Emplace<Op>(std::forward<Args>(args)...);
   }
-  // Makes a write under `coordination.op`, which must be NextId, and begins it.
-  void BeginWrite(OpContext& context, Coordination&& coordination, PutOp::Payload&& payload) {
+  void BeginWrite(OpContext& context, Coordination&& coordination,
+                  PutOp::Payload&& payload) override {
     auto& made = Make<PutOp>(std::move(coordination));
     Settle(made.id(), made, made.Begin(context, std::move(payload)));
   }
+  PutOp* FindWrite(uint64_t id) override { return Find<PutOp>(id); }
+  uint64_t AddLeaseRow(const storage::Lease& lease) override;
+  void ServeLease(OpContext& context, PeerIndex from, const wire::LeaseAnnouncement& announced,
+                  uint64_t round_floor) override;
   // Null: it has ended.
   Operation* Find(uint64_t id) { return table_.Find(id); }
   // Likewise, or it is of another kind.

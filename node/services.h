@@ -10,27 +10,13 @@
 #include "node/operations.h"
 #include "node/quorum/actor_lease.h"
 #include "node/routing/bucket.h"
+#include "node/routing/router.h"
 #include "node/routing/topology.h"
 #include "node/tombstones/fences.h"
 
 namespace eddy::node {
 
 class DatabaseLogs;
-
-class Router {
- public:
-  // Serves a request of this node's own like one from a client, here or on another node.
-  virtual void Coordinate(Now now, const Origin& origin, wire::ClientRequest&& request) = 0;
-  // Lists keys from the replicas' records as they are.
-  virtual void List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) = 0;
-  // The replica that runs the commands of a key. Nullopt: no replica is reachable.
-  virtual std::optional<PeerIndex> LeaderOf(const Placement& placement) const = 0;
-  // Where a request of this node's own clients goes at this moment.
-  virtual Result<Topology::Placed> PlaceNow(const wire::ClientRequest& request) const = 0;
-
- protected:
-  ~Router() = default;
-};
 
 struct Services {
   Router& router;

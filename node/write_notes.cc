@@ -67,4 +67,28 @@ void WriteNotes::CloseJournal(OpContext& context, Write write, Ending ending) {
   journal.Close(*std::exchange(journal_page_, std::nullopt));
 }
 
+void WriteNotes::NoteReplicated(OpContext& context, const wire::WriteRequest& request) {
+  if (request.outbox) context.outbox.NoteReplicated(context, request);
+}
+
+void WriteNotes::SettleReceipt(OpContext& context, uint64_t receipt, bool is_stored) {
+  context.receipts.Settle(receipt, is_stored);
+}
+
+uint64_t WriteNotes::RevokedLifeOf(const OpContext& context, PeerIndex peer) {
+  return context.receipts.RevokedLife(context.peers.IdOf(peer));
+}
+
+wire::OutboxMark WriteNotes::MarkForHint(const OpContext& context) {
+  return context.outbox.MarkForHint();
+}
+
+void WriteNotes::NoteAdoptedHint(OpContext& context, const std::string& key) {
+  context.outbox.Note(context, {.key = key});
+}
+
+void WriteNotes::NoteHintDelivered(OpContext& context, PeerIndex to) {
+  context.outbox.NoteHintDelivered(to);
+}
+
 }  // namespace eddy::node

@@ -1,6 +1,7 @@
 // What a write leaves behind besides its records, so that others can finish or undo it: a page in
 // the journal and receipts for a failover (node/features/leaders/), and a note in the outbox for
-// other regions (node/features/regions/outbox.h). One for each PutOp.
+// other regions (node/features/regions/outbox.h). One for each PutOp. Through it, quorum
+// operations and hinted handoff reach those features without including them.
 #pragma once
 
 #include <cstddef>
@@ -10,8 +11,8 @@
 #include <string_view>
 #include <utility>
 
-#include "node/features/commands/batch_write.h"
 #include "node/operation.h"
+#include "node/quorum/batch_write.h"
 
 namespace eddy::node {
 
@@ -48,6 +49,23 @@ class WriteNotes {
   // This node's store has failed after the write went to the other replicas.
   void StoreFailed(OpContext& context) const;
   void CloseJournal(OpContext& context, Write write, Ending ending);
+
+  // --- At a replica
+
+  // A write has arrived from its coordinator.
+  static void NoteReplicated(OpContext& context, const wire::WriteRequest& request);
+  // The store has ended the write that brought this receipt.
+  static void SettleReceipt(OpContext& context, uint64_t receipt, bool is_stored);
+  // The life of the peer whose commands were taken back, for wire::LeaseAnswer.
+  static uint64_t RevokedLifeOf(const OpContext& context, PeerIndex peer);
+
+  // --- At a node that delivers a hint
+
+  // For the request that carries the hint. Empty: no other region waits for it.
+  static wire::OutboxMark MarkForHint(const OpContext& context);
+  // This node has become a replica of the key, and moves the hint into its own records.
+  static void NoteAdoptedHint(OpContext& context, const std::string& key);
+  static void NoteHintDelivered(OpContext& context, PeerIndex to);
 
  private:
   // Whether the write is the result of a command that its client's node may send again.

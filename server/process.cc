@@ -378,11 +378,11 @@ void Process::RunTurn() {
   clock_.NextTurn();
   shard_->EndTurn();
 
-  static_assert(2 * node::Node::kIdleTickPeriod <= InputAge::kStallMin);
+  static_assert(2 * node::kIdleTickPeriod <= InputAge::kStallMin);
   const bool idle = shutdown_.serving() && shard_->IsIdle() && faults_ == nullptr &&
                     !admin_->wants_tick() &&
-                    !tables_->service().context().HasPauseWithin(node::Node::kIdleTickPeriod);
-  loop_.Schedule(idle ? shard_->node().TickPeriod() : node::Node::kTickPeriod,
+                    !tables_->service().context().HasPauseWithin(node::kIdleTickPeriod);
+  loop_.Schedule(idle ? shard_->node().TickPeriod() : node::kTickPeriod,
                  listeners_->has_woken() || shard_->HasMore());
 }
 

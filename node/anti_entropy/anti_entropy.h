@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "node/anti_entropy/sync_exchange.h"
+#include "node/node_report.h"
 #include "node/operation.h"
 #include "node/routing/topology.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "node/features/listing/key_page_size.h"
+#include "node/anti_entropy/key_page_size.h"
 #include "storage/records/key.h"
 #include "storage/trees/hash_tree.h"
 

@@ -11,6 +11,7 @@
 
 #include "node/anti_entropy/anti_entropy.h"
 #include "node/background/partition_scan.h"
+#include "node/node_report.h"
 
 namespace eddy::node {
 

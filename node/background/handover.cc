@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/background/partition_page.h"
-#include "node/features/regions/outbox.h"
+#include "node/write_notes.h"
 #include "ring/partition.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
@@ -21,7 +21,7 @@ HandoverRow::HandoverRow(Setting setting, const Topology& topology)
       bytes_(setting_.key.size() + setting_.record.size()) {}
 
 wire::OutboxMark HandoverRow::MarkForOwners(const OpContext& context) const {
-  return setting_.hint_owner ? context.outbox.MarkForHint() : wire::OutboxMark();
+  return setting_.hint_owner ? WriteNotes::MarkForHint(context) : wire::OutboxMark();
 }
 
 Progress HandoverRow::Begin(OpContext& context) {
@@ -30,7 +30,7 @@ Progress HandoverRow::Begin(OpContext& context) {
   for (size_t place = 0; place < setting_.owners.size(); ++place) {
     const PeerIndex owner = setting_.owners[place];
     if (owner == kSelf) {
-      if (MarkForOwners(context)) context.outbox.Note(context, {.key = setting_.key});
+      if (MarkForOwners(context)) WriteNotes::NoteAdoptedHint(context, setting_.key);
       context.effects.verbs.push_back(
           storage::StoreVerb{.id = id(),
                              .key = setting_.key,
@@ -85,7 +85,7 @@ Progress HandoverRow::OnWriteReply(OpContext& context, PeerIndex from,
 
 Progress HandoverRow::Held(OpContext& context, size_t owner) {
   holding_ |= PlaceBit(owner);
-  if (setting_.hint_owner) context.outbox.NoteHintDelivered(setting_.owners[owner]);
+  if (setting_.hint_owner) WriteNotes::NoteHintDelivered(context, setting_.owners[owner]);
   const bool all = static_cast<size_t>(std::popcount(holding_)) == setting_.owners.size();
   return removing_ || !all ? Progress::kUnderWay : Remove(context);
 }

@@ -6,7 +6,7 @@
 
 #include "base/hash.h"
 #include "node/background/handover.h"
-#include "node/features/regions/outbox.h"
+#include "node/write_notes.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -29,7 +29,7 @@ class HintDelivery::ToOwner final : public Errand {
                                     .durability = static_cast<uint8_t>(storage::Durability::kSync),
                                     .budget = kRowMax,
                                     .background = true,
-                                    .outbox = context.outbox.MarkForHint()});
+                                    .outbox = WriteNotes::MarkForHint(context)});
   }
 
   Progress OnWriteReply(OpContext& context, PeerIndex from,
@@ -38,7 +38,7 @@ class HintDelivery::ToOwner final : public Errand {
     context.peers.Answered(to_);
     if (reply.error) return Progress::kFailed;
     removing_ = true;
-    context.outbox.NoteHintDelivered(to_);
+    WriteNotes::NoteHintDelivered(context, to_);
     context.counters.Add(Count::kHintsDelivered);
     // Synced: a hint that came back after a crash would be news of what may be forgotten by then.
     context.effects.verbs.push_back(

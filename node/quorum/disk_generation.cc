@@ -6,7 +6,7 @@
 
 namespace eddy::node {
 
-DiskGeneration::DiskGeneration(const Services& services, NodeId self,
+DiskGeneration::DiskGeneration(const QuorumServices& services, NodeId self,
                                const std::map<ActorId, storage::Lease>& witnessed)
     : node_(services),
       has_restarted_(services.lease.lease().begin > 0),
@@ -59,8 +59,7 @@ void DiskGeneration::Step(OpContext& context) {
   next.end = std::max(held_.end, known_elsewhere_) + 1;
   // The members accept such a generation, so it must not be stored without the marks of damage.
   if (is_unmarked()) next.begin = next.end;
-  const uint64_t op = node_.operations.NextId();
-  node_.operations.Make<LeaseRow>(LeaseRow{next});
+  const uint64_t op = node_.operations.AddLeaseRow(next);
   context.effects.verbs.push_back(
       storage::StoreVerb{.id = op,
                          .key = storage::WitnessRowKey(next.actor),

@@ -11,7 +11,7 @@
 #include <map>
 #include <optional>
 
-#include "node/services.h"
+#include "node/quorum/quorum_services.h"
 #include "storage/identity.h"
 
 namespace eddy::node {
@@ -19,7 +19,7 @@ namespace eddy::node {
 class DiskGeneration {
  public:
   // The node's own generation is stored among the `witnessed` leases.
-  DiskGeneration(const Services& services, NodeId self,
+  DiskGeneration(const QuorumServices& services, NodeId self,
                  const std::map<ActorId, storage::Lease>& witnessed);
 
   // Whether the directory was used before this start, so that it may be outdated.
@@ -50,7 +50,7 @@ class DiskGeneration {
   // Stores the next generation.
   void Step(OpContext& context);
 
-  const Services node_;
+  const QuorumServices node_;
   const bool has_restarted_;
   storage::Lease held_;           // durable
   uint64_t known_elsewhere_ = 0;  // the greatest generation of another run that a member has named

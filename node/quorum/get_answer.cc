@@ -31,15 +31,16 @@ bool GetOp::LooksAtOnce() const {
 }
 
 bool GetOp::AskAgain(OpContext& context) {
-  const std::string_view holder = storage::HolderIn(encoded_);
-  const bool settled = storage::IsSettled(*storage::DecodeVoted(encoded_));
+  const std::string_view holder = storage::HolderIn(repair_.encoded());
+  const bool settled = storage::IsSettled(*storage::DecodeVoted(repair_.encoded()));
   constexpr Duration kPauseMax = std::chrono::milliseconds(50);
   // Most are let go very soon.
   const Duration pause =
       std::min((context.now.monotonic - coordination_.origin.since) / 4, kPauseMax);
-  context.inbox.unsettled.push_back({.key = coordination_.key,
-                                     .promised = storage::DecodeVoted(encoded_)->promised.number,
-                                     .holder = std::string(settled ? holder : std::string_view())});
+  context.inbox.unsettled.push_back(
+      {.key = coordination_.key,
+       .promised = storage::DecodeVoted(repair_.encoded())->promised.number,
+       .holder = std::string(settled ? holder : std::string_view())});
   const bool is_locked = settled && !holder.empty();
   context.parked.Park(
       context,
@@ -59,34 +60,34 @@ void GetOp::AnswerJoin(OpContext& context) {
   if (const auto* const queue = std::get_if<ToEditQueue>(&coordination_.origin.to)) {
     context.inbox.opened.push_back({.op = coordination_.op,
                                     .key = coordination_.key,
-                                    .record = encoded_,
+                                    .record = repair_.encoded(),
                                     .program = queue->run,
                                     .term = queue->term});
     return;
   }
   const std::string_view command = FirstWord(action_.words);
   if (command == kLookCommand) {
-    const std::string_view holder = storage::HolderIn(encoded_);
+    const std::string_view holder = storage::HolderIn(repair_.encoded());
     wire::ClientReply shown;
     types::ReplyWriter writer(&shown.result);
-    holder.empty() ? writer.Bulk(encoded_) : writer.Status(holder);
+    holder.empty() ? writer.Bulk(repair_.encoded()) : writer.Status(holder);
     return Answer(context, coordination_.origin, std::move(shown));
   }
   if (!action_.words.empty() && types::MannerOf(command) != types::Manner::kLooks) {
     return AnswerWith(context, CommandDoesNotOnlyRead());
   }
-  const bool is_large =
-      coordination_.one_order ? storage::HasVotedChunks(encoded_) : storage::HasChunks(encoded_);
-  if (is_large && !ShowsText(*join_, action_, context.now.wall)) {
+  const bool is_large = coordination_.one_order ? storage::HasVotedChunks(repair_.encoded())
+                                                : storage::HasChunks(repair_.encoded());
+  if (is_large && !ShowsText(repair_.join(), action_, context.now.wall)) {
     context.inbox.large.push_back(
-        {.coordination = coordination_, .look = action_, .record = encoded_});
+        {.coordination = coordination_, .look = action_, .record = repair_.encoded()});
     return;
   }
   wire::ClientReply reply;
   reply.needed = coordination_.quorum.r;
   reply.answered = static_cast<uint8_t>(CountOf(State::kAnswered));
   reply.primaries = coordination_.placement.Fewest(HoldingPlaces(), &Placement::WriteSet::r);
-  ShowRecord(context, {coordination_, action_, encoded_, *join_}, &reply);
+  ShowRecord(context, {coordination_, action_, repair_.encoded(), repair_.join()}, &reply);
   if (IsOversizedRead(coordination_.origin, reply.result.size())) {
     return HandBackRead(context, coordination_, action_, reply.result.size());
   }

@@ -3,30 +3,22 @@
 #include <algorithm>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include <fmt/core.h>
 
-#include "node/quorum/overwrite.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
-namespace {
-
-Timestamp NewestIn(const lattice::Record& record) {
-  Timestamp newest;
-  for (const lattice::Sibling& sibling : record.siblings()) {
-    newest = std::max(newest, sibling.timestamp);
-  }
-  return newest;
-}
-
-}  // namespace
-
 GetOp::GetOp(Coordination&& coordination, wire::GetAction&& action)
-    : coordination_(std::move(coordination)), action_(std::move(action)) {
+    : coordination_(std::move(coordination)),
+      action_(std::move(action)),
+      repair_(ListCandidates()) {}
+
+size_t GetOp::ListCandidates() {
   const Placement& placement = coordination_.placement;
   for (size_t place = 0; place < placement.readers; ++place) {
     candidates_.push_back(placement.replicas[place]);
@@ -40,7 +32,7 @@ GetOp::GetOp(Coordination&& coordination, wire::GetAction&& action)
       candidates_.push_back(placement.replicas[place]);
     }
   }
-  replicas_ = std::vector<Replica>(candidates_.size());
+  return candidates_.size();
 }
 
 bool GetOp::Begin(OpContext& context) {
@@ -59,10 +51,9 @@ bool GetOp::Begin(OpContext& context) {
 
 bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   const size_t self = PlaceOf(kSelf);
-  Replica& replica = replicas_[self];
   if (result.stage == storage::Stage::kDurable) {
     // Our own share of writing back.
-    if (replica.writing_back) {
+    if (repair_.AwaitsAck(self)) {
       WrittenBack(self, result.record.has_value(), result.record.value_or(""));
     }
     return Progress(context);
@@ -78,9 +69,12 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
     return true;
   }
   met_overload_ |= IsOwner(self) && !result.record && result.record.error().code == Code::kBusy;
+  // Edits run on the bytes, which this node's own store has checked: mostly nobody looks into them.
+  const bool needs_decoding = !coordination_.origin.Is<ToEditQueue>();
   // An error here is never "not found": the others are asked instead.
-  Answered(context, self, result.record && Take(self, std::move(*result.record)));
-  said_ = replica.holds;
+  Answered(context, self,
+           result.record && repair_.Take(self, std::move(*result.record), needs_decoding));
+  said_ = repair_.DigestAt(self);
   return Progress(context);
 }
 
@@ -89,16 +83,9 @@ void GetOp::GiveUpOversized(OpContext& context, size_t bytes) {
 }
 
 bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& reply) {
-  // The answer is made of these, which other requests have pushed out of the processor's cache.
-  __builtin_prefetch(replicas_.data());
-  __builtin_prefetch(encoded_.data());
-  if (join_) {
-    __builtin_prefetch(join_->siblings().data());
-    __builtin_prefetch(join_->context().intervals().data());
-  }
+  repair_.Prefetch();
   const size_t place = PlaceOf(from);
   if (place == candidates_.size()) return false;
-  Replica& replica = replicas_[place];
   if (!Is(place, State::kAsked)) return false;
   if (const size_t most = ReadBytesMax(); most > 0 && reply.record.size() > most) {
     context.peers.Answered(from);
@@ -107,30 +94,29 @@ bool GetOp::OnReadReply(OpContext& context, PeerIndex from, wire::ReadReply&& re
   }
   met_overload_ |= IsOwner(place) && reply.error && reply.error->code == Code::kBusy;
   // Before anything has been read there is nothing that it could be the same as.
-  bool taken = !reply.error && (!reply.same || read_any_);
+  bool taken = !reply.error && (!reply.same || repair_.has_answers());
   if (taken && reply.same) {
-    replica.holds = said_;
+    repair_.TakeSame(place, said_);
   } else if (taken) {
-    taken = Take(place, std::move(reply.record));
+    taken = repair_.Take(place, std::move(reply.record));
   }
   Answered(context, place, taken);
   return Progress(context);
 }
 
 void GetOp::Answered(OpContext& context, size_t place, bool taken) {
-  Replica& replica = replicas_[place];
   const PeerIndex peer = candidates_[place];
   context.peers.Answered(peer);
-  context.heard = {peer, replica.asked_at};
+  context.heard = {peer, asked_at_[place]};
   Become(place, taken ? State::kAnswered : State::kFailed);
   if (!taken) return;
   const MonotonicTime now = context.now.monotonic;
-  context.peers.Took(peer, Work::kRead, now - replica.asked_at, now);
+  context.peers.Took(peer, Work::kRead, now - asked_at_[place], now);
 }
 
 bool GetOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteReply& reply) {
   const size_t place = PlaceOf(from);
-  if (place == candidates_.size() || !replicas_[place].writing_back) return false;
+  if (place == candidates_.size() || !repair_.AwaitsAck(place)) return false;
   WrittenBack(place, !reply.error, reply.held);
   return Progress(context);
 }
@@ -138,9 +124,8 @@ bool GetOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteRe
 bool GetOp::OnPeerDown(OpContext& context, PeerIndex peer) {
   const size_t place = PlaceOf(peer);
   if (place == candidates_.size()) return false;
-  Replica& replica = replicas_[place];
   if (Is(place, State::kAsked)) Become(place, State::kFailed);
-  if (replica.writing_back) WrittenBack(place, false);
+  if (repair_.AwaitsAck(place)) WrittenBack(place, false);
   return Progress(context);
 }
 
@@ -189,23 +174,15 @@ void GetOp::GiveUpWaiting(OpContext& context) {
 }
 
 void GetOp::WrittenBack(size_t place, bool done, std::string held) {
-  Replica& replica = replicas_[place];
-  replica.writing_back = false;
-  replica.holds = replica.sent;
+  repair_.EndRepair(place, done && phase_ != Phase::kAnswered ? std::move(held) : std::string());
   // One that cannot be written to is not asked to hold the join again.
-  if (!done) return Become(place, State::kFailed);
-  if (phase_ == Phase::kAnswered || rejoins_left_ == 0 || !join_ || !HidesOverwrite(*join_, held)) {
-    return;
-  }
-  --rejoins_left_;
-  const bool was_sent_all = replica.sent == digest_;
-  if (Take(place, std::move(held)) && was_sent_all) replica.holds = digest_;
+  if (!done) Become(place, State::kFailed);
 }
 
 PlaceMask GetOp::HoldersOfJoin() const {
   PlaceMask holders = 0;
   for (size_t place = 0; place < heirs_begin_; ++place) {
-    if (Is(place, State::kAnswered) && replicas_[place].holds == digest_) {
+    if (Is(place, State::kAnswered) && repair_.HoldsJoin(place)) {
       holders |= PlaceBit(place);
     }
   }
@@ -274,8 +251,7 @@ GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
   // A key that had to come from the disk keeps to its first replicas, so that fewer caches hold it.
   const MonotonicTime now = context.now.monotonic;
   const size_t self = PlaceOf(kSelf);
-  const bool is_hot =
-      IsOwner(self) && Is(self, State::kAnswered) && replicas_[self].asked_at == now;
+  const bool is_hot = IsOwner(self) && Is(self, State::kAnswered) && asked_at_[self] == now;
   const auto shares_packet = [&](size_t place) {
     return is_hot && context.options.gathers_reads &&
            context.peers.HasReadAt(candidates_[place], now);
@@ -328,8 +304,7 @@ bool GetOp::IsGivenUp(const OpContext& context, size_t place) const {
   const PeerIndex peer = candidates_[place];
   if (peer == kSelf) return false;
   return !context.peers.Reachable(peer) ||
-         context.now.monotonic >=
-             context.FallbackAt(replicas_[place].asked_at, coordination_.deadline);
+         context.now.monotonic >= context.FallbackAt(asked_at_[place], coordination_.deadline);
 }
 
 bool GetOp::SufficeWithFallbacks(const OpContext& context) const {
@@ -364,10 +339,9 @@ bool GetOp::AskEnough(OpContext& context) {
 bool GetOp::Hedge(OpContext& context, size_t place) {
   // Who has said nothing at all for so long is not busy but gone: that is no matter of load.
   const auto gone = [&](size_t other) {
-    const Replica& replica = replicas_[other];
     return Is(other, State::kAsked) &&
-           context.now.monotonic >= replica.asked_at + context.options.hedge_max &&
-           context.peers.TimeOf(candidates_[other], Work::kRead).last_at() < replica.asked_at;
+           context.now.monotonic >= asked_at_[other] + context.options.hedge_max &&
+           context.peers.TimeOf(candidates_[other], Work::kRead).last_at() < asked_at_[other];
   };
   // A replica whose disk hangs still answers other reads from memory, so it never counts as gone.
   // A read that has waited for half of its time therefore does not depend on the budget.
@@ -420,7 +394,7 @@ PlaceMask GetOp::HoldingPlaces() const {
   for (size_t place = 0; place < coordination_.placement.replicas.size(); ++place) {
     const size_t candidate = CandidateOf(place);
     if (candidate >= candidates_.size()) break;
-    if (Is(candidate, State::kAnswered) && replicas_[candidate].holds == digest_) {
+    if (Is(candidate, State::kAnswered) && repair_.HoldsJoin(candidate)) {
       places |= PlaceBit(place);
     }
   }
@@ -430,7 +404,7 @@ PlaceMask GetOp::HoldingPlaces() const {
 GetOp::Session GetOp::AskForSession(OpContext& context) {
   const bool looks =
       coordination_.seen && !coordination_.one_order && !coordination_.origin.Is<ToEditQueue>();
-  if (!looks || coordination_.seen->IsIn(*join_)) return Session::kShown;
+  if (!looks || coordination_.seen->IsIn(repair_.join())) return Session::kShown;
   const auto ask = [&](size_t from, size_t until) {
     bool awaits = false;
     for (size_t place = from; place < until; ++place) {
@@ -471,7 +445,7 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
       const size_t candidate = CandidateOf(i);
       if (candidate >= candidates_.size()) continue;
       const bool answered = Is(candidate, State::kAnswered);
-      if (Is(candidate, State::kAsked) || answered || replicas_[candidate].writing_back) {
+      if (Is(candidate, State::kAsked) || answered || repair_.AwaitsAck(candidate)) {
         sure |= PlaceBit(i);
         hold = false;
       } else if (MayBeAsked(context, candidate)) {
@@ -500,7 +474,7 @@ PeerIndex GetOp::OwnerBehind() const {
 
 void GetOp::Ask(OpContext& context, size_t place) {
   Become(place, State::kAsked);
-  replicas_[place].asked_at = context.now.monotonic;
+  asked_at_[place] = context.now.monotonic;
   WaitFromNow(context);
   if (candidates_[place] == kSelf) {
     context.effects.verbs.push_back(storage::StoreVerb{
@@ -532,80 +506,27 @@ Duration GetOp::HedgeAfter(const OpContext& context) const {
   return std::max(after, context.options.hedge_min);
 }
 
-bool GetOp::Take(size_t place, std::string&& record) {
-  const Digest digest = storage::RecordDigest(record);
-  replicas_[place].holds = digest;
-  if (read_any_ && digest == digest_) return true;
-  // Edits run on the bytes, which this node's own store has checked: mostly nobody looks into them.
-  const bool only_bytes = coordination_.origin.Is<ToEditQueue>() && candidates_[place] == kSelf;
-  std::optional<lattice::Record> theirs;
-  if (read_any_ || !only_bytes) {
-    auto decoded = storage::DecodeRecord(record);
-    if (!decoded) return false;
-    theirs = *std::move(decoded);
-  }
-  if (!read_any_) {
-    read_any_ = true;
-    join_ = std::move(theirs);
-    encoded_ = std::move(record);
-    digest_ = first_ = digest;
-    return true;
-  }
-  if (!join_) join_ = storage::DecodeRecord(encoded_).value_or(lattice::Record());
-  if (digest_ == first_) first_newest_ = NewestIn(*join_);
-  if (storage::IsVoted(record) || storage::IsVoted(encoded_)) {
-    auto later = storage::JoinVoted(encoded_, record);
-    if (!later) return false;
-    encoded_ = *std::move(later);
-    join_ = storage::DecodeRecord(encoded_).value_or(lattice::Record());
-  } else {
-    join_->Join(*theirs);
-    encoded_ = storage::EncodeRecord(*join_);
-  }
-  digest_ = storage::RecordDigest(encoded_);
-  return true;
-}
-
 void GetOp::RepairAllBehind(OpContext& context, bool wait) {
   for (size_t place = 0; place < candidates_.size(); ++place) {
-    const Replica& replica = replicas_[place];
-    const bool behind =
-        Is(place, State::kAnswered) && !replica.writing_back && replica.holds != digest_;
-    if (behind) Repair(context, place, wait);
+    if (Is(place, State::kAnswered) && repair_.NeedsRepair(place)) Repair(context, place, wait);
   }
 }
 
 void GetOp::Repair(OpContext& context, size_t place, bool wait) {
   context.counters.Add(Count::kReadRepairs);
-  Replica& replica = replicas_[place];
-  replica.writing_back = wait;
-  replica.sent = digest_;
-  // Nobody waits for a late repair, so nobody hears if it is lost: the next read finds the
-  // difference again.
-  if (!wait) replica.holds = digest_;
-  const uint64_t op = wait ? coordination_.op : 0;
-  const PeerIndex member = candidates_[place];
-  const bool asks_what_it_held = wait && rejoins_left_ > 0 && !coordination_.one_order &&
-                                 coordination_.conflict == Conflict::kLastWriter && join_ &&
-                                 ShowsOverwrite(*join_);
-  if (member == kSelf) {
-    storage::StoreVerb verb{.id = op,
-                            .key = coordination_.key,
+  wire::WriteRequest write = repair_.BeginRepair(place, coordination_, wait);
+  if (candidates_[place] == kSelf) {
+    storage::StoreVerb verb{.id = write.op,
+                            .key = std::move(write.key),
                             .durability = coordination_.durability,
-                            .action = storage::JoinVerb{encoded_, asks_what_it_held}};
+                            .action = storage::JoinVerb{std::move(write.record), write.overwrites}};
     if (IsStandIn(place)) context.HintHere(OwnerBehind(), &verb);
     context.effects.verbs.push_back(std::move(verb));
     return;
   }
-  const NodeId hint_for = IsStandIn(place) ? context.peers.IdOf(OwnerBehind()) : NodeId{};
-  context.Send(member,
-               wire::WriteRequest{.op = op,
-                                  .key = coordination_.key,
-                                  .record = encoded_,
-                                  .durability = static_cast<uint8_t>(coordination_.durability),
-                                  .budget = context.options.deadline_max,
-                                  .hint_for = hint_for,
-                                  .overwrites = asks_what_it_held});
+  write.budget = context.options.deadline_max;
+  if (IsStandIn(place)) write.hint_for = context.peers.IdOf(OwnerBehind());
+  context.Send(candidates_[place], std::move(write));
 }
 
 bool GetOp::Progress(OpContext& context) {
@@ -652,8 +573,8 @@ bool GetOp::Progress(OpContext& context) {
   if (phase_ == Phase::kWritingBack) {
     // A reply that arrives while the join is written back can still change it.
     if (coordination_.one_order) {
-      const bool settled = storage::IsSettled(*storage::DecodeVoted(encoded_));
-      const bool held = !storage::HolderIn(encoded_).empty();
+      const bool settled = storage::IsSettled(*storage::DecodeVoted(repair_.encoded()));
+      const bool held = !storage::HolderIn(repair_.encoded()).empty();
       if (held && !settled && LooksAtOnce()) {
         // No vote settles it before its holder ends, who may wait for whoever asks here. To name a
         // holder shows nothing, and costs at worst another try.
@@ -684,7 +605,7 @@ bool GetOp::Progress(OpContext& context) {
       return true;
     }
     // Stand-ins know what they keep, and nothing of what they never saw: it may well be there.
-    if (encoded_.empty() && OwnersOf(State::kAnswered) == 0) {
+    if (repair_.encoded().empty() && OwnersOf(State::kAnswered) == 0) {
       AnswerWith(
           context,
           Error{Code::kUnavailable,
@@ -696,8 +617,7 @@ bool GetOp::Progress(OpContext& context) {
     phase_ = Phase::kAnswered;
   }
   RepairAllBehind(context, false);
-  if (CountOf(State::kAsked, candidates_.size()) != 0 ||
-      std::ranges::any_of(replicas_, &Replica::writing_back)) {
+  if (CountOf(State::kAsked, candidates_.size()) != 0 || repair_.AwaitsAnyAck()) {
     return false;
   }
   TellStaleness(context);
@@ -707,14 +627,7 @@ bool GetOp::Progress(OpContext& context) {
 void GetOp::TellStaleness(OpContext& context) const {
   const bool counts = !coordination_.one_order && coordination_.placement.write_sets.size() == 1 &&
                       OwnersOf(State::kAnswered) > 1;
-  if (!counts) return;
-  Staleness::Read read{.stale = digest_ != first_};
-  // A deletion has no time.
-  const Timestamp newest = read.stale ? NewestIn(*join_) : Timestamp();
-  if (newest > first_newest_ && first_newest_ != Timestamp()) {
-    read.behind = newest.wall() - first_newest_.wall();
-  }
-  context.staleness.Compared(coordination_.bucket, read);
+  if (counts) context.staleness.Compared(coordination_.bucket, repair_.StalenessOfFirst());
 }
 
 }  // namespace eddy::node

@@ -1,4 +1,5 @@
-// A read under way at its coordinator (Dynamo, section 4.5), with read repair (section 5).
+// A read under way at its coordinator (Dynamo, section 4.5), with read repair
+// (node/quorum/read_repair.h).
 //
 //   Begin ── read here, and ask r - 1 others, saying what we hold; those first that answer soonest
 //     │      one is late, this node's own store included: hedge to one more; one fails: ask the
@@ -28,21 +29,16 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/hash.h"
 #include "model/record/record.h"
 #include "model/types/elements.h"
 #include "node/operation.h"
+#include "node/quorum/read_repair.h"
+#include "node/routing/internal_commands.h"
 #include "storage/store.h"
 
 namespace eddy::node {
-
-// A look at a key of a linearizable bucket, in words of a GetAction. Answers the encoded record as
-// a string. Where a transaction holds the key, it waits until it does no more; unless the second
-// word is kAtOnce: then it answers who that is, as a status.
-inline constexpr std::string_view kLookCommand = "EDDY.LOOK";
-inline constexpr std::string_view kAtOnce = "NOW";
 
 class GetOp {
  public:
@@ -63,13 +59,8 @@ class GetOp {
   enum class Phase : uint8_t { kReading, kWritingBack, kAnswered };
   enum class State : uint8_t { kIdle, kAsked, kAnswered, kFailed };
 
-  struct Replica {
-    bool writing_back = false;  // was sent a join, and the answer waits for its acknowledgement
-    MonotonicTime asked_at;
-    Digest holds;  // of its record, once it answered
-    Digest sent;   // of the join that it was sent last
-  };
-
+  // Fills `candidates_`, and returns their number.
+  size_t ListCandidates();
   size_t PlaceOf(PeerIndex peer) const {
     return static_cast<size_t>(std::ranges::find(candidates_, peer) - candidates_.begin());
   }
@@ -178,8 +169,6 @@ class GetOp {
   void Ask(OpContext& context, size_t place);
   // An answer of a replica that was asked: how long it took counts where it brought something.
   void Answered(OpContext& context, size_t place, bool taken);
-  // What the replica at `place` holds: joins it. False if it cannot be decoded.
-  bool Take(size_t place, std::string&& record);
   // Sends the join to every replica that answered and is behind; `wait`: the answer waits for them.
   void RepairAllBehind(OpContext& context, bool wait);
   void Repair(OpContext& context, size_t place, bool wait);
@@ -209,33 +198,22 @@ class GetOp {
   // what follows.
   static constexpr size_t kHeirsMax = 8;
   InlineVector<PeerIndex, ring::kWalkMax + kHeirsMax> candidates_;
-  std::vector<Replica> replicas_;                        // of each candidate
+  std::array<MonotonicTime, ring::kWalkMax + kHeirsMax> asked_at_{};  // by place
   std::array<PlaceMask, 4> in_state_ = {~PlaceMask{0}};  // by State; all are idle at first
   PlaceMask late_ = 0;  // of those asked, who are not counted on: they may answer yet
-  size_t heirs_begin_;
+  size_t heirs_begin_ = 0;
   bool asked_owners_again_ = false;  // for a session
   bool without_heirs_ = false;       // they take too long
   MonotonicTime heirs_until_;        // from then on they do
   MonotonicTime waits_since_;
   std::optional<MonotonicTime> hedge_at_;
 
-  // How often the join may still grow by a concurrent SET that a write-back finds. Without a limit,
-  // a read of a key that several nodes set all the time would never end.
-  uint8_t rejoins_left_ = 3;
-
   bool met_overload_ = false;  // a replica has refused the read as overloaded
 
   // What this node read here, and said to the others that it holds.
   Digest said_;
 
-  // The join of all answers so far, encoded, with its digest. `join_` is the same decoded, where
-  // somebody looks into it.
-  bool read_any_ = false;
-  std::optional<lattice::Record> join_;
-  std::string encoded_;
-  Digest digest_;
-  Digest first_;              // of the first answer
-  Timestamp first_newest_{};  // in it, once another one differed
+  ReadRepair repair_;  // last, because the constructor lists the candidates for it
 };
 
 }  // namespace eddy::node

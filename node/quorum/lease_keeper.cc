@@ -5,7 +5,7 @@
 
 namespace eddy::node {
 
-LeaseKeeper::LeaseKeeper(const Services& services, NodeId self,
+LeaseKeeper::LeaseKeeper(const QuorumServices& services, NodeId self,
                          std::map<ActorId, storage::Lease> witnessed)
     : node_(services),
       generation_(services, self, witnessed),
@@ -16,8 +16,7 @@ void LeaseKeeper::Renew(OpContext& context) {
   if (node_.operations.full()) return;
   const auto block = node_.lease.WantsBlock();
   if (!block) return;
-  const uint64_t op = node_.operations.NextId();
-  node_.operations.Make<LeaseRow>(LeaseRow{*block});
+  const uint64_t op = node_.operations.AddLeaseRow(*block);
   context.effects.verbs.push_back(storage::StoreVerb{
       .id = op,
       .key = storage::ActorRowKey(),
@@ -117,8 +116,7 @@ void LeaseKeeper::Receive(OpContext& context, PeerIndex from,
   }
   // Before it is durable: of two twins that announce at once only the first may hear yes.
   witnessed_.insert_or_assign(announced.actor, lease_of_peer);
-  const uint64_t op = node_.operations.NextId();
-  node_.operations.Make<ServedLease>(context, op, from, announced, node_.lease.round_floor());
+  node_.operations.ServeLease(context, from, announced, node_.lease.round_floor());
 }
 
 void LeaseKeeper::Receive(OpContext& context, PeerIndex from, const wire::LeaseAnswer& answer) {

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "node/quorum/disk_generation.h"
-#include "node/services.h"
+#include "node/quorum/quorum_services.h"
 #include "storage/identity.h"
 
 namespace eddy::node {
@@ -19,7 +19,8 @@ class LeaseKeeper {
  public:
   static constexpr size_t kWitnessedMax = 4096;
 
-  LeaseKeeper(const Services& services, NodeId self, std::map<ActorId, storage::Lease> witnessed);
+  LeaseKeeper(const QuorumServices& services, NodeId self,
+              std::map<ActorId, storage::Lease> witnessed);
 
   // Whether the node may serve: the members have granted its lease, or were waited for long enough.
   bool confirmed() const { return confirmed_; }
@@ -57,7 +58,7 @@ class LeaseKeeper {
   // There are other regions, and none of their members has granted the lease.
   bool LacksFarWitness() const;
 
-  const Services node_;
+  const QuorumServices node_;
   DiskGeneration generation_;
   std::map<PeerIndex, Witness> witnesses_;
   uint64_t announcement_;  // names the lease announced last; an answer to another one says nothing

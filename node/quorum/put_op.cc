@@ -6,8 +6,8 @@
 
 #include "base/inline_vector.h"
 #include "base/text/words.h"
-#include "node/features/leaders/write_router.h"
 #include "node/inbox.h"
+#include "node/leader_hooks.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
@@ -22,8 +22,7 @@ constexpr std::string_view kDeleteCommand = "DEL";
 // An avoided node may be healthy, and its penalty does not show whether it is slow too.
 bool IsKnownToBeSlow(const OpContext& context, PeerIndex peer) {
   if (!context.peers.Lags(peer)) return false;
-  const wire::MemberReport* const report = context.router.leadership().ReportOf(peer);
-  return (report != nullptr && report->candidacy.penalty == wire::Penalty::kSlow) ||
+  return leaders::HasPenaltyForSlowness(context, peer) ||
          context.peers.TimeOf(peer, Work::kWrite).usual() >= context.options.hedge_max / 4;
 }
 
@@ -122,10 +121,7 @@ bool PutOp::CanSuffice(const OpContext& context) const {
   PlaceMask stand_ins = own_stands_in_ ? PlaceBit(own_place_) : 0;
   const bool reaches_all = owners == PlaceBit(placement().replicas.size()) - 1;
   if (reaches_all || !coordination_.quorum.sloppy) return Suffices(owners, stand_ins);
-  const auto free = std::ranges::count_if(placement().stand_ins, [&](PeerIndex peer) {
-    return peer != kSelf && context.peers.Reachable(peer);
-  });
-  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, static_cast<size_t>(free));
+  stand_ins |= placement().PlacesOfStandIns(owners | stand_ins, FallbacksLeft(context));
   return Suffices(owners, stand_ins);
 }
 
@@ -166,8 +162,7 @@ void PutOp::StoreHere(OpContext& context, storage::StoreVerb&& verb) {
   verb.durability = coordination_.durability;
   if (own_stands_in_) {
     const PeerIndex owner = placement().replicas[own_place_];
-    stand_ins_.asked |= PlaceBit(own_place_);
-    stand_in_at_[own_place_] = kSelf;
+    fallbacks_.Await(own_place_, kSelf);
     context.HintHere(owner, &verb);
   } else {
     owners_.asked |= PlaceBit(own_place_);
@@ -303,7 +298,7 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
     if (context.peers.Reachable(owner)) {
       owners_.asked |= PlaceBit(place);
       reachable.push_back(owner);
-    } else if ((stand_ins_.asked & PlaceBit(place)) == 0) {
+    } else if ((fallbacks_.asked() & PlaceBit(place)) == 0) {
       away |= PlaceBit(place);
     }
   }
@@ -316,7 +311,7 @@ void PutOp::Replicate(OpContext& context, std::string_view patch) {
   }
   Ask(context, reachable, patched_ != 0 ? patch : record_, coordination_.op);
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
-    if ((away & PlaceBit(place)) != 0) StandIn(context, place, true);
+    if ((away & PlaceBit(place)) != 0) WriteHint(context, place, true);
   }
 }
 
@@ -340,37 +335,19 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
   }
 }
 
-PeerIndex PutOp::NextStandIn(const OpContext& context) {
-  while (coordination_.quorum.sloppy && next_stand_in_ < placement().stand_ins.size()) {
-    const PeerIndex peer = placement().stand_ins[next_stand_in_++];
-    if (peer != kSelf && context.peers.Reachable(peer)) return peer;
-  }
-  return kSelf;
-}
-
-bool PutOp::HasStandIn(const OpContext& context) const {
-  const auto left = std::span(placement().stand_ins).subspan(next_stand_in_);
-  return coordination_.quorum.sloppy && std::ranges::any_of(left, [&](PeerIndex peer) {
-           return peer != kSelf && context.peers.Reachable(peer);
-         });
-}
-
-void PutOp::StandIn(OpContext& context, size_t place, bool count) {
+void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
   // A vote is the owner's own.
-  if ((kept_here_ & PlaceBit(place)) != 0 || coordination_.one_order) return;
+  if (coordination_.one_order) return;
+  const std::optional<PeerIndex> peer = fallbacks_.Choose(place, fallback_nodes(), context.peers);
+  if (!peer) return;
   const PeerIndex owner = placement().replicas[place];
-  const PeerIndex peer = NextStandIn(context);
-  if (peer != kSelf) {
+  if (*peer != kSelf) {
     context.counters.Add(Count::kHintsSent);
-    if (count) {
-      stand_ins_.asked |= PlaceBit(place);
-      stand_in_at_[place] = peer;
-    }
-    Ask(context, std::span(&peer, 1), record_, count ? coordination_.op : 0,
+    if (count) fallbacks_.Await(place, *peer);
+    Ask(context, std::span(&*peer, 1), record_, count ? coordination_.op : 0,
         context.peers.IdOf(owner));
     return;
   }
-  kept_here_ |= PlaceBit(place);
   storage::StoreVerb verb{.id = kNobodyWaits,
                           .key = coordination_.key,
                           .durability = coordination_.durability,
@@ -398,7 +375,7 @@ bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteRe
   if (reply.error && place < placement().replicas.size()) {
     // In a linearizable bucket it means that another node has taken over.
     const bool is_overloaded = reply.error->code == Code::kBusy && !coordination_.one_order;
-    if (is_overloaded && (patient_ || !HasStandIn(context)) && outcome_ == Outcome::kOpen &&
+    if (is_overloaded && (patient_ || FallbacksLeft(context) == 0) && outcome_ == Outcome::kOpen &&
         (!batch_ || batch_->IsOneMessage())) {
       // The pause grows with the time that has passed.
       if (busy_ == 0)
@@ -420,11 +397,8 @@ bool PutOp::PeerSettled(OpContext& context, PeerIndex peer, bool acked) {
   if (place != placement().replicas.size()) {
     return (owners_.asked & PlaceBit(place)) != 0 && OwnerSettled(context, place, acked);
   }
-  for (size_t other = 0; other < placement().replicas.size(); ++other) {
-    if ((stand_ins_.asked & PlaceBit(other)) == 0 || stand_in_at_[other] != peer) continue;
-    return StandInSettled(context, other, acked);
-  }
-  return false;
+  const std::optional<size_t> held = fallbacks_.PlaceOf(peer);
+  return held && StandInSettled(context, *held, acked);
 }
 
 bool PutOp::OwnerSettled(OpContext& context, size_t place, bool acked) {
@@ -432,18 +406,16 @@ bool PutOp::OwnerSettled(OpContext& context, size_t place, bool acked) {
   if (acked) {
     owners_.acked |= PlaceBit(place);
     if (outcome_ == Outcome::kDone) NoteOwner(context.now.monotonic);
-  } else if (placement().replicas[place] != kSelf && (stand_ins_.asked & PlaceBit(place)) == 0) {
-    StandIn(context, place, outcome_ == Outcome::kOpen);
+  } else if (placement().replicas[place] != kSelf && (fallbacks_.asked() & PlaceBit(place)) == 0) {
+    WriteHint(context, place, outcome_ == Outcome::kOpen);
   }
   return Progress(context);
 }
 
 bool PutOp::StandInSettled(OpContext& context, size_t place, bool acked) {
-  stand_ins_.asked &= ~PlaceBit(place);
-  if (acked) {
-    stand_ins_.acked |= PlaceBit(place);
-  } else if (stand_in_at_[place] != kSelf && (owners_.acked & PlaceBit(place)) == 0) {
-    StandIn(context, place, outcome_ == Outcome::kOpen);
+  const PeerIndex node = fallbacks_.Settle(place, acked);
+  if (!acked && node != kSelf && (owners_.acked & PlaceBit(place)) == 0) {
+    WriteHint(context, place, outcome_ == Outcome::kOpen);
   }
   return Progress(context);
 }
@@ -457,10 +429,10 @@ void PutOp::AskBusyAgain(OpContext& context) {
 }
 
 PlaceMask PutOp::CountedStandIns() const {
-  if (refused_ == 0 || !patient_) return stand_ins_.acked;
-  const PlaceMask others = (stand_ins_.acked | stand_ins_.asked) & ~refused_;
+  if (refused_ == 0 || !patient_) return fallbacks_.acked();
+  const PlaceMask others = (fallbacks_.acked() | fallbacks_.asked()) & ~refused_;
   const bool can_wait = Suffices(owners_.acked | owners_.asked, others);
-  return can_wait ? stand_ins_.acked & ~refused_ : stand_ins_.acked;
+  return can_wait ? fallbacks_.acked() & ~refused_ : fallbacks_.acked();
 }
 
 bool PutOp::OnTick(OpContext& context) {
@@ -472,13 +444,13 @@ bool PutOp::OnTick(OpContext& context) {
   patient_ = false;
   // A hint that is kept here brings no quorum nearer, and most of those who are slow answer yet:
   // with large values under way it would double the work that they are slow with.
-  const bool asks = over || HasStandIn(context);
+  const bool asks = over || FallbacksLeft(context) > 0;
   for (size_t place = 0; place < placement().replicas.size(); ++place) {
     const PeerIndex owner = placement().replicas[place];
     if ((owners_.asked & PlaceBit(place)) == 0 || owner == kSelf) continue;
     context.peers.LeftUnanswered(owner);
-    if (asks && ((stand_ins_.asked | stand_ins_.acked) & PlaceBit(place)) == 0) {
-      StandIn(context, place, !over);
+    if (asks && ((fallbacks_.asked() | fallbacks_.acked()) & PlaceBit(place)) == 0) {
+      WriteHint(context, place, !over);
     }
   }
   if (!over) return Progress(context);
@@ -499,7 +471,7 @@ bool PutOp::OnTick(OpContext& context) {
 bool PutOp::Progress(OpContext& context) {
   if (rounds_.raises()) return false;
   // Most calls come before any answer, or while no replica has failed.
-  const bool has_answers = (owners_.acked | stand_ins_.acked) != 0;
+  const bool has_answers = (owners_.acked | fallbacks_.acked()) != 0;
   const bool has_failures =
       (owners_.acked | owners_.asked) != PlaceBit(placement().replicas.size()) - 1;
   if (outcome_ == Outcome::kOpen && has_answers && Suffices(owners_.acked, CountedStandIns())) {
@@ -515,7 +487,7 @@ bool PutOp::Progress(OpContext& context) {
     AnswerAll(context, std::nullopt);
     TellOfLarge(context);
   } else if (outcome_ == Outcome::kOpen && replicated_ && has_failures &&
-             !Suffices(owners_.acked | owners_.asked, stand_ins_.acked | stand_ins_.asked)) {
+             !Suffices(owners_.acked | owners_.asked, fallbacks_.acked() | fallbacks_.asked())) {
     outcome_ = Outcome::kUnknown;
     AnswerAll(context,
               Error{Code::kUnknownOutcome,
@@ -524,7 +496,7 @@ bool PutOp::Progress(OpContext& context) {
                                 answered(), needed(), placement().MachinesNote(), own_failure_,
                                 kReadOrRetry)});
   }
-  if (outcome_ == Outcome::kOpen || (owners_.asked | stand_ins_.asked) != 0) return false;
+  if (outcome_ == Outcome::kOpen || (owners_.asked | fallbacks_.asked()) != 0) return false;
   TellStaleness(context);
   return true;
 }
@@ -555,10 +527,10 @@ bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
   }
   record_ = std::move(round.record);
   own_first_round_open_ =
-      ((own_stands_in_ ? stand_ins_ : owners_).asked & PlaceBit(own_place_)) != 0;
-  owners_ = stand_ins_ = {};
-  kept_here_ = busy_ = refused_ = 0;
-  next_stand_in_ = 0;
+      ((own_stands_in_ ? fallbacks_.asked() : owners_.asked) & PlaceBit(own_place_)) != 0;
+  owners_ = {};
+  fallbacks_ = {};
+  busy_ = refused_ = 0;
   patient_ = true;
   if (round.raised_to) {
     StoreHere(context,

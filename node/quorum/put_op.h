@@ -29,7 +29,6 @@
 // some replica and may stay.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -39,8 +38,9 @@
 #include <utility>
 #include <variant>
 
-#include "node/features/commands/batch_write.h"
+#include "node/hinted_handoff/fallbacks.h"
 #include "node/operation.h"
+#include "node/quorum/batch_write.h"
 #include "node/quorum/overwrite.h"
 #include "node/write_notes.h"
 #include "storage/store.h"
@@ -142,7 +142,7 @@ class PutOp {
 
   const Placement& placement() const { return coordination_.placement; }
   WriteNotes::Write write() const { return {coordination_, batch_.get()}; }
-  PlaceMask Acked() const { return owners_.acked | stand_ins_.acked; }
+  PlaceMask Acked() const { return owners_.acked | fallbacks_.acked(); }
   bool Suffices(PlaceMask owners, PlaceMask stand_ins) const;
   PlaceMask ReachableOwners(const OpContext& context) const;
   // Whether the places that can be reached are enough, if all of them did their part.
@@ -165,10 +165,15 @@ class PutOp {
   void Replicate(OpContext& context, std::string_view patch = {});
   void Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
            uint64_t op, NodeId hint_for = {});
-  // Finds somebody to keep the record for the owner of this place. `count`: and counts it.
-  void StandIn(OpContext& context, size_t place, bool count);
-  PeerIndex NextStandIn(const OpContext& context);
-  bool HasStandIn(const OpContext& context) const;
+  // Has the record stored with a hint for the replica at this place. `count`: towards w.
+  void WriteHint(OpContext& context, size_t place, bool count);
+  Fallbacks::Nodes fallback_nodes() const {
+    return coordination_.quorum.sloppy ? Fallbacks::Nodes(placement().stand_ins)
+                                       : Fallbacks::Nodes();
+  }
+  size_t FallbacksLeft(const OpContext& context) const {
+    return fallbacks_.CountLeft(fallback_nodes(), context.peers);
+  }
   // The peer's part is durable, or will not be.
   bool PeerSettled(OpContext& context, PeerIndex peer, bool acked);
   bool OwnerSettled(OpContext& context, size_t place, bool acked);
@@ -216,15 +221,12 @@ class PutOp {
   MonotonicTime done_at_;
   Staleness::Write known_;
   Places owners_;
-  Places stand_ins_;
-  PlaceMask kept_here_ = 0;  // this node keeps a hint for them, uncounted
-  PlaceMask patched_ = 0;    // were sent a patch, and get the record if they refuse it
-  PlaceMask busy_ = 0;       // have refused it for now, and are asked again at `ask_again_at_`
-  PlaceMask refused_ = 0;    // are reachable, and have refused it for good
+  Fallbacks fallbacks_;
+  PlaceMask patched_ = 0;  // were sent a patch, and get the record if they refuse it
+  PlaceMask busy_ = 0;     // have refused it for now, and are asked again at `ask_again_at_`
+  PlaceMask refused_ = 0;  // are reachable, and have refused it for good
   MonotonicTime ask_again_at_;
   bool patient_ = true;  // owners that say nothing have no stand-ins yet
-  size_t next_stand_in_ = 0;
-  std::array<PeerIndex, Placement::kPlacesMax> stand_in_at_{};  // by place, where one was asked
 };
 
 }  // namespace eddy::node

@@ -3,8 +3,7 @@
 #include <utility>
 
 #include "node/anti_entropy/segment.h"
-#include "node/features/leaders/receipts.h"
-#include "node/features/regions/outbox.h"
+#include "node/write_notes.h"
 #include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
@@ -82,7 +81,7 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
       receipt_(receipt),
       records_left_(1 + request.more.size()) {
   context.counters.Add(Count::kReplicaWrites, records_left_);
-  if (request.outbox) context.outbox.NoteReplicated(context, request);
+  WriteNotes::NoteReplicated(context, request);
   const auto join = [&](std::string&& key, std::string&& record) {
     storage::StoreVerb& verb = context.effects.verbs.emplace_back(
         storage::StoreVerb{.id = op,
@@ -105,7 +104,7 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
 
 bool ServedWrite::OnStore(OpContext& context, const storage::StoreResult& result) {
   if (result.record && --records_left_ > 0) return false;
-  context.receipts.Settle(receipt_, result.record.has_value());
+  WriteNotes::SettleReceipt(context, receipt_, result.record.has_value());
   if (their_op_ == 0) return true;  // a repair that nobody waits for
   wire::WriteReply reply{.op = their_op_, .overwrites = overwrites_};
   if (result.record) {
@@ -131,12 +130,11 @@ bool ServedLease::OnStore(OpContext& context, const storage::StoreResult& result
   // A witness that cannot remember does not answer, and is asked again.
   if (!result.record) return true;
   context.counters.Add(Count::kLeasesGranted);
-  context.Send(from_, wire::LeaseAnswer{
-                          .op = their_op_,
-                          .granted = true,
-                          .revoked_life = context.receipts.RevokedLife(context.peers.IdOf(from_)),
-                          .round_floor = round_floor_,
-                          .witnessed_end = end_});
+  context.Send(from_, wire::LeaseAnswer{.op = their_op_,
+                                        .granted = true,
+                                        .revoked_life = WriteNotes::RevokedLifeOf(context, from_),
+                                        .round_floor = round_floor_,
+                                        .witnessed_end = end_});
   return true;
 }
 

@@ -124,7 +124,7 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
     if (!retry->repeats_since && !coordination.origin.command) {
       retry->repeats_since = context.now.monotonic - wire::kDeadlineMax;
     }
-    node_.operations.recent().Forget(coordination.origin.request);
+    context.recent.Forget(coordination.origin.request);
     return false;
   }
   context.counters.Add(Count::kRetriesRecognised);
@@ -160,11 +160,11 @@ bool Writes::Repeat(OpContext& context, Coordination* retry, RecentWrite* recent
       const lattice::Dot dot = recent->dot;
       if (dot.counter == 0) {
         // Deleting again is deleting once: it takes no dot, so the retry may be a new operation.
-        node_.operations.recent().Forget(coordination.origin.request);
+        context.recent.Forget(coordination.origin.request);
         return false;
       }
       recent->state = RecentWrite::State::kUnderWay;
-      PutOp* const before = node_.operations.Find<PutOp>(recent->op);
+      PutOp* const before = node_.operations.FindWrite(recent->op);
       if (before != nullptr && before->AwaitsStore()) {
         before->Reopen(coordination);
         break;
@@ -231,7 +231,7 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
     after.Add({node_.lease.actor(), *counter - 1, *counter});
     shown = wire::EncodeContextToken(after, coordination.bucket, coordination.client_key);
   }
-  node_.operations.recent().Begin(origin.request, coordination.op, sibling.dot);
+  context.recent.Begin(origin.request, coordination.op, sibling.dot);
   storage::PutVerb verb{std::move(seen), std::move(sibling), node_.lease.history(),
                         bucket.siblings_max};
   node_.operations.BeginWrite(context, std::move(coordination),
@@ -246,7 +246,7 @@ void Writes::BeginDelete(OpContext& context, Coordination&& coordination,
     if (!seen) return AnswerError(context, coordination.origin, seen.error(), 0, 0);
     verb.seen = std::move(*seen);
   }
-  node_.operations.recent().Begin(coordination.origin.request, coordination.op, {});
+  context.recent.Begin(coordination.origin.request, coordination.op, {});
   const lattice::Dot newest{node_.lease.actor(), node_.lease.last_minted()};
   node_.operations.BeginWrite(context, std::move(coordination),
                               PutOp::Delete{std::move(verb), newest});
@@ -275,7 +275,7 @@ void Writes::BeginRestore(OpContext& context, Coordination&& coordination,
   if (!action.chunk.empty()) {
     coordination.key = storage::KeyOfChunk(coordination.key, action.chunk);
   }
-  node_.operations.recent().Begin(coordination.origin.request, coordination.op, {});
+  context.recent.Begin(coordination.origin.request, coordination.op, {});
   node_.operations.BeginWrite(context, std::move(coordination),
                               PutOp::Restore{std::move(action.record)});
 }

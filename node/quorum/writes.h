@@ -7,7 +7,8 @@
 #include <string_view>
 
 #include "model/vector_clock/causal_context.h"
-#include "node/services.h"
+#include "node/quorum/quorum_services.h"
+#include "node/quorum/recent_requests.h"
 
 namespace eddy::node {
 
@@ -22,7 +23,7 @@ class Writes {
     bool only_deletes = false;
   };
 
-  explicit Writes(const Services& services) : node_(services) {}
+  explicit Writes(const QuorumServices& services) : node_(services) {}
 
   // Whether the request can only remove data, so that a closed bucket takes it.
   static bool OnlyDeletes(const wire::ClientRequest& request);
@@ -53,7 +54,7 @@ class Writes {
   Result<Command> RestoreAsCommand(const wire::RestoreAction& action) const;
   std::optional<Error> CannotRestore(std::string_view encoded) const;
 
-  const Services node_;
+  const QuorumServices node_;
 };
 
 }  // namespace eddy::node

@@ -4,9 +4,8 @@
 #include <chrono>
 #include <utility>
 
-#include "node/features/leaders/hang_detector.h"
-#include "node/features/leaders/write_router.h"
 #include "node/inbox.h"
+#include "node/leader_hooks.h"
 #include "node/routing/parked_requests.h"
 
 namespace eddy::node {
@@ -127,7 +126,7 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   patient_ = true;
   queued_ = false;
   leaves_failed_store_ = linearizable_ && (routing_.is_recorded || !request_.IsWrite()) &&
-                         !context.router.leadership().HasFailedStore(to);
+                         !leaders::HasFailedStore(context, to);
   context.counters.Add(Count::kForwards);
   wire::ForwardRequest forward{.op = op_,
                                .request = request_,
@@ -172,8 +171,8 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
   }
   if (over_) return Over();
   if (not_done && IsRouted()) {
-    context.router.Refused(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
-                           from, std::move(reply));
+    leaders::RouteRefused(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
+                          from, std::move(reply));
     return true;
   }
   // The leader may have been replaced during its vote. Only once unless it says so, because the
@@ -181,8 +180,7 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
   if (error && error->code == Code::kUnknownOutcome && routing_.is_recorded &&
       (!origin_.command.repeated || error->reason == Reason::kSuperseded) &&
       context.now.monotonic < context.DeadlineOf(origin_, deadline_)) {
-    context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
-                          true);
+    leaders::Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)});
     return true;
   }
   if (reply.redirected && AwaitHome(context)) return true;
@@ -213,7 +211,7 @@ bool ForwardOp::OnPeerDown(OpContext& context, PeerIndex peer) {
   if (!last) return false;
   if (!IsRouted()) return TryNext(context);
   if (!request_.IsWrite()) {
-    context.router.Reroute(context, {origin_, std::move(request_), deadline_, {}});
+    leaders::Reroute(context, {origin_, std::move(request_), deadline_, {}});
     return true;
   }
   if (!origin_.command) return GiveUp(context, LeaderFailed());
@@ -243,13 +241,12 @@ bool ForwardOp::OnTick(OpContext& context) {
   const Try& last = tries_.back();
   const PeerIndex asked = tried_[tried_.size() - 1];
   if (now < context.DeadlineOf(origin_, deadline_)) {
-    if (leaves_failed_store_ && context.router.leadership().HasFailedStore(asked) &&
-        OthersAreLeft(context)) {
+    if (leaves_failed_store_ && leaders::HasFailedStore(context, asked) && OthersAreLeft(context)) {
       return OnPeerDown(context, asked);
     }
     // Nearly all are answered before it matters how long that is.
     if (now < last.at + LeastPatience(context)) return false;
-    if (context.router.leadership().Announces(asked)) context.hangs.Await(context, asked);
+    leaders::WatchForHang(context, asked);
     // Asking another replica would only double the memory that the read needs.
     if (queued_ || now < last.at + Patience(context)) return false;
     if (patient_) context.peers.LeftUnanswered(asked);
@@ -265,8 +262,7 @@ bool ForwardOp::OnTick(OpContext& context) {
   if (patient_) context.peers.LeftUnanswered(asked);
   // The link or the leader may have failed without being given up yet.
   if (routing_.is_recorded && origin_.patient && !origin_.command.repeated) {
-    context.router.Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
-                          true);
+    leaders::Resend(context, {origin_, std::move(request_), deadline_, std::move(routing_)});
     return true;
   }
   if (request_.IsWrite()) {

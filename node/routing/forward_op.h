@@ -11,8 +11,8 @@
 #include <span>
 #include <vector>
 
-#include "node/features/leaders/write_lanes.h"
 #include "node/operation.h"
+#include "node/routing/routing_state.h"
 
 namespace eddy::node {
 

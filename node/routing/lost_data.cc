@@ -8,7 +8,7 @@
 #include <fmt/core.h>
 
 #include "base/ordered_bucket.h"
-#include "node/features/log/database_logs.h"
+#include "node/routing/internal_commands.h"
 #include "storage/records/key.h"
 #include "wire/restore_request.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "node/services.h"
+#include "node/routing/router.h"
 
 namespace eddy::node {
 

@@ -231,8 +231,8 @@ size_t Reaper::OnPage(OpContext& context, uint32_t partition, storage::StoreResu
   }
   context.counters.Add(Count::kReapLiveBytes, bytes_in_vain);
   // Short pauses add up until they are worth waiting for a tick.
-  scan_at_ = std::max(scan_at_, context.now.monotonic - Node::kIdleTickPeriod) +
-             pause_per_row_ * rows_in_vain;
+  scan_at_ =
+      std::max(scan_at_, context.now.monotonic - kIdleTickPeriod) + pause_per_row_ * rows_in_vain;
   return bytes_in_vain;
 }
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "node/features/regions/parcel.h"
+#include "node/background/parcel.h"
 #include "ring/token.h"
 #include "storage/records/key.h"
 

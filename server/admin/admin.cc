@@ -67,8 +67,9 @@ AdminAnswer RepairStatus(const AdminSubject& subject, const Json& /*none*/) {
     row["under_way"] = state.under_way;
     partitions.push_back(std::move(row));
   }
-  return Json{{"compares", subject.node.compares()},
-              {"trees_known", subject.node.trees_known()},
+  const node::NodeReport report = subject.node.Describe();
+  return Json{{"compares", report.compares},
+              {"trees_known", report.trees_known},
               {"background_percent", subject.node.background_percent()},
               {"partitions", std::move(partitions)}};
 }
@@ -92,7 +93,7 @@ AdminAnswer RepairStart(const AdminSubject& subject, const Json& arguments) {
   const auto partition =
       NumberWithin(arguments, "partition", 0, subject.node.layout().partition_count() - 1);
   if (!partition) return std::unexpected(partition.error());
-  if (!subject.node.compares()) {
+  if (!subject.node.Describe().compares) {
     return Fail(Code::kConflict,
                 "nothing was started: this node keeps no Merkle trees; set anti_entropy_seconds in "
                 "[background] of its configuration and restart it");

@@ -43,11 +43,12 @@ Json Microseconds(std::optional<Duration> time) {
 AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   const cluster::Cluster& cluster = subject.cluster;
   const node::Node& node = subject.node;
+  const node::NodeReport report = node.Describe();
   Json answer = {{"member", false},         {"versions", Json::array()},
                  {"reading", nullptr},      {"members", Json::array()},
                  {"orders", Json::array()}, {"staged", Json::array()},
-                 {"askers", Json::array()}, {"fills", node.fills()},
-                 {"filled", node.filled()}, {"handed_over", node.handed_over()}};
+                 {"askers", Json::array()}, {"fills", report.fills},
+                 {"filled", report.filled}, {"handed_over", node.handed_over()}};
   for (const ring::Member& asker : cluster.Askers()) {
     answer["askers"].push_back(asker.name);
     if (!asker.region.empty()) answer["asker_regions"][asker.name] = asker.region;
@@ -133,6 +134,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
     const std::optional<uint64_t> bytes = node.BytesOfPartition(i);
     partition_bytes.push_back(bytes ? Json(*bytes) : Json(nullptr));
   }
+  const node::NodeReport report = node.Describe();
   return Json{{"layout", layouts->newest().version()},
               {"elapsed_ms", elapsed_ms},
               {"partitions", filling.partitions},
@@ -141,9 +143,9 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
               {"sources", sources},
               {"missing_partitions", filling.missing},
               {"partition_bytes", partition_bytes},
-              {"partitions_to_hand_over", node.partitions_to_hand_over()},
+              {"partitions_to_hand_over", report.partitions_to_hand_over},
               {"handed_over", node.handed_over()},
-              {"bytes_per_second", node.background_bytes_per_second()},
+              {"bytes_per_second", report.background_bytes_per_second},
               {"background_percent", node.background_percent()}};
 }
 

@@ -47,7 +47,7 @@ Json DiskJson(const std::string& directory) {
 static Json EventualQueues(const ProcessSubject& process) {
   Json databases = Json::array();
   if (process.node.layout().members().size() < 2 || process.cluster.has_regions()) return databases;
-  for (const std::string& database : process.node.QueueDatabases()) {
+  for (const std::string& database : process.node.Describe().queue_databases) {
     const auto* const own =
         process.cluster.settings().Find(std::string(kBucketPrefixName) + database);
     const bool is_meant = own != nullptr && own->text.contains("\"eventual\"");
@@ -59,7 +59,7 @@ static Json EventualQueues(const ProcessSubject& process) {
 AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   Json hints = Json::array();
   const ring::LayoutHistory* layouts = process.cluster.layouts();
-  for (const NodeId owner : process.node.HintOwners()) {
+  for (const NodeId owner : process.node.Describe().hint_owners) {
     const ring::Member* member = layouts == nullptr ? nullptr : layouts->newest().Find(owner);
     hints.push_back(member != nullptr ? member->name : owner.ToHex());
   }

@@ -53,31 +53,32 @@ AdminAnswer ShowTasks(const AdminSubject& subject, const Json& /*none*/) {
   const node::Node& node = subject.node;
   const ring::LayoutHistory* layouts = subject.cluster.layouts();
   Json tasks = Json::array();
-  if (const size_t left = node.syncs_left(); left > 0) {
-    const size_t asked = std::max(node.syncs_asked(), left);
+  const node::NodeReport report = node.Describe();
+  if (const size_t left = report.syncs_left; left > 0) {
+    const size_t asked = std::max(report.syncs_asked, left);
     tasks.push_back(
         TaskJson("repair", {{"done", asked - left}, {"total", asked}, {"unit", "comparisons"}}));
   }
-  if (node.filled() < node.fills()) {
+  if (report.filled < report.fills) {
     tasks.push_back(TaskJson(
-        "transfer", {{"done", node.filled()}, {"total", node.fills()}, {"unit", "comparisons"}}));
+        "transfer", {{"done", report.filled}, {"total", report.fills}, {"unit", "comparisons"}}));
   }
   if (layouts != nullptr && !node.handed_over()) {
     tasks.push_back(TaskJson("handover", Json::object()));
   }
-  if (const size_t missing = node.trees_missing(); missing > 0) {
-    const size_t wanted = node.trees_wanted();
+  if (const size_t missing = report.trees_missing; missing > 0) {
+    const size_t wanted = report.trees_wanted;
     tasks.push_back(
         TaskJson("trees", {{"done", wanted - missing}, {"total", wanted}, {"unit", "partitions"}}));
   }
-  if (const auto partition = node.scrubbing()) {
+  if (const auto partition = report.scrubbing) {
     tasks.push_back(
         TaskJson("scrub", {{"done", *partition},
                            {"total", ring::PartitionCount(node.layout().partition_bits())},
                            {"unit", "partitions"},
                            {"recurs", true}}));
   }
-  if (const size_t partitions = node.damaged_partitions(); partitions > 0) {
+  if (const size_t partitions = node.health_figures().damaged_partitions; partitions > 0) {
     tasks.push_back(TaskJson("mend", {{"left", partitions}, {"unit", "partitions"}}));
   }
   for (const auto& [owner, usage] : subject.hints.usage()) {

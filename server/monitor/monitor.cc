@@ -198,9 +198,10 @@ void Monitor::ReclaimSpace(MonotonicTime now) {
 
 void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& dropped) {
   const node::Node& node = parts_.shard.node();
-  const size_t ranges = node.damaged_ranges();
+  const node::HealthFigures health = node.health_figures();
+  const size_t ranges = health.damaged_ranges;
   const bool is_new = ranges > 0 && !disk_.has_corrupt_records();
-  disk_.NoteCorruptRecords(ranges, ranges == 0 ? 0 : node.damaged_partitions());
+  disk_.NoteCorruptRecords(ranges, ranges == 0 ? 0 : health.damaged_partitions);
   // Rewriting a corrupt file may yet save all its records.
   if (!is_new || (dropped.empty() && parts_.engine.Health().damaged)) return;
   const auto rules = BucketRulesOf(parts_.cluster.layouts(), node.layout().version(),
@@ -209,7 +210,7 @@ void Monitor::CheckCorruptRecords(const std::vector<storage::TokenRange>& droppe
 }
 
 void Monitor::CheckOutdatedDisk() {
-  const bool is_outdated = parts_.shard.node().has_outdated_disk();
+  const bool is_outdated = parts_.shard.node().health_figures().has_outdated_disk;
   if (std::exchange(has_outdated_disk_, is_outdated) == is_outdated) return;
   const std::string kind = is_outdated ? "outdated_disk" : "caught_up";
   const std::string text =
@@ -287,7 +288,7 @@ wire::NodeStatus Monitor::Status() const {
   status.penalty = candidacy.penalty;
   status.store_failed = candidacy.store_failed;
   const char* const disk_fault =
-      node.has_outdated_disk() ? "its disk is outdated" : "a sync of its disk hangs";
+      node.health_figures().has_outdated_disk ? "its disk is outdated" : "a sync of its disk hangs";
   status.reason = not_ready.value_or(status.store_failed ? disk_fault : "");
   for (const auto& [name, bucket] : node.buckets().named()) {
     const auto leaders = bucket.log ? node.LeadersOf(name) : std::nullopt;
@@ -343,7 +344,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("freed_memory_returned", memory_returns_);
   add("log_lines_dropped", parts_.log == nullptr ? 0 : parts_.log->lines_dropped());
   add("thread_starts_failed", FailedThreadStarts());
-  const node::Node::HealthFigures health = shard.node().health_figures();
+  const node::HealthFigures health = shard.node().health_figures();
   add("link_stalls", health.link_stalls);
   add("now_node_slow", health.is_slow ? 1 : 0);
   add("now_leaderless_databases", health.leaderless_databases);
@@ -373,21 +374,22 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_disk_free_percent", disk_.free_percent());
   add("now_out_of_room", disk_.out_of_space() ? 1 : 0);
   add("now_founded_apart", parts_.peers.transport().FoundedApart(context_.monotonic()).size());
-  add("now_promoted", parts_.shard.node().is_promoted() ? 1 : 0);
+  const node::NodeReport report = parts_.shard.node().Describe();
+  add("now_promoted", report.is_promoted ? 1 : 0);
   add("now_open_to_clients", parts_.exposure.open_to_clients() ? 1 : 0);
   add("now_open_to_peers", parts_.exposure.open_to_peers() ? 1 : 0);
   if (const tls::NodeCertificates* certificates = parts_.tls.certificates()) {
     for (const auto& [name, value] : certificates->Gauges()) add(std::string(name), value);
   }
-  add("now_damaged_partitions", shard.node().damaged_partitions());
-  const node::TreeProgress trees = shard.node().tree_progress();
-  add("now_trees_missing", shard.node().trees_missing());
+  add("now_damaged_partitions", health.damaged_partitions);
+  const node::TreeProgress trees = report.tree_progress;
+  add("now_trees_missing", report.trees_missing);
   add("now_trees_failing", trees.failing);
   add("now_tree_build_seconds",
       trees.began_at ? WholeSecondsOf(context_.monotonic() - *trees.began_at) : 0);
   add("now_tree_build_slot", ring::SlotOf(ring::Token{trees.token}));
   add("now_tree_build_percent", (trees.token << ring::kSlotBits) / (UINT64_MAX / 100));
-  add("now_outdated_disk", shard.node().has_outdated_disk() ? 1 : 0);
+  add("now_outdated_disk", health.has_outdated_disk ? 1 : 0);
   add("now_common_format", parts_.cluster.common_format());
   add("now_newest_format", storage::kFormatVersion);
   add("now_upgrade_held", parts_.cluster.IsUpgradeHeld() ? 1 : 0);
@@ -404,7 +406,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("now_undo_shortened", undo.IsShortened() ? 1 : 0);
   for (wire::Counter& gauge : last_backup_.Gauges(context_.clock.Read().wall))
     counters.push_back(std::move(gauge));
-  add("now_damaged_ranges", shard.node().damaged_ranges());
+  add("now_damaged_ranges", health.damaged_ranges);
   return counters;
 }
 

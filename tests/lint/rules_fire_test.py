@@ -78,6 +78,23 @@ class Rules(unittest.TestCase):
         self.fires(include_table_test, "shell/shell.cc", "#include <rocksdb/db.h>\n", "<rocksdb/db.h>")
         self.fires(include_table_test, "tools.cc", "", "no part of the table")
 
+    def test_the_dynamo_cannot_reach_a_feature(self):
+        page = "docs/internals/architecture.md"
+        table = include_table_test.IncludeTable(Path(__file__).resolve().parents[2])
+        feature = table.part_of("node/features/log/log_path.h")
+        for folder in ("routing", "quorum", "hinted_handoff", "anti_entropy", "tombstones", "background", "health", "cluster"):
+            reached = [table.part_of(f"node/{folder}/a.h")]
+            for part in reached:
+                reached += [table.parts[name] for name in part.may_include if table.parts[name] not in reached]
+            self.assertNotIn(feature, reached, f"{page} lets node/{folder}/ include a feature")
+
+    def test_a_folder_with_too_many_files(self):
+        def findings(folder, files):
+            return self.findings(source_rules_test, {f"{folder}/{number}.txt": "" for number in range(files)})
+        self.assertEqual(findings("base", 37), [])
+        self.assertEqual(findings("base/data", 41), [])
+        self.assertEqual([found.split(",")[0] for found in findings("base", 38)], ["base/: 41 files"])
+
     def test_a_link_that_no_row_grants(self):
         self.fires(include_table_test, "base/CMakeLists.txt",
                    "eddy_library(eddy_base SOURCES base.cc LINKS eddy_core)\n", "may not link eddy_core")

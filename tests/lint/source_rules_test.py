@@ -2,12 +2,14 @@
 
 import posixpath
 import re
+from collections import Counter
 
 import cmake
 import tree
 from include_table import IncludeTable
 
 COLUMNS_MAX = 100
+FOLDER_FILES_MAX = 40
 
 # Folders that their parent does not add: the root adds the library, and the examples are a project of their own.
 STANDS_APART = {"client/library", "client/examples"}
@@ -68,6 +70,7 @@ def findings(root):
         lines = (root / path).read_text(encoding="utf-8").split("\n")
         yield from sleeps(path, [PYTHON_LITERAL.sub("''", line) for line in lines], lines)
     yield from built(root)
+    yield from crowded_folders(root)
 
 
 def layout(source):
@@ -147,6 +150,14 @@ def pure(source):
                 yield source.at(number, f"a pure part {wrong}")
         if UNORDERED.search(code) and LOOKUP_ONLY not in source.lines[number - 1]:
             yield source.at(number, f"an unordered container has no order to show: std::map, or '{LOOKUP_ONLY}'")
+
+
+def crowded_folders(root):
+    """Folders that hold only data, such as scenarios, may be larger."""
+    with_sources = {posixpath.dirname(path) for path in tree.paths(root, ".h", ".cc", ".py", ".js")}
+    for folder, files in Counter(posixpath.dirname(path) for path in tree.paths(root, "")).items():
+        if files > FOLDER_FILES_MAX and folder in with_sources:
+            yield f"{folder}/: {files} files, and the limit is {FOLDER_FILES_MAX}: give a part of them a subfolder"
 
 
 def built(root):

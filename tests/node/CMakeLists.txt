@@ -19,4 +19,5 @@ eddy_test(node_test IN node_test
           cluster/cluster_clock_test.cc features/caches/caches_test.cc features/leaders/command_ids_test.cc
           features/log/messages/log_pages_test.cc features/commands/transactions/transaction_queues_test.cc
           features/commands/chunks/voted_chunks_test.cc
+          hinted_handoff/fallbacks_test.cc quorum/read_repair_test.cc
   LINKS eddy_node)

@@ -42,7 +42,7 @@ eddy_unit(og
 # Code that a Redis GET or SET does not run.
 eddy_unit(o1
   "^node/(anti_entropy|background|hinted_handoff|tombstones|features/regions)/"
-  "^node/(background|core_failures|core_layouts|core_reaping|quorum/lease_keeper)[.]cc"
+  "^node/(background|layout_follower|tombstone_witness|quorum/lease_keeper)[.]cc"
   "^node/cluster/([^s]|settings_book)"  # settings.cc is compiled with the store
   "^node/features/commands/(transactions/|chunks/(summary_build|voted_chunks)[.]cc)"
   "^node/features/leaders/(crash_recovery|hang_detector|outcome_op|resender|rollback_op)[.]cc"

@@ -26,7 +26,7 @@
 #include "node/features/caches/use_reports.h"
 #include "node/features/caches/write_credit.h"
 #include "node/features/listing/key_count.h"
-#include "node/node.h"
+#include "node/node_options.h"
 
 namespace eddy::node {
 

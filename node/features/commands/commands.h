@@ -21,6 +21,7 @@
 #include "node/features/commands/transactions/unsettled_keys.h"
 #include "node/features/log/clearing_sweeps.h"
 #include "node/inbox.h"
+#include "node/node_report.h"
 #include "node/quorum/writes.h"
 #include "node/services.h"
 

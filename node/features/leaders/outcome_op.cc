@@ -4,8 +4,8 @@
 #include <chrono>
 #include <iterator>
 
-#include "node/features/commands/batch_write.h"
 #include "node/features/leaders/write_router.h"
+#include "node/quorum/batch_write.h"
 #include "node/routing/forward_op.h"
 #include "storage/features/resend_rows.h"
 #include "storage/identity.h"

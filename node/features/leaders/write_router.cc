@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <utility>
 #include <variant>
 
 #include "base/hash.h"
 #include "base/text/words.h"
 #include "model/types/key_steps.h"
+#include "node/routing/coordinator_choice.h"
 #include "node/routing/forward_op.h"
 #include "ring/token.h"
 #include "storage/features/log/log_outcomes.h"
@@ -16,33 +16,6 @@
 namespace eddy::node {
 
 namespace {
-
-// Whether this node's store takes longer to begin a write than another replica takes to end it.
-bool OwnStoreIsSlow(OpContext& context, const Placement& placement) {
-  Peers& peers = context.peers;
-  const Duration own = peers.TimeOf(kSelf, Work::kWrite).usual();
-  if (own <= AnswerTime::SlowFrom({}, context.options.slack) && !peers.Silent(kSelf)) return false;
-  Duration quickest = Duration::max();
-  for (size_t place = 0; place < placement.readers; ++place) {
-    const PeerIndex peer = placement.replicas[place];
-    const Duration usual = peers.TimeOf(peer, Work::kWrite).usual();
-    if (peer == kSelf || usual == Duration{} || !peers.Reachable(peer) || peers.Silent(peer)) {
-      continue;
-    }
-    quickest = std::min(quickest, usual);
-  }
-  if (quickest == Duration::max()) return false;
-  if (own <= AnswerTime::SlowFrom(quickest, context.options.slack) && !peers.Silent(kSelf)) {
-    return false;
-  }
-  return !peers.TakeTest(kSelf, Work::kWrite, context.now.monotonic, std::chrono::seconds(1));
-}
-
-bool IsReader(const Placement& placement) { return placement.PlaceOf(kSelf) < placement.readers; }
-
-bool MayStandIn(const WriteRouter::Target& target) {
-  return target.sloppy && target.placement.IsStandIn(kSelf);
-}
 
 bool NeedsLeader(const WriteRouter::Target& target, const wire::ClientRequest& request) {
   if (target.linearizable || std::holds_alternative<wire::EditAction>(request.action)) return true;
@@ -87,20 +60,12 @@ void GiveUpRouting(OpContext& context, const Origin& origin, Routing* routing, E
   AnswerError(context, origin, std::move(otherwise), 0, 0);
 }
 
-bool IsAlone(const OpContext& context, const Placement& placement) {
-  return std::ranges::none_of(placement.replicas, [&](PeerIndex peer) {
-    return peer != kSelf && context.peers.Reachable(peer);
-  });
-}
-
 // After a partition the connections return one by one, so that a node reaches the key's second
 // replica a moment before its leader.
 bool IsReconnecting(const OpContext& context, PeerIndex peer) {
   const std::optional<MonotonicTime> up_at = context.peers.UpAt(peer);
   return up_at && context.now.monotonic < *up_at + Leadership::kHandoverMax;
 }
-
-Error NotAReplica() { return {Code::kUnavailable, "nothing done: not a replica of this key"}; }
 
 Error LeaderIsChanging() {
   return {Code::kBusy, "nothing done: the key's leader is changing; try again"};
@@ -119,14 +84,6 @@ bool SendsBack(const Error& error) {
 }
 
 }  // namespace
-
-Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
-                       bool sloppy, bool damaged) {
-  if (IsReader(placement)) return !damaged || origin.forwarder() || IsAlone(context, placement);
-  const bool may_stand_in = sloppy && placement.IsStandIn(kSelf);
-  if (origin.forwarder() && !may_stand_in) return std::unexpected(NotAReplica());
-  return origin.forwarder() || (may_stand_in && IsAlone(context, placement));
-}
 
 std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& target,
                                             Origin* origin, wire::ClientRequest* request,
@@ -201,7 +158,7 @@ std::optional<PeerIndex> WriteRouter::AcceptForwarded(OpContext& context, const 
       return std::nullopt;
     }
   }
-  if (IsReader(target.placement) || MayStandIn(target)) return kSelf;
+  if (IsReader(target.placement) || MayActAsFallback(target.placement, target.sloppy)) return kSelf;
   AnswerError(context, origin, NotAReplica(), 0, 0);
   return std::nullopt;
 }
@@ -219,7 +176,13 @@ std::optional<PeerIndex> WriteRouter::Choose(OpContext& context, const Target& t
       return before;
     }
   }
-  return leader ? leader : ChooseReplica(context, target, request, *routing);
+  if (leader) return leader;
+  const bool needs_room = std::holds_alternative<wire::PutAction>(request.action) ||
+                          std::holds_alternative<wire::RestoreAction>(request.action);
+  const bool avoids_self =
+      target.damaged || (target.no_room && needs_room) || target.known != nullptr;
+  return ChooseReplica(context, target.placement,
+                       {.sloppy = target.sloppy, .avoids_self = avoids_self}, routing->refused_by);
 }
 
 std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing* routing) const {
@@ -235,33 +198,6 @@ std::optional<PeerIndex> WriteRouter::ChooseLeader(const Target& target, Routing
   routing->passed_over = passed_over;
   routing->is_by_majority = placement.linearizable;
   return leadership_.LeaderOf(placement, passed_over);
-}
-
-std::optional<PeerIndex> WriteRouter::ChooseReplica(OpContext& context, const Target& target,
-                                                    const wire::ClientRequest& request,
-                                                    const Routing& routing) const {
-  const Placement& placement = target.placement;
-  const bool is_reader = IsReader(placement);
-  const bool needs_room = std::holds_alternative<wire::PutAction>(request.action) ||
-                          std::holds_alternative<wire::RestoreAction>(request.action);
-  if (is_reader && !target.damaged && !(target.no_room && needs_room) && target.known == nullptr &&
-      routing.refused_by.empty() && !OwnStoreIsSlow(context, placement)) {
-    return kSelf;
-  }
-  if ((is_reader || MayStandIn(target)) && IsAlone(context, placement)) return kSelf;
-
-  const Candidates candidates(placement, target.sloppy);
-  std::vector<PeerIndex> excluded = routing.refused_by;
-  const auto is_unfit = [&](PeerIndex peer) {
-    return leadership_.FitnessOf(peer) != wire::Fitness::kFit;
-  };
-  if (std::ranges::any_of(candidates.readers(), [&](PeerIndex peer) {
-        return !is_unfit(peer) && MayTry(context, peer, excluded);
-      })) {
-    std::ranges::copy_if(candidates.readers(), std::back_inserter(excluded), is_unfit);
-  }
-  const Candidates::Choice choice = candidates.Choose(context, Work::kForwardedWrite, excluded);
-  return choice.test ? choice.test : choice.best;
 }
 
 void WriteRouter::Park(OpContext& context, ParkedWrite&& write, Duration rest) {

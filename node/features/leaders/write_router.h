@@ -1,8 +1,8 @@
 // Chooses the node that coordinates a write. A command that depends on the key's value goes to the
 // key leader (node/features/leaders/leadership.h), and so does every write to a colocated database.
-// Any other put stays here if this node is a healthy replica, and goes to a quick replica
-// otherwise. A write waits here during a handover, and when sending it would reorder its
-// connection's writes (node/features/leaders/write_lanes.h). Part of the node, on its thread.
+// Any other put goes to a replica (node/routing/coordinator_choice.h). A write waits here during a
+// handover, and when sending it would reorder its connection's writes
+// (node/features/leaders/write_lanes.h). Part of the node, on its thread.
 #pragma once
 
 #include <cstddef>
@@ -21,11 +21,6 @@
 #include "node/quorum/recent_requests.h"
 
 namespace eddy::node {
-
-// Whether this node coordinates a read, or else forwards it. `damaged`: as in WriteRouter::Target.
-// kUnavailable for a read that was forwarded to the wrong node.
-Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
-                       bool sloppy, bool damaged);
 
 class WriteRouter {
  public:
@@ -101,9 +96,6 @@ class WriteRouter {
                                            const Origin& origin, const Routing& routing,
                                            bool needs_leader);
   std::optional<PeerIndex> ChooseLeader(const Target& target, Routing* routing) const;
-  std::optional<PeerIndex> ChooseReplica(OpContext& context, const Target& target,
-                                         const wire::ClientRequest& request,
-                                         const Routing& routing) const;
   std::optional<PeerIndex> Choose(OpContext& context, const Target& target,
                                   const wire::ClientRequest& request, bool needs_leader,
                                   Routing* routing) const;

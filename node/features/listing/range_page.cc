@@ -4,10 +4,10 @@
 #include <iterator>
 #include <utility>
 
+#include "node/anti_entropy/key_page_size.h"
 #include "node/features/listing/chunk_page.h"
 #include "node/features/listing/item_list.h"
 #include "node/features/listing/key_list.h"
-#include "node/features/listing/key_page_size.h"
 #include "node/inbox.h"
 #include "storage/records/key.h"
 #include "storage/trees/hash_tree.h"

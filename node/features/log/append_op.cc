@@ -5,8 +5,8 @@
 
 #include <fmt/core.h>
 
-#include "node/features/commands/batch_write.h"
 #include "node/inbox.h"
+#include "node/quorum/batch_write.h"
 #include "storage/features/log/last_log_row.h"
 #include "storage/features/log/log_row.h"
 #include "storage/records/key.h"

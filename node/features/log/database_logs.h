@@ -20,15 +20,12 @@
 #include "node/features/leaders/leadership.h"
 #include "node/features/log/database_log.h"
 #include "node/features/log/messages/key_events.h"
+#include "node/routing/internal_commands.h"
 #include "node/services.h"
 
 namespace eddy::node {
 
 class Background;
-
-// A read that the leader answers once a majority has applied all acknowledged changes. A
-// wire::ListAction::Step and its listing may follow, and the result is a ListingReply.
-inline constexpr std::string_view kAwaitApplyCommand = "EDDY.APPLIED";
 
 class DatabaseLogs {
  public:

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "node/features/regions/parcel.h"
+#include "node/background/parcel.h"
 #include "node/services.h"
 
 namespace eddy::node {

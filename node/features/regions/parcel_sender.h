@@ -19,8 +19,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/background/parcel.h"
 #include "node/features/regions/link_window.h"
-#include "node/features/regions/parcel.h"
 #include "node/features/regions/region_queue.h"
 #include "node/operation_table.h"
 #include "node/services.h"

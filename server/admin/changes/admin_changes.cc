@@ -367,7 +367,7 @@ AdminAnswer PlanOf(const AdminSubject& subject, const std::vector<LayoutChange>&
       {"changes", described},
       {"members", rows},
       {"moves", MovesOf(before, usual, after, usual)},
-      {"bytes_per_second", subject.node.background_bytes_per_second()},
+      {"bytes_per_second", subject.node.Describe().background_bytes_per_second},
       {"warnings", warnings},
       {"digest", fmt::format("{:016x}{:016x}", after.digest().high, after.digest().low)}};
   answer["databases"] = MovesOfDatabases(before, after, subject.node.buckets());

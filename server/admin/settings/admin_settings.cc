@@ -600,7 +600,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     auto plan = PlanReplicas(process, changed, *buckets);
     if (!plan) return std::unexpected(plan.error());
     answer["replicas"] = *std::move(plan);
-    answer["bytes_per_second"] = process.node.background_bytes_per_second();
+    answer["bytes_per_second"] = process.node.Describe().background_bytes_per_second;
   }
   if (is_plan) {
     if (const ring::LayoutHistory* const layouts = process.cluster.layouts()) {

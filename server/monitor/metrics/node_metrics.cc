@@ -210,9 +210,10 @@ void AddConnections(MetricsPage* page, const MonitoredParts& parts) {
 }
 
 void AddBackgroundWork(MetricsPage* page, const MonitoredParts& parts) {
+  const node::NodeReport report = parts.shard.node().Describe();
   page->Gauge("eddy_background_in_flight",
               "Background operations in progress, such as repair and hinted handoff.",
-              parts.shard.node().background_in_flight());
+              report.background_in_flight);
   page->Gauge("eddy_background_percent",
               "Percentage of its configured rate that background work may use. Falls when client "
               "latency rises.",
@@ -220,9 +221,8 @@ void AddBackgroundWork(MetricsPage* page, const MonitoredParts& parts) {
   page->Gauge(
       "eddy_transfers",
       "Partition transfers that this node needs from former replicas for the newest layout.",
-      parts.shard.node().fills());
-  page->Gauge("eddy_transfers_done", "Completed transfers among eddy_transfers.",
-              parts.shard.node().filled());
+      report.fills);
+  page->Gauge("eddy_transfers_done", "Completed transfers among eddy_transfers.", report.filled);
   page->Gauge("eddy_handing_over",
               "1 while this node still stores data that has been assigned to other nodes.",
               parts.shard.node().handed_over() ? 0 : 1);
@@ -247,7 +247,7 @@ void AddMemoryAccounts(MetricsPage* page, const MonitoredParts& parts) {
       {"large_records", shard.LargeRecordBytes(), plan.program_records() + plan.large_reads()},
       {"peer_queues", parts.peers.transport().unsent_bytes(), plan.peer_queues()},
       {"store_writes", turns.bytes_waiting(), plan.store_writes()},
-      {"score_orders", shard.node().score_order_bytes(), plan.score_orders()},
+      {"score_orders", shard.node().Describe().score_order_bytes, plan.score_orders()},
       {"timers", parts.listeners.key_watch().usage().memory_bytes, plan.timers()},
       {"client_buffers", parts.listeners.tcp().client_memory->bytes(), plan.client_buffers()},
       {"client_state", parts.listeners.state_memory().bytes(), plan.client_state()}};
@@ -295,7 +295,7 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   page.Gauge("eddy_log_row_bytes",
              "Size of the row that the last vote of a replicated log carried; the largest among "
              "the logs that this node leads.",
-             parts.shard.node().log_row_bytes());
+             parts.shard.node().Describe().log_row_bytes);
   page.Gauge("eddy_followed_changes_bytes",
              "Memory used to track changed keys for change-feed subscribers.",
              parts.shard.changes().bytes());

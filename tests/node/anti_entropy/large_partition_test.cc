@@ -114,7 +114,7 @@ TEST_F(LargePartition, ARepairEndsAlthoughOneKeyAlwaysDiffers) {
     Write(&here_, 0, ++version);
   };
   Repair();
-  EXPECT_EQ(here_.node().syncs_left(), 0U);
+  EXPECT_EQ(here_.node().Describe().syncs_left, 0U);
   EXPECT_EQ(Counter("sync_pulled"), 1U);
 }
 

@@ -217,7 +217,7 @@ TEST_F(Sync, BringsBothSidesLevelAndLooksAtNothingElse) {
   EXPECT_EQ(second_.reads + second_.records_sent, 2u) << "what we lacked, and what both had";
   EXPECT_EQ(second_.writes, 2u) << "what it lacked, and what both had";
   EXPECT_TRUE(bench_.node().equal_since().has_value()) << "compared again, and found equal";
-  EXPECT_EQ(bench_.node().background_in_flight(), 0u);
+  EXPECT_EQ(bench_.node().Describe().background_in_flight, 0u);
 }
 
 TEST_F(Sync, FillsAnEmptyOwnerPageByPage) {
@@ -257,7 +257,7 @@ TEST_F(Sync, CopiesWhatIsNotHereAtAllOnceAndAPageAtATime) {
   EXPECT_EQ(second_.records_sent, 500u);
   EXPECT_EQ(second_.segments, 500u / 7 + 1);
   EXPECT_EQ(second_.reads, 0u);
-  EXPECT_EQ(bench_.node().background_in_flight(), 0u);
+  EXPECT_EQ(bench_.node().Describe().background_in_flight, 0u);
 }
 
 TEST_F(Sync, TakesNothingForCopiedThatTheStoreRefused) {
@@ -343,17 +343,17 @@ TEST_F(Sync, WhatSomebodyAskedForIsCountedUntilItIsEqualAndStopsWhenTold) {
   Settle();
   bench_.PeerDown(Bench::Peer(2));
   const size_t roots = second_.roots;
-  EXPECT_EQ(bench_.node().syncs_left(), 0u);
+  EXPECT_EQ(bench_.node().Describe().syncs_left, 0u);
   bench_.node().StartSync(bench_.now(), 7);
-  EXPECT_EQ(bench_.node().syncs_asked(), 2u);
-  EXPECT_EQ(bench_.node().syncs_left(), 2u);
+  EXPECT_EQ(bench_.node().Describe().syncs_asked, 2u);
+  EXPECT_EQ(bench_.node().Describe().syncs_left, 2u);
   bench_.node().StartSync(bench_.now(), 7);
-  EXPECT_EQ(bench_.node().syncs_asked(), 2u) << "again is not more";
+  EXPECT_EQ(bench_.node().Describe().syncs_asked, 2u) << "again is not more";
   Settle();
-  EXPECT_EQ(bench_.node().syncs_asked(), 2u);
-  EXPECT_EQ(bench_.node().syncs_left(), 1u) << "the third has answered";
+  EXPECT_EQ(bench_.node().Describe().syncs_asked, 2u);
+  EXPECT_EQ(bench_.node().Describe().syncs_left, 1u) << "the third has answered";
   EXPECT_EQ(bench_.node().StopSyncs(bench_.now()), 1u);
-  EXPECT_EQ(bench_.node().syncs_left(), 0u);
+  EXPECT_EQ(bench_.node().Describe().syncs_left, 0u);
   EXPECT_EQ(bench_.node().StopSyncs(bench_.now()), 0u);
   bench_.PeerUp(Bench::Peer(2));
   for (int i = 0; i < 210; ++i) {
@@ -370,7 +370,7 @@ TEST_F(Sync, OfAPeerThatSaysNothingEnds) {
   Store(key, RecordOf(1, 1, "v"));
   for (int i = 0; i < 1000; ++i) bench_.Advance(milliseconds(10));
   EXPECT_GT(Counter("syncs_failed"), 0u);
-  EXPECT_LE(bench_.node().background_in_flight(), 5u);
+  EXPECT_LE(bench_.node().Describe().background_in_flight, 5u);
 }
 
 TEST_F(Sync, AnswersOthersFromItsTree) {
@@ -476,8 +476,8 @@ TEST_P(Mending, WhatIsLostComesBackFromTheOthersAndIsNotAnsweredForUntilThen) {
   const size_t reads = second_.reads + third_.reads;
   Rot("k7");
   EXPECT_EQ(AskedFor("k7").error->code, Code::kCorruption);
-  EXPECT_EQ(bench_.node().damaged_ranges(), 1u);
-  EXPECT_EQ(bench_.node().damaged_partitions(), 1u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 1u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_partitions, 1u);
 
   // A record that is behind takes its place, and is not shown.
   const std::string key = RecordKeyOf("k7");
@@ -498,7 +498,7 @@ TEST_P(Mending, WhatIsLostComesBackFromTheOthersAndIsNotAnsweredForUntilThen) {
             1u);
 
   Settle();
-  EXPECT_EQ(bench_.node().damaged_ranges(), 0u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 0u);
   lattice::Record joined = RecordOf(3, 1, "behind");
   joined.Join(RecordOf(2, 9, "later"));
   joined.Join(RecordOf(1, 1, "v"));
@@ -516,12 +516,12 @@ TEST_P(Mending, WaitsForEveryOtherOwner) {
   bench_.PeerDown(Bench::Peer(3));
   EXPECT_TRUE(AskedFor("k7").error);
   Settle();
-  EXPECT_EQ(bench_.node().damaged_ranges(), 1u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 1u);
   EXPECT_FALSE(bench_.Stored(RecordKeyOf("k7")).empty()) << "though it is back from one";
   EXPECT_EQ(AskedFor("k7").error->code, Code::kUnavailable);
   bench_.PeerUp(Bench::Peer(3));
   Settle();
-  EXPECT_EQ(bench_.node().damaged_ranges(), 0u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 0u);
 }
 
 TEST_P(Mending, WhatNobodyElseHasIsGone) {
@@ -533,7 +533,7 @@ TEST_P(Mending, WhatNobodyElseHasIsGone) {
   Rot("k7");
   EXPECT_TRUE(AskedFor("k7").error);
   Settle();
-  EXPECT_EQ(bench_.node().damaged_ranges(), 0u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 0u);
   const wire::ReadReply reply = AskedFor("k7");
   EXPECT_FALSE(reply.error);
   EXPECT_TRUE(reply.record.empty());
@@ -549,7 +549,7 @@ TEST_P(Mending, TheScrubFindsWhatNobodyReads) {
   bench_.Advance(seconds(10));  // in those hours nobody answered, and it is tried again
   Settle();
   EXPECT_EQ(Counter("bad_records_found"), 2u);
-  EXPECT_EQ(bench_.node().damaged_ranges(), 0u);
+  EXPECT_EQ(bench_.node().health_figures().damaged_ranges, 0u);
   EXPECT_EQ(bench_.Stored(RecordKeyOf("k7")), RecordOf(1, 1, "v"));
   EXPECT_EQ(bench_.Stored(RecordKeyOf("k8")), RecordOf(1, 1, "v"));
 }
@@ -575,7 +575,7 @@ TEST(MendingAlone, WhereThereIsNobodyElseABadRecordStaysAnErrorAndTheOthersAreSe
     EXPECT_EQ(read("a").error->code, Code::kUnavailable);
     bench.Advance(seconds(1));
     bench.Sync();
-    EXPECT_EQ(bench.node().damaged_ranges(), 0u);
+    EXPECT_EQ(bench.node().health_figures().damaged_ranges, 0u);
     EXPECT_EQ(read("b").siblings.size(), 1u);
   }
 }

@@ -23,19 +23,19 @@ void Hold(Bench& bench, const lattice::Record& record) {
 
 TEST(Get, TimeIsLookedAtOftenWhileItIsUnderWayAndElseSeldom) {
   Bench bench;
-  EXPECT_EQ(bench.node().TickPeriod(), Node::kTickPeriod) << "the lease is to be confirmed";
+  EXPECT_EQ(bench.node().TickPeriod(), kTickPeriod) << "the lease is to be confirmed";
   bench.GrantLeases();
   Hold(bench, RecordOf(1, 1, "v"));
-  EXPECT_EQ(bench.node().TickPeriod(), Node::kIdleTickPeriod);
+  EXPECT_EQ(bench.node().TickPeriod(), kIdleTickPeriod);
   const uint64_t ticket = bench.Submit(GetOf("k"));
-  EXPECT_EQ(bench.node().TickPeriod(), Node::kTickPeriod);
+  EXPECT_EQ(bench.node().TickPeriod(), kTickPeriod);
   for (const uint64_t peer : {2, 3}) {
     for (const auto& request : bench.Sent<wire::ReadRequest>(Bench::Peer(peer))) {
       bench.Receive(Bench::Peer(peer), wire::ReadReply{.op = request.op, .same = true});
     }
   }
   ASSERT_NE(bench.Reply(ticket), nullptr);
-  EXPECT_EQ(bench.node().TickPeriod(), Node::kIdleTickPeriod);
+  EXPECT_EQ(bench.node().TickPeriod(), kIdleTickPeriod);
 }
 
 TEST(Get, OfALinearizableKeyThatNeverSettlesEndsAtItsDeadline) {

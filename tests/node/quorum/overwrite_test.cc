@@ -198,7 +198,7 @@ TEST_F(OverwriteAtANode, WaitsForAnAvoidedReplicaButNotForOneWithThePenaltySlow)
     notice.reports.push_back(
         {.node = Bench::Peer(3), .fitness = notice.fitness, .candidacy = {.penalty = penalty}});
     bench_.Receive(Bench::Peer(3), std::move(notice));
-    bench_.Advance(2 * Node::kTickPeriod);
+    bench_.Advance(2 * kTickPeriod);
     EXPECT_EQ(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)), penalty == wire::Penalty::kSlow);
   }
 }

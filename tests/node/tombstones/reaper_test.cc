@@ -219,18 +219,18 @@ TEST_F(ReaperTest, AReplicaThatHasMissedALaterWriteTakesIt) {
 
 TEST_F(ReaperTest, APassTellsHowFarItIs) {
   Pass(seconds(5));  // the first one, of nearly nothing
-  EXPECT_EQ(bench_.node().scrubbing(), std::nullopt);
+  EXPECT_EQ(bench_.node().Describe().scrubbing, std::nullopt);
   for (int i = 0; i < 200; ++i) {
     Hold(RecordKeyOf("large" + std::to_string(i)),
          RecordOf(6, static_cast<uint64_t>(i) + 1, std::string(1'000'000, 'v')));
   }
   bench_.Advance(NodeOptions().scrub_period);
   std::vector<uint32_t> seen;
-  for (int i = 0; i < 1000 && (seen.empty() || bench_.node().scrubbing()); ++i) {
+  for (int i = 0; i < 1000 && (seen.empty() || bench_.node().Describe().scrubbing); ++i) {
     bench_.Advance(std::chrono::milliseconds(100));
-    if (const auto at = bench_.node().scrubbing()) seen.push_back(*at);
+    if (const auto at = bench_.node().Describe().scrubbing) seen.push_back(*at);
   }
-  EXPECT_EQ(bench_.node().scrubbing(), std::nullopt);
+  EXPECT_EQ(bench_.node().Describe().scrubbing, std::nullopt);
   EXPECT_THAT(seen, testing::Not(testing::IsEmpty()));
   EXPECT_TRUE(std::ranges::is_sorted(seen));
   EXPECT_TRUE(std::ranges::any_of(seen, [](uint32_t at) { return at > 0 && at < 256; }));

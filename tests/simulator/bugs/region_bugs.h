@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "node/features/regions/parcel.h"
+#include "node/background/parcel.h"
 #include "node/routing/bucket.h"
 #include "storage/verb.h"
 #include "tests/simulator/bugs/planted_bug.h"

@@ -34,12 +34,12 @@ WaitChecker::Allowance WaitChecker::ToRun(MonotonicTime now, const node::TimeLim
 }
 
 void WaitChecker::NoteAwake(MonotonicTime now) {
-  if (now - std::exchange(last_awake_, now) > 2 * node::Node::kIdleTickPeriod) awake_since_ = now;
+  if (now - std::exchange(last_awake_, now) > 2 * node::kIdleTickPeriod) awake_since_ = now;
 }
 
 void WaitChecker::Check(MonotonicTime now, const Allowance& allowed) {
   // Only a tick notices that time is up, and for one request of a connection at a time.
-  constexpr Duration kTicksLate = 10 * node::Node::kIdleTickPeriod;
+  constexpr Duration kTicksLate = 10 * node::kIdleTickPeriod;
   constexpr std::chrono::milliseconds kShownUnit(1);
   NoteAwake(now);
   if (now <= std::max(allowed.since + allowed.length, awake_since_) + kTicksLate) return;

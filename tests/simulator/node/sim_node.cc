@@ -521,7 +521,7 @@ void SimNode::OnEvent(const Event& event) {
       if (tables_) tables_->service().Tick();
       stream_bugs_->SetTicking(false);
       CheckTables();
-      has_misjudged_disk_ |= node_->has_outdated_disk() && !has_restored_disk_;
+      has_misjudged_disk_ |= node_->health_figures().has_outdated_disk && !has_restored_disk_;
       return Perform();
     case Event::Kind::kStoreTurn:
       return StoreTurn();
@@ -687,9 +687,8 @@ void SimNode::CheckTables() {
 }
 
 void SimNode::ArmTick() {
-  const bool is_due =
-      tables_ && tables_->service().context().HasPauseWithin(node::Node::kIdleTickPeriod);
-  const Duration period = is_due ? node::Node::kTickPeriod : node_->TickPeriod();
+  const bool is_due = tables_ && tables_->service().context().HasPauseWithin(node::kIdleTickPeriod);
+  const Duration period = is_due ? node::kTickPeriod : node_->TickPeriod();
   if (tick_at_ > world_->now && tick_at_ <= world_->now + period) return;
   tick_at_ = world_->now + period;
   ScheduleMine(period, Event::Kind::kTick);

@@ -17,13 +17,12 @@
 #include "base/time.h"
 #include "model/types/overlay.h"
 #include "node/features/log/listings.h"
+#include "node/routing/internal_commands.h"
 #include "storage/engine.h"
 #include "wire/peer_message.h"
 
 namespace eddy::node {
 
-// The name of the edit that brings one: then its bytes, and its keys.
-inline constexpr std::string_view kProgramCommand = "EDDY.RUN";
 // A program's bytes are packed lists of words. A list of this word is appended if the bucket is
 // over its size limit, or to spare a read the wait for room. A program that would add data must
 // then change nothing.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "node/node.h"
+#include "node/node_options.h"
 #include "node/time_limit.h"
 
 namespace eddy::node {

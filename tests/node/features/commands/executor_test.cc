@@ -12,7 +12,7 @@
 #include "model/types/command.h"
 #include "model/types/reply.h"
 #include "node/features/commands/chunks/voted_chunks.h"
-#include "node/features/commands/programs/script_time.h"
+#include "node/routing/script_time.h"
 #include "ring/layout_change.h"
 #include "storage/records/key.h"
 #include "tests/node/bench.h"
@@ -709,7 +709,7 @@ TEST_F(SlicedRunTest, OtherKeysAreServedWhileALargeKeyIsLoadedAndNobodySeesAPart
   EXPECT_EQ(bench_.Reply(loading), nullptr);
   EXPECT_TRUE(Stored("large").empty());
   for (int tick = 0; tick < 10; ++tick) {
-    bench_.Advance(Node::kTickPeriod);
+    bench_.Advance(kTickPeriod);
     Settle();
   }
   ASSERT_NE(bench_.Reply(loading), nullptr);

@@ -49,7 +49,7 @@ class SlicedCommandsTest : public ::testing::TestWithParam<bool> {
       input.keys->Run("board", Pack({"DEL"}));
       return output;
     });
-    bench_.Advance(Node::kTickPeriod);
+    bench_.Advance(kTickPeriod);
     bench_.HoldStore();
   }
 
@@ -66,7 +66,7 @@ class SlicedCommandsTest : public ::testing::TestWithParam<bool> {
   void Step() {
     bench_.ExecuteHeld();
     bench_.Sync();
-    bench_.Advance(Node::kTickPeriod);
+    bench_.Advance(kTickPeriod);
   }
   // The number in the reply; -1: there is none.
   int64_t Await(uint64_t ticket) {

@@ -1015,7 +1015,7 @@ TEST_F(LogRowBudgetTest, UnconfirmedRepliesAndMessagesLeaveTheRowAndReachTheNext
     Settle();
   }
   Write(LogPages::kVotesInRow + 3);
-  EXPECT_LT(bench_.node().log_row_bytes(), NodeOptions().row_kept_bytes_max + 1000);
+  EXPECT_LT(bench_.node().Describe().log_row_bytes, NodeOptions().row_kept_bytes_max + 1000);
 
   Increment();
   AnswerReads();
@@ -1044,7 +1044,7 @@ TEST_F(LogRowBudgetTest, SmallMessagesInQuickSuccessionShareAConfirmation) {
   EXPECT_EQ(confirmations_after(2, 10), 0U);
   EXPECT_EQ(confirmations_after(3, 2000), 1U);
   EXPECT_EQ(confirmations_after(4, 10), 0U);
-  bench_.Advance(Node::kTickPeriod);
+  bench_.Advance(kTickPeriod);
   EXPECT_EQ(bench_.Sent<wire::Publication>(Bench::Peer(2)).at(0).op, 4U);
 }
 

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/features/regions/parcel.h"
+#include "node/background/parcel.h"
 #include "node/features/regions/region_queue.h"
 #include "ring/planner.h"
 #include "storage/features/outbox_rows.h"

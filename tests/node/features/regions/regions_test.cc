@@ -9,9 +9,9 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "node/background/parcel.h"
 #include "node/features/regions/home_reports.h"
 #include "node/features/regions/link_window.h"
-#include "node/features/regions/parcel.h"
 #include "node/features/regions/vote_lease.h"
 #include "node/routing/bucket_regions.h"
 #include "ring/planner.h"

@@ -111,8 +111,8 @@ class RangePageTest : public testing::Test {
     return results.at(0);
   }
   void Wait(std::chrono::seconds time) {
-    for (auto left = time / Node::kIdleTickPeriod; left > 0; --left) {
-      bench_.Advance(Node::kIdleTickPeriod);
+    for (auto left = time / kIdleTickPeriod; left > 0; --left) {
+      bench_.Advance(kIdleTickPeriod);
       bench_.Sync();
     }
   }

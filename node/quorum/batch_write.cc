@@ -1,4 +1,4 @@
-#include "node/features/commands/batch_write.h"
+#include "node/quorum/batch_write.h"
 
 #include <algorithm>
 #include <utility>

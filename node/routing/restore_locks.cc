@@ -1,4 +1,4 @@
-#include "node/features/commands/restore_locks.h"
+#include "node/routing/restore_locks.h"
 
 #include <algorithm>
 #include <variant>
@@ -9,7 +9,7 @@
 #include "base/text/words.h"
 #include "model/tables/item_edit.h"
 #include "model/types/key_steps.h"
-#include "node/features/commands/programs/program.h"
+#include "node/routing/internal_commands.h"
 #include "wire/restore_request.h"
 
 namespace eddy::node {

@@ -1,4 +1,4 @@
-#include "node/features/regions/parcel.h"
+#include "node/background/parcel.h"
 
 #include <zstd.h>
 

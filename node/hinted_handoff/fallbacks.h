@@ -1,0 +1,54 @@
+// The fallback nodes of one write (Dynamo, section 4.6). When a primary replica cannot be reached
+// or fails, the next reachable node on the ring stores the record, with a hint that names the
+// replica. Each fallback node is taken once, so no disk counts twice towards W. When none is left,
+// the coordinator keeps the hint, which counts for nothing. HintDelivery hands the hints over
+// later.
+//
+// A place is a primary replica's position in the placement. A plain value.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <span>
+
+#include "node/health/peers.h"
+#include "node/routing/placement.h"
+
+namespace eddy::node {
+
+class Fallbacks {
+ public:
+  // The nodes behind the key's replicas, in the order of the ring; empty for a strict quorum. Every
+  // call must pass the same ones.
+  using Nodes = std::span<const PeerIndex>;
+
+  // How many of them are not taken yet and can be reached, without this node.
+  size_t CountLeft(Nodes nodes, const Peers& peers) const;
+  // Takes the node that is to keep the hint for this place. kSelf: none is left, so the coordinator
+  // keeps it. nullopt: the coordinator has a hint for the place already.
+  std::optional<PeerIndex> Choose(size_t place, Nodes nodes, const Peers& peers);
+
+  // The node was asked to store the record for this place, and its answer counts towards W.
+  void Await(size_t place, PeerIndex node) {
+    asked_ |= PlaceBit(place);
+    nodes_[place] = node;
+  }
+  // The place for which this node's answer is awaited.
+  std::optional<size_t> PlaceOf(PeerIndex node) const;
+  // Ends the wait at a place, and returns the node that was asked.
+  PeerIndex Settle(size_t place, bool is_durable);
+
+  // The places whose fallback node has not answered yet, and those where it has the record durably.
+  PlaceMask asked() const { return asked_; }
+  PlaceMask acked() const { return acked_; }
+
+ private:
+  PlaceMask asked_ = 0;
+  PlaceMask acked_ = 0;
+  PlaceMask kept_here_ = 0;
+  size_t next_ = 0;                                       // all nodes before it are used up
+  std::array<PeerIndex, Placement::kPlacesMax> nodes_{};  // by place, where one was asked
+};
+
+}  // namespace eddy::node

@@ -1,0 +1,73 @@
+// Read repair (Dynamo, section 5) for one read. It joins the records that the replicas answer,
+// knows which replicas hold less than that join, and makes the writes that bring them up to date.
+// GetOp sends those writes, and decides whether its client waits for them.
+//
+// A place is a replica's position among those that the read may ask. A plain value.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/hash.h"
+#include "model/record/record.h"
+#include "node/operation.h"
+#include "node/routing/staleness.h"
+#include "wire/peer_message.h"
+
+namespace eddy::node {
+
+class ReadRepair {
+ public:
+  explicit ReadRepair(size_t places) : replicas_(places) {}
+
+  // Joins what the replica holds; empty: nothing. False: the record cannot be decoded.
+  // `needs_decoding` false: the caller trusts the bytes, and uses no join() while all agree.
+  bool Take(size_t place, std::string&& record, bool needs_decoding = true);
+  // The replica holds a record that was taken before. Requires has_answers().
+  void TakeSame(size_t place, Digest digest) { replicas_[place].holds = digest; }
+
+  // These three require that the replica has answered.
+  Digest DigestAt(size_t place) const { return replicas_[place].holds; }
+  bool HoldsJoin(size_t place) const { return replicas_[place].holds == digest_; }
+  bool NeedsRepair(size_t place) const { return !AwaitsAck(place) && !HoldsJoin(place); }
+
+  // The write that gives the replica the join. If the read `waits`, EndRepair must follow. If not,
+  // the replica counts as repaired: should the write be lost, the next read finds that.
+  wire::WriteRequest BeginRepair(size_t place, const Coordination& read, bool waits);
+  // `held`: what the replica had before, if it has said so and the read can still show it.
+  void EndRepair(size_t place, std::string held = {});
+  bool AwaitsAck(size_t place) const { return replicas_[place].awaits_ack; }
+  bool AwaitsAnyAck() const;
+
+  bool has_answers() const { return has_answers_; }
+  // The join of all answers so far.
+  const std::string& encoded() const { return encoded_; }
+  const lattice::Record& join() const { return *join_; }
+  // How far the first answer was behind the join.
+  Staleness::Read StalenessOfFirst() const;
+  // Has the processor fetch the join, which other requests have pushed out of its cache.
+  void Prefetch() const;
+
+ private:
+  struct Replica {
+    bool awaits_ack = false;
+    Digest holds;
+    Digest sent;  // of the join that it was sent last
+  };
+
+  std::vector<Replica> replicas_;
+  bool has_answers_ = false;
+  // How often the join may still grow by a concurrent SET that a repair finds. Without a limit, a
+  // read of a key that several nodes set all the time would never end.
+  uint8_t rejoins_left_ = 3;
+  std::optional<lattice::Record> join_;
+  std::string encoded_;
+  Digest digest_;
+  Digest first_;              // of the first answer
+  Timestamp first_newest_{};  // in it, once another one has differed
+};
+
+}  // namespace eddy::node

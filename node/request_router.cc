@@ -1,0 +1,170 @@
+#include "node/request_router.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <fmt/core.h>
+
+#include "base/limits.h"
+#include "base/ordered_bucket.h"
+#include "node/features/listing/item_list.h"
+#include "node/features/listing/key_list.h"
+#include "node/features/log/database_logs.h"
+#include "node/routing/lost_data.h"
+#include "ring/token.h"
+#include "storage/records/key.h"
+
+namespace eddy::node {
+
+namespace {
+
+// It would change the item without an event.
+Status CheckRestoreOfItem(const BucketTable& buckets, const wire::ClientRequest& request) {
+  if (!std::holds_alternative<wire::RestoreAction>(request.action)) return {};
+  const auto items = buckets.item_buckets().find(request.bucket);
+  if (items == buckets.item_buckets().end() || !items->second.has_stream) return {};
+  // A restore adds the backup's context to an item that it has just written with an event.
+  if (request.restore_run != 0 && Writes::OnlyDeletes(request)) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing restored: table {} has a stream, which would miss the change. "
+                          "Restore again with this release's eddyctl, or disable the stream first",
+                          items->second.table));
+}
+
+}  // namespace
+
+RequestRouter::RequestRouter(const Services& services, const Parts& parts)
+    : node_(services),
+      readiness_(parts.readiness),
+      regions_(parts.regions),
+      background_(parts.background),
+      steps_(services, &parts.writes, &parts.resender, &parts.leases),
+      leader_path_(&steps_, &parts.writes, &parts.commands),
+      log_path_(&steps_, &leader_path_, &parts.commands),
+      quorum_path_({services.operations, steps_, parts.writes, leader_path_,
+                    parts.commands.read_runs(), parts.regions}) {}
+
+void RequestRouter::Route(OpContext& context, Origin* origin, wire::ClientRequest&& request,
+                          Routing* routing) {
+  const auto refuse = [&](Error error) { AnswerError(context, *origin, std::move(error), 0, 0); };
+  if (auto ok = Check(*origin, request); !ok) return refuse(ok.error());
+  if (std::holds_alternative<wire::ListAction>(request.action))
+    return RouteListing(context, *origin, std::move(request));
+
+  const Duration wait = request.deadline == Duration{}
+                            ? node_.options.deadline_default
+                            : std::min(request.deadline, node_.options.deadline_max);
+  MonotonicTime deadline = context.now.monotonic + wait;
+  origin->patient |= origin->Is<ToClient>() && request.deadline == Duration{};
+
+  const ring::Token token = ring::TokenOf(request.bucket, request.key);
+  const BucketProperties& bucket = node_.buckets.Find(request.bucket);
+  const bool has_regions = node_.topology.spans_regions();
+  HomeState home = HomeState::kNone;
+  if (has_regions && origin->has_client()) [[unlikely]] {
+    home = regions_.HomeStateOf(context, request.bucket);
+    if (!regions_.Admit(context, home, *origin, &request, &deadline, routing)) return;
+  }
+  const auto place = has_regions ? regions_.Place(origin, bucket, request)
+                                 : node_.topology.Place(token, bucket, request.quorum);
+  if (!place) return refuse(place.error());
+  if (auto ok = CheckCapacity(context, bucket, request); !ok) return refuse(ok.error());
+  if (bucket.is_cache() && !origin->forwarder()) {
+    background_.caches().NoteUse(context, request, token, place->placement, bucket);
+  }
+
+  RecentWrite* const known = request.IsWrite() ? context.recent.Find(request.id) : nullptr;
+  PlacedRequest placed{
+      .origin = *origin,
+      .request = request,
+      .routing = *routing,
+      .bucket = bucket,
+      .placement = place->placement,
+      .quorum = place->quorum,
+      .token = token,
+      .wait = wait,
+      .deadline = deadline,
+      .op = node_.operations.NextId(),
+      .known = known,
+      .was_handed_on = known != nullptr && known->state == RecentWrite::State::kHandedOn,
+      .damaged = background_.mender().Holds(token.value),
+      .home = home};
+  if (bucket.log) return log_path_.Serve(context, placed);
+  if (!request.IsWrite()) return quorum_path_.Read(context, placed);
+  if (LeaderPath::Takes(placed)) return leader_path_.Write(context, placed);
+  quorum_path_.Write(context, placed);
+}
+
+Status RequestRouter::Check(const Origin& origin, const wire::ClientRequest& request) const {
+  if (std::string_view reason; !readiness_.Ready(&reason)) {
+    return Fail(Code::kUnavailable,
+                fmt::format("nothing done: this node is {} ({}); try again in a moment, or "
+                            "another node",
+                            readiness_.is_member() ? "starting" : "not a member", reason));
+  }
+  if (auto ok = CheckKey(request.bucket, request.key); !ok) return ok;
+  // Only where a client's request arrives, because a restore causes requests between nodes.
+  if (const ring::BucketLoss* const loss = node_.buckets.LossOf(request.bucket);
+      loss != nullptr && !origin.forwarder() && !origin.Is<ToNobody>()) {
+    if (auto ok = CheckNotLost(*loss, request); !ok) return ok;
+  }
+  if (!IsOrderedBucket(request.bucket)) return {};
+  if (auto ok = node_.buckets.CheckTable(request.bucket); !ok) return ok;
+  return CheckRestoreOfItem(node_.buckets, request);
+}
+
+Status RequestRouter::CheckCapacity(OpContext& context, const BucketProperties& bucket,
+                                    const wire::ClientRequest& request) const {
+  if (bucket.w_regions > 1 && request.IsWrite()) {
+    if (auto ok = regions_.CanMeetRegionQuorum(bucket); !ok) return ok;
+  }
+  if (!node_.operations.full()) return {};
+  context.counters.Add(Count::kRefusedBusy);
+  return Fail(Code::kBusy, fmt::format("nothing done: {} operations are in flight on this "
+                                       "node; slow down, or try another node",
+                                       node_.operations.size()));
+}
+
+void RequestRouter::RouteListing(OpContext& context, const Origin& origin,
+                                 wire::ClientRequest&& request) {
+  if (origin.has_client() && node_.buckets.Find(request.bucket).log) {
+    return node_.logs.List(context, origin, std::move(request));
+  }
+  // Only a log keeps state between the pages of a listing.
+  const bool is_page =
+      std::get<wire::ListAction>(request.action).step == wire::ListAction::Step::kPage;
+  is_page ? List(context, origin, std::move(request)) : Answer(context, origin, {});
+}
+
+void RequestRouter::List(OpContext& context, const Origin& origin, wire::ClientRequest&& request) {
+  auto& list = std::get<wire::ListAction>(request.action);
+  const Duration wait = std::max<Duration>(request.deadline, node_.options.deadline_default);
+  const MonotonicTime deadline = context.now.monotonic + std::min(wait, node_.options.deadline_max);
+  if (list.count) {
+    return background_.CountKeys(context, origin, std::move(request.bucket), deadline,
+                                 list.complete_replica);
+  }
+  const BucketProperties& bucket = node_.buckets.Find(request.bucket);
+  const unsigned partition_bits = node_.topology.layout().partition_bits();
+  RangePage::Range range = list.end.empty()
+                               ? RangeOfKeys(list, partition_bits)
+                               : RangeOfItems(request.bucket, std::move(list), node_.options);
+  auto placed = node_.topology.Place({storage::TokenOfKey(range.from)}, bucket, request.quorum);
+  if (placed && node_.operations.full()) placed = std::unexpected(TooManyOperations());
+  if (!placed) return AnswerError(context, origin, placed.error(), 0, 0);
+  const uint64_t op = node_.operations.NextId();
+  auto& page =
+      node_.operations.Make<RangePage>(Coordination{.op = op,
+                                                    .origin = origin,
+                                                    .bucket = std::move(request.bucket),
+                                                    .quorum = placed->quorum,
+                                                    .deadline = deadline,
+                                                    .placement = placed->placement,
+                                                    .epoch = node_.topology.epoch(),
+                                                    .one_order = bucket.votes_on_keys()},
+                                       std::move(range), bucket.replicas(), partition_bits);
+  node_.operations.Settle(op, page, page.Begin(context));
+}
+
+}  // namespace eddy::node
