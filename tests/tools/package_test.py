@@ -46,7 +46,7 @@ class PackageTest(unittest.TestCase):
                      "./etc/eddy/eddy.toml", "./usr/share/man/man1/eddyctl.1.gz", "./usr/share/man/man8/eddyd.8.gz",
                      "./usr/share/bash-completion/completions/eddyctl", "./usr/share/zsh/vendor-completions/_eddyctl",
                      "./usr/share/fish/vendor_completions.d/eddyctl.fish", "./usr/share/doc/eddy/copyright",
-                     "./usr/share/doc/eddy/docs/reference/disk-formats.md", "./usr/share/doc/eddy/docs/images/page.webp"):
+                     "./usr/share/doc/eddy/docs/reference/disk-formats.md", "./usr/share/doc/eddy/docs/images/cart.svg"):
             self.assertIn(name, names)
 
     def test_it_names_what_it_depends_on_and_keeps_a_configuration_that_was_changed(self):
