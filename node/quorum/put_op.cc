@@ -8,6 +8,7 @@
 #include "base/text/words.h"
 #include "node/inbox.h"
 #include "node/leader_hooks.h"
+#include "node/quorum/write_context.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
@@ -245,6 +246,10 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   record_ = *std::move(result.record);
   if (kind_ == Kind::kCommand) shown_context_ = std::move(result.reply);
+  if (kind_ == Kind::kPut && !shown_context_.empty()) {
+    shown_context_ = CompactWriteToken(std::move(shown_context_), record_, coordination_.bucket,
+                                       coordination_.client_key);
+  }
   if (coordination_.shows_context) {
     shown_context_ = wire::EncodeContextToken(*storage::MarkedContextOf(record_, context.now.wall),
                                               coordination_.bucket, coordination_.client_key);
