@@ -6,6 +6,7 @@
 
 #include "base/inline_vector.h"
 #include "base/text/words.h"
+#include "model/types/chunks/chunked_key.h"
 #include "node/inbox.h"
 #include "node/leader_hooks.h"
 #include "node/quorum/write_context.h"
