@@ -88,7 +88,7 @@ eddy_library(eddy_commands
           ctl/data/bucket_list_command.cc ctl/data/recovery_calls.cc ctl/data/bucket_properties.cc ctl/data/bucket_usage.cc
           ctl/data/occupied_buckets.cc ctl/backup/restore_cluster.cc
           ctl/diagnose/top_command.cc ctl/diagnose/top_keys.cc ctl/cluster/transfers_command.cc ctl/cluster/user_commands.cc
-          ctl/data/watch_command.cc
+          ctl/data/other_buckets.cc ctl/data/watch_command.cc
   LINKS eddy_table_tools eddy_tools eddy_access eddy_password eddy_rocks_engine)
 
 # These commands have private names that the library also uses, so they cannot share its unit.

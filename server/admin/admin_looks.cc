@@ -172,7 +172,7 @@ AdminAnswer ShowKey(storage::Engine* engine, const LookSubject& subject, const J
                 {"hints", std::move(hints)},
                 {"actor", subject.actor.ToHex()},
                 {"writers", std::move(writers)}};
-  if (arguments.value("values", Json(true)) != true) insight::RemoveValues(&shown);
+  if (!insight::WantsValues(arguments)) insight::RemoveValues(&shown);
   return shown;
 }
 

@@ -330,7 +330,7 @@ AdminAnswer ExplainToAll(const ClusterSubject& subject, const Json& arguments,
   for (const MemberAnswers& member : answers) {
     nodes.push_back(
         {.id = member.member.id, .name = member.member.name, .shown = JsonOf(member, 0)});
-    if (auto& shown = nodes.back().shown; shown && arguments.value("values", Json(true)) != true) {
+    if (auto& shown = nodes.back().shown; shown && !insight::WantsValues(arguments)) {
       insight::RemoveValues(&*shown);
     }
     if (const auto repair = JsonOf(member, 1)) {

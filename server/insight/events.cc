@@ -6,6 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/text/text.h"
+
 namespace eddy::insight {
 
 nlohmann::ordered_json ToJson(const Event& event) {
@@ -40,7 +42,7 @@ std::vector<Event> MergeEvents(std::vector<Event> events) {
     if (before != nullptr && event.at <= before->at + kSpreads &&
         std::ranges::find_first_of(before->by, event.by) == before->by.end()) {
       before->by.insert(before->by.end(), event.by.begin(), event.by.end());
-      std::ranges::sort(before->by);
+      std::ranges::sort(before->by, NaturalLess);
     } else {
       place->second = merged.size();
       merged.push_back(std::move(event));

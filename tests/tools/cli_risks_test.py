@@ -62,7 +62,7 @@ class DeclarationTest(CliTest):
 
     def commands(self, path=""):
         text = self.help(path)
-        parts = re.findall(r"^  ([a-z][a-z-]*)", text.partition("\nSubcommands:\n")[2].partition("\n\n")[0], re.MULTILINE)
+        parts = re.findall(r"^  ([a-z][a-z-]*)", "".join(re.findall(r"commands:\n((?:  .*\n)+)", text)), re.MULTILINE)
         if path and not re.search(r"^Usage: .* SUBCOMMAND$", text, re.MULTILINE):
             yield path
         for part in parts:

@@ -86,9 +86,9 @@ class Help:
         for names, rest in re.findall(r"^  (-[-\w,]+)(.*)$", text, re.MULTILINE):
             for name in names.split(","):
                 self.options[name] = bool(re.match(r" [A-Z\[]|\s\S+\|", rest)) and not rest.startswith("  ")
-        subcommands = re.search(r"^Subcommands:\n(.*?)(?:\n\n|\Z)", text, re.MULTILINE | re.DOTALL)
+        subcommands = "".join(re.findall(r"commands:\n((?:  .*\n)+)", text))
         self.verbs = set()
-        for names in re.findall(r"^  ([a-z][-a-z, ]*?)(?:  |$)", subcommands.group(1) if subcommands else "", re.MULTILINE):
+        for names in re.findall(r"^  ([a-z][-a-z, ]*?)(?:  |$)", subcommands, re.MULTILINE):
             self.verbs |= {name.strip() for name in names.split(",")}
         self.words = "Positionals:" in text
 

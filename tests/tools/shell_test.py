@@ -215,7 +215,7 @@ class CompletionTest(unittest.TestCase):
 
     def test_the_manual_pages_are_well_formed_and_complete(self):
         page = self.ctl("man").stdout
-        for verb in re.findall(r"^  ([a-z-]+) ", self.ctl("help").stdout.decode().split("Subcommands:")[1], re.M):
+        for verb in re.findall(r"^  ([a-z-]+) ", self.ctl("help").stdout.decode().split("Common commands:")[1], re.M):
             self.assertIn(verb.replace("-", "\\-").encode(), page)
         with open(os.path.join(os.environ["EDDY_ROOT"], "tools/packaging/eddyd.8"), "rb") as file:
             for text in (page, file.read()):

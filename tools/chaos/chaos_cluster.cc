@@ -63,7 +63,7 @@ std::vector<size_t> ChaosCluster::MembersIn(size_t region) const {
 
 GlobalOptions ChaosCluster::Global() const {
   GlobalOptions global;
-  global.cluster = kName;
+  global.cluster = machines_->ClusterName();
   global.timeout = kAnswerMax;
   return global;
 }

@@ -55,7 +55,6 @@ struct ChaosClusterOptions {
 class ChaosCluster {
  public:
   static constexpr size_t kNodesMax = kChaosNodesMax;
-  static constexpr const char* kName = kChaosCluster;
 
   // `machines` outlives it.
   ChaosCluster(ChaosClusterOptions options, ChaosMachines* machines);

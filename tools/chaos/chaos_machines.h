@@ -81,6 +81,8 @@ class ChaosMachines {
   // Ends and takes away what is not in that directory. The destructor does as well, and cannot say
   // that it failed.
   [[nodiscard]] virtual Status Remove() = 0;
+
+  virtual std::string ClusterName() const { return kChaosCluster; }
 };
 
 }  // namespace eddy::tools

@@ -69,10 +69,12 @@ Result<std::string> FindFreeNetwork(const std::function<bool(const std::string&)
                           kChaosNativePort, kChaosPeerPort));
 }
 
-ChaosProcesses::ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port)
+ChaosProcesses::ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port,
+                               std::string cluster)
     : eddyd_(std::move(eddyd)),
       directory_(std::move(directory)),
       has_standalone_port_(has_standalone_port),
+      cluster_(std::move(cluster)),
       network_(FindFreeNetwork(IsFree)) {}
 
 ChaosProcesses::~ChaosProcesses() { (void)Remove(); }
@@ -110,7 +112,7 @@ Status ChaosProcesses::Start(const std::vector<ChaosStart>& starts) {
 Status ChaosProcesses::StartOne(const ChaosStart& start) {
   std::vector<std::string> words = {eddyd_,
                                     "--cluster",
-                                    kChaosCluster,
+                                    cluster_,
                                     "--name",
                                     ChaosNodeName(start.node),
                                     "--host",

@@ -19,11 +19,13 @@ Result<std::string> FindFreeNetwork(const std::function<bool(const std::string& 
 class ChaosProcesses : public ChaosMachines {
  public:
   // `eddyd` is the program; data and logs go to `directory`.
-  ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port);
+  ChaosProcesses(std::string eddyd, std::string directory, bool has_standalone_port,
+                 std::string cluster = kChaosCluster);
   ~ChaosProcesses() override;
   ChaosProcesses(const ChaosProcesses&) = delete;
   ChaosProcesses& operator=(const ChaosProcesses&) = delete;
 
+  std::string ClusterName() const override { return cluster_; }
   std::string HostOf(size_t node) const override;
   bool HasStandalonePort() const override { return has_standalone_port_; }
   [[nodiscard]] Status Start(const std::vector<ChaosStart>& starts) override;
@@ -49,6 +51,7 @@ class ChaosProcesses : public ChaosMachines {
   const std::string eddyd_;
   const std::string directory_;
   const bool has_standalone_port_;
+  const std::string cluster_;
   const Result<std::string> network_;  // the first three numbers of the addresses
   std::array<Process, kChaosNodesMax> processes_;
 };

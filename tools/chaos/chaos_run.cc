@@ -86,7 +86,7 @@ class Director {
     const auto has = [&](ChaosLoad wanted) { return std::ranges::count(loads, wanted) > 0; };
     began_ = ChaosClock::now();
     ChaosWorkloadOptions load{.nodes = cluster_.AddressesOfMembers(),
-                              .cluster = ChaosCluster::kName,
+                              .cluster = kChaosCluster,
                               .began = began_,
                               .seed = options_.seed,
                               .clients = options_.clients,

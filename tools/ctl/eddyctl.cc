@@ -397,6 +397,20 @@ void AddVerbs(CommandLine* line) {
       [line, verb](const GlobalOptions& global) { return ShowHelp(*line, *verb, global.output); });
 }
 
+std::vector<CommandGroup> HelpGroups() {
+  return {{"Common commands",
+           {"status", "get", "put", "del", "keys", "explain", "ring", "top", "doctor", "demo"}},
+          {"Data commands",
+           {"bucket", "siblings", "watch", "txn", "table", "import", "export", "backup"}},
+          {"Cluster commands",
+           {"members", "cluster", "transfers", "region", "leader", "upgrade", "wait"}},
+          {"Repair and maintenance commands", {"hints", "repair", "compact", "tasks"}},
+          {"Diagnostic commands",
+           {"health", "trace", "slow", "history", "log-level", "inspect", "debug"}},
+          {"Configuration and security commands", {"config", "settings", "user", "cert"}},
+          {"Test commands", {"bench", "faults", "chaos"}}};
+}
+
 ExitCode Main(int argc, char** argv) {
   CommandLine line(
       "eddyctl", "Reads and writes keys in an Eddy cluster, and administers the cluster.", kFooter);
@@ -409,6 +423,7 @@ ExitCode Main(int argc, char** argv) {
   AddGlobalOptions(line.program(), &options, &json, &quiet);
   line.program().Flag("--version", &version, "Print the version and exit");
   AddVerbs(&line);
+  line.SetGroups(HelpGroups());
 
   const CommandLine::Reading read = line.Read(argc, argv, kVerbFooter);
   const Output& output = options.output;

@@ -31,9 +31,8 @@ void WriteLine(std::FILE* stream, std::string_view text) {
 }
 
 std::string FitToTerminal(std::string_view text) {
-  winsize window{};
-  const bool known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
-  return known ? Wrapped(text, window.ws_col) : std::string(text);
+  const std::optional<size_t> columns = Output::Columns();
+  return columns ? Wrapped(text, *columns) : std::string(text);
 }
 
 std::string Painted(Paint paint, std::string_view text) {
@@ -69,6 +68,12 @@ std::string HowToGetAccess(std::string_view refusal) {
 
 Output::Output()
     : out_is_terminal_(isatty(STDOUT_FILENO) == 1), err_is_terminal_(isatty(STDERR_FILENO) == 1) {}
+
+std::optional<size_t> Output::Columns() {
+  winsize window{};
+  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &window) != 0 || window.ws_col == 0) return std::nullopt;
+  return window.ws_col;
+}
 
 void Output::Value(std::string_view bytes) const {
   if (!out_is_terminal_) return Write(stdout, bytes);

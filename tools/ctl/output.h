@@ -7,6 +7,8 @@
 // callers pass names as they are, and never put line breaks or colours into a text themselves.
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +32,8 @@ class Output {
   bool quiet() const { return quiet_; }
   bool out_is_terminal() const { return out_is_terminal_; }
   bool err_is_terminal() const { return err_is_terminal_; }
+  // The present width of standard output; nullopt if that is no terminal, or does not say.
+  static std::optional<size_t> Columns();
 
   // Advice names commands, such as 'eddyctl status', and whoever types one that he is shown means
   // the same cluster: so those options that say which are put into it. `verbs`: what can follow the

@@ -64,7 +64,8 @@ void AddShellCommands(Verb app, const std::string& footer) {
 }
 
 std::vector<std::string> GlobalWords(const GlobalOptions& global) {
-  std::vector<std::string> words = {"--node", fmt::format("{}", fmt::join(global.nodes, ","))};
+  std::vector<std::string> words;
+  if (!global.nodes.empty()) words = {"--node", fmt::format("{}", fmt::join(global.nodes, ","))};
   // As it was given: it holds for members as well then.
   if (global.timeout == global.member_timeout) {
     words.insert(words.end(),

@@ -169,6 +169,26 @@ std::string WhyNoHelp(const std::vector<std::string>& words, bool has_arguments)
   return "nothing was done: -h shows the help, and takes no arguments; a host goes after --node";
 }
 
+// CLI11 would list the options first, and the commands in the order of their declaration.
+std::string GroupedHelp(const CLI::App& program, const std::vector<CommandGroup>& groups) {
+  const CLI::Formatter formatter;
+  std::string help =
+      formatter.make_description(&program) + formatter.make_usage(&program, program.get_name());
+  std::vector<const CLI::App*> others = program.get_subcommands(nullptr);
+  for (const CommandGroup& group : groups) {
+    help += fmt::format("\n{}:\n", group.title);
+    for (const std::string& name : group.names) {
+      const CLI::App* const command = program.get_subcommand(name);
+      help += formatter.make_subcommand(command);
+      std::erase(others, command);
+    }
+  }
+  if (!others.empty()) help += "\nOther commands:\n";
+  for (const CLI::App* command : others) help += formatter.make_subcommand(command);
+  return help + formatter.make_groups(&program, CLI::AppFormatMode::Normal) + program.get_footer() +
+         "\n";
+}
+
 }  // namespace
 
 struct Verb::Commands {
@@ -374,6 +394,7 @@ CommandLine::Reading CommandLine::Read(int argc, const char* const* argv,
 }
 
 std::string CommandLine::Help(const std::vector<std::string>& verb) const {
+  if (verb.empty()) return GroupedHelp(*app_, groups_);
   const CLI::App* app = app_.get();
   std::string path = app->get_name();
   for (const std::string& name : verb) {

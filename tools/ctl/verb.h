@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -103,6 +104,12 @@ class Verb {
   Commands* commands_;
 };
 
+// Commands that the program's help lists together, in this order.
+struct CommandGroup {
+  std::string title;
+  std::vector<std::string> names;
+};
+
 class CommandLine {
  public:
   CommandLine(const std::string& name, const std::string& about, const std::string& footer);
@@ -111,6 +118,8 @@ class CommandLine {
   CommandLine& operator=(const CommandLine&) = delete;
 
   Verb program() const;
+  // Commands that are in no group are listed last.
+  void SetGroups(std::vector<CommandGroup> groups) { groups_ = std::move(groups); }
 
   struct Reading {
     bool asks_for_help = false;
@@ -130,6 +139,7 @@ class CommandLine {
  private:
   const std::unique_ptr<Verb::Commands> commands_;
   const std::unique_ptr<CLI::App> app_;
+  std::vector<CommandGroup> groups_;
 };
 
 }  // namespace eddy::tools

@@ -15,6 +15,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text/figures.h"
+#include "base/text/text.h"
 #include "ring/machine.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/changes/change_judge.h"
@@ -155,7 +156,7 @@ Result<LayoutChange> ReadChange(const cluster::Cluster& cluster, const Json& jso
   if (member == members.end()) {
     std::vector<std::string> known;
     for (const ring::Member& each : members) known.push_back(each.name);
-    std::ranges::sort(known);
+    std::ranges::sort(known, NaturalLess);
     return Bad(fmt::format("no member is named '{}': there are {}", name, fmt::join(known, ", ")));
   }
   change.id = member->id;

@@ -229,6 +229,11 @@ void AddVectorClocks(const std::vector<NodeOfKey>& nodes, Json* explained) {
   if (left_out > 0) (*explained)["versions_left_out"] = left_out;
 }
 
+bool WantsValues(const Json& arguments) {
+  const auto values = arguments.find("values");
+  return values == arguments.end() || *values == true || *values == "true";
+}
+
 void RemoveValues(Json* shown) {
   const auto remove = [](Json& record) {
     if (!record.contains("siblings")) return;

@@ -40,6 +40,8 @@ std::string ClockText(const nlohmann::ordered_json& clock);
 // (docs/reference/admin-api.md).
 void AddVectorClocks(const std::vector<NodeOfKey>& nodes, nlohmann::ordered_json* explained);
 
+// By the argument `values` of key.show and key.explain, which a query string gives as text.
+bool WantsValues(const nlohmann::ordered_json& arguments);
 // Removes the siblings' values from an answer of key.show.
 void RemoveValues(nlohmann::ordered_json* shown);
 

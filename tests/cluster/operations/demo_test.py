@@ -1,5 +1,6 @@
 """A demo is a cluster of its own that can be broken by hand, and leaves nothing behind."""
 
+import json
 import os
 import re
 import signal
@@ -7,6 +8,7 @@ import subprocess
 import tempfile
 import threading
 import unittest
+import urllib.request
 
 import harness
 from harness import EDDYCTL, OK, USAGE
@@ -86,6 +88,25 @@ class DemoTest(unittest.TestCase):
                            "a client to settle a conflict")
         self.say(process, "status", "SAFE|DEGRADED")
         self.end(process)
+
+    def test_its_examples_work_at_any_size_and_the_console_is_named(self):
+        for nodes, sides in (("2", r"n1 \| n2"), ("3", r"n1 \| n2,n3")):
+            process = self.demo("--nodes", nodes, "--rate", "0")
+            shown = self.say(process, "\\help", "^Every eddyctl command")
+            console = re.search(r"Web console.*(http://\S+)", shown).group(1)
+            with urllib.request.urlopen(console + "admin/v1/cluster.status") as reply:
+                self.assertEqual(json.load(reply)["cluster"], "demo")
+            process.stdin.write("put lost v --bucket redis\n")
+            self.say(process, "get lost", "has this key: eddyctl get --bucket redis lost$")
+            process.stdin.write("""faults set '[{"peer": "n2", "drop": true}]'\n""")
+            self.say(process, "\\nodes", "^Links were cut")
+            examples = re.findall(r"^(\\(?:kill|start|pause|continue|partition|cut) \S+)", shown, re.M)
+            results = ("killed", "started", "paused", "resumed", "Cut off from each other: " + sides)
+            for example, said in zip(examples, results, strict=True):
+                self.say(process, example, said)
+            self.say(process, "\\heal", "restored")
+            self.say(process, "\\nodes", "^Every node reaches")
+            self.end(process)
 
     def test_mistakes_are_said_and_break_nothing(self):
         process = self.demo("--nodes", "3", "--rate", "0")

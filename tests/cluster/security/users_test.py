@@ -200,6 +200,7 @@ class UsersTest(unittest.TestCase):
         for call in ("key.show", "key.explain"):
             path = call + "?bucket=redis&key=cart:1"
             harness.wait_until(lambda path=path: "apples" in self.http(path, "tenant:t")[1], "the value")
+            self.assertIn("apples", self.http(path + "&values=true", "tenant:t")[1])
             for login, query in (("auditor:a", ""), ("auditor:a", "&values=true"), ("tenant:t", "&values=false")):
                 status, text = self.http(path + query, login)
                 self.assertEqual((status, "time_ms" in text, "apples" in text), (200, True, False), (call, login, query))

@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/figures.h"
+#include "base/text/text.h"
 #include "ring/member.h"
 #include "server/insight/verdict/liveness.h"
 #include "tools/ctl/admin_json.h"
@@ -308,7 +309,7 @@ ExitCode Found(const GlobalOptions& global, bool yes) {
     output.Json(*founded);
   } else {
     auto members = founded->value("members", std::vector<std::string>());
-    std::ranges::sort(members);
+    std::ranges::sort(members, NaturalLess);
     output.Line(fmt::format("Bootstrapped the cluster with {}; other nodes join when they start.",
                             fmt::join(members, ", ")));
   }

@@ -83,6 +83,22 @@ class Owners {
   std::map<NodeId, wire::MemberStatus> members_;
 };
 
+// Across a cut link, only the holder of a hint knows that it does not reach the replica.
+std::map<NodeId, Owners> AskHoldersViews(const GlobalOptions& global,
+                                         const std::vector<AskedMember>& members,
+                                         const std::vector<Result<HintsHeld>>& held) {
+  std::vector<client::Address> holders;
+  for (size_t i = 0; i < members.size(); ++i) {
+    if (held[i] && !held[i]->owners.empty()) holders.push_back(members[i].address);
+  }
+  std::map<NodeId, Owners> views;
+  if (holders.empty()) return views;
+  for (const Result<wire::NodeStatus>& status : AskStatusOfAll(global, holders)) {
+    if (status) views.emplace(status->node, Owners(*status));
+  }
+  return views;
+}
+
 ExitCode ShowHints(const GlobalOptions& global) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
@@ -91,6 +107,7 @@ ExitCode ShowHints(const GlobalOptions& global) {
   const std::vector<AskedMember> members = MembersOf(*status);
   const auto said = AskHints(global, members);
   if (const auto refusal = RefusalAmong(said)) return output.Fail(*refusal);
+  const std::map<NodeId, Owners> views = AskHoldersViews(global, members, said);
 
   Json rows = Json::array();
   Json silent = Json::array();
@@ -103,17 +120,19 @@ ExitCode ShowHints(const GlobalOptions& global) {
       notes.push_back(fmt::format("{}  {}", holder, said[i].error().text));
       continue;
     }
+    const auto view = views.find(members[i].id);
     for (const auto& [owner, kept] : said[i]->owners) {
       if (kept.keys == 0) continue;
+      const std::string state = (view != views.end() ? view->second : owners).State(owner);
       rows.push_back({{"holder", holder},
                       {"owner", owners.Name(owner)},
                       {"owner_id", owner.ToHex()},
                       {"keys", kept.keys},
                       {"bytes", kept.bytes},
                       {"bytes_max", said[i]->bytes_max},
-                      {"state", owners.State(owner)}});
-      table.push_back({holder, owners.Name(owner), FormatCount(kept.keys), FormatBytes(kept.bytes),
-                       owners.State(owner)});
+                      {"state", state}});
+      table.push_back(
+          {holder, owners.Name(owner), FormatCount(kept.keys), FormatBytes(kept.bytes), state});
     }
     if (said[i]->refused > 0) {
       notes.push_back(

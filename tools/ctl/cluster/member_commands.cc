@@ -12,6 +12,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/table.h"
+#include "base/text/text.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
@@ -58,7 +59,7 @@ ExitCode ShowMembers(const GlobalOptions& global) {
       members, [&](const Json& member) { return region_of(member) != region_of(members.front()); });
   if (has_regions) rows.front().insert(rows.front().begin() + 4, "region");
   std::vector<Json> sorted(members.begin(), members.end());
-  std::ranges::sort(sorted, {},
+  std::ranges::sort(sorted, NaturalLess,
                     [](const Json& member) { return member.at("name").get<std::string>(); });
   for (const Json& member : sorted) {
     const auto held = static_cast<double>(member.at("replicas").get<uint64_t>());

@@ -13,6 +13,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/table.h"
+#include "base/text/text.h"
 #include "server/insight/verdict/cluster_verdict.h"
 #include "server/insight/verdict/liveness.h"
 #include "server/insight/verdict/region_risks.h"
@@ -74,7 +75,7 @@ std::map<std::string, std::vector<std::string>> AskWaitingRegions(const GlobalOp
       waiting[named].push_back(name);
     }
   }
-  for (auto& [region, names] : waiting) std::ranges::sort(names);
+  for (auto& [region, names] : waiting) std::ranges::sort(names, NaturalLess);
   return waiting;
 }
 

@@ -1,16 +1,23 @@
 // ring: where a key lives, and who holds which partition.
+#include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "base/text/figures.h"
 #include "base/text/table.h"
 #include "client/routing.h"
+#include "server/insight/verdict/bucket_rules.h"
 #include "tools/backup/export/json_lines.h"
+#include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/session.h"
@@ -26,21 +33,63 @@ struct RingOptions {
   std::string key;
   std::string bucket = "default";
   std::optional<uint32_t> partition;
-  size_t n = 3;
+  std::optional<uint32_t> n;  // nullopt: the bucket's
+  bool all = false;
   bool watch = false;
 };
+
+// The replicas that serve a bucket for the clients of the node that was asked.
+struct BucketPlacement {
+  size_t n = 3;  // in that node's region
+  // Only if they are not simply the first `n` nodes of that region.
+  std::optional<insight::ReplicaGroup> group = {};
+  std::optional<ring::Layout> layout = {};  // of `group`
+};
+
+BucketPlacement AskBucketPlacement(const GlobalOptions& global, const wire::NodeStatus& status,
+                                   const RingOptions& options) {
+  if (options.n) return {.n = *options.n};
+  const auto answer = AskJson(global, AddressOfSelf(status), "buckets.rules", Json::object());
+  const auto rules = answer ? insight::BucketRulesFromJson(*answer) : std::nullopt;
+  const insight::BucketClass* const bucket = rules ? FindClass(*rules, options.bucket) : nullptr;
+  if (bucket == nullptr || bucket->groups[rules->reading].empty()) {
+    if (bucket != nullptr && bucket->n > 0) return {.n = bucket->n};
+    global.output.Note("The node does not tell this user the bucket's n. Assuming 3; -n sets it.");
+    return {};
+  }
+  const ring::Layout& layout = rules->layouts[rules->reading];
+  const ring::Member* const self = layout.Find(status.node);
+  const std::string region = self != nullptr ? layout.RegionOf(*self).name() : "";
+  const std::vector<insight::ReplicaGroup>& groups = bucket->groups[rules->reading];
+  for (const insight::ReplicaGroup& group : groups) {
+    const auto own = std::ranges::find(group.shares, region, &insight::ReplicaGroup::Share::region);
+    if (own == group.shares.end()) continue;
+    if (group.shares.size() == 1) return {.n = own->replicas};
+    return {.n = own->replicas, .group = group, .layout = layout};
+  }
+  return {.n = groups.front().shares.front().replicas, .group = groups.front(), .layout = layout};
+}
 
 ExitCode ShowKey(const GlobalOptions& global, const RingOptions& options) {
   const Output& output = global.output;
   const auto status = AskStatus(global);
   if (!status) return output.Fail(status.error());
-  const auto layout = client::LayoutOf(*status);
+  const BucketPlacement placement = AskBucketPlacement(global, *status, options);
+  const auto layout =
+      placement.layout ? Result<ring::Layout>(*placement.layout) : client::LayoutOf(*status);
   if (!layout) return output.Fail(layout.error());
 
   const ring::Token token = ring::TokenOf(options.bucket, options.key);
   const ring::PartitionId partition = layout->PartitionOf(token);
-  const auto list = layout->PreferenceList(partition, options.n);
-  const auto fallbacks = layout->Walk(partition).subspan(list.size());
+  std::vector<ring::MemberIndex> list;
+  std::span<const ring::MemberIndex> fallbacks;
+  if (placement.group) {
+    list = placement.group->ReplicasOf(*layout, partition);
+  } else {
+    const auto first = layout->PreferenceList(partition, placement.n);
+    list.assign(first.begin(), first.end());
+    fallbacks = layout->Walk(partition).subspan(list.size());
+  }
   if (output.json()) {
     const auto names = [&](std::span<const ring::MemberIndex> members) {
       Json array = Json::array();
@@ -105,6 +154,45 @@ std::string ListOf(const Json& owners) {
   return fmt::format("{}", fmt::join(list, ", "));
 }
 
+// Of the layout that reads use.
+void PrintRingSummary(const Output& output, const Json& named, const std::string& bucket) {
+  struct Held {
+    std::string zone;
+    size_t first = 0;
+    size_t replicas = 0;
+  };
+  const Json& layouts = named.at("layouts");
+  const auto read = std::ranges::find_if(
+      layouts, [&](const Json& layout) { return layout.at("version") == named.at("reading"); });
+  const Json& partitions = (read != layouts.end() ? *read : layouts.at(0)).at("partitions");
+  std::map<std::string, Held, decltype(&NaturalLess)> nodes(NaturalLess);
+  for (const Json& partition : partitions) {
+    bool is_first = true;
+    for (const Json& owner : partition.at("owners")) {
+      Held& held = nodes[owner.at("node").get<std::string>()];
+      held.zone = owner.at("zone").get<std::string>();
+      held.first += std::exchange(is_first, false) ? 1U : 0U;
+      ++held.replicas;
+    }
+  }
+  output.Paragraph(fmt::format("{} partitions on {} node{}; bucket {} has N = {}",
+                               partitions.size(), nodes.size(), nodes.size() == 1 ? "" : "s",
+                               Quoted(bucket), partitions.at(0).at("owners").size()));
+  if (layouts.size() > 1) {
+    output.Paragraph(output.Typed("Data is moving to a new layout: see 'eddyctl transfers'"));
+  }
+  std::vector<std::vector<std::string>> rows = {
+      {"node", "zone", "partitions", "as first replica", "share of the ring"}};
+  for (const auto& [name, held] : nodes) {
+    const double share =
+        static_cast<double>(held.replicas) / static_cast<double>(partitions.size());
+    rows.push_back({name, held.zone.empty() ? "-" : held.zone, FormatCount(held.replicas),
+                    FormatCount(held.first), fmt::format("{:.1f}%", 100 * share)});
+  }
+  for (const std::string& line : FormatTable(rows)) output.Line(line);
+  output.Line("");
+}
+
 void PrintRing(const Output& output, const Json& named) {
   const Json& layouts = named.at("layouts");
   std::vector<std::vector<std::string>> rows = {{"partition"}};
@@ -139,7 +227,13 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
   if (self.empty()) {
     return output.Fail({Code::kUnavailable, "the node is not a member of a cluster"});
   }
-  Json arguments = {{"replicas", options.n}};
+  const BucketPlacement placement = AskBucketPlacement(global, *status, options);
+  if (placement.group) {
+    output.Note(
+        "Other regions store this bucket, and only this node's region is shown. With a key, all "
+        "its replicas are.");
+  }
+  Json arguments = {{"replicas", placement.n}};
   if (options.partition) arguments["partition"] = *options.partition;
   const auto answer =
       std::move(AskAdminOfAll(global, self, "cluster.ring", arguments.dump()).front());
@@ -147,8 +241,14 @@ ExitCode ShowPartitions(const GlobalOptions& global, const RingOptions& options)
   const Json named = NamedRing(ParseNodeAnswer(*answer));
   if (output.json()) {
     output.Json(named);
-  } else {
+    return ExitCode::kOk;
+  }
+  if (!options.partition) PrintRingSummary(output, named, options.bucket);
+  // Hundreds of lines would push the summary off the screen.
+  if (options.partition || options.all || !output.out_is_terminal()) {
     PrintRing(output, named);
+  } else {
+    output.Paragraph("--all lists the replicas of each partition, and a KEY those of one key.");
   }
   return ExitCode::kOk;
 }
@@ -159,12 +259,15 @@ void AddRingCommand(Verb app) {
   const Verb ring = app.Add("ring", "Show the replicas of a key or of each partition");
   ring.Alias("locate");
   const auto options = std::make_shared<RingOptions>();
-  const Option key = ring.Take("KEY", &options->key, "The key; without one, show every partition");
-  ring.Take("--bucket", &options->bucket, "The key's bucket [default]").Needs(key).Value("NAME");
+  const Option key = ring.Take("KEY", &options->key, "The key; without one, summarise the ring");
+  ring.Take("--bucket", &options->bucket, "The bucket [default]").Value("NAME");
+  ring.Flag("--all", &options->all, "List every partition, as in output to a pipe").Excludes(key);
   ring.Take("--partition", &options->partition, "Show only this partition")
       .Excludes(key)
       .Value("NUMBER");
-  ring.Take("-n", &options->n, "Replication factor [3]").Within(1, ring::kWalkMax).Value("COUNT");
+  ring.Take("-n", &options->n, "Replication factor [the bucket's]")
+      .Within(1, ring::kWalkMax)
+      .Value("COUNT");
   ring.Flag("--watch", &options->watch, kWatchHelp);
   ring.Does([options, key](const GlobalOptions& global) {
     const auto show = [&] {

@@ -31,6 +31,7 @@
 #include "tools/ctl/cluster_terms.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/data/clock_form.h"
+#include "tools/ctl/data/other_buckets.h"
 #include "tools/ctl/session.h"
 #include "wire/context_token.h"
 
@@ -437,6 +438,20 @@ void ShowSiblings(const Output& output, const wire::ClientReply& reply,
   }
 }
 
+// A script that names its bucket is spared the search.
+std::vector<std::string> SuggestBucket(const GlobalOptions& global, const GetOptions& options) {
+  const Output& output = global.output;
+  const bool may_be_lost = output.err_is_terminal() || options.bucket == KeyOptions().bucket;
+  if (!may_be_lost || output.json() || output.quiet() || options.dot) return {};
+  std::vector<std::string> lines;
+  for (const std::string& bucket : OtherBucketsWith(global, options.bucket, options.key)) {
+    lines.push_back(fmt::format(
+        "Bucket {} has this key: eddyctl get --bucket {} {}{}", Quoted(bucket), ShellQuoted(bucket),
+        options.key.starts_with('-') ? "-- " : "", ShellQuoted(options.key)));
+  }
+  return lines;
+}
+
 ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
   const Output& output = global.output;
   auto client = OpenClient(global, Routing::kGivenNodes);
@@ -468,7 +483,8 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
         fmt::format(
             "{} is stored under {} in bucket {}{}", options.dot ? "no such sibling" : "nothing",
             Quoted(options.key), Quoted(options.bucket),
-            options.dot ? ": it may have been replaced; list the current ones with --all" : ""));
+            options.dot ? ": it may have been replaced; list the current ones with --all" : ""),
+        SuggestBucket(global, options));
   }
   if (reply.siblings.size() > 1 && !options.all) {
     return output.Fail(ExitCode::kSiblings, "siblings",

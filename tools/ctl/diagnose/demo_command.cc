@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -13,11 +14,13 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include "base/text/figures.h"
 #include "base/text/table.h"
 #include "tools/chaos/chaos_cluster.h"
 #include "tools/chaos/chaos_processes.h"
+#include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/neighbour.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/command_tree.h"
@@ -34,6 +37,7 @@ namespace fs = std::filesystem;
 using State = ChaosNode::State;
 using Words = std::vector<std::string>;
 
+constexpr const char* kDemoCluster = "demo";
 constexpr auto kTellMax = std::chrono::seconds(3);
 constexpr auto kKeysLookedAtEvery = std::chrono::milliseconds(50);
 
@@ -45,19 +49,6 @@ struct DemoOptions {
   uint32_t rate = 50;
 };
 
-constexpr const char* kHelp =
-    R"(\nodes                     show each node's state and any network partition
-\kill 2                    kill node 2, like a crash; several: \kill 2,3
-\start 2                   restart it with its data
-\pause 2, \continue 2      freeze the process, and resume it
-\partition 1,2|3,4,5       split the network between the two sides
-\cut us                    with --regions: cut a region off; \kill us and \start us work too
-\heal                      restore the network, and start or resume every node
-\siblings [KEY]            show the carts that have siblings, as each node sees them
-\load [0..2000]            show the clients' totals; with a number, set their rate per second
-\help                      show this help
-Every eddyctl command works too, such as: status, members, top, ring cart:1 --bucket demo)";
-
 Error Wrong(std::string text) { return {Code::kInvalidArgument, std::move(text)}; }
 
 class Demo {
@@ -65,7 +56,8 @@ class Demo {
   Demo(const DemoOptions& options, const Output& output, std::string directory)
       : options_(options),
         output_(output),
-        processes_(NeighbourEddyd(), std::move(directory), /*has_standalone_port=*/false),
+        processes_(NeighbourEddyd(), std::move(directory), /*has_standalone_port=*/false,
+                   kDemoCluster),
         cluster_({.nodes = options.nodes,
                   .regions = options.regions,
                   .round_trip_ms = options.round_trip_ms},
@@ -74,8 +66,7 @@ class Demo {
   Status Start() {
     if (Status ok = cluster_.StartAll(); !ok) return ok;
     if (Status ok = Fill(); !ok) return ok;
-    load_ = std::make_unique<DemoLoad>(cluster_.AddressesOfMembers(), ChaosCluster::kName,
-                                       options_.rate);
+    load_ = std::make_unique<DemoLoad>(cluster_.AddressesOfMembers(), kDemoCluster, options_.rate);
     return {};
   }
 
@@ -84,30 +75,23 @@ class Demo {
     shell.prompt = "demo> ";
     shell.tree = tree;
     GlobalOptions ours = global;
-    ours.cluster = ChaosCluster::kName;
-    ours.nodes.clear();
+    ours.cluster.clear();
     // The login and the CA of a real cluster would be refused by the demo's nodes.
     ours.user.clear();
     ours.credential_words.clear();
     for (const char* name : {"EDDY_USER", "EDDY_PASSWORD", "EDDY_CA", "EDDY_CERT"})
       ::unsetenv(name);
-    for (const client::Address& address : cluster_.AddressesOfMembers()) {
-      ours.nodes.push_back(fmt::format("{}:{}", address.host, address.port));
-    }
+    // Advice repeats the options of a command, but not its environment.
+    Words hosts;
+    for (const client::Address& address : cluster_.AddressesOfMembers())
+      hosts.push_back(address.host);
+    ::setenv("EDDY_NODE", fmt::format("{}", fmt::join(hosts, ",")).c_str(), /*overwrite=*/1);
+    ours.nodes.clear();
     shell.globals = GlobalWords(ours);
     for (const Verb& verb : kVerbs) shell.own_names.emplace_back(verb.name);
     shell.own = [this](const Words& words) { return Run(words); };
-    shell.greeting = {fmt::format("{} nodes in three zones, {} keys, and clients that update "
-                                  "shopping carts {} times a second.",
-                                  options_.nodes, options_.keys, options_.rate),
-                      "Try \\kill 2 or \\partition 1,2|3..., then status and \\siblings; \\heal "
-                      "undoes the damage.",
-                      "\\help lists more commands; Ctrl-D ends the demo."};
-    if (options_.regions > 1) {
-      shell.greeting[1] = fmt::format(
-          "They form {} regions, {} ms apart. Try region list, \\cut us, \\siblings and \\heal.",
-          options_.regions, options_.round_trip_ms);
-    }
+    shell.greeting = Greeting();
+    output_.Note(fmt::format("Web console, which can also cut links: {}", ConsoleOf(0)));
     return RunShell(shell, output_);
   }
 
@@ -117,6 +101,40 @@ class Demo {
     ExitCode (Demo::*run)(const Words&);
   };
   static const std::vector<Verb> kVerbs;
+
+  std::string ConsoleOf(size_t node) const {
+    return fmt::format("http://{}:{}/", cluster_.AddressOf(node).host, kChaosHttpPort);
+  }
+
+  // For examples that work in a demo of this size.
+  uint32_t ExampleNode() const { return std::min(options_.nodes, 2U); }
+  std::string ExampleSides() const {
+    std::string sides;
+    for (uint32_t node = 1; node <= options_.nodes; ++node) {
+      if (node > 1) sides += node == options_.nodes / 2 + 1 ? '|' : ',';
+      sides += std::to_string(node);
+    }
+    return sides;
+  }
+
+  Words Greeting() const {
+    std::string suggestion;
+    if (options_.regions > 1) {
+      suggestion = fmt::format(
+          "They form {} regions, {} ms apart. Try region list, \\cut us, \\siblings and \\heal.",
+          options_.regions, options_.round_trip_ms);
+    } else if (options_.nodes > 1) {
+      suggestion = fmt::format(
+          "Try \\partition {} or \\kill 2, then status and \\siblings; \\heal undoes the damage.",
+          ExampleSides());
+    } else {
+      suggestion = "Try status, or \\kill 1 and \\start 1. A partition needs more nodes.";
+    }
+    return {
+        fmt::format("{} node{}, {} keys, and clients that update shopping carts {} times a second.",
+                    options_.nodes, options_.nodes == 1 ? "" : "s", options_.keys, options_.rate),
+        suggestion, "\\help lists more commands; Ctrl-D ends the demo."};
+  }
 
   Status Fill() {
     GlobalOptions global = Global();
@@ -139,7 +157,7 @@ class Demo {
 
   static GlobalOptions Global() {
     GlobalOptions global;
-    global.cluster = ChaosCluster::kName;
+    global.cluster = kDemoCluster;
     global.timeout = std::chrono::seconds(2);
     return global;
   }
@@ -187,7 +205,8 @@ class Demo {
   ExitCode Each(const Words& words, std::initializer_list<State> states, const char* otherwise,
                 Do act, const char* done) {
     if (words.size() != 2) {
-      return output_.Fail(Wrong(fmt::format("name nodes, such as {} 2", words.front())));
+      return output_.Fail(
+          Wrong(fmt::format("name nodes, such as {} {}", words.front(), ExampleNode())));
     }
     const auto nodes = NodesOf(words[1]);
     if (!nodes) return output_.Fail(nodes.error());
@@ -245,6 +264,8 @@ class Demo {
   }
 
   ExitCode Partition(const Words& words) {
+    if (options_.nodes == 1)
+      return output_.Fail(Wrong("this demo has one node: start it with --nodes 5"));
     std::vector<std::vector<size_t>> sides;
     std::string text;
     for (size_t i = 1; i < words.size(); ++i) text += words[i];
@@ -264,7 +285,7 @@ class Demo {
       if (!nodes->empty()) sides.push_back(*std::move(nodes));
     }
     if (sides.empty()) {
-      return output_.Fail(Wrong("name the sides, such as \\partition 1,2|3,4,5"));
+      return output_.Fail(Wrong("name the sides, such as \\partition " + ExampleSides()));
     }
     // Those who are not named stay together.
     std::vector<size_t> others;
@@ -328,7 +349,7 @@ class Demo {
   }
 
   ExitCode ShowNodes(const Words&) {
-    std::vector<Words> rows = {{"node", "state", "address", "log"}};
+    std::vector<Words> rows = {{"node", "state", "address", "console", "log"}};
     for (size_t node = 0; node < options_.nodes; ++node) {
       const ChaosNode& each = cluster_.nodes()[node];
       const char* state = each.state == State::kRunning  ? "runs"
@@ -336,11 +357,29 @@ class Demo {
                                                          : "DOWN";
       const client::Address address = cluster_.AddressOf(node);
       rows.push_back({each.name, state, fmt::format("{}:{}", address.host, address.port),
-                      cluster_.machines().LogPlace(node)});
+                      ConsoleOf(node), cluster_.machines().LogPlace(node)});
     }
     for (const std::string& line : FormatTable(rows)) output_.Line(line);
-    output_.Line(SayNetwork());
+    output_.Line(sides_.empty() && HasCutLinks()
+                     ? "Links were cut in the web console or with faults set; \\heal restores them."
+                     : SayNetwork());
     return ExitCode::kOk;
+  }
+
+  bool HasCutLinks() {
+    std::vector<client::Address> running;
+    for (size_t node = 0; node < options_.nodes; ++node) {
+      if (cluster_.nodes()[node].state == State::kRunning)
+        running.push_back(cluster_.AddressOf(node));
+    }
+    const auto none = nlohmann::ordered_json::object();
+    for (const auto& faults : AskEachJson(Global(), running, "fault.show", none)) {
+      if (!faults) continue;
+      for (const auto& rule : faults->at("rules")) {
+        if (rule.value("drop", false)) return true;
+      }
+    }
+    return false;
   }
 
   // One key's siblings as the node shows them that is asked, by no more than what it reaches.
@@ -429,7 +468,28 @@ class Demo {
   }
 
   ExitCode Help(const Words&) {
-    output_.Page(kHelp);
+    const uint32_t node = ExampleNode();
+    std::vector<Words> rows = {
+        {"\\nodes", "show each node's state and console, and any network partition"},
+        {fmt::format("\\kill {}", node),
+         "kill the node, like a crash; separate several with commas"},
+        {fmt::format("\\start {}", node), "restart it with its data"},
+        {fmt::format("\\pause {}", node), "freeze the process"},
+        {fmt::format("\\continue {}", node), "resume it"}};
+    if (options_.nodes > 1)
+      rows.push_back({"\\partition " + ExampleSides(), "split the network between the two sides"});
+    if (options_.regions > 1)
+      rows.push_back({"\\cut us", "cut a region off; \\kill us and \\start us work too"});
+    rows.insert(
+        rows.end(),
+        {{"\\heal", "restore the network, and start or resume every node"},
+         {"\\siblings [KEY]", "show the carts that have siblings, as each node sees them"},
+         {"\\load [0..2000]", "show the clients' totals; with a number, set their rate per second"},
+         {"\\help", "show this help"}});
+    for (const std::string& line : FormatTable(rows)) output_.Paragraph(line);
+    output_.Paragraph(
+        "Every eddyctl command works too, such as: status, hints, top, explain cart:1 --bucket "
+        "demo");
     return ExitCode::kOk;
   }
 

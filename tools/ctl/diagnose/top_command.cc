@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,6 +36,7 @@ using Clock = std::chrono::steady_clock;
 struct TopOptions {
   std::chrono::milliseconds interval{1000};
   uint32_t count = 0;  // 0: until Ctrl-C
+  bool wide = false;
   TopKeysOptions keys;
 };
 
@@ -51,12 +53,12 @@ constexpr Column kColumns[] = {
     {"failed", "not_done"},
     {"unknown", "unknown_outcomes"},
     {"replica reads", "replica_reads"},
-    {"writes", "replica_writes"},
+    {"replica writes", "replica_writes"},
     {"repairs", "read_repairs"},
     {"hints in", "hints_kept"},
-    {"out", "hints_delivered"},
+    {"hints out", "hints_delivered"},
     {"client in", "client_bytes_read", true},
-    {"out", "client_bytes_written", true},
+    {"client out", "client_bytes_written", true},
     {"peers in", "peer_bytes_read", true},
 };
 
@@ -73,6 +75,13 @@ constexpr TimeColumn kTimeColumns[] = {
     {"put p50", "put", 5'000, "put_p50_us"},
     {"put p99", "put", 9'900, "put_p99_us"},
 };
+
+// A terminal that is too narrow loses columns in this order.
+constexpr std::string_view kLeastNeededFirst[] = {
+    "peers in",  "client out", "client in", "replica writes", "replica reads", "in flight",
+    "records",   "put p50",    "get p50",   "unknown",        "dels",          "data",
+    "hints out", "repairs",    "hints in",  "put p99",        "get p99",       "edits",
+    "failed",    "puts",       "gets"};
 
 // What one look saw, by name.
 struct Glance {
@@ -152,7 +161,21 @@ std::string_view DiskFaultOf(const wire::NodeStatus& status) {
   return status.store_failed ? "unusable" : "";
 }
 
-void Show(const Output& output, const Glance& before, const Glance& after) {
+// Removes columns until the table fits. Returns their number.
+size_t FitColumns(size_t width, std::vector<std::vector<std::string>>* rows) {
+  size_t removed = 0;
+  for (const std::string_view title : kLeastNeededFirst) {
+    const auto fits = [&](const std::string& line) { return line.size() <= width; };
+    if (std::ranges::all_of(FormatTable(*rows), fits)) break;
+    const auto column = std::ranges::find(rows->front(), title) - rows->front().begin();
+    for (std::vector<std::string>& row : *rows) row.erase(row.begin() + column);
+    ++removed;
+  }
+  return removed;
+}
+
+void Show(const Output& output, const TopOptions& options, const Glance& before,
+          const Glance& after) {
   const double seconds = std::chrono::duration<double>(after.at - before.at).count();
   Json nodes = Json::array();
   std::vector<std::vector<std::string>> rows;
@@ -203,12 +226,17 @@ void Show(const Output& output, const Glance& before, const Glance& after) {
   }
   if (output.json()) return output.Json({{"seconds", seconds}, {"nodes", std::move(nodes)}});
   output.ClearScreen();
-  output.Line(fmt::format("Rates per second over the last {:.1f} s; Ctrl-C to stop", seconds));
+  output.Paragraph(fmt::format("Rates per second over the last {:.1f} s; Ctrl-C to stop", seconds));
+  const std::optional<size_t> width = options.wide ? std::nullopt : Output::Columns();
+  const size_t hidden = width ? FitColumns(*width, &rows) : 0;
   for (const std::string& line : FormatTable(rows)) output.Line(line);
+  if (hidden > 0) {
+    output.Paragraph(fmt::format("--wide shows {} more column{}", hidden, hidden == 1 ? "" : "s"));
+  }
   for (const TimeColumn& column : kTimeColumns) {
     if (column.per_myriad != 9'900) continue;
     if (const auto slowest = SaySlowest(before, after, column); !slowest.empty()) {
-      output.Advice(slowest);
+      output.Paragraph(output.Typed(slowest));
     }
   }
 }
@@ -232,7 +260,7 @@ ExitCode Top(const GlobalOptions& global, const TopOptions& options) {
     if (!WaitForRefresh(before->at + options.interval)) return ExitCode::kInterrupted;
     auto after = LookNow(global);
     if (!after) return output.Fail(after.error());
-    Show(output, *before, *after);
+    Show(output, options, *before, *after);
     std::fflush(stdout);
     if (std::ferror(stdout) != 0) return ExitCode::kFailed;
     before = std::move(after);
@@ -273,6 +301,8 @@ void AddTopCommand(Verb app) {
       .Value("COUNT");
   const Option keys =
       top.Flag("--keys", &options->keys.keys, "Show the hot keys of the last minute");
+  top.Flag("--wide", &options->wide, "Show all columns, even if the terminal is too narrow")
+      .Excludes(keys);
   top.Take("--by", &options->keys.by, "Sort the keys by requests or size [requests]")
       .OneOf({"requests", "size"})
       .Needs(keys);
