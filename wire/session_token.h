@@ -16,16 +16,20 @@ namespace eddy::wire {
 
 class SessionToken {
  public:
-  // So that it fits into the headers that proxies take. The keys used longest ago go first.
-  static constexpr size_t kBytesMax = 4096;
+  // With a context and the other headers of a reply, it fits into nginx's default buffer of 4 KiB.
+  // The keys that were used longest ago are forgotten first.
+  static constexpr size_t kBytesMax = 2048;
 
-  // For ClientRequest::seen; of a key that it has not used: that it has seen nothing.
+  // For ClientRequest::seen. Of a key that it has not used: that it has seen nothing. Of one that
+  // it may have forgotten: the mark of model/record/forgotten_key.h.
   std::string SeenOf(std::string_view bucket, std::string_view key) const;
-  // ClientReply::seen.
-  void Note(std::string_view bucket, std::string_view key, std::string seen);
+  // Takes ClientReply::seen and ClientReply::primaries.
+  void Note(std::string_view bucket, std::string_view key, std::string seen, uint8_t primaries = 0);
 
   // token = format(1 byte, = 1) (hash(u64: of bucket and key) seen(bytes))* checksum(u64: XXH3-64
-  // of all before it), in base64url without padding; the key used last comes first.
+  // of all before it), in base64url without padding; the key used last comes first. Before it
+  // stands a summary with the hash 0, which version 0.5 passes on like a key: the fewest primary
+  // replicas behind any reply (1 byte), and a Bloom filter of the forgotten keys, if there are any.
   std::string ToText() const;
   // kInvalidArgument, saying what to do, for one that is damaged.
   [[nodiscard]] static Result<SessionToken> FromText(std::string_view text);

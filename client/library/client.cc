@@ -137,7 +137,7 @@ void eddy_client::Submit(std::unique_ptr<eddy_request> request, Done done) {
     done = [done = std::move(done), session = *std::move(request->session),
             bucket = request->request.bucket,
             key = request->request.key](std::unique_ptr<eddy_reply> reply) mutable {
-      session.Note(bucket, key, reply->reply.seen);
+      session.Note(bucket, key, reply->reply.seen, reply->reply.primaries);
       reply->session = session.ToText();
       done(std::move(reply));
     };

@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "model/record/forgotten_key.h"
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
@@ -405,6 +406,12 @@ GetOp::Session GetOp::AskForSession(OpContext& context) {
   const bool looks =
       coordination_.seen && !coordination_.one_order && !coordination_.origin.Is<ToEditQueue>();
   if (!looks || coordination_.seen->IsIn(repair_.join())) return Session::kShown;
+  const size_t owners = coordination_.placement.readers;
+  if (const auto holders = lattice::HoldersOfForgottenKey(*coordination_.seen);
+      holders && *holders + OwnersOf(State::kAnswered) > owners &&
+      lattice::WithoutForgottenMark(*coordination_.seen).IsIn(repair_.join())) {
+    return Session::kShown;
+  }
   const auto ask = [&](size_t from, size_t until) {
     bool awaits = false;
     for (size_t place = from; place < until; ++place) {
@@ -413,7 +420,6 @@ GetOp::Session GetOp::AskForSession(OpContext& context) {
     }
     return awaits;
   };
-  const size_t owners = coordination_.placement.readers;
   if (ask(0, owners) || ask(owners, heirs_begin_)) return Session::kAwaited;
   if (CountOf(State::kAnswered) != heirs_begin_) return Session::kBehind;
   if (std::exchange(asked_owners_again_, true)) return Session::kShown;
@@ -556,12 +562,14 @@ bool GetOp::Progress(OpContext& context) {
     const Session session = AskForSession(context);
     if (session == Session::kAwaited) return false;
     if (session == Session::kBehind) {
-      AnswerWith(
-          context,
-          Error{Code::kUnavailable,
-                fmt::format("this session has seen more of the key than the {} replicas that "
-                            "answer; start the others, or read it in another session",
-                            CountOf(State::kAnswered))});
+      AnswerWith(context,
+                 Error{Code::kUnavailable,
+                       fmt::format("this session {} more of the key than the {} replicas that "
+                                   "answer; start the others, or read it in another session",
+                                   lattice::HoldersOfForgottenKey(*coordination_.seen)
+                                       ? "has outgrown its token, and may have seen"
+                                       : "has seen",
+                                   CountOf(State::kAnswered))});
       return true;
     }
     if (Count(HoldersOfJoin(), heirs_begin_) < CountOf(State::kAnswered))

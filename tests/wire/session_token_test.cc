@@ -4,6 +4,10 @@
 
 #include <gtest/gtest.h>
 
+#include "base/bytes.h"
+#include "base/hash.h"
+#include "base/text/base64.h"
+#include "model/record/forgotten_key.h"
 #include "model/record/seen.h"
 
 namespace eddy::wire {
@@ -30,12 +34,52 @@ TEST(SessionToken, RemembersEachKeyAndTheLastThatWasSeenOfIt) {
 
 TEST(SessionToken, ForgetsTheKeysUsedLongestAgoAndStaysSmall) {
   SessionToken session;
-  for (int i = 0; i < 1000; ++i) session.Note("b", std::to_string(i), SeenUpTo(7));
+  for (int i = 0; i < 1000; ++i) session.Note("b", std::to_string(i), SeenUpTo(7), 2);
   EXPECT_LE(session.ToText().size(), SessionToken::kBytesMax * 4 / 3 + 1);
   const auto passed_on = SessionToken::FromText(session.ToText());
   ASSERT_TRUE(passed_on.has_value());
-  EXPECT_EQ(passed_on->SeenOf("b", "0"), lattice::Seen().Encode());
+  for (int i = 0; i < 900; ++i) {
+    ASSERT_EQ(passed_on->SeenOf("b", std::to_string(i)), lattice::SeenOfForgottenKey(2).Encode());
+  }
   EXPECT_EQ(passed_on->SeenOf("b", "960"), SeenUpTo(7));
+}
+
+TEST(SessionToken, KnowsTheFewestReplicasBehindAnyReplyAndMostKeysThatItHasNotUsed) {
+  SessionToken session;
+  session.Note("b", "absent", lattice::Seen().Encode(), 0);
+  session.Note("b", "weak", SeenUpTo(7), 1);
+  for (int i = 0; i < 200; ++i) session.Note("b", std::to_string(i), SeenUpTo(7), 3);
+  EXPECT_EQ(session.SeenOf("b", "weak"), lattice::SeenOfForgottenKey(1).Encode());
+  int unused = 0;
+  for (int i = 0; i < 100; ++i) {
+    unused += session.SeenOf("other", std::to_string(i)) == lattice::Seen().Encode() ? 1 : 0;
+  }
+  EXPECT_GE(unused, 90);
+}
+
+TEST(SessionToken, ForgetsAKeyThatIsTooLargeAloneAndKeepsTheOthers) {
+  SessionToken session;
+  session.Note("b", "small", SeenUpTo(7), 2);
+  session.Note("b", "large", std::string(SessionToken::kBytesMax, 'x'), 2);
+  EXPECT_EQ(session.SeenOf("b", "small"), SeenUpTo(7));
+  EXPECT_EQ(session.SeenOf("b", "large"), lattice::SeenOfForgottenKey(2).Encode());
+}
+
+TEST(SessionToken, TakesAFullTokenOfThePreviousVersionAndShrinksIt) {
+  std::string old = "\x01";
+  int keys = 0;
+  for (; old.size() < 4040; ++keys) {
+    AppendU64(&old, Hash64(std::to_string(keys), Hash64("b")));
+    AppendBytes(&old, SeenUpTo(7));
+  }
+  AppendU64(&old, Hash64(old));
+  auto session = SessionToken::FromText(EncodeBase64(old, Base64::kUrl));
+  ASSERT_TRUE(session.has_value());
+  const std::string oldest = std::to_string(keys - 1);
+  EXPECT_EQ(session->SeenOf("b", oldest), SeenUpTo(7));
+  session->Note("b", "new", SeenUpTo(8), 3);
+  EXPECT_LE(session->ToText().size(), SessionToken::kBytesMax * 4 / 3 + 1);
+  EXPECT_EQ(session->SeenOf("b", oldest), lattice::SeenOfForgottenKey(1).Encode());
 }
 
 TEST(SessionToken, RefusesWhatIsNotWhole) {

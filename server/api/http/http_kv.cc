@@ -515,7 +515,7 @@ HttpReply KvReply(const wire::ClientReply& reply, bool is_write, bool all, WallT
 }
 
 void SetSession(const wire::ClientReply& reply, KvSession session, HttpReply* answer) {
-  session.token.Note(session.bucket, session.key, reply.seen);
+  session.token.Note(session.bucket, session.key, reply.seen, reply.primaries);
   answer->headers.emplace_back(kSessionHeader, session.token.ToText());
 }
 

@@ -5,7 +5,7 @@ import http.client
 import json
 import unittest
 
-from harness import HTTP, OK, Cluster
+from harness import HTTP, OK, Cluster, wait_until
 
 SESSION = "X-Eddy-Session"
 
@@ -63,6 +63,35 @@ class SessionsTest(unittest.TestCase):
         self.assertEqual(status, 503, text)
         self.assertIn("this session has seen more", text)
         self.assertEqual(stranger.ask("GET", self.n2, "k?r=1")[0], 404)
+
+    def outgrow(self, client, query=""):
+        for index in range(100):
+            self.assertEqual(client.ask("PUT", self.n1, f"other{index}{query}", "v")[0], 204)
+        self.assertLess(len(client.session), 2800)
+
+    def test_a_session_that_has_outgrown_its_token_reads_its_first_write_or_says_that_it_cannot(self):
+        client = Client()
+        self.n2.kill()
+        self.n3.kill()
+        self.assertEqual(client.ask("PUT", self.n1, "k?w=1", "mine")[0], 204)
+        self.outgrow(client, "?w=1")
+        self.n1.stop()
+        self.n2.start()
+        self.n3.restart()
+        self.n2.wait_ready()
+        status, text = client.ask("GET", self.n2, "k?r=1")
+        self.assertEqual(status, 503, text)
+        self.assertIn("outgrown its token", text)
+        self.n1.restart()
+        wait_until(lambda: Client(session=None).ask("GET", self.n2, "absent?r=3")[0] == 404, "all three replicas")
+        self.assertEqual(client.ask("GET", self.n2, "k?r=1"), (200, "mine"))
+
+    def test_with_the_default_quorums_such_a_session_needs_no_further_replica(self):
+        client = Client()
+        self.assertEqual(client.ask("PUT", self.n1, "k", "mine")[0], 204)
+        self.outgrow(client)
+        self.n1.kill()
+        self.assertEqual(client.ask("GET", self.n2, "k?r=1"), (200, "mine"))
 
     def test_a_session_that_is_damaged_is_refused(self):
         status, text = Client("old").ask("GET", self.n1, "k")
