@@ -35,7 +35,7 @@ struct ClientAnswer {
 struct Crowded {
   std::string bucket;
   std::string key;
-  uint32_t siblings = 0;
+  uint32_t siblings = 0;  // 0: the write was refused because of them
 };
 
 // Who is to get the answer to a request.

@@ -194,6 +194,7 @@ void Shard::ExpectTicket(uint64_t ticket) const {
 }
 
 void Shard::Execute(std::vector<storage::StoreVerb>* verbs) {
+  full_keys_.NoteWrites(*verbs);
   store_.Execute(verbs, &results_);
   CompleteResults();
 }
@@ -242,6 +243,7 @@ void Shard::Tick(Now now) {
   LookAtBegun();
   tracer_.Tick(now.monotonic);
   keys_.Tick(now.monotonic);
+  full_keys_.Tick(now.monotonic);
   WatchParcels(now.monotonic);
   if (const size_t bytes = LargeRecordBytes(); bytes >= Admission::kLargeRecordBytes) {
     governor_.NoteBorrowed(bytes, now.monotonic);
@@ -596,6 +598,7 @@ void Shard::LookAtEnded(const Ticket& ticket, const wire::ClientReply& reply,
 }
 
 void Shard::ShowCrowded(const node::Crowded& crowded) {
+  if (crowded.siblings == 0) return full_keys_.Refused(crowded.bucket, crowded.key, clock());
   // By bucket: keys are without number, and may be nobody else's to read.
   log_.Log(clock(), fmt::format("crowded {}", crowded.bucket), LogLevel::kWarning,
            fmt::format(

@@ -37,6 +37,7 @@
 #include "server/memory/memory_governor.h"
 #include "server/monitor/log_sink.h"
 #include "server/monitor/metrics/bucket_requests.h"
+#include "server/monitor/metrics/full_keys.h"
 #include "server/monitor/metrics/key_samples.h"
 #include "server/monitor/metrics/key_tracer.h"
 #include "server/monitor/metrics/latencies.h"
@@ -153,6 +154,7 @@ class Shard final : AdmissionStage::Host {
   const BucketRequests& bucket_requests() const { return bucket_requests_; }
   const SlowOperations& slow() const { return slow_; }
   const KeySamples& keys() const { return keys_; }
+  const FullKeys& full_keys() const { return full_keys_; }
   const node::ReadChoice& reads() const { return reads_; }
   KeyTracer& tracer() { return tracer_; }
   size_t requests_waiting() const { return admission_.waiting(); }
@@ -269,6 +271,7 @@ class Shard final : AdmissionStage::Host {
   BucketRequests bucket_requests_;
   SlowOperations slow_;
   KeySamples keys_;
+  FullKeys full_keys_;
   KeyTracer tracer_;
   node::ReadChoice reads_;
   MonotonicTime reads_chosen_at_;

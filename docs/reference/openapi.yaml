@@ -592,6 +592,15 @@ components:
               reads: {type: integer, format: int64}
               writes: {type: integer, format: int64}
               bytes: {type: integer, format: int64}
+        full_keys:
+          type: array
+          description: The keys for which the node has refused a write because of their siblings, and has stored none since.
+          items:
+            type: object
+            properties:
+              bucket_base64: {type: string, format: byte}
+              key_base64: {type: string, format: byte}
+              key_bytes: {type: integer, format: int64}
     LogLevelResponse:
       type: object
       properties:

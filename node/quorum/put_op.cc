@@ -212,6 +212,9 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
                             error.code == Code::kUnknownOutcome ||
                             (error.code == Code::kConflict && result.twin_of.IsNone());
       if (!as_it_is) error.code = Code::kUnavailable;
+      if (kind_ == Kind::kPut && error.code == Code::kTooLarge) {
+        context.effects.crowded.push_back({coordination_.bucket, coordination_.client_key});
+      }
       return NotDone(context, std::move(error));
     }
     if (rounds_.EndRaising()) Replicate(context);

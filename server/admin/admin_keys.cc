@@ -10,6 +10,7 @@
 #include "base/text/base64.h"
 #include "ring/token.h"
 #include "server/config/cluster_buckets.h"
+#include "server/monitor/metrics/full_keys.h"
 #include "server/monitor/metrics/key_samples.h"
 #include "server/monitor/metrics/key_tracer.h"
 #include "storage/records/key.h"
@@ -59,6 +60,20 @@ Json ToJson(const cluster::Cluster& cluster, const TracedRequest& request, Monot
   return shown;
 }
 
+Json FullKeysJson(const ProcessSubject& process) {
+  Json keys = Json::array();
+  if (process.full_keys == nullptr) return keys;
+  for (const FullKeys::Key& full : process.full_keys->keys()) {
+    const auto key = storage::DecodeKey(full.encoded);
+    if (!key) continue;
+    keys.push_back(
+        {{"bucket_base64", InBase64(std::string(key->bucket))},
+         {"key_base64", InBase64(std::string(key->key.substr(0, KeySamples::kKeyShown)))},
+         {"key_bytes", key->key.size()}});
+  }
+  return keys;
+}
+
 }  // namespace
 
 AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
@@ -81,7 +96,8 @@ AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
   }
   return Json{{"seconds", std::chrono::duration<double>(loads.over).count()},
               {"requests", loads.requests},
-              {"keys", std::move(keys)}};
+              {"keys", std::move(keys)},
+              {"full_keys", FullKeysJson(process)}};
 }
 
 AdminAnswer ShowStaleness(const ProcessSubject& process, const nlohmann::ordered_json& /*none*/) {

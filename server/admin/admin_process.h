@@ -29,6 +29,7 @@
 namespace eddy::server {
 
 class Authority;
+class FullKeys;
 class LastBackup;
 class RequestHistory;
 class SpaceReclaimer;
@@ -53,6 +54,7 @@ struct ProcessSubject {
   const SlowOperations* slow = nullptr;
   const Authority* authority = nullptr;  // null: users are read from the settings
   const KeySamples* keys = nullptr;
+  const FullKeys* full_keys = nullptr;
   KeyTracer* tracer = nullptr;
   const node::ReadChoice* reads = nullptr;
   const EventLog* events = nullptr;

@@ -154,6 +154,7 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .slow = &shard.slow(),
                       .authority = &parts_.authority,
                       .keys = &shard.keys(),
+                      .full_keys = &shard.full_keys(),
                       .tracer = &shard.tracer(),
                       .reads = &shard.reads(),
                       .events = &parts_.monitor.events().log(),

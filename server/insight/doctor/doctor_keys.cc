@@ -1,14 +1,43 @@
 #include "server/insight/doctor/doctor_keys.h"
 
+#include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/text/base64.h"
 #include "base/text/figures.h"
 #include "server/insight/keys/key_loads.h"
 
 namespace eddy::insight {
+
+namespace {
+
+void ExamineFullKeys(const std::vector<nlohmann::ordered_json>& answers, Diagnosis* diagnosis) {
+  std::set<std::pair<std::string, std::string>> keys;
+  for (const auto& answer : answers) {
+    for (const auto& full : answer.value("full_keys", nlohmann::ordered_json::array())) {
+      const auto bytes_of = [&](const char* name) {
+        return DecodeBase64(full.value(name, ""), Base64::kStandard).value_or("");
+      };
+      keys.emplace(bytes_of("bucket_base64"), bytes_of("key_base64"));
+    }
+  }
+  for (const auto& [bucket, key] : keys) {
+    diagnosis->Warning(
+        fmt::format("the key {} in bucket {} refuses writes, because its siblings have reached "
+                    "siblings_max or the size limit of a key",
+                    Quoted(key), Quoted(bucket)),
+        {"merge its values and write the result with the context of the read, and make its writers "
+         "do the same; to list the keys with the most siblings, run: {}",
+         Command("eddyctl siblings top")});
+  }
+}
+
+}  // namespace
 
 void ExamineKeys(Diagnosis* diagnosis, std::string& good) {
   // Of a load that three nodes feel: a lone health check asks for one key, too.
@@ -41,6 +70,7 @@ void ExamineKeys(Diagnosis* diagnosis, std::string& good) {
          "split it into several keys; to list other hot keys, run: {}",
          Command("eddyctl top --keys")});
   }
+  ExamineFullKeys(answers, diagnosis);
   if (answers.empty()) good = "not checked: no node reported its busiest keys";
 }
 
