@@ -15,6 +15,7 @@
 #include "client/connection.h"
 #include "client/node_pool.h"
 #include "ring/token.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::client {
 
@@ -304,8 +305,15 @@ void Client::Core::OnReply(NodeIndex node, wire::ClientReply reply, TimePoint no
     return Finish(at, std::move(reply));
   }
   const Code code = reply.error->code;
-  operation.last = std::move(reply);
   operation.node.reset();
+  const size_t members = pool_.layout() == nullptr ? SIZE_MAX : pool_.layout()->members().size();
+  if (const auto n = wire::ReplicasInRefusal(*reply.error);
+      n && wire::ResolveQuorumNames(std::min(*n, members), &operation.request.quorum)) {
+    operation.retry_at = now;
+    next_due_ = std::min(next_due_, now);
+    return;
+  }
+  operation.last = std::move(reply);
   if (!IsWorthRetrying(code)) return GiveUp(at);
   operation.coordinator.reset();
   if (code == Code::kUnknownOutcome) {

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "ring/region.h"
 #include "ring/token.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::node {
 
@@ -18,7 +19,7 @@ namespace {
 // A figure given by the request or the bucket is kept; else a majority of the replicas there can
 // be.
 uint8_t FigureOrMajority(std::optional<uint8_t> request, std::optional<uint8_t> bucket, uint8_t n) {
-  if (request) return *request;
+  if (request) return wire::ResolveQuorumSize(*request, n);
   if (bucket) return *bucket;
   return static_cast<uint8_t>(n / 2 + 1);
 }
@@ -80,8 +81,8 @@ Result<Quorum> ResolveQuorum(const BucketProperties& properties, const wire::Quo
   }
   quorum.r = FigureOrMajority(request.r, properties.r, quorum.n);
   quorum.w = FigureOrMajority(request.w, properties.w, quorum.n);
-  quorum.pr = request.pr.value_or(properties.pr);
-  quorum.pw = request.pw.value_or(properties.pw);
+  quorum.pr = request.pr ? wire::ResolveQuorumSize(*request.pr, quorum.n) : properties.pr;
+  quorum.pw = request.pw ? wire::ResolveQuorumSize(*request.pw, quorum.n) : properties.pw;
   quorum.sloppy = request.sloppy.value_or(properties.sloppy);
   struct Figure {
     std::string_view name;
@@ -102,7 +103,7 @@ Result<Quorum> ResolveQuorumBefore(const BucketProperties& properties,
                                    const wire::QuorumOptions& request, size_t members) {
   const uint8_t n = properties.replicas().before();
   const auto lowered = [n](std::optional<uint8_t> figure) {
-    return figure ? std::min(*figure, n) : figure;
+    return figure && !wire::IsNamedQuorum(*figure) ? std::min(*figure, n) : figure;
   };
   BucketProperties before = properties;
   before.n = n;

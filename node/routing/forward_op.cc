@@ -7,6 +7,7 @@
 #include "node/inbox.h"
 #include "node/leader_hooks.h"
 #include "node/routing/parked_requests.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::node {
 
@@ -128,6 +129,10 @@ void ForwardOp::Hand(OpContext& context, PeerIndex to) {
   leaves_failed_store_ = linearizable_ && (routing_.is_recorded || !request_.IsWrite()) &&
                          !leaders::HasFailedStore(context, to);
   context.counters.Add(Count::kForwards);
+  SendTo(context, to);
+}
+
+void ForwardOp::SendTo(OpContext& context, PeerIndex to) const {
   wire::ForwardRequest forward{.op = op_,
                                .request = request_,
                                .passed_over = routing_.passed_over,
@@ -170,6 +175,15 @@ bool ForwardOp::OnForwardReply(OpContext& context, PeerIndex from, wire::Forward
     context.peers.Took(from, work(), now - tried->at, now);
   }
   if (over_) return Over();
+  if (const auto n = error ? wire::ReplicasInRefusal(*error) : std::nullopt) {
+    // A node that was asked after it will answer, or refuse the names too.
+    if (tried != &tries_.back()) return false;
+    if (wire::ResolveQuorumNames(std::min(*n, candidates_.all().size() + 1), &request_.quorum)) {
+      *tried = {context.now.monotonic};
+      SendTo(context, from);
+      return false;
+    }
+  }
   if (not_done && IsRouted()) {
     leaders::RouteRefused(context, {origin_, std::move(request_), deadline_, std::move(routing_)},
                           from, std::move(reply));

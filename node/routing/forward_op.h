@@ -74,6 +74,7 @@ class ForwardOp {
   bool IsRouted() const { return request_.IsWrite() || routing_.passed_over.has_value(); }
   bool TryNext(OpContext& context);
   void Hand(OpContext& context, PeerIndex to);
+  void SendTo(OpContext& context, PeerIndex to) const;
   bool OthersAreLeft(const OpContext& context) const;
   // False: it is too late for that, or the bucket has no home.
   bool AwaitHome(OpContext& context);

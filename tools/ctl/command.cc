@@ -1,6 +1,7 @@
 #include "tools/ctl/command.h"
 
 #include "base/text/figures.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::tools {
 
@@ -17,7 +18,17 @@ void AddDurationOption(Verb verb, const std::string& name, const std::string& ab
 
 void AddQuorumOption(Verb verb, const std::string& name, const std::string& about,
                      std::optional<uint8_t>* quorum) {
-  verb.Take(name, quorum, about).Within(0, 255).Value("COUNT");
+  if (name == "-n") {
+    verb.Take(name, quorum, about).Within(0, 255).Value("COUNT");
+    return;
+  }
+  const auto read = [quorum](const std::string& text) -> Status {
+    const auto size = wire::ParseQuorumSize(text);
+    if (!size) return std::unexpected(size.error());
+    *quorum = *size;
+    return {};
+  };
+  verb.Read(name, read, about).Value("COUNT|one|quorum|all");
 }
 
 void AddDirectFlag(Verb verb, bool* direct) {

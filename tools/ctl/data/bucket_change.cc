@@ -212,6 +212,7 @@ ExitCode ChangeBuckets(const GlobalOptions& global, const BucketOptions& options
     return output.Fail(known.error());
   }
   values[setting] = wanted;
+  for (const std::string& note : ReplaceQuorumNames(settings, setting, &values)) output.Aside(note);
   auto preview = AskUntilConvertible(global, settings, values, [&] {
     return PreviewAmendments(global, settings, unused, &values);
   });

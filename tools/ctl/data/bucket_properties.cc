@@ -16,6 +16,7 @@
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/json_input.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::tools {
 
@@ -36,6 +37,29 @@ BucketSettings::Own BucketsAfter(const Json& settings, const Json& changes) {
     if (!value.is_null()) values[name] = ToText(value);
   }
   return BucketPropertiesIn(values);
+}
+
+std::vector<std::string> ReplaceQuorumNames(const Json& settings, const std::string& setting,
+                                            Json* changes) {
+  std::vector<std::string> notes;
+  Json& properties = changes->at(setting);
+  for (const char* property : {"r", "w", "pr", "pw"}) {
+    if (!properties.contains(property) || !properties.at(property).is_string()) continue;
+    const auto name = properties.at(property).get<std::string>();
+    const auto size = wire::ParseQuorumSize(name);
+    if (!size) continue;  // the node says what is wrong with it
+    const std::string bucket =
+        setting == kBucketDefaults ? "" : setting.substr(SettingOf("").size());
+    const auto n = static_cast<uint8_t>(
+        BucketSettings(BucketsAfter(settings, *changes)).NumberOf(bucket, "n"));
+    const uint8_t number = wire::ResolveQuorumSize(*size, n);
+    properties[property] = number;
+    if (!wire::IsNamedQuorum(*size)) continue;
+    notes.push_back(
+        fmt::format("{0}={1} is stored as {0}={2}, for n={3}: set it again if you change n.",
+                    property, name, number, n));
+  }
+  return notes;
 }
 
 std::string InWords(const Json& properties) {

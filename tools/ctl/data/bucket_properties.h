@@ -22,6 +22,12 @@ inline std::string SettingOf(const std::string& bucket) { return "bucket/" + buc
 BucketSettings::Own BucketsAfter(const nlohmann::ordered_json& settings,
                                  const nlohmann::ordered_json& changes = {});
 
+// Replaces `one`, `quorum` and `all` in the new properties `(*changes)[setting]` by numbers, which
+// are all that a bucket stores. Returns a note for each number that depends on the bucket's n.
+std::vector<std::string> ReplaceQuorumNames(const nlohmann::ordered_json& settings,
+                                            const std::string& setting,
+                                            nlohmann::ordered_json* changes);
+
 // For example "n=5 conflict=lww".
 std::string InWords(const nlohmann::ordered_json& properties);
 

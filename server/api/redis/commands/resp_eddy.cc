@@ -15,6 +15,7 @@
 #include "server/api/redis/resp_handlers.h"
 #include "storage/features/transaction_buckets.h"
 #include "wire/context_token.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::server {
 
@@ -51,6 +52,12 @@ std::optional<std::string> ReadOption(const RespCall& call, EddyOptionsTaken tak
                                       std::string_view word, std::string_view argument,
                                       EddyOptions* options) {
   if (std::optional<uint8_t>* figure = QuorumFigure(&options->quorum, word)) {
+    if (figure != &options->quorum.n) {
+      const auto size = wire::ParseQuorumSize(argument);
+      if (!size) return fmt::format("ERR {}: {}", word, size.error().text);
+      *figure = *size;
+      return std::nullopt;
+    }
     const auto number = types::ParseInteger(argument);
     if (!number || *number < 0 || *number > UINT8_MAX) {
       return fmt::format("ERR {} must be a number of replicas, 0 to 255", word);
