@@ -8,7 +8,7 @@ add_custom_command(
 
 eddy_library(eddy_wire
   SOURCES admin_codec.cc client_codec.cc client_message.cc context_token.cc encoder.cc frame.cc hello_codec.cc key_list_codec.cc
-          peer_codec.cc peer_message.cc session_token.cc named_quorum.cc
+          peer_codec.cc peer_message.cc session_token.cc equal_siblings.cc named_quorum.cc
           bodies/cluster_codec.cc bodies/command_codec.cc bodies/quorum_codec.cc bodies/region_codec.cc bodies/repair_codec.cc
           status_codec.cc status_layout.cc fixed_layout.cc ${generated}
   LINKS eddy_base eddy_lattice eddy_ring flatbuffers::flatbuffers)

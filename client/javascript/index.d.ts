@@ -3,6 +3,12 @@ import type { SecureContextOptions } from "node:tls";
 /** A string is sent as UTF-8. */
 export type Data = string | Uint8Array;
 
+/** A number of replicas, or one, a majority or all of the key's replicas. */
+export type Quorum = number | "one" | "quorum" | "all";
+
+/** What the merge function of `update` returns to delete the key. */
+export const DELETE: unique symbol;
+
 export interface ClientOptions {
   user?: string;
   password?: string;
@@ -26,14 +32,16 @@ export interface Entry {
   version?: string;
   /** "string", or the type of a Redis collection, such as "hash", whose value is JSON. */
   type: string;
+  /** When the last of the values expires, in Unix milliseconds. Missing if one of them never does. */
+  expiresAtMs?: number;
 }
 
 /** Overrides the bucket's read quorum. Linearizable buckets refuse these options. */
 export interface ReadQuorum {
   /** How many nodes must answer. */
-  r?: number;
+  r?: Quorum;
   /** How many of them must be primary replicas. */
-  pr?: number;
+  pr?: Quorum;
   /** Whether fallback nodes count. */
   sloppy?: boolean;
 }
@@ -41,9 +49,9 @@ export interface ReadQuorum {
 /** Overrides the bucket's write quorum. Linearizable buckets refuse these options. */
 export interface WriteQuorum {
   /** How many nodes must store the write. */
-  w?: number;
+  w?: Quorum;
   /** How many of them must be primary replicas. */
-  pw?: number;
+  pw?: Quorum;
   /** Whether fallback nodes count. */
   sloppy?: boolean;
 }
@@ -57,6 +65,8 @@ export interface DeleteOptions extends WriteQuorum {
 
 export interface PutOptions extends DeleteOptions {
   ttlMs?: number;
+  /** In place of `ttlMs`. That of an entry keeps the key's expiry. */
+  expiresAtMs?: number;
   /** Writes only if the key does not exist, and otherwise fails with the code "conflict". */
   ifAbsent?: boolean;
 }
@@ -67,7 +77,10 @@ export interface RetryOptions {
 }
 
 export interface UpdateOptions extends ReadQuorum, WriteQuorum, RetryOptions {
+  /** Without it, the key keeps the expiry that was read. */
   ttlMs?: number;
+  /** `false` writes without an expiry, or with that of the bucket. */
+  keepExpiry?: boolean;
 }
 
 export interface BatchOptions {
@@ -101,14 +114,14 @@ declare class Keys {
   /** Without a context it deletes all values. */
   delete(bucket: string, key: Data, options?: DeleteOptions): Promise<string | undefined>;
   /**
-   * Reads a key, passes all its values to `merge`, and writes the result; undefined deletes the key. A concurrent write is not
-   * lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the update starts again, so `merge`
-   * can run several times.
+   * Reads a key, passes all its values to `merge`, and writes the result. DELETE deletes the key. So does undefined, with a
+   * warning, because a function that lacks its `return` gives undefined. A concurrent write is not lost. In an eventually
+   * consistent bucket it becomes a sibling. In a linearizable bucket the update starts again, so `merge` can run several times.
    */
   update(
     bucket: string,
     key: Data,
-    merge: (values: Buffer[]) => Data | undefined | Promise<Data | undefined>,
+    merge: (values: Buffer[]) => Data | typeof DELETE | undefined | Promise<Data | typeof DELETE | undefined>,
     options?: UpdateOptions,
   ): Promise<string | undefined>;
 
@@ -177,7 +190,7 @@ export interface ChangeFeed extends AsyncIterableIterator<Change> {
 }
 
 export class Client extends Keys {
-  /** The HTTP addresses of some nodes, as HOST or HOST:PORT. The client uses one, and the next when that one fails. */
+  /** The HTTP addresses of some nodes, as HOST, HOST:PORT or URL. The client uses one, and the next when that one fails. */
   constructor(nodes: string | string[], options?: ClientOptions);
   /** The bucket's keys with this prefix, in no particular order. There is no index, so the nodes scan all their records. */
   keys(bucket: string, prefix?: Data): AsyncGenerator<Buffer>;

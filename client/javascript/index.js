@@ -3,5 +3,6 @@
 
 const { Client } = require("./lib/client.js");
 const { BatchError, EddyError } = require("./lib/errors.js");
+const { DELETE } = require("./lib/keys.js");
 
-module.exports = { BatchError, Client, EddyError };
+module.exports = { BatchError, Client, DELETE, EddyError };

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <tuple>
 #include <utility>
 
 #include "model/types/reply.h"
 #include "model/types/version.h"
+#include "wire/equal_siblings.h"
 #include "wire/expiry.h"
 
 namespace eddy::library {
@@ -57,22 +57,6 @@ std::optional<eddy_item> TakeItem(types::ReplyReader* reader, int depth) {
   return item;
 }
 
-// A write that was tried again by way of another node may be there twice.
-void DropEqual(std::vector<wire::ShownSibling>* siblings) {
-  std::ranges::sort(*siblings, [](const auto& a, const auto& b) {
-    return std::tie(a.timestamp, a.dot) < std::tie(b.timestamp, b.dot);
-  });
-  if (siblings->size() < 2) return;
-  std::set<std::string_view> seen;
-  std::vector<bool> keep(siblings->size());
-  for (size_t i = siblings->size(); i-- > 0;) keep[i] = seen.insert((*siblings)[i].value).second;
-  std::vector<wire::ShownSibling> kept;
-  for (size_t i = 0; i < keep.size(); ++i) {
-    if (keep[i]) kept.push_back(std::move((*siblings)[i]));
-  }
-  *siblings = std::move(kept);
-}
-
 void TakeAnswer(eddy_reply* reply) {
   const std::string_view answer = reply->reply.result;
   const auto first = types::ReplyReader(answer).Next();
@@ -111,7 +95,10 @@ std::unique_ptr<eddy_reply> MakeReply(wire::ClientReply reply) {
   std::vector<lattice::Dot> dots;
   for (const wire::ShownSibling& sibling : made->reply.siblings) dots.push_back(sibling.dot);
   made->version = types::VersionOf(dots);
-  DropEqual(&made->reply.siblings);
+  wire::DropEqualSiblings(&made->reply.siblings);
+  std::ranges::sort(made->reply.siblings, [](const auto& a, const auto& b) {
+    return std::tie(a.timestamp, a.dot) < std::tie(b.timestamp, b.dot);
+  });
   return made;
 }
 

@@ -1,11 +1,11 @@
 #include "client/library/request.h"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 #include <vector>
 
 #include "base/text/words.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::library {
 
@@ -41,8 +41,12 @@ std::optional<uint8_t>* QuorumSize(wire::QuorumOptions* quorum, int setting) {
 void Set(eddy_request* request, int setting, int64_t value) {
   wire::ClientRequest& made = request->request;
   if (auto* const size = QuorumSize(&made.quorum, setting)) {
-    if (value < 0 || value > std::numeric_limits<uint8_t>::max()) {
-      return Complain(request, "a quorum has 0 to 255 replicas");
+    if (value == EDDY_QUORUM || value == EDDY_ALL) {
+      *size = value == EDDY_ALL ? wire::kAllReplicas : wire::kMajorityOfReplicas;
+      return;
+    }
+    if (value < 0 || value >= wire::kMajorityOfReplicas) {
+      return Complain(request, "a quorum is a number of replicas, EDDY_QUORUM or EDDY_ALL");
     }
     *size = static_cast<uint8_t>(value);
     return;
@@ -55,6 +59,14 @@ void Set(eddy_request* request, int setting, int64_t value) {
       if (value < 1) return Complain(request, "a time to live has at least 1 ms");
       request->ttl = std::chrono::milliseconds(value);
       return;
+    case EDDY_EXPIRES_AT_MS:
+      if (auto* const put = std::get_if<wire::PutAction>(&made.action)) {
+        if (value < 0) return Complain(request, "an expiry is a time in milliseconds since 1970");
+        put->expires_at =
+            value == 0 ? lattice::Sibling::kNever : WallTime(std::chrono::milliseconds(value));
+        return;
+      }
+      return Complain(request, "only a put has an expiry");
     case EDDY_TIMEOUT_MS:
       if (value < 1 || std::chrono::milliseconds(value) > wire::kDeadlineMax) {
         return Complain(request, "a timeout has 1 ms to 24 hours");
@@ -87,8 +99,9 @@ wire::EditAction ConditionalAction(const eddy_request& request) {
   if (put == nullptr) {
     return {.words = PackWords(std::vector<std::string_view>{"EDDY.DELIF", condition})};
   }
+  const bool expires = put->expires_at != lattice::Sibling::kNever;
   const std::string until =
-      request.ttl ? std::to_string(put->expires_at.time_since_epoch().count()) : "";
+      expires ? std::to_string(put->expires_at.time_since_epoch().count()) : "";
   return {.words =
               PackWords(std::vector<std::string_view>{"EDDY.PUTIF", put->value, until, condition})};
 }

@@ -28,10 +28,26 @@ components:
   parameters:
     bucket: {name: bucket, in: path, required: true, schema: {type: string, minLength: 1}}
     key: {name: key, in: path, required: true, schema: {type: string, minLength: 1}}
-    r: {name: r, in: query, schema: {type: integer}, description: How many nodes must answer.}
-    pr: {name: pr, in: query, schema: {type: integer}, description: How many of the nodes that answer must be primary replicas.}
-    w: {name: w, in: query, schema: {type: integer}, description: How many nodes must store the write.}
-    pw: {name: pw, in: query, schema: {type: integer}, description: How many of the nodes that store it must be primary replicas.}
+    r:
+      name: r
+      in: query
+      schema: {$ref: "#/components/schemas/Quorum"}
+      description: How many nodes must answer.
+    pr:
+      name: pr
+      in: query
+      schema: {$ref: "#/components/schemas/Quorum"}
+      description: How many of the nodes that answer must be primary replicas.
+    w:
+      name: w
+      in: query
+      schema: {$ref: "#/components/schemas/Quorum"}
+      description: How many nodes must store the write.
+    pw:
+      name: pw
+      in: query
+      schema: {$ref: "#/components/schemas/Quorum"}
+      description: How many of the nodes that store it must be primary replicas.
     replicas: {name: "n", in: query, schema: {type: integer}, description: Must equal the bucket's replication factor.}
     sloppy: {name: sloppy, in: query, schema: {type: boolean}, description: Whether fallback nodes count towards the quorum.}
     timeout: {name: timeout, in: query, schema: {type: string, example: 250ms}, description: How long to wait for replicas or a change.}
@@ -80,6 +96,9 @@ components:
         X-Eddy-Session: {$ref: "#/components/headers/Session"}
 
   schemas:
+    Quorum:
+      description: A number of replicas, or one, a majority or all of the key's replicas.
+      anyOf: [{type: integer}, {type: string, enum: [one, quorum, all]}]
     Error:
       type: object
       required: [code, text]
@@ -785,7 +804,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/r"
         - $ref: "#/components/parameters/pr"
-        - {name: all, in: query, schema: {type: boolean}, description: Returns all siblings as JSON.}
+        - {name: all, in: query, schema: {type: boolean}, description: "Returns all siblings as JSON, also equal ones."}
         - {name: values, in: query, schema: {type: boolean}, description: "`false` is like `all`, without the values."}
         - {name: dot, in: query, schema: {type: string}, description: Returns only this sibling.}
         - {name: wait, in: query, allowEmptyValue: true, schema: {type: string}, description: Waits until the key has another version.}
@@ -817,7 +836,7 @@ paths:
           content:
             application/json: {schema: {$ref: "#/components/schemas/KeyState"}}
         "409":
-          description: The key has siblings. Merge them, and write the result with the context.
+          description: The key has siblings that differ. Merge them, and write the result with the context.
           headers:
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
@@ -835,6 +854,10 @@ paths:
         - $ref: "#/components/parameters/pw"
         - $ref: "#/components/parameters/Context"
         - {name: ttl, in: query, schema: {type: string, example: 30s}, description: The value's time to live.}
+        - name: X-Eddy-Expires-At-Ms
+          in: header
+          schema: {type: integer, format: int64, minimum: 1}
+          description: The value's expiry in Unix milliseconds, as a read returns it. Overrides `ttl`.
       requestBody:
         required: true
         content:

@@ -119,6 +119,12 @@ class Reply {
     return ToView(eddy_reply_value(reply_.get(), size - 1));
   }
   std::optional<std::string_view> value() && = delete;
+  // When the last of the values expires, in milliseconds since 1970; nullopt: never, or there is
+  // no value.
+  std::optional<int64_t> expires_at_ms() const {
+    const int64_t expires = eddy_reply_key_expires_ms(reply_.get());
+    return expires == 0 ? std::nullopt : std::optional(expires);
+  }
   // For the write that replaces what this reply has shown, or written.
   std::string_view context() const& { return ToView(eddy_reply_context(reply_.get())); }
   std::string_view context() && = delete;
@@ -142,6 +148,11 @@ class Reply {
 
 // How many replicas must have answered; what is missing is the bucket's.
 struct Quorum {
+  // For `replicas` and `owners`: one, a majority or all of the key's replicas.
+  static constexpr int kOne = EDDY_ONE;
+  static constexpr int kQuorum = EDDY_QUORUM;
+  static constexpr int kAll = EDDY_ALL;
+
   std::optional<int> replicas = {};
   std::optional<int> owners = {};       // of these, how many must own the key
   std::optional<bool> sloppy = {};      // whether others may stand in for owners
@@ -167,6 +178,8 @@ struct Put {
   // Otherwise kConflict.
   std::optional<std::string_view> if_version = {};
   Quorum quorum = {};
+  // Counts if `ttl` is zero. Reply::expires_at_ms() of a read keeps the key's expiry.
+  std::optional<int64_t> expires_at_ms = {};
 };
 
 struct Delete {
@@ -218,6 +231,7 @@ inline eddy_request* ToRequest(const Put& put) {
   eddy_request_set_context(request, ToText(put.context));
   if (put.if_version) eddy_request_set_version(request, ToText(*put.if_version));
   if (put.ttl != put.ttl.zero()) eddy_request_set(request, EDDY_TTL_MS, put.ttl.count());
+  if (put.expires_at_ms) eddy_request_set(request, EDDY_EXPIRES_AT_MS, *put.expires_at_ms);
   return With(put.quorum, false, true, request);
 }
 
@@ -326,12 +340,14 @@ class Client {
   // merge. So `merge` must give the same in whatever order it meets values. After kUnknownOutcome
   // the write may be there: where merging twice does no harm, update again. In a linearizable
   // bucket a write in between, also one that creates or deletes the key, makes this kConflict:
-  // update again.
+  // update again. The key keeps the expiry that was read.
   Reply Update(std::string_view bucket, std::string_view key, const Merge& merge) {
-    Reply read = Get(bucket, key);
-    if (!read) return read;
-    const std::optional<std::string> merged = merge(read.values());
-    return merged ? Put(bucket, key, *merged, read.context()) : Delete(bucket, key, read.context());
+    return UpdateWith(bucket, key, merge, std::nullopt);
+  }
+  // The same with another expiry, as Put::ttl has it.
+  Reply Update(std::string_view bucket, std::string_view key, const Merge& merge,
+               std::chrono::milliseconds ttl) {
+    return UpdateWith(bucket, key, merge, ttl);
   }
 
   // Waits until every request is answered.
@@ -341,6 +357,20 @@ class Client {
   eddy_client* handle() { return client_.get(); }
 
  private:
+  Reply UpdateWith(std::string_view bucket, std::string_view key, const Merge& merge,
+                   std::optional<std::chrono::milliseconds> ttl) {
+    Reply read = Get(bucket, key);
+    if (!read) return read;
+    const std::optional<std::string> merged = merge(read.values());
+    if (!merged) return Delete(bucket, key, read.context());
+    return Do(eddy::Put{.bucket = bucket,
+                        .key = key,
+                        .value = *merged,
+                        .context = read.context(),
+                        .ttl = ttl.value_or(std::chrono::milliseconds(0)),
+                        .expires_at_ms = ttl ? std::nullopt : read.expires_at_ms()});
+  }
+
   internal::Owned<eddy_client, eddy_close> client_;
 };
 

@@ -135,7 +135,12 @@ enum {
   EDDY_ALL_SIBLINGS = 8,  // 1: also where the last writer wins; the reply has no version then
   EDDY_REPEAT = 9,        // of a command, 1: it may be done twice. Otherwise its outcome is unknown
                           // when its node dies, but in a linearizable bucket, where others know it
+  EDDY_EXPIRES_AT_MS = 10,  // of a put without EDDY_TTL_MS: when it expires, as from
+                            // eddy_reply_key_expires_ms; 0: as the bucket says
 };
+// Values for EDDY_R, EDDY_PR, EDDY_W and EDDY_PW besides numbers: one, a majority or all of the
+// key's replicas.
+enum { EDDY_ONE = 1, EDDY_QUORUM = -2, EDDY_ALL = -3 };
 void eddy_request_set(eddy_request* request, int setting, int64_t value);
 // Of a request that is not sent; one that is has been freed.
 void eddy_request_free(eddy_request* request);
@@ -256,6 +261,19 @@ eddy_reply* eddy_replica_sync(eddy_replica* replica, eddy_client* client);
 eddy_reply* eddy_replica_revert(eddy_replica* replica, eddy_text key);
 
 // ---- In short
+
+// Of a get: when the last of its values expires. 0: one of them never does, or there is none. Pass
+// it as EDDY_EXPIRES_AT_MS to the put that replaces them, to keep the key's expiry.
+static inline int64_t eddy_reply_key_expires_ms(const eddy_reply* reply) {
+  int64_t latest = 0;
+  size_t index = 0;
+  for (; index < eddy_reply_size(reply); ++index) {
+    const int64_t expires = eddy_reply_expires_ms(reply, index);
+    if (expires == 0) return 0;
+    if (expires > latest) latest = expires;
+  }
+  return latest;
+}
 
 static inline eddy_reply* eddy_get(eddy_client* client, eddy_text bucket, eddy_text key) {
   return eddy_execute(client, eddy_request_get(bucket, key));

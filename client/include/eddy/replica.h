@@ -37,7 +37,7 @@ class Replica {
   Reply Delete(std::string_view key, std::string_view context = {}) {
     return Reply(eddy_replica_delete(replica_.get(), ToText(key), ToText(context)));
   }
-  // As Client::Update.
+  // As Client::Update, but the value gets its bucket's expiry, like every write of a replica.
   Reply Update(std::string_view key, const Merge& merge) {
     Reply read = Get(key);
     if (!read) return read;

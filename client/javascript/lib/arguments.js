@@ -17,7 +17,8 @@ function bytesOf(data, what) {
 
 const TEXT = ["a string", (value) => typeof value === "string"];
 const FLAG = ["true or false", (value) => typeof value === "boolean"];
-const COUNT = ["a whole number", Number.isInteger];
+const QUORUM_NAMES = ["one", "quorum", "all"];
+const QUORUM = ['a whole number, "one", "quorum" or "all"', (value) => Number.isInteger(value) || QUORUM_NAMES.includes(value)];
 const LIMIT = ["a number", (value) => typeof value === "number" && !Number.isNaN(value)];
 const DATA = ["a string or a Uint8Array", (value) => typeof value === "string" || isUint8Array(value)];
 const orNull = ([expected, test]) => [expected, (value) => value === null || test(value)];
@@ -37,14 +38,16 @@ const KINDS = {
   concurrency: LIMIT,
   context: orNull(TEXT),
   exists: FLAG,
+  expiresAtMs: ["a time in Unix milliseconds", (value) => Number.isInteger(value) && value > 0],
   ifAbsent: orNull(FLAG),
   ifVersion: TEXT,
+  keepExpiry: FLAG,
   key: orNull(DATA),
   password: orNull(TEXT),
-  pr: orNull(COUNT),
+  pr: orNull(QUORUM),
   prefix: orNull(DATA),
-  pw: orNull(COUNT),
-  r: orNull(COUNT),
+  pw: orNull(QUORUM),
+  r: orNull(QUORUM),
   regions: orNull(['a list of distinct names in the order of preference, such as ["eu", "us"]', areRegions]),
   since: orNull(TEXT),
   sloppy: orNull(FLAG),
@@ -54,7 +57,7 @@ const KINDS = {
   user: orNull(TEXT),
   value: DATA,
   version: TEXT,
-  w: orNull(COUNT),
+  w: orNull(QUORUM),
 };
 
 // Returns the options, which may be left out. Each must be one of `names`.

@@ -6,6 +6,7 @@ const http = require("node:http");
 const https = require("node:https");
 const { performance } = require("node:perf_hooks");
 const { setTimeout: sleep } = require("node:timers/promises");
+const { readAddresses } = require("./addresses.js");
 const { checkOptions, regionNames } = require("./arguments.js");
 const { pinAgent } = require("./cluster_pin.js");
 const { EddyError, errorOf } = require("./errors.js");
@@ -132,9 +133,9 @@ class Cluster {
   #discovery;
 
   constructor(nodes, options) {
-    const { user, password, tls, regions, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
+    const { user, password, regions, timeoutMs = 10_000, attemptTimeoutMs = 2_000 } = checkOptions(options, OPTIONS);
     const auth = user || password ? `${user ?? ""}:${password ?? ""}` : undefined;
-    const addresses = (Array.isArray(nodes) ? nodes : nodes.split(",")).map((address) => address.trim());
+    const { addresses, tls } = readAddresses(nodes, options?.tls);
     this.#agent = pinAgent(new (tls ? https : http).Agent({ ...tls, keepAlive: true }), addresses);
     this.#nodes = addresses.map((address) => new Node(address, { agent: this.#agent, auth }));
     if (this.#nodes.length === 0) throw new TypeError("no node to talk to: give at least one");

@@ -27,6 +27,8 @@ function bytesIn(fields, name) {
 // Undefined if the node left out the values because of their size.
 function entryFromJson({ siblings, context, version }) {
   const entry = { values: [], context: context || undefined, version, type: siblings[0]?.type ?? "string" };
+  const expiries = siblings.map((sibling) => sibling.expires_at_ms);
+  if (expiries.length > 0 && !expiries.includes(undefined)) entry.expiresAtMs = Math.max(...expiries);
   if (siblings[0]?.type) return { ...entry, values: [Buffer.from(JSON.stringify(siblings[0].value) + "\n")] };
   for (const sibling of [...siblings].sort((a, b) => a.written_ms - b.written_ms || (a.dot < b.dot ? -1 : 1))) {
     const value = bytesIn(sibling, "value");

@@ -4,14 +4,18 @@
 const { bytesOf, checkOptions } = require("./arguments.js");
 const { entryFromJson, jsonOf, quote, target, wholeMs } = require("./encoding.js");
 const { BatchError, EddyError, conflict, errorOf } = require("./errors.js");
+const { sendWithQuorumNames } = require("./quorum_names.js");
 
 const ATTEMPTS = 64;
 const CONCURRENCY = 16;
+const TTL_MAX_MS = 100 * 365 * 24 * 3600 * 1000;
+// What a merge function returns to delete the key.
+const DELETE = Symbol.for("eddy-client.DELETE");
 
 const READ_OPTIONS = ["r", "pr", "sloppy"];
 const DELETE_OPTIONS = ["context", "ifVersion", "w", "pw", "sloppy"];
-const PUT_OPTIONS = ["ttlMs", "ifAbsent", ...DELETE_OPTIONS];
-const UPDATE_OPTIONS = ["ttlMs", "attempts", "w", "pw", ...READ_OPTIONS];
+const PUT_OPTIONS = ["ttlMs", "expiresAtMs", "ifAbsent", ...DELETE_OPTIONS];
+const UPDATE_OPTIONS = ["ttlMs", "keepExpiry", "attempts", "w", "pw", ...READ_OPTIONS];
 
 function checkKey(key) {
   // Without a key, a request would be about the whole bucket.
@@ -22,6 +26,17 @@ function checkKey(key) {
 const pathOf = (bucket, key) => `/kv/${quote(bucket)}/${quote(checkKey(key))}`;
 const versionOf = (response) => response.headers.etag?.replaceAll('"', "");
 const contextOf = (response) => response.headers["x-eddy-context"];
+
+let hasWarned = false;
+
+// A function that lacks its `return` gives undefined.
+function warnOfUndefined(merge) {
+  if (hasWarned) return;
+  hasWarned = true;
+  const name = merge.name || "(anonymous)";
+  process.emitWarning(`the merge function ${name} returned undefined, which deletes the key: return the new value, or DELETE from ` +
+    "eddy-client if you mean to delete it", { code: "EDDY_MERGE_RETURNED_UNDEFINED" });
+}
 
 // Starts nothing after the first failure, because during an outage every further key would wait for its own timeout.
 // `prepare` checks an item, so that a mistake is found before anything is written, and returns the item's operation.
@@ -54,7 +69,7 @@ class Keys {
 
   constructor(cluster, send = (request) => cluster.send(request)) {
     this.#cluster = cluster;
-    this.#send = send;
+    this.#send = (request) => sendWithQuorumNames(send, request);
   }
 
   async get(bucket, key, options) {
@@ -64,6 +79,8 @@ class Keys {
       const response = await read();
       const found = { values: [], context: contextOf(response), version: versionOf(response), type: "string" };
       if (response.status === 404) return found;
+      const expiry = response.headers["x-eddy-expires-at-ms"];
+      if (expiry) found.expiresAtMs = Number(expiry);
       if (response.status === 200) return { ...found, values: [response.body], type: response.headers["x-eddy-type"] ?? "string" };
       if (response.status !== 409) throw errorOf(response);
       const shown = jsonOf(response);
@@ -81,7 +98,10 @@ class Keys {
 
   async put(bucket, key, value, options) {
     const { ttlMs, ...rest } = checkOptions(options, PUT_OPTIONS);
-    const ttl = ttlMs === undefined ? undefined : `${wholeMs(ttlMs)}ms`;
+    if (ttlMs !== undefined && rest.expiresAtMs !== undefined) throw new TypeError("give ttlMs or expiresAtMs, not both");
+    // For a node of version 0.5, which ignores the exact time. It takes at most a hundred years.
+    const leftMs = rest.expiresAtMs === undefined ? ttlMs : Math.min(rest.expiresAtMs - Date.now(), TTL_MAX_MS);
+    const ttl = leftMs === undefined ? undefined : `${wholeMs(leftMs)}ms`;
     return this.#write("PUT", pathOf(bucket, key), bytesOf(value, "the value"), rest, ttl);
   }
 
@@ -90,13 +110,17 @@ class Keys {
   }
 
   async update(bucket, key, merge, options) {
-    const { ttlMs, attempts = ATTEMPTS, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
+    const { ttlMs, keepExpiry = true, attempts = ATTEMPTS, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
     let failure;
     for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
-      const { values, context } = await this.get(bucket, key, { r, pr, sloppy });
+      const { values, context, expiresAtMs } = await this.get(bucket, key, { r, pr, sloppy });
+      const exists = values.length > 0;
       const merged = await merge(values);
+      if (merged === undefined && exists) warnOfUndefined(merge);
+      const expiry = keepExpiry && ttlMs === undefined ? { expiresAtMs } : { ttlMs };
+      const deletes = merged === undefined || merged === DELETE;
       try {
-        if (merged !== undefined) return await this.put(bucket, key, merged, { context, ttlMs, w, pw, sloppy });
+        if (!deletes) return await this.put(bucket, key, merged, { context, ...expiry, w, pw, sloppy });
         // A delete without a context would remove values that were written after the read.
         return context && (await this.delete(bucket, key, { context, w, pw, sloppy }));
       } catch (error) {
@@ -128,8 +152,10 @@ class Keys {
     });
   }
 
-  async #write(method, path, body, { context, ifVersion, ifAbsent, w, pw, sloppy }, ttl) {
+  async #write(method, path, body, { context, expiresAtMs, ifVersion, ifAbsent, w, pw, sloppy }, ttl) {
     const headers = {};
+    // Redis commands can set times that a number holds only roughly, and that may be rounded beyond what a node takes.
+    if (expiresAtMs !== undefined) headers["X-Eddy-Expires-At-Ms"] = String(Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER));
     if (context) headers["X-Eddy-Context"] = context;
     if (ifVersion !== undefined) headers["If-Match"] = `"${ifVersion}"`;
     if (ifAbsent) headers["If-None-Match"] = "*";
@@ -141,4 +167,4 @@ class Keys {
   }
 }
 
-module.exports = { ATTEMPTS, Keys, checkKey };
+module.exports = { ATTEMPTS, DELETE, Keys, checkKey };

@@ -12,9 +12,9 @@ from ._client import AsyncClient, AsyncSession
 from ._cluster import PORT
 from ._errors import BatchError, Conflict, EddyError, UnknownOutcome
 from ._feed import AsyncChangeFeed, Change
-from ._keys import Entry
+from ._keys import DELETE, Entry
 from ._transaction import AsyncTransaction
 
 __all__ = ["AsyncChangeFeed", "AsyncClient", "AsyncSession", "AsyncTransaction", "BatchError", "Change", "ChangeFeed", "Client",
-           "Conflict", "EddyError", "Entry", "PORT", "Session", "Transaction", "UnknownOutcome"]
+           "Conflict", "DELETE", "EddyError", "Entry", "PORT", "Session", "Transaction", "UnknownOutcome"]
 __version__ = "0.5.0"

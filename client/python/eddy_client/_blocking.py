@@ -103,7 +103,7 @@ class _BlockingAsyncClient(AsyncClient):
 
 
 class Client(_Keys):
-    """`nodes` are the HTTP addresses of some nodes, as HOST or HOST:PORT. The client uses one, and the next when that one fails.
+    """`nodes` are the HTTP addresses of some nodes, as HOST, HOST:PORT or URL. The client uses one, and the next when that one fails.
 
     `timeout` limits a request with all its retries, in seconds. A node that is silent for `attempt_timeout` has failed.
     The client stays in the region of the first node while that region answers, unless `regions` names the regions to prefer.

@@ -17,6 +17,7 @@ import urllib.parse
 from typing import Iterator, Mapping, Sequence, Union
 
 from . import _cluster_pin, _region_report
+from ._addresses import read_addresses
 from ._cluster_pin import ClusterPin
 from ._connection import Connection, Limit, Response
 from ._errors import EddyError, UnknownOutcome, error_from_json
@@ -202,6 +203,7 @@ class Cluster:
 
     def __init__(self, runtime: Runtime, nodes: str | Sequence[str], user: str, password: str, tls: ssl.SSLContext | bool | None,
                  timeout: float, attempt_timeout: float, regions: str | Sequence[str] | None):
+        addresses, tls = read_addresses(nodes, tls)
         if isinstance(tls, bool):
             tls = ssl.create_default_context() if tls else None
         if tls is not None and not hasattr(tls, "wrap_socket"):
@@ -211,7 +213,6 @@ class Cluster:
         self.runtime = runtime
         self.timeout = timeout
         self.attempt_timeout = attempt_timeout
-        addresses = [address.strip() for address in (nodes.split(",") if isinstance(nodes, str) else nodes)]
         self._pin = ClusterPin(addresses)
         self._nodes = [Node(address, tls, runtime, self._pin) for address in addresses]
         if not self._nodes:

@@ -4,22 +4,35 @@ from __future__ import annotations
 
 import base64
 import dataclasses
+import enum
 import inspect
 import json
 import math
 import numbers
-from typing import Any, Awaitable, Callable, Iterable, Mapping, Sequence, Tuple, TypeVar, Union, cast
+import time
+import warnings
+from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
 
+from . import _quorum_names
 from ._cluster import Cluster, Data, Request, error_of, quote, target, to_bytes
 from ._connection import Response
 from ._errors import BatchError, Conflict, EddyError
 
+
+class Deletion(enum.Enum):
+    DELETE = enum.auto()
+
+
+DELETE = Deletion.DELETE  # what a merge function returns to delete the key
+
 T = TypeVar("T")
 Key = TypeVar("Key", bound=Data)
-Merge = Callable[[Tuple[bytes, ...]], Union[Data, None, Awaitable[Union[Data, None]]]]
+Merge = Callable[[Tuple[bytes, ...]], Union[Data, Deletion, None, Awaitable[Union[Data, Deletion, None]]]]
+Quorum = Union[int, Literal["one", "quorum", "all"]]
 
 ATTEMPTS = 64
 CONCURRENCY = 16
+_TTL_MAX_SECONDS = 100 * 365 * 24 * 3600
 
 
 @dataclasses.dataclass(frozen=True)
@@ -30,6 +43,7 @@ class Entry:
     context: str | None  # for the write that replaces these values
     version: str | None  # for a conditional write
     type: str = "string"  # or that of a Redis collection, such as "hash", whose value is JSON
+    expires_at_ms: int | None = None  # when the last of the values expires, in Unix milliseconds; None: never
 
     @property
     def value(self) -> bytes | None:
@@ -51,14 +65,16 @@ def entry_from_json(shown: Mapping[str, Any]) -> Entry | None:
     """None if the node left out the values because of their size."""
     siblings = sorted(shown["siblings"], key=lambda sibling: (sibling["written_ms"], sibling["dot"]))
     context, version = shown["context"] or None, shown.get("version")
+    expiries = [sibling.get("expires_at_ms") for sibling in siblings]
+    expires_at_ms = None if None in expiries else max(expiries, default=None)
     if siblings and "type" in siblings[0]:
         collection = json.dumps(siblings[0]["value"], ensure_ascii=False, separators=(",", ":"))
-        return Entry((collection.encode() + b"\n",), context, version, siblings[0]["type"])
+        return Entry((collection.encode() + b"\n",), context, version, siblings[0]["type"], expires_at_ms)
     values = [value for sibling in siblings if (value := bytes_in(sibling, "value")) is not None]
     if len(values) < len(siblings):
         return None
     # A write that was retried may be stored twice.
-    return Entry(tuple(reversed(dict.fromkeys(reversed(values)))), context, version)
+    return Entry(tuple(reversed(dict.fromkeys(reversed(values)))), context, version, expires_at_ms=expires_at_ms)
 
 
 def milliseconds(seconds: float) -> int:
@@ -74,12 +90,14 @@ async def resolved(result: T | Awaitable[T]) -> T:
 
 
 class AsyncKeys:
-    """`r`, `pr`, `w`, `pw` and `sloppy` override the bucket's quorums for one operation. Linearizable buckets refuse them."""
+    """`r`, `pr`, `w`, `pw` and `sloppy` override the bucket's quorums for one operation. Linearizable buckets refuse them.
+
+    A quorum is a number of replicas, "one", "quorum" (a majority) or "all"."""
 
     def __init__(self, cluster: Cluster):
         self._cluster = cluster
 
-    async def get(self, bucket: str, key: Data, *, r: int | None = None, pr: int | None = None, sloppy: bool | None = None) -> Entry:
+    async def get(self, bucket: str, key: Data, *, r: Quorum | None = None, pr: Quorum | None = None, sloppy: bool | None = None) -> Entry:
         """Reads a key. The entry has no values if the key does not exist."""
         path = _path(bucket, key)
         for pause in self._cluster.pauses():
@@ -87,7 +105,9 @@ class AsyncKeys:
             response = await self._send(Request("GET", target(path, r=r, pr=pr, sloppy=sloppy)))
             context = response.headers.get("x-eddy-context")
             if response.status == 200:
-                return Entry((response.body,), context, _version_of(response), response.headers.get("x-eddy-type") or "string")
+                expiry = response.headers.get("x-eddy-expires-at-ms")
+                return Entry((response.body,), context, _version_of(response), response.headers.get("x-eddy-type") or "string",
+                             int(expiry) if expiry else None)
             if response.status == 404:
                 return Entry((), context, None)
             if response.status != 409:
@@ -101,34 +121,51 @@ class AsyncKeys:
         raise EddyError("busy", "the key's siblings kept changing while they were read: try again")
 
     async def put(self, bucket: str, key: Data, value: Data, *, context: str | None = None, ttl: float | None = None,
-                  if_version: str | None = None, if_absent: bool = False,
-                  w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> str | None:
+                  expires_at_ms: int | None = None, if_version: str | None = None, if_absent: bool = False,
+                  w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> str | None:
         """Replaces the values that `context` has seen, and returns the context for the next write. `ttl` is in seconds.
 
         Without a context the value becomes a sibling, or replaces the others in a last-writer-wins bucket. With `if_version`
-        (of an Entry) or `if_absent`, it raises Conflict if another client has written since."""
+        (of an Entry) or `if_absent`, it raises Conflict if another client has written since. In place of `ttl`, the
+        `expires_at_ms` of an Entry keeps the key's expiry."""
+        if expires_at_ms is not None:
+            if ttl is not None:
+                raise ValueError("give ttl or expires_at_ms, not both")
+            if isinstance(expires_at_ms, bool) or not isinstance(expires_at_ms, int):
+                raise TypeError(f"expires_at_ms must be an int, not {type(expires_at_ms).__name__}")
+            # For a node of version 0.5, which ignores the exact time. It takes at most a hundred years.
+            ttl = min(max(expires_at_ms / 1000 - time.time(), 0.001), _TTL_MAX_SECONDS)
         where = target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy, ttl=None if ttl is None else f"{milliseconds(ttl)}ms")
-        return await self._write("PUT", where, to_bytes(value), context, if_version, if_absent)
+        return await self._write("PUT", where, to_bytes(value), context, if_version, if_absent, expires_at_ms)
 
     async def delete(self, bucket: str, key: Data, *, context: str | None = None, if_version: str | None = None,
-                     w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> str | None:
+                     w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> str | None:
         """Deletes the values that `context` has seen, or without a context all values."""
         return await self._write("DELETE", target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy), b"", context, if_version, False)
 
-    async def update(self, bucket: str, key: Data, merge: Merge, *, ttl: float | None = None, attempts: int = ATTEMPTS,
-                     r: int | None = None, pr: int | None = None, w: int | None = None, pw: int | None = None,
+    async def update(self, bucket: str, key: Data, merge: Merge, *, ttl: float | None = None, keep_expiry: bool = True,
+                     attempts: int = ATTEMPTS,
+                     r: Quorum | None = None, pr: Quorum | None = None, w: Quorum | None = None, pw: Quorum | None = None,
                      sloppy: bool | None = None) -> str | None:
-        """Reads a key, passes all its values to `merge`, and writes the result. None deletes the key.
+        """Reads a key, passes all its values to `merge`, and writes the result. DELETE deletes the key.
+
+        None deletes it too, with a warning, because a function that lacks its `return` gives None. The key keeps the expiry that
+        was read, unless `ttl` gives another or `keep_expiry` is False.
 
         A concurrent write is not lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the
         update starts again, so `merge` can run several times; Conflict is raised after `attempts` or the client's timeout."""
         for pause in self._cluster.pauses(attempts):
             await self._cluster.pause(pause)
             entry = await self.get(bucket, key, r=r, pr=pr, sloppy=sloppy)
-            merged: Data | None = await resolved(merge(entry.values))
+            merged: Data | Deletion | None = await resolved(merge(entry.values))
+            if merged is None and entry.values:
+                warnings.warn(f"the merge function {getattr(merge, '__qualname__', merge)} returned None, which deletes the key: return "
+                              "the new value, or eddy_client.DELETE if you mean to delete it", RuntimeWarning, stacklevel=2)
+            expires_at_ms = entry.expires_at_ms if keep_expiry and ttl is None else None
             try:
-                if merged is not None:
-                    return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, w=w, pw=pw, sloppy=sloppy)
+                if merged is not None and not isinstance(merged, Deletion):
+                    return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, expires_at_ms=expires_at_ms,
+                                          w=w, pw=pw, sloppy=sloppy)
                 # A delete without a context would remove values that were written after the read.
                 return entry.context and await self.delete(bucket, key, context=entry.context, w=w, pw=pw, sloppy=sloppy)
             except Conflict as error:
@@ -136,13 +173,13 @@ class AsyncKeys:
         raise conflict
 
     async def get_many(self, bucket: str, keys: Iterable[Data], *, concurrency: int = CONCURRENCY,
-                       r: int | None = None, pr: int | None = None, sloppy: bool | None = None) -> list[Entry]:
+                       r: Quorum | None = None, pr: Quorum | None = None, sloppy: bool | None = None) -> list[Entry]:
         """Reads keys concurrently, not atomically, and returns their entries in order. Raises BatchError if any read fails."""
         return await self._batch(_key_list(keys), concurrency, lambda key: self.get(bucket, key, r=r, pr=pr, sloppy=sloppy))
 
     async def put_many(self, bucket: str, values: Mapping[Key, Data], *, contexts: Mapping[Key, str | None] | None = None,
                        ttl: float | None = None, concurrency: int = CONCURRENCY,
-                       w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> list[str | None]:
+                       w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[str | None]:
         """Writes keys concurrently, not atomically, and returns their contexts in order. Raises BatchError if any write fails."""
         known = contexts or {}
         return await self._batch([(key, to_bytes(value)) for key, value in values.items()], concurrency,
@@ -150,14 +187,14 @@ class AsyncKeys:
 
     async def delete_many(self, bucket: str, keys: Iterable[Key], *, contexts: Mapping[Key, str | None] | None = None,
                           concurrency: int = CONCURRENCY,
-                          w: int | None = None, pw: int | None = None, sloppy: bool | None = None) -> list[str | None]:
+                          w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> list[str | None]:
         """Deletes keys concurrently, not atomically, and returns their contexts in order. Raises BatchError if any delete fails."""
         known = contexts or {}
         return await self._batch(_key_list(keys), concurrency,
                                  lambda key: self.delete(bucket, key, context=known.get(key), w=w, pw=pw, sloppy=sloppy))
 
     async def _send(self, request: Request) -> Response:
-        return await self._cluster.send(request)
+        return await _quorum_names.send(self._cluster, request)
 
     async def _fetch_value(self, sibling: dict[str, Any], where: str) -> None:
         """Adds the value of a sibling that was too large to be listed, unless it has been replaced meanwhile."""
@@ -168,8 +205,10 @@ class AsyncKeys:
             raise error_of(response)
 
     async def _write(self, method: str, where: str, body: bytes, context: str | None, if_version: str | None,
-                     if_absent: bool) -> str | None:
+                     if_absent: bool, expires_at_ms: int | None = None) -> str | None:
         headers = {}
+        if expires_at_ms is not None:
+            headers["X-Eddy-Expires-At-Ms"] = str(expires_at_ms)
         if context:
             headers["X-Eddy-Context"] = context
         if if_version is not None:

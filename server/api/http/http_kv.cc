@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,12 +17,15 @@
 #include "model/types/collection.h"
 #include "model/types/elements.h"
 #include "model/types/reply.h"
+#include "model/types/structures/number.h"
 #include "server/api/http/http_changes.h"
 #include "server/api/http/http_json.h"
 #include "server/insight/keys/collection_json.h"
 #include "server/insight/keys/key_version.h"
 #include "storage/records/record_codec.h"
 #include "wire/context_token.h"
+#include "wire/equal_siblings.h"
+#include "wire/named_quorum.h"
 
 namespace eddy::server {
 
@@ -33,6 +37,8 @@ using Refusal = std::unexpected<HttpReply>;
 constexpr std::string_view kForm =
     "the path is /kv/BUCKET/KEY, percent-encoded; a key may contain '/'. GET /kv/BUCKET/ lists "
     "keys";
+
+constexpr std::string_view kExpiryHeader = "X-Eddy-Expires-At-Ms";
 
 // What a request may ask for behind the '?'; which of it, its method decides.
 struct Parameters {
@@ -65,6 +71,15 @@ Status ReadCount(std::string_view name, std::string_view text, std::optional<uin
   return {};
 }
 
+Status ReadQuorumSize(std::string_view name, std::string_view text, std::optional<uint8_t>* size) {
+  const auto parsed = wire::ParseQuorumSize(text);
+  if (!parsed) {
+    return Fail(Code::kInvalidArgument, fmt::format("{}={}: {}", name, text, parsed.error().text));
+  }
+  *size = *parsed;
+  return {};
+}
+
 Status ReadFlag(std::string_view name, std::string_view text, std::optional<bool>* flag) {
   if (text != "true" && text != "false") {
     return Fail(Code::kInvalidArgument,
@@ -89,10 +104,10 @@ Status ReadTime(std::string_view name, std::string_view text,
 }
 
 Status ReadParameter(std::string_view name, std::string_view text, Parameters* into) {
-  if (name == "r") return ReadCount(name, text, &into->r);
-  if (name == "w") return ReadCount(name, text, &into->w);
-  if (name == "pr") return ReadCount(name, text, &into->pr);
-  if (name == "pw") return ReadCount(name, text, &into->pw);
+  if (name == "r") return ReadQuorumSize(name, text, &into->r);
+  if (name == "w") return ReadQuorumSize(name, text, &into->w);
+  if (name == "pr") return ReadQuorumSize(name, text, &into->pr);
+  if (name == "pw") return ReadQuorumSize(name, text, &into->pw);
   if (name == "n") return ReadCount(name, text, &into->n);
   if (name == "sloppy") return ReadFlag(name, text, &into->sloppy);
   if (name == "all") return ReadFlag(name, text, &into->all);
@@ -162,6 +177,28 @@ Result<std::string> ReadContext(const HttpRequest& request) {
   return wire::ContextTokenFromText(**context);
 }
 
+// When the value of a PUT expires.
+struct PutExpiry {
+  WallTime at = lattice::Sibling::kNever;  // kNever: as the bucket says
+  std::chrono::milliseconds ttl{0};        // zero: `at` does not count from now
+};
+
+// The header wins over the parameter, so that a client can send both: version 0.5 ignores it.
+Result<PutExpiry> ReadPutExpiry(const HttpRequest& request, const Parameters& parameters,
+                                WallTime now) {
+  const auto header = ReadOnce(request, kExpiryHeader);
+  if (!header) return std::unexpected(header.error());
+  if (*header == nullptr) {
+    return parameters.ttl ? PutExpiry{now + *parameters.ttl, *parameters.ttl} : PutExpiry{};
+  }
+  const auto ms = types::ParseInteger(**header);
+  if (request.method != HTTP_PUT || !ms || *ms <= 0) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{} is for PUT, and takes a time in Unix milliseconds", kExpiryHeader));
+  }
+  return PutExpiry{.at = WallTime(std::chrono::milliseconds(*ms))};
+}
+
 // Notes in the call which session it is in, if any.
 Status ReadSession(const HttpRequest& request, KvCall* call) {
   const auto given = ReadOnce(request, kSessionHeader);
@@ -189,30 +226,34 @@ std::optional<types::Collection> ReadCollection(const wire::ClientReply& reply, 
   return types::CollectionOf(key);
 }
 
-Json SiblingObject(const wire::ShownSibling& sibling, bool with_value) {
+Json SiblingObject(const wire::ShownSibling& sibling, WallTime expires_at, bool with_value) {
   Json object = {
       {"dot", lattice::DotToText(sibling.dot)},
       {"written_ms", sibling.timestamp.wall().time_since_epoch().count()},
       {"bytes", sibling.left_out_bytes.value_or(sibling.value.size())},
   };
-  if (sibling.expires_at != lattice::Sibling::kNever) {
-    object["expires_at_ms"] = sibling.expires_at.time_since_epoch().count();
+  if (expires_at != lattice::Sibling::kNever) {
+    object["expires_at_ms"] = expires_at.time_since_epoch().count();
   }
   if (!with_value || sibling.left_out_bytes) return object;
   SetBytesInJson("value", sibling.value, &object);
   return object;
 }
 
-void SetSiblings(const wire::ClientReply& reply, bool with_values, WallTime now, Json* object) {
+void SetKeyState(const wire::ClientReply& reply, WallTime now, Json* object) {
   (*object)["context"] = wire::ContextTokenToText(reply.context);
   if (const std::string version = ShownVersionOf(reply, now); !version.empty()) {
     (*object)["version"] = version;
   }
   (*object)["needed"] = reply.needed;
   (*object)["answered"] = reply.answered;
+}
+
+void SetSiblings(const wire::ClientReply& reply, bool with_values, WallTime now, Json* object) {
+  SetKeyState(reply, now, object);
   Json siblings = Json::array();
   for (const wire::ShownSibling& sibling : reply.siblings) {
-    siblings.push_back(SiblingObject(sibling, with_values));
+    siblings.push_back(SiblingObject(sibling, sibling.expires_at, with_values));
   }
   (*object)["siblings"] = std::move(siblings);
 }
@@ -235,10 +276,10 @@ bool FitOneReply(const wire::ClientReply& reply) {
   return bytes <= kRecordBytesMax;
 }
 
-void SetExpiry(const wire::ShownSibling& sibling, HttpReply* answer) {
-  if (sibling.expires_at == lattice::Sibling::kNever) return;
-  answer->headers.emplace_back("X-Eddy-Expires-At-Ms",
-                               fmt::format("{}", sibling.expires_at.time_since_epoch().count()));
+void SetExpiry(WallTime expires_at, HttpReply* answer) {
+  if (expires_at == lattice::Sibling::kNever) return;
+  answer->headers.emplace_back(kExpiryHeader,
+                               fmt::format("{}", expires_at.time_since_epoch().count()));
 }
 
 Json CollectionObject(const wire::ClientReply& reply, const types::Collection& collection,
@@ -259,7 +300,7 @@ HttpReply CollectionReply(const wire::ClientReply& reply, const types::Collectio
   } else {
     answer = JsonReply(200, insight::ToJson(collection));
     answer.headers.emplace_back("X-Content-Type-Options", "nosniff");
-    SetExpiry(reply.siblings.front(), &answer);
+    SetExpiry(reply.siblings.front().expires_at, &answer);
   }
   answer.headers.emplace_back("X-Eddy-Type", types::NameOf(collection.type));
   return answer;
@@ -269,6 +310,23 @@ HttpReply AbsentReply(const wire::ClientReply& reply, WallTime now) {
   Json object = ErrorObject("not-found", "nothing is stored under this key");
   SetSiblings(reply, true, now, &object);
   return JsonReply(404, object);
+}
+
+HttpReply ConflictReply(const wire::ClientReply& reply, std::span<const wire::DistinctValue> values,
+                        WallTime now) {
+  const bool fit = FitOneReply(reply);
+  Json object = ErrorObject(
+      "siblings",
+      fmt::format(
+          "there are {} values, written concurrently: replace them by a PUT with this {}{}",
+          values.size(), kContextHeader,
+          fit ? "" : "; they are too large for one reply, so read them one by one (?dot=)"));
+  SetKeyState(reply, now, &object);
+  Json& siblings = object["siblings"];
+  for (const wire::DistinctValue& value : values) {
+    siblings.push_back(SiblingObject(reply.siblings[value.index], value.expires_at, fit));
+  }
+  return JsonReply(409, object);
 }
 
 HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
@@ -285,8 +343,7 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
                       : AbsentReply({.context = reply.context}, now);
   }
   if (reply.siblings.empty()) return AbsentReply(reply, now);
-  const bool fit = FitOneReply(reply);
-  if (all && !fit) {
+  if (all && !FitOneReply(reply)) {
     Json object =
         ErrorObject(CodeName(Code::kTooLarge),
                     fmt::format("there are {} values, together more than a reply can hold: read "
@@ -300,35 +357,26 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
     SetSiblings(reply, true, now, &object);
     return JsonReply(200, object);
   }
-  if (reply.siblings.size() > 1) {
-    Json object = ErrorObject(
-        "siblings",
-        fmt::format(
-            "there are {} values, written concurrently: replace them by a PUT with this {}{}",
-            reply.siblings.size(), kContextHeader,
-            fit ? ""
-                : "; they are too large for one reply, so read them one "
-                  "by one (?dot=)"));
-    SetSiblings(reply, fit, now, &object);
-    return JsonReply(409, object);
-  }
-  const wire::ShownSibling& only = reply.siblings.front();
+  const std::vector<wire::DistinctValue> values = wire::DistinctValues(reply.siblings);
+  if (values.size() > 1) return ConflictReply(reply, values, now);
+  const wire::ShownSibling& only = reply.siblings[values.front().index];
   HttpReply answer{.type = "application/octet-stream",
                    .body = only.value,
                    .headers = {{"Accept-Ranges", "none"},
                                {"Cache-Control", "no-store"},
                                // Whoever can write a value cannot make a page of this door.
                                {"X-Content-Type-Options", "nosniff"}}};
-  SetExpiry(only, &answer);
+  SetExpiry(values.front().expires_at, &answer);
   return answer;
 }
 
 wire::EditAction ConditionalWrite(const HttpConditions& conditions, bool deletes,
-                                  std::string_view value, WallTime now,
-                                  std::optional<std::chrono::milliseconds> ttl) {
-  const std::string until = ttl ? fmt::format("{}", (now + *ttl).time_since_epoch().count()) : "";
+                                  std::string_view value, const PutExpiry& expiry) {
+  const std::string until = expiry.at == lattice::Sibling::kNever
+                                ? ""
+                                : fmt::format("{}", expiry.at.time_since_epoch().count());
   std::vector<std::string> tests = conditions.Words();
-  if (ttl) tests.push_back(fmt::format("!+{}", ttl->count()));
+  if (expiry.ttl.count() > 0) tests.push_back(fmt::format("!+{}", expiry.ttl.count()));
   std::vector<std::string_view> words = {deletes ? "EDDY.DELIF" : "EDDY.PUTIF"};
   if (!deletes) words.insert(words.end(), {value, until});
   words.insert(words.end(), tests.begin(), tests.end());
@@ -427,6 +475,8 @@ std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
   if (auto refusal = RefuseHeaders(request)) return Refusal(*std::move(refusal));
   const auto parameters = ReadParameters(request);
   if (!parameters) return Refusal(RefuseInJson(400, parameters.error().text));
+  const auto expiry = ReadPutExpiry(request, *parameters, now);
+  if (!expiry) return Refusal(RefuseInJson(400, expiry.error().text));
   auto conditions = HttpConditions::Of(request);
   if (!conditions) return Refusal(RefuseInJson(400, conditions.error().text));
   auto context = ReadContext(request);
@@ -461,17 +511,15 @@ std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
                                           .only = parameters->dot,
                                           .record = true};
   } else if (!call.conditions.empty()) {
-    call.request.action = ConditionalWrite(call.conditions, request.method == HTTP_DELETE,
-                                           request.body, now, parameters->ttl);
+    call.request.action =
+        ConditionalWrite(call.conditions, request.method == HTTP_DELETE, request.body, *expiry);
   } else if (request.method == HTTP_DELETE) {
     call.request.action = wire::DeleteAction{.context = *std::move(context)};
   } else {
-    wire::PutAction put{.value = std::move(request.body), .context = *std::move(context)};
-    if (parameters->ttl) {
-      put.ttl = *parameters->ttl;
-      put.expires_at = now + put.ttl;
-    }
-    call.request.action = std::move(put);
+    call.request.action = wire::PutAction{.value = std::move(request.body),
+                                          .context = *std::move(context),
+                                          .expires_at = expiry->at,
+                                          .ttl = expiry->ttl};
   }
   if (parameters->wait) {
     // It says how long to wait for a change, and each read has its usual time.

@@ -57,6 +57,33 @@ TEST_F(Library, ASessionGoesOnByItsToken) {
             ErrorCode::kInvalidArgument);
 }
 
+TEST_F(Library, UpdateKeepsTheExpiryThatItHasReadUnlessItIsGivenAnother) {
+  const Merge merge = [](const Values&) { return "merged"; };
+  for (const char* bucket : {"expiring", "bank"}) {
+    ASSERT_TRUE(
+        client_.Do(Put{.bucket = bucket, .key = "k", .value = "1", .ttl = std::chrono::hours(1)}));
+    const auto expiry = client_.Get(bucket, "k").expires_at_ms();
+    ASSERT_TRUE(expiry.has_value());
+    ASSERT_TRUE(client_.Update(bucket, "k", merge));
+    EXPECT_EQ(client_.Get(bucket, "k").expires_at_ms(), expiry);
+    ASSERT_TRUE(client_.Update(bucket, "k", merge, std::chrono::hours(2)));
+    EXPECT_GT(client_.Get(bucket, "k").expires_at_ms(), expiry);
+    ASSERT_TRUE(client_.Update(bucket, "k", merge, {}));
+    EXPECT_EQ(client_.Get(bucket, "k").expires_at_ms(), std::nullopt);
+  }
+}
+
+TEST_F(Library, AQuorumMayBeNamed) {
+  for (const auto& [name, size] :
+       {std::pair(Quorum::kOne, 1), std::pair(Quorum::kQuorum, 2), std::pair(Quorum::kAll, 3)}) {
+    const Reply reply =
+        client_.Do(Put{.bucket = "named", .key = "k", .value = "1", .quorum = {.replicas = name}});
+    EXPECT_EQ(eddy_reply_needed(reply.handle()), size) << reply.error();
+  }
+  EXPECT_EQ(client_.Do(Get{.bucket = "named", .key = "k", .quorum = {.replicas = 255}}).code(),
+            ErrorCode::kInvalidArgument);
+}
+
 TEST_F(Library, TransactionsOfSeveralThreadsLoseNothing) {
   const auto transfer = [](Transaction& transaction) {
     for (const auto& [name, sum] : {std::pair("ann", -1), std::pair("bob", 1)}) {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { BatchError, Client, EddyError } from "eddy-client";
+import { BatchError, Client, DELETE, EddyError } from "eddy-client";
 
 const [nodes, proxy, unused] = process.argv.slice(2);
 const PATIENT = { timeoutMs: 60_000, attemptTimeoutMs: 30_000 };
@@ -40,6 +40,49 @@ await test("siblings, contexts and conditions", async () => {
   const keys = [];
   for await (const found of client.keys("js", "a b")) keys.push(String(found));
   assert.deepEqual(keys, [key]);
+});
+
+await test("update keeps the expiry that it has read, unless it is given another", async () => {
+  for (const bucket of ["js", "bank"]) {
+    const expiryAfter = async (options) => {
+      await client.update(bucket, "js-expiring", increment, options);
+      return (await client.get(bucket, "js-expiring")).expiresAtMs;
+    };
+    const first = await expiryAfter({ ttlMs: 600_000 });
+    assert.equal(await expiryAfter(), first);
+    assert.ok((await expiryAfter({ ttlMs: 1_200_000 })) > first);
+    assert.equal(await expiryAfter({ keepExpiry: false }), undefined);
+  }
+  await client.put("js", "expiries", "a", { expiresAtMs: 9e12 });
+  await client.put("js", "expiries", "b", { expiresAtMs: 8e12 });
+  await client.update("js", "expiries", () => "ab");
+  assert.equal((await client.get("js", "expiries")).expiresAtMs, 9e12);
+  await client.put("js", "expiries", "for ever");
+  assert.equal((await client.get("js", "expiries")).expiresAtMs, undefined);
+});
+
+await test("a merge that returns nothing deletes with a warning, and DELETE without", async () => {
+  const codes = [];
+  process.on("warning", ({ code }) => code?.startsWith("EDDY") && codes.push(code));
+  for (const [merged, expected] of [[DELETE, []], [undefined, ["EDDY_MERGE_RETURNED_UNDEFINED"]]]) {
+    await client.put("js", "forgetful", "1");
+    await client.update("js", "forgetful", () => merged);
+    assert.deepEqual([await read("js", "forgetful"), codes], [[], expected]);
+  }
+});
+
+await test("an address may be a URL", async () => {
+  const [node] = nodes.split(",");
+  for (const [address, tls] of [[`http://${node}:7480`], [`https://${node}:7480/`, { ca: readFileSync("ca.crt") }]]) {
+    const byUrl = new Client(address, { ...PATIENT, tls });
+    assert.deepEqual((await byUrl.get("js", "absent")).values, []);
+    byUrl.close();
+  }
+  await assert.rejects(new Client(`https://${node}:7480`, PATIENT).get("js", "absent"), /cluster's CA/);
+  for (const wrong of [`redis://${node}`, `http://${node}/kv`, `http://ann:secret@${node}`, `http://${node},https://${node}`]) {
+    assert.throws(() => new Client(wrong), TypeError);
+  }
+  assert.throws(() => new Client(`http://${node}`, { tls: true }), TypeError);
 });
 
 await test("bad input is refused at once", async () => {

@@ -13,12 +13,13 @@ import ssl
 import sys
 import threading
 import unittest
+import warnings
 
 import http_clients_support as support
 from http_clients_support import ROOT, run
 
 sys.path.insert(0, str(ROOT / "client/python"))
-from eddy_client import AsyncClient, BatchError, Client, Conflict, EddyError, UnknownOutcome  # noqa: E402
+from eddy_client import DELETE, AsyncClient, BatchError, Client, Conflict, EddyError, UnknownOutcome  # noqa: E402
 
 PATIENT = {"timeout": 60, "attempt_timeout": 30}
 LARGE = bytes(range(256)) * 5000  # more than an event or a socket buffer holds
@@ -131,6 +132,49 @@ class PythonTest(unittest.TestCase):
         self.client.delete("bank", "py-first")
         self.client.update("bank", "py-first", interrupted)
         self.assertEqual(self.client.get("bank", "py-first").value, b"101")
+
+    def test_update_keeps_the_expiry_that_it_has_read_unless_it_is_given_another(self):
+        for bucket in ("py", "bank"):
+            def expiry_after(bucket=bucket, **options):
+                self.client.update(bucket, "py-expiring", increment, **options)
+                return self.client.get(bucket, "py-expiring").expires_at_ms
+
+            first = expiry_after(ttl=600)
+            self.assertEqual(expiry_after(), first)
+            self.assertGreater(expiry_after(ttl=1200), first)
+            self.assertIsNone(expiry_after(keep_expiry=False))
+            self.assertIsNone(expiry_after())
+
+    def test_siblings_expire_with_the_last_of_them(self):
+        for value, expiry in (("a", 9_000_000_000_000), ("b", 8_000_000_000_000)):
+            self.client.put("py", "expiries", value, expires_at_ms=expiry)
+        self.client.update("py", "expiries", union())
+        self.assertEqual(self.client.get("py", "expiries").expires_at_ms, 9_000_000_000_000)
+        self.client.put("py", "expiries", "for ever")
+        self.assertIsNone(self.client.get("py", "expiries").expires_at_ms)
+        self.assertRaises(ValueError, self.client.put, "py", "expiries", "c", ttl=1, expires_at_ms=1)
+
+    def test_a_merge_that_returns_nothing_is_warned_before_it_deletes(self):
+        self.client.put("py", "forgetful", "1")
+        with warnings.catch_warnings():
+            warnings.simplefilter("error", RuntimeWarning)
+            self.assertRaisesRegex(RuntimeWarning, "returned None", self.client.update, "py", "forgetful", lambda _: None)
+            self.assertEqual(self.client.get("py", "forgetful").value, b"1")
+            self.client.update("py", "forgetful", lambda _: DELETE)
+        self.assertIsNone(self.client.get("py", "forgetful").value)
+        self.client.put("py", "forgetful", "2")
+        self.assertWarns(RuntimeWarning, self.client.update, "py", "forgetful", lambda _: None)
+        self.assertIsNone(self.client.get("py", "forgetful").value)
+
+    def test_an_address_may_be_a_url(self):
+        for address, tls in ((f"http://{nodes[0]}:7480", None), (f"https://{nodes[0]}:7480/", trusting_the_cluster())):
+            with Client(address, tls=tls, **PATIENT) as client:
+                self.assertEqual(client.get("py", "absent").values, ())
+        with Client(f"https://{nodes[0]}:7480", **PATIENT) as client:
+            self.assertIn("trust the cluster's CA", str(self.error_of(client.get, "py", "absent")))
+        for wrong in ("redis://{0}", "http://{0}/kv", "http://ann:secret@{0}", "http://{0},https://{0}"):
+            self.assertRaises(ValueError, Client, wrong.format(nodes[0]))
+        self.assertRaises(ValueError, Client, f"http://{nodes[0]}", tls=True)
 
     def test_an_update_that_deletes_an_absent_key_spares_a_concurrent_write(self):
         self.client.update("py", "spared", lambda _: self.client.put("py", "spared", "new") and None)

@@ -34,6 +34,7 @@
 #include "tools/ctl/data/other_buckets.h"
 #include "tools/ctl/session.h"
 #include "wire/context_token.h"
+#include "wire/equal_siblings.h"
 
 namespace eddy::tools {
 
@@ -384,10 +385,11 @@ std::optional<ReadableClock> ReadableClockOf(const GlobalOptions& global, const 
 }
 
 ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::ClientReply& reply,
-                  const ShownCollection& collection, const std::optional<ReadableClock>& readable) {
+                  const ShownCollection& collection, const std::string& version,
+                  const std::optional<ReadableClock>& readable) {
   Json object;
   SetKey(options, &object);
-  if (const std::string version = VersionIn(reply); !version.empty()) object["version"] = version;
+  if (!version.empty()) object["version"] = version;
   if (!options.all && collection) {
     SetCollection(*collection, &object);
   } else if (!options.all) {
@@ -486,6 +488,9 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
             options.dot ? ": it may have been replaced; list the current ones with --all" : ""),
         SuggestBucket(global, options));
   }
+  // The version names all siblings, also the equal ones.
+  const std::string version = VersionIn(reply);
+  if (!options.all) wire::DropEqualSiblings(&reply.siblings);
   if (reply.siblings.size() > 1 && !options.all) {
     return output.Fail(ExitCode::kSiblings, "siblings",
                        fmt::format("{} has {} siblings, written concurrently", Quoted(options.key),
@@ -494,7 +499,7 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
                         "put, which replaces them all"});
   }
   const std::optional<ReadableClock> readable = ReadableClockOf(global, options, reply);
-  if (output.json()) return ShowJson(output, options, reply, collection, readable);
+  if (output.json()) return ShowJson(output, options, reply, collection, version, readable);
   if (options.all) {
     ShowSiblings(output, reply, collection, readable);
   } else if (collection) {
@@ -503,7 +508,7 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
     output.Value(reply.siblings.front().value);
   }
   // Beside the value, which goes to standard output as it is.
-  if (options.show_version) output.Aside("version " + VersionIn(reply));
+  if (options.show_version) output.Aside("version " + version);
   if (options.show_context) output.Aside("context " + context);
   return ExitCode::kOk;
 }
