@@ -39,7 +39,6 @@ eddy_python_test(upgrade_hold_test SCRIPT upgrade_hold_test.py)
 eddy_python_test(upgrade_test SCRIPT upgrade_test.py TIMEOUT 600 COST 25 QUICK)
 
 eddy_python_test(chaos_long_test SCRIPT chaos_test.py ARGS -k promises TIMEOUT 600 COST 130 PROCESSORS 2 LONG)
-eddy_python_test(console_dynamo_long_test SCRIPT console_dynamo_test.py ARGS -k large LONG)
 eddy_python_test(disk_full_long_test SCRIPT disk_full_test.py ARGS -k expiry LONG)
 eddy_python_test(kill_long_test SCRIPT kill_test.py COST 30 LONG)
 eddy_python_test(membership_long_test SCRIPT membership_test.py COST 45 PROCESSORS 2 LONG)

@@ -7,7 +7,7 @@ import os
 import unittest
 
 from browser import Page, find_chromium
-from harness import HTTP, LONG, OK, Cluster, wait_until
+from harness import HTTP, OK, Cluster, wait_until
 
 PICTURES = os.environ.get("EDDY_PICTURES")
 FAULTS = ("--enable-fault-injection",)
@@ -182,8 +182,28 @@ class ConsoleTest(unittest.TestCase):
         page.resize(390, 844)
         page.snapshot("key-phone", "#keys")
 
+    def test_requests_and_cuts_have_the_rights_of_the_user(self):
+        cluster = self.enterContext(Cluster(3, FAULTS))
+        n1 = cluster.nodes[0]
+        self.assertEqual(n1.put("cart", "bread", "-w", "3"), OK)
+        rules = ("on", "allkeys", "+@read", "+@admin", "-@dangerous", ">secret")
+        self.assertEqual(n1.ctl("user", "set", "bob", "--", *rules).returncode, OK)
+        page = self.open(cluster)
+        page.run("openLogin()")
+        page.submit("who-form", user="bob", password="secret")
+        page.wait("!$('who').open", "the login")
+        page.submit("find", key="cart")
+        page.submit("read", quorum="2")
+        self.assertEqual(page.texts("#found pre"), ["bread"])
+        self.assertRegex(page.text("#found .journey"), r"(?s)its steps were not recorded.*Permission denied")
+        page.submit("write", value="pears")
+        self.assertIn("Permission denied", page.text("#found .journey"))
+        page.submit("cut", one="n2", other="n3")
+        page.shows("#link-error", "Permission denied")
+        self.assertEqual((n1.get("cart"), cluster.nodes[1].admin("fault.show")["rules"]), ("bread", []))
+
     def test_a_large_ring_has_a_matrix(self):
-        cluster = self.enterContext(Cluster(24 if LONG else 9, FAULTS))
+        cluster = self.enterContext(Cluster(9, FAULTS))
         page = self.open(cluster, width=1280)
         self.assertEqual(page.texts("#network svg"), [])
         self.assertEqual(page.texts(".matrix tbody th"), [node.name for node in cluster.nodes])

@@ -29,8 +29,8 @@ async function refreshCart() {
 
 async function waitForCart(what, isDone) {
   for (const until = Date.now() + kCartWaitMs; ; await pause(300)) {
-    await Promise.all([loadLinks(), inspectCart()]);
-    if (isDone()) return;
+    await loadLinks();
+    if (await isDone()) return;
     if (Date.now() > until) throw new Error(`Waited a minute for ${what}. Check that all nodes are running, and try again.`);
   }
 }
@@ -105,7 +105,8 @@ async function healCart() {
   cart.outcome = ['The links are healed. The nodes find each other again, and deliver their hints.', arrivals];
   await healLinks(isAcross);
   const healedAt = Date.now();
-  await waitForCart('the hints to arrive', () => {
+  await waitForCart('the hints to arrive', async () => {
+    await inspectCart();
     const isHeld = ({from, to}) => cart.explained.nodes.find((node) => node.name === from).error || cartHints().some((hint) => hint.from === from && hint.to === to);
     arrivals.append(...waiting.filter((hint) => !isHeld(hint)).map(({from, to}) => h('li', {class: 'delivered'},
       nodeChip(from), h('span', {class: 'arrow'}, `after ${((Date.now() - healedAt) / 1000).toFixed(1)} s`), nodeChip(to))));

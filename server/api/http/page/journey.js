@@ -76,7 +76,7 @@ function stepRow(step, trace, totalUs) {
   Object.assign(bar.style, {left: percent(step.at_us), width: percent(step.us ?? 0)});
   replied.style.left = percent(trace.us ?? totalUs);
   const note = step.error || (step.nobody_waits ? 'in the background' : step.us === null ? 'no answer' :
-    took(step.us) + (!step.counts ? '' : step.inTime ? ', in the quorum' : ', after the reply'));
+    took(step.us) + (!step.counts ? '' : step.inTime ? ', in the quorum' : ', after the quorum'));
   return h('li', {class: `${step.error ? 'failed' : step.kind}${step.counts && !step.inTime ? ' late' : ''}`},
     h('span', {}, nodeChip(step.node), ' ', step.text), h('span', {class: 'track', 'aria-hidden': 'true'}, bar, replied), h('small', {}, note));
 }

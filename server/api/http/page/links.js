@@ -8,7 +8,7 @@ const kDeliveredShownMs = 8000;
 const links = {rows: new Map(), canCut: false, roundTrips: new Map(), delivered: new Map(), why: null, askedAt: 0};
 
 const pairKey = (from, to) => JSON.stringify([from, to]);
-const nodeNames = () => stations().map((member) => member.name);
+const nodeNames = () => ring.members.toSorted((a, b) => a.region.localeCompare(b.region) || byName(a, b)).map((member) => member.name);
 const listed = (names) => new Intl.ListFormat('en-GB').format(names);
 const pairsOf = (names) => names.flatMap((one, i) => names.slice(i + 1).map((other) => [one, other]));
 
@@ -116,12 +116,19 @@ async function cutLinks(side, others, allowsRelay) {
     changeFaultRules(name, (rules) => [...rules, ...peers.map((peer) => ({peer, drop: true, tunnel: allowsRelay}))])));
 }
 
-// `isHealed(one, other)` chooses among the cut links.
+// `isHealed(one, other)` chooses among the cut links. A node that has not reported may be slow and hold a cut,
+// so it is tried too. If it is down, it has none.
 async function healLinks(isHealed = () => true) {
   await loadLinks();
-  await Promise.all([...links.rows].map(([name, peers]) => {
-    const addresses = seen.status.nodes.filter((node) => peers.get(node.name)?.cut && isHealed(name, node.name))
+  await Promise.all(nodeNames().map(async (name) => {
+    const peers = links.rows.get(name);
+    const addresses = seen.status.nodes.filter((node) => (!peers || peers.get(node.name)?.cut) && isHealed(name, node.name))
       .map(({doors}) => `${doors.host}:${doors.peer}`);
-    return addresses.length > 0 && changeFaultRules(name, (rules) => rules.filter((rule) => !(rule.drop && addresses.includes(rule.peer))));
+    if (addresses.length === 0) return;
+    try {
+      await changeFaultRules(name, (rules) => rules.filter((rule) => !(rule.drop && addresses.includes(rule.peer))));
+    } catch (error) {
+      if (peers || error instanceof Refusal) throw error;
+    }
   }));
 }

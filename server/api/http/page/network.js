@@ -3,6 +3,7 @@
 // With more nodes the lines cannot be told apart, and only the matrix is shown.
 const kDrawnNodesMax = 8;
 const kLabelledNodesMax = 5;
+const kDrawnArrowsMax = 6;
 const kHintRowsMax = 12;
 
 const nodeChip = (name) => paint(h('span', {class: 'chip'}, h('i'), name), name);
@@ -136,7 +137,7 @@ function showBrokenLinks(all) {
 
 function showHints(arrows) {
   const waiting = sum(arrows.map((arrow) => arrow.count));
-  const largest = arrows.toSorted((a, b) => b.count - a.count).slice(0, kHintRowsMax);
+  const largest = arrows.slice(0, kHintRowsMax);
   render($('hints'), links.why ? null : arrows, () => !links.why && [
     h('p', {class: 'answer'}, waiting > 0 ? `${plural(waiting, 'hint waits', 'hints wait')} for delivery.` : 'No hints are waiting.'),
     h('ul', {class: 'handoffs'}, largest.map(({from, to, count: hints}) => h('li', {class: hints > 0 ? '' : 'delivered'},
@@ -147,7 +148,7 @@ function showHints(arrows) {
 function showNetwork() {
   const names = nodeNames();
   const all = links.why ? [] : allLinks();
-  const arrows = hintArrows();
+  const arrows = hintArrows().sort((a, b) => b.count - a.count);
   showCutForm(names, all);
   showBrokenLinks(all);
   showHints(arrows);
@@ -155,8 +156,8 @@ function showNetwork() {
   if (links.why) return instead($('network'), links.why);
   const cells = names.map((from) => names.map((to) => matrixCell(from, to)));
   render($('network'), [all, arrows, cells, links.canCut], () => names.length > 1 && [
-    names.length <= kDrawnNodesMax && h('figure', {}, drawNetwork(names, {arrows, noteOf: gossipNote, onLink: links.canCut && toggleLink, hasRoundTrips: true}),
-      h('figcaption', {}, arrows.length > 0 && 'Arrows count waiting hints. ', links.canCut && 'Click a link to cut or heal it.')),
+    names.length <= kDrawnNodesMax && h('figure', {}, drawNetwork(names, {arrows: arrows.slice(0, kDrawnArrowsMax), noteOf: gossipNote, onLink: links.canCut && toggleLink, hasRoundTrips: true}),
+      h('figcaption', {}, arrows.length > 0 && `Arrows count waiting hints${arrows.length > kDrawnArrowsMax ? ', for the largest pairs only' : ''}. `, links.canCut && 'Click a link to cut or heal it.')),
     h('figure', {}, linkMatrix(names, cells), h('figcaption', {}, 'Each row is one node\'s view of the others. ',
       names.length > kDrawnNodesMax ? '× is dead or without a link, ! is suspect or relayed. Point at a cell for its round trip.' : 'Times are round trips of recent reads.'))]);
 }
