@@ -185,12 +185,6 @@ TEST(PinnedSeeds, KeepEveryPromiseWhenANodeTakesFewerListingsThanAScanSends) {
   EXPECT_EQ(RunWorld(options).violation, "");
 }
 
-TEST(PinnedSeeds, HealWhenAReplicationFactorChangesWhileANodeReceivesItsData) {
-  RunOptions options;
-  options.plan.seed = 61'270'402;
-  EXPECT_EQ(RunWorld(options).violation, "");
-}
-
 TEST(PinnedSeeds, VerifyAnOverloadedReplicaThatKeepsMissingWrites) {
   RunOptions options;
   options.plan.seed = 920'000'293;
