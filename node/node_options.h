@@ -30,8 +30,6 @@ struct NodeOptions {
   // besides, is asked after that one: far enough that noise does not move the load about, and that
   // zones which are close share it.
   Duration slack = std::chrono::milliseconds(1);
-  // Among equally good replicas, a read prefers one that other reads have asked in the same turn.
-  bool gathers_reads = true;
   // How long a request waits for a reachable replica before it uses a fallback node in its place.
   // That replica may be only slow, and then quorums with the fallback node need not overlap.
   Duration stand_in_after = std::chrono::milliseconds(1400);

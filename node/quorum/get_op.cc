@@ -253,9 +253,9 @@ GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
   const MonotonicTime now = context.now.monotonic;
   const size_t self = PlaceOf(kSelf);
   const bool is_hot = IsOwner(self) && Is(self, State::kAnswered) && asked_at_[self] == now;
+  // Among equally good replicas, a read prefers one that other reads have asked in the same turn.
   const auto shares_packet = [&](size_t place) {
-    return is_hot && context.options.gathers_reads &&
-           context.peers.HasReadAt(candidates_[place], now);
+    return is_hot && context.peers.HasReadAt(candidates_[place], now);
   };
   FirstOfMerit owners;
   for (size_t place = 0; IsOwner(place); ++place) {
