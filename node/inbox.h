@@ -1,5 +1,5 @@
 // What quorum operations hand to the classes of node/features/commands. An operation never calls
-// anybody: it leaves its result here, and the node passes the results on when the operation's
+// them: it leaves its result here, and the node passes the results on when the operation's
 // handler has returned (Commands::Advance).
 #pragma once
 

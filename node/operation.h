@@ -209,7 +209,7 @@ struct Coordination {
   Conflict conflict = Conflict::kSiblings;
   storage::Durability durability = storage::Durability::kSync;
   MonotonicTime deadline;
-  Placement placement;  // this node is one of the replicas
+  Placement placement;  // this node is a replica or a fallback node
   uint64_t epoch = 0;   // of the topology that placed it
   // The bucket is linearizable: nobody stands in for an owner, and nothing is merged.
   bool one_order = false;

@@ -19,7 +19,7 @@ namespace eddy::node {
 
 class Fallbacks {
  public:
-  // The nodes behind the key's replicas, in the order of the ring; empty for a strict quorum. Every
+  // The nodes after the key's replicas, in the order of the ring; empty for a strict quorum. Every
   // call must pass the same ones.
   using Nodes = std::span<const PeerIndex>;
 

@@ -2,7 +2,8 @@
 // knows which replicas hold less than that join, and makes the writes that bring them up to date.
 // GetOp sends those writes, and decides whether its client waits for them.
 //
-// A place is a replica's position among those that the read may ask. A plain value.
+// A place here is a node's position among the read's candidates, which include its fallback nodes.
+// A plain value.
 #pragma once
 
 #include <cstddef>
@@ -37,7 +38,7 @@ class ReadRepair {
   // The write that gives the replica the join. If the read `waits`, EndRepair must follow. If not,
   // the replica counts as repaired: should the write be lost, the next read finds that.
   wire::WriteRequest BeginRepair(size_t place, const Coordination& read, bool waits);
-  // `held`: what the replica had before, if it has said so and the read can still show it.
+  // `held`: the replica's previous record, if it has sent that and the client is still waiting.
   void EndRepair(size_t place, std::string held = {});
   bool AwaitsAck(size_t place) const { return replicas_[place].awaits_ack; }
   bool AwaitsAnyAck() const;

@@ -12,7 +12,8 @@
 
 namespace eddy::node {
 
-// Whether this node is one of the replicas that reads use.
+// Whether this node is one of the replicas that reads use. Only those coordinate, also for writes,
+// because a replica that a newer layout adds may not have the key yet.
 inline bool IsReader(const Placement& placement) {
   return placement.PlaceOf(kSelf) < placement.readers;
 }
@@ -26,13 +27,12 @@ Error NotAReplica();
 Result<bool> ReadsHere(const OpContext& context, const Origin& origin, const Placement& placement,
                        bool sloppy, bool damaged);
 
-// The coordinator of a write, which may be kSelf; nullopt: no candidate can be reached.
-// `avoids_self`: another replica is better, for example because this node's disk is full.
-// `refused_by`: the coordinators that have refused the write.
 struct WriteTerms {
   bool sloppy = false;
-  bool avoids_self = false;
+  bool avoids_self = false;  // another replica is better, for example because this disk is full
 };
+// The coordinator of a write, which may be kSelf; nullopt: no candidate can be reached.
+// `refused_by`: the coordinators that have refused the write.
 std::optional<PeerIndex> ChooseReplica(OpContext& context, const Placement& placement,
                                        WriteTerms terms, std::span<const PeerIndex> refused_by);
 
