@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "storage/features/voted/voted.h"
+#include "storage/records/delete_round.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/scan.h"
@@ -271,7 +272,7 @@ std::optional<Error> Store::Refuses(const StoreVerb& verb) const {
   // It may have forgotten what it has promised.
   bool answers = !std::holds_alternative<PromiseVerb>(verb.action);
   if (const auto* join = std::get_if<JoinVerb>(&verb.action)) {
-    answers = verb.background || !IsVoted(join->record);
+    answers = (verb.background || !IsVoted(join->record)) && !ConsultsForDelete(*join);
   }
   if (const auto* read = std::get_if<ReadVerb>(&verb.action)) answers = read->despite_damage;
   if (const auto* remove = std::get_if<DeleteVerb>(&verb.action))

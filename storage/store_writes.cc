@@ -13,6 +13,7 @@
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
 #include "storage/records/apply.h"
+#include "storage/records/delete_round.h"
 #include "storage/records/key.h"
 #include "storage/records/lifetime.h"
 #include "storage/records/record_codec.h"
@@ -103,7 +104,8 @@ Result<bool> Store::LoadToWrite(const StoreVerb& verb, const Place& place, Fetch
   }
   const auto* remove = std::get_if<RemoveVerb>(&verb.action);
   const bool removes_bad = remove != nullptr && remove->if_bad && place.space == Space::kHints;
-  if (!removes_bad && !std::holds_alternative<JoinVerb>(verb.action)) {
+  const auto* const join = std::get_if<JoinVerb>(&verb.action);
+  if (!removes_bad && (join == nullptr || ConsultsForDelete(*join))) {
     return std::unexpected(loaded.error());
   }
   if (place.space == Space::kData) census_.Forget(place.key);

@@ -1,7 +1,7 @@
-// Completes a put or delete without a context in a last-writer-wins bucket. Such a write replaces
+// Completes a delete without a context, or such a put in a last-writer-wins bucket. It replaces
 // what its coordinator holds, and a coordinator that lags behind does not hold everything that was
-// acknowledged. With 2w > n one of the replicas that acknowledge the write holds each earlier one,
-// and reports it. The coordinator then writes a second time
+// acknowledged. If the quorums overlap, one of the replicas that acknowledge the write holds each
+// earlier one, and reports it. The coordinator then writes a second time
 // (docs/internals/decisions/key-leader.md). Pure.
 #pragma once
 

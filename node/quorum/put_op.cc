@@ -28,6 +28,19 @@ bool IsKnownToBeSlow(const OpContext& context, PeerIndex peer) {
          context.peers.TimeOf(peer, Work::kWrite).usual() >= context.options.hedge_max / 4;
 }
 
+// A delete without a context reads what it removes, so it needs the quorum of a read as well. Only
+// a primary replica knows what the key holds.
+void AlsoConsultReadQuorum(Coordination* write) {
+  Quorum& quorum = write->quorum;
+  quorum.w = std::max(quorum.w, quorum.r);
+  quorum.pw = std::max({quorum.pw, quorum.pr, uint8_t{1}});
+  for (Placement::WriteSet& set : write->placement.write_sets) {
+    set.w = std::max(set.w, set.r);
+    set.machines.w = std::max(set.machines.w, set.machines.r);
+    set.machines.pw = std::max(set.machines.pw, set.machines.pr);
+  }
+}
+
 }  // namespace
 
 PutOp::PutOp(Coordination&& coordination)
@@ -47,8 +60,10 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
   if (auto* const removal = std::get_if<Delete>(&payload)) {
     context.counters.Add(Count::kDeletes);
     kind_ = Kind::kDelete;
-    if (!removal->verb.seen && coordination_.conflict == Conflict::kLastWriter)
+    if (!removal->verb.seen && !coordination_.linearizable()) {
       rounds_.Begin(removal->newest);
+      AlsoConsultReadQuorum(&coordination_);
+    }
     return {.action = std::move(removal->verb)};
   }
   if (auto* const edit = std::get_if<Edit>(&payload)) {
@@ -135,6 +150,16 @@ Error PutOp::TooFewReachable(const OpContext& context) const {
   };
   const Placement::WriteSet& fewest =
       *std::ranges::min_element(placement().write_sets, {}, reached);
+  if (kind_ == Kind::kDelete && rounds_.in_first()) {
+    return {
+        Code::kUnavailable,
+        fmt::format(
+            "a delete without a context must ask {} replicas (the greater of r and w), {} of them "
+            "primary, and {} of {} primary replicas can be reached{}; start the others, or "
+            "delete with the context of a read, which needs only w",
+            needed(), coordination_.quorum.pw, reached(fewest), CountPlaces(fewest.places),
+            placement().MachinesNote())};
+  }
   return {
       Code::kUnavailable,
       fmt::format("w = {} (pw = {}) replicas are needed; {} of {} primary replicas{} can "

@@ -36,8 +36,7 @@ bool Writes::OnlyDeletes(const wire::ClientRequest& request) {
 bool Writes::Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request) {
   if (bucket.conflict != Conflict::kLastWriter || bucket.one_order()) return false;
   if (const auto* put = std::get_if<wire::PutAction>(&request.action)) return put->context.empty();
-  const auto* const remove = std::get_if<wire::DeleteAction>(&request.action);
-  return remove != nullptr && remove->context.empty();
+  return DeletesAll(request);
 }
 
 void Writes::Begin(OpContext& context, const BucketProperties& bucket, Coordination&& coordination,

@@ -28,6 +28,11 @@ class Writes {
   // Whether the request can only remove data, so that a closed bucket takes it.
   static bool OnlyDeletes(const wire::ClientRequest& request);
 
+  // Whether it is a delete without a context, which removes whatever the replicas hold.
+  static bool DeletesAll(const wire::ClientRequest& request) {
+    const auto* const remove = std::get_if<wire::DeleteAction>(&request.action);
+    return remove != nullptr && remove->context.empty();
+  }
   // Whether the request replaces the key whatever it holds, like Redis's plain SET and DEL.
   static bool Overwrites(const BucketProperties& bucket, const wire::ClientRequest& request);
 

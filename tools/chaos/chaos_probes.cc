@@ -47,7 +47,8 @@ class ChaosProbeClient {
   bool Write(const std::string& key, ChaosProbe* probe) {
     switch (load_) {
       case ChaosLoad::kSiblings:
-        return WriteNatively({.bucket = "chaos", .key = key, .action = wire::DeleteAction{}});
+        return WriteNatively(
+            {.bucket = "chaos", .key = key, .action = wire::PutAction{.value = "probe"}});
       case ChaosLoad::kSpreadKeys:
         return Ask(0, {"SET", key, "value"}).has_value();
       case ChaosLoad::kTransactions:

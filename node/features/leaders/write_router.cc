@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/text/words.h"
 #include "model/types/key_steps.h"
+#include "node/quorum/writes.h"
 #include "node/routing/coordinator_choice.h"
 #include "node/routing/forward_op.h"
 #include "ring/token.h"
@@ -117,8 +118,9 @@ std::optional<PeerIndex> WriteRouter::Route(OpContext& context, const Target& ta
         target.logged && request->IsWrite() && !origin->command &&
         command_ids_.Unconfirmed(OrderOf(target, request->key)) >= storage::LogOutcomes::kOfNodeMax;
     const bool rests = awaits_outcomes || target.awaits_home || (*to == kSelf && !may_run);
-    const auto round =
-        rests ? std::nullopt : lanes_.Enter(&origin->position, *to, target.overwrites);
+    const bool may_write_twice =
+        target.overwrites || (!target.linearizable && Writes::DeletesAll(*request));
+    const auto round = rests ? std::nullopt : lanes_.Enter(&origin->position, *to, may_write_twice);
     if (!round) {
       Park(context, {*origin, std::move(*request), deadline, std::move(*routing)},
            rests ? RestOf(context, *origin) : Duration{});

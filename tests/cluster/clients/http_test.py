@@ -218,6 +218,17 @@ class HttpTest(unittest.TestCase):
             self.assertEqual(client.recv(100), b"")
         self.assertEqual(self.curl(self.n1, "/kv/http/half").status, 404)
 
+    def test_a_delete_without_a_context_removes_a_value_that_its_coordinator_has_missed(self):
+        with Cluster(3, environment={"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}) as cluster:
+            n1, n2, n3 = cluster.nodes
+            n3.kill()
+            self.stored(self.put(n1, "/kv/http/k", b"v"))
+            n1.kill()  # with the hint for n3
+            n3.start()
+            n3.wait_ready()
+            self.stored(self.curl(n3, "/kv/http/k", "-X", "DELETE"))
+            self.assertEqual(self.curl(n2, "/kv/http/k").status, 404)
+
     def test_too_few_replicas_are_a_503_for_writes_and_reads_go_on_as_asked(self):
         with Cluster(3) as cluster:
             n1, n2, n3 = cluster.nodes

@@ -220,6 +220,44 @@ TEST_F(OverwriteAtANode, IsNotShownToAReaderWhoseOwnReplicaHadAWinnerFirst) {
   EXPECT_EQ(bench_.Reply(ticket)->siblings.at(0).value, "old");
 }
 
+class DeleteAmongSiblings : public OverwriteAtANode {
+ protected:
+  uint64_t Delete(wire::QuorumOptions quorum = {}) {
+    const uint64_t ticket = bench_.Submit(
+        {.bucket = "carts", .key = "k", .quorum = quorum, .action = wire::DeleteAction{}});
+    op_ = bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0).op;
+    bench_.Sync();
+    return ticket;
+  }
+  void Acknowledge(uint64_t peer, std::string held = {}) {
+    bench_.Receive(Bench::Peer(peer),
+                   wire::WriteReply{.op = op_, .overwrites = true, .held = std::move(held)});
+    bench_.Sync();
+  }
+
+  uint64_t op_ = 0;
+};
+
+TEST_F(DeleteAmongSiblings, TakesOneRoundWhereTheReplicasAgree) {
+  const uint64_t ticket = Delete();
+  Acknowledge(2);
+  ASSERT_NE(bench_.Reply(ticket), nullptr);
+  EXPECT_FALSE(bench_.Reply(ticket)->error);
+  EXPECT_FALSE(bench_.HasSent<wire::WriteRequest>(Bench::Peer(2)));
+}
+
+TEST_F(DeleteAmongSiblings, ConsultsRReplicasIfWIsSmallerAndRemovesWhatTheLastOneHolds) {
+  const uint64_t ticket = Delete({.r = 3, .w = 1});
+  Acknowledge(2);
+  ASSERT_EQ(bench_.Reply(ticket), nullptr);
+  Acknowledge(3, storage::EncodeRecord(StringAt(1)));
+  ASSERT_EQ(bench_.Reply(ticket), nullptr);
+  lattice::Record replica = StringAt(1);
+  replica.Join(
+      *storage::DecodeRecord(bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0).record));
+  EXPECT_TRUE(replica.IsTombstone());
+}
+
 TEST_F(OverwriteAtANode, IsToldOnlyWhatItHasNotSeen) {
   const auto held_after = [&](const lattice::Record& record) {
     bench_.Receive(Bench::Peer(2), wire::WriteRequest{.op = 1,

@@ -22,6 +22,7 @@ enum class PlantedBug : uint16_t {
   kPutSeesAll,          // a put replaces what its client has never seen
   kPutSeesNothing,      // a put forgets what its client has seen
   kDeleteErases,        // a delete leaves no tombstone
+  kDeleteAsksNobody,    // a replica does not tell a delete what else it holds
   kErrorIsAbsent,       // a read error is called 'not found'
   kStaleRead,           // a replica now and then shows a record that it held before
   kSameAlways,          // a replica says that it holds the same without looking
@@ -295,6 +296,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "put-sees-all",
                         "put-sees-nothing",
                         "delete-erases",
+                        "delete-asks-nobody",
                         "error-is-absent",
                         "stale-read",
                         "same-always",

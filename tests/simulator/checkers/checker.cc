@@ -174,6 +174,11 @@ void Checker::Invoked(uint64_t number, KeyIndex key, const wire::ClientRequest& 
     return;
   }
   operation.blind = token.empty();
+  if (operation.blind && operation.kind == Kind::kDelete) {
+    quorum.w = std::max(quorum.w, quorum.r);
+    quorum.pw = std::max({quorum.pw, quorum.pr, uint8_t{1}});
+    quorum.sloppy = request.quorum.sloppy.value_or(bucket.sloppy);
+  }
   if (operation.blind) return;
   const auto seen = TokenContext(key, token);
   CHECK(seen.has_value());

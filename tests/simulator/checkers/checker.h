@@ -33,6 +33,9 @@
 //                                silent until it has it back. (A replica shows a reader nothing
 //                                that it could lose, and a read of R > 1 writes back what it is
 //                                about to show: hence a read's own s.)
+//   A delete deletes.            A delete without a context needs max(R, W) replicas, one of them
+//                                primary. It has removed every value that a read with as many
+//                                primary replicas would have had to see.
 //   Absence is an owner's word.  Who stands in knows nothing of what it never saw, and does not say
 //                                that it is not there. (Not where members change: then an owner by
 //                                one layout may speak for those by another.)
@@ -252,6 +255,7 @@ class Checker {
   void CheckCap(uint64_t number, const Operation& operation, KeyIndex key,
                 const AppliedWrite& applied);
   void WriteDone(uint64_t number, Operation* operation, const wire::ClientReply& reply);
+  void CheckDeleted(uint64_t number, const Operation& operation, const wire::ClientReply& reply);
   void CheckCopies(uint64_t number, const Operation& operation);
   void ReadDone(uint64_t number, Operation* operation, const wire::ClientReply& reply);
   // The promises of one read, each in its own function; `seen` is the reply's context.

@@ -36,7 +36,11 @@ void Checker::WriteDone(uint64_t number, Operation* operation, const wire::Clien
       // Which of several it was nobody says.
       const auto first = std::ranges::lower_bound(key.sweeps, operation->at, {},
                                                   [](const auto& sweep) { return sweep.first; });
-      if (key.sweeps.end() - first != 1) return;
+      const bool has_one_round = key.sweeps.end() - first == 1;
+      // The reply counts the primary replicas of the last round, and a sloppy first one may have
+      // had fewer.
+      if (has_one_round || !operation->quorum.sloppy) CheckDeleted(number, *operation, reply);
+      if (!has_one_round) return;
       fact.context.Join(first->second);
     }
     if (!fact.context.empty()) AddFact(operation->key, std::move(fact));
@@ -70,6 +74,26 @@ void Checker::WriteDone(uint64_t number, Operation* operation, const wire::Clien
     }
   }
   AddFact(operation->key, std::move(fact));
+}
+
+void Checker::CheckDeleted(uint64_t number, const Operation& operation,
+                           const wire::ClientReply& reply) {
+  const Key& key = keys_[operation.key.value];
+  const uint8_t owners = OwnersBehind(operation, reply);
+  for (const Fact& fact : key.facts) {
+    const uint64_t strength = StrengthOf(operation.key, fact);
+    if (fact.at > operation.at || strength == 0 ||
+        strength + owners <= std::max(fact.n, operation.quorum.n))
+      continue;
+    for (const lattice::Dot& dot : fact.shown) {
+      const Write* const write = Find(operation.key, dot);
+      if (write->replaced || key.reaped.Covers(dot) || write->expires_at <= Fastest(world_->now))
+        continue;
+      return Fail(
+          fmt::format("{}: acknowledged, and has left {}, which {} was told before it began",
+                      Name(number), Describe(dot), Name(fact.operation)));
+    }
+  }
 }
 
 void Checker::CheckCopies(uint64_t number, const Operation& operation) {

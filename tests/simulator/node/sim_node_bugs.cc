@@ -12,6 +12,7 @@
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
 #include "storage/identity.h"
+#include "storage/records/delete_round.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/records/record_patch.h"
@@ -54,6 +55,9 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
   switch (setting_.bug) {
     case PlantedBug::kDropHint:
       if (join != nullptr && verb->hint_owner) join->record.clear();
+      return true;
+    case PlantedBug::kDeleteAsksNobody:
+      if (join != nullptr && storage::ConsultsForDelete(*join)) join->overwrites = false;
       return true;
     case PlantedBug::kHintAsOwn:
       if (put != nullptr) verb->hint_owner.reset();
