@@ -281,7 +281,6 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
     Fail(fmt::format("{}: reported as not done, and then applied as {}", Name(*number),
                      Describe(sibling.dot)));
   }
-  CheckCap(*number, operation, key_index, applied);
   const milliseconds ttl = BucketOf(key_index).ttl;
   const bool expiry_right = operation.expires_at != lattice::Sibling::kNever || ttl.count() == 0
                                 ? sibling.expires_at == operation.expires_at
@@ -322,6 +321,8 @@ void Checker::Applied(NodeIndex at, uint64_t life, const AppliedWrite& applied) 
     }
     MarkReplaced(&key, write.seen);
   }
+  // A retry that takes the place of its own earlier attempt adds no sibling.
+  if (write.seen.empty()) CheckCap(*number, operation, key_index, applied);
   key.writes.push_back(std::move(write));
   key.live.push_back(index);
   if (sibling.expires_at != lattice::Sibling::kNever) key.expiring.push_back(index);
