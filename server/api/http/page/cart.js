@@ -71,7 +71,7 @@ async function createCart() {
   const {context} = await sendRequest({via: cart.far[0], bucket: kCartBucket, key: cart.key});
   const journey = await cartRequest({value: 'bread', context, quorum: cart.replicas.length});
   return [`The hash of ${cart.key} selects a place on the ring, and with it the cart's replicas: ${listed(cart.replicas)}.`,
-    'Any node takes any request, and passes it to a replica that coordinates it. The client chooses W, the number of nodes that must store a write before the reply.',
+    'Any node takes any request, and passes it to a replica that coordinates it. The client chooses W, the number of nodes that must store a write before the reply. Those nodes are its quorum. A fallback node stands in for a replica that cannot be reached.',
     showJourney(journey, cart.replicas)];
 }
 
@@ -114,7 +114,7 @@ async function healCart() {
     return waiting.length === 0 && allLinks().every((link) => !isAcross(link.one, link.other) || link.state === 'up');
   });
   return ['The nodes found each other again and delivered their hints, which is called hinted handoff.', arrivals,
-    'Had a hint been lost, the next read would have repaired the stale replica, or anti-entropy, which compares the replicas in the background.'];
+    'Had a hint been lost, a later read would have noticed the stale replica and updated it, which is called read repair. Anti-entropy does the same in the background, for keys that nobody reads.'];
 }
 
 async function readCart() {
@@ -123,7 +123,7 @@ async function readCart() {
   if (reply.siblings.length < 2) return [`The read returns one value: the bucket ${kCartBucket} keeps no siblings, or another client has merged them.`, showVersions(cart.explained)];
   return [`The read returns ${reply.siblings.length} siblings, because neither write had seen the other.`,
     hasLineage(3) ? showLineage([cart.written.slice(0, 1), cart.written.slice(1)]) : showVersions(cart.explained),
-    'A vector clock lists the writes that a version has seen, as a counter for each writer. Both clocks include that of “bread”, so it is replaced. Neither includes the other, so Eddy keeps both.'];
+    'A vector clock lists the writes that a version has seen, as a counter for each node that coordinated one. A node has one counter for all its keys, so the numbers jump. Both clocks include that of “bread”, so it is replaced. Neither includes the other, so Eddy keeps both.'];
 }
 
 async function mergeCart() {
