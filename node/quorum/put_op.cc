@@ -156,9 +156,10 @@ Error PutOp::TooFewReachable(const OpContext& context) const {
         fmt::format(
             "a delete without a context must ask {} replicas (the greater of r and w), {} of them "
             "primary, and {} of {} primary replicas can be reached{}; start the others, or "
-            "delete with the context of a read, which needs only w",
+            "delete with the context of {}",
             needed(), coordination_.quorum.pw, reached(fewest), CountPlaces(fewest.places),
-            placement().MachinesNote())};
+            placement().MachinesNote(),
+            reached(fewest) == 0 ? "an earlier read" : "a read with a smaller r, and a smaller w")};
   }
   return {
       Code::kUnavailable,

@@ -241,6 +241,9 @@ class HttpTest(unittest.TestCase):
             self.assertEqual(refused.json()["error"]["code"], "unavailable")
             self.assertEqual(refused.headers["retry-after"], "1")
             self.assertEqual(self.curl(n1, "/kv/http/k?r=1").status, 200)
+            self.assertIn("a smaller r, and a smaller w", self.curl(n1, "/kv/http/k?w=1", "-X", "DELETE").json()["error"]["text"])
+            n1.ctl("del", "k", "--bucket", "http", "-r", "1", "-w", "1")
+            self.assertEqual(self.curl(n1, "/kv/http/k?r=1").status, 404)
 
 
 if __name__ == "__main__":

@@ -97,7 +97,9 @@ std::string WrongVersion(const std::string& text) {
   return right ? "" : "expected 16 hexadecimal digits, as get --show-version prints them, or none";
 }
 
-void AddWriteOptions(Verb verb, WriteOptions* options) {
+// `blind`: what --blind does.
+void AddWriteOptions(Verb verb, WriteOptions* options, const std::string& blind) {
+  AddReadOptions(verb, options);
   AddQuorumOption(verb, "-w", "Replicas that must store a write [the bucket's setting]",
                   &options->quorum.w);
   AddQuorumOption(verb, "--pw", "How many of them must be primary replicas [the bucket's setting]",
@@ -105,9 +107,7 @@ void AddWriteOptions(Verb verb, WriteOptions* options) {
   verb.Take("--context", &options->context,
             "Replace exactly what was seen in this context (get --show-context)")
       .Value("TOKEN");
-  verb.Flag("--blind", &options->blind,
-            "Write without reading first: adds a sibling, or replaces the value in a "
-            "last-writer-wins bucket");
+  verb.Flag("--blind", &options->blind, blind);
   verb.Take("--if-version", &options->if_version,
             "Only if the key has this version (get --show-version); none: if there is no such key")
       .Value("VERSION")
@@ -220,8 +220,7 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   }
   if (options.blind) return std::string();
   wire::ClientRequest request = RequestOf(global, options);
-  request.quorum = {};
-  request.quorum.n = options.quorum.n;
+  request.quorum = {.n = options.quorum.n, .r = options.quorum.r, .pr = options.quorum.pr};
   request.action = wire::GetAction{.all_siblings = true, .values = false};
   wire::ClientReply seen = client->Execute(std::move(request));
   // A node of an older version sends the values along, or the context alone where they are too
@@ -520,10 +519,14 @@ void AddKeyCommands(Verb app) {
   const auto put_options = std::make_shared<PutOptions>();
   AddKeyOptions(put, put_options.get());
   put.Take("VALUE", &put_options->value, "The value; - or none: from standard input");
-  AddWriteOptions(put, put_options.get());
+  AddWriteOptions(put, put_options.get(),
+                  "Write without reading first: adds a sibling, or replaces the value in a "
+                  "last-writer-wins bucket");
   put.Take("--file", &put_options->file, "Take the value from a file").Value("FILE");
-  AddDurationOption(put, "--ttl", "Let the value expire after this long, such as 90s or 7d",
-                    [put_options](std::chrono::milliseconds ttl) { put_options->ttl = ttl; });
+  AddDurationOption(
+      put, "--ttl",
+      "Let the value expire after this long, such as 90s or 7d; an earlier expiry is not kept",
+      [put_options](std::chrono::milliseconds ttl) { put_options->ttl = ttl; });
   put.Does([put_options](const GlobalOptions& global) { return Put(global, *put_options); });
 
   const Verb get = app.Add("get", "Print the value under a key; a hash, a set or a list as JSON");
@@ -553,7 +556,8 @@ void AddKeyCommands(Verb app) {
   del.Alias("delete");
   const auto del_options = std::make_shared<WriteOptions>();
   AddKeyOptions(del, del_options.get());
-  AddWriteOptions(del, del_options.get());
+  AddWriteOptions(del, del_options.get(),
+                  "Delete without reading first: removes all that max(r, w) replicas hold");
   del.Does([del_options](const GlobalOptions& global) { return Delete(global, *del_options); });
 }
 
