@@ -196,6 +196,7 @@ class UsersTest(unittest.TestCase):
         for path in ("key.show?bucket=redis&key=cart:1", "siblings.page?bucket=shop", "settings.show", "cluster.doctor"):
             self.assertEqual(self.http(path, "tenant:t")[0], 200, path)
         root.execute_command("ACL SETUSER", "auditor", "on", "#" + hashlib.sha256(b"a").hexdigest(), "allkeys", "+@admin")
+        self.addCleanup(root.execute_command, "ACL DELUSER", "auditor")  # other tests need root to be the only administrator
         root.set("cart:1", "apples")
         for call in ("key.show", "key.explain"):
             path = call + "?bucket=redis&key=cart:1"
