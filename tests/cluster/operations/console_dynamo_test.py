@@ -87,7 +87,9 @@ class ConsoleTest(unittest.TestCase):
                 page.wait("document.querySelectorAll('#cart-state .hint').length >= 2", "hints in both directions")
                 page.shows("#headline", "down or cut off")
                 page.shows("#hints", "for delivery")
-                page.shows(".matrix", "dead")
+                page.wait("document.querySelector('.matrix .gone')")
+                if len(cluster.nodes) <= 8:  # the cells of a larger matrix have no text
+                    page.shows(".matrix", "dead")
                 page.snapshot(f"{name}-gossip", "#gossip")
                 page.snapshot(f"{name}-verdict", ".first")
             if step == 6:
@@ -110,6 +112,11 @@ class ConsoleTest(unittest.TestCase):
         self.assertRegex(story[3], r"when n\d and n\d had stored the write \(W = 2\)\. n\d keeps a hint for n\d")
         for node in cluster.nodes[2:]:
             self.assertEqual([rule["delay_ms"] for rule in node.admin("fault.show")["rules"]], [1], "other faults stay")
+
+    @unittest.skipUnless(os.environ.get("EDDY_LONG"), "24 nodes need two cores to themselves: set EDDY_LONG")
+    def test_the_cart_works_with_24_nodes(self):
+        cluster = self.enterContext(Cluster(24, FAULTS))
+        self.play_cart(cluster, self.open(cluster, width=1280), "large-cart")
 
     def test_the_cart_works_with_three_nodes_on_a_phone(self):
         cluster = self.enterContext(Cluster(3, FAULTS))

@@ -67,6 +67,11 @@ async function createCart() {
   if (cart.replicas.length < 2) throw new Error(`The bucket ${kCartBucket} has one replica of each key, and the scenario needs at least two.`);
   if (allLinks().some((link) => link.state !== 'up')) throw new Error('The scenario needs all nodes and links. Start the nodes and heal the links first.');
   cart.far = [...lastOther(cart.replicas), ...lastOther(cart.fallbacks)];
+  // Two nodes would take minutes to probe all others of a large ring, so that is cut in half.
+  if (nodeNames().length > kDrawnNodesMax) {
+    const others = nodeNames().filter((name) => ![seen.status.said_by, ...cart.replicas, ...cart.far].includes(name));
+    cart.far.push(...others.slice(cart.far.length - Math.floor(nodeNames().length / 2)));
+  }
   cart.near = [...new Set([seen.status.said_by, ...nodeNames()])].filter((name) => !cart.far.includes(name));
   const {context} = await sendRequest({via: cart.far[0], bucket: kCartBucket, key: cart.key});
   const journey = await cartRequest({value: 'bread', context, quorum: cart.replicas.length});
@@ -93,7 +98,7 @@ async function addToCart(shopper, item, side) {
   const journey = await cartRequest({via, quorum, value, context: read.context});
   const usesFallback = side.filter((name) => cart.replicas.includes(name)).length < quorum;
   return [`${shopper} reads “${itemsOf(read).join(', ')}” through ${via} and writes “${value}”, which succeeds without the other side.`,
-    'The copy for a replica that cannot be reached waits on this side, as a hint. ' + (quorum === 1 ? `${via} is alone, so ${shopper} asks for W = 1.` :
+    'The copy for a replica that cannot be reached waits on this side as a hint: on a fallback node, or on the coordinator if none is left. ' + (quorum === 1 ? `${via} is alone, so ${shopper} asks for W = 1.` :
       usesFallback ? 'This side has too few replicas for W = 2, so the hint on a fallback node counts instead. That is a sloppy quorum.' : ''),
     showJourney(journey, cart.replicas)];
 }

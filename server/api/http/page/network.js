@@ -159,5 +159,5 @@ function showNetwork() {
     names.length <= kDrawnNodesMax && h('figure', {}, drawNetwork(names, {arrows: arrows.slice(0, kDrawnArrowsMax), noteOf: gossipNote, onLink: links.canCut && toggleLink, hasRoundTrips: true}),
       h('figcaption', {}, arrows.length > 0 && `Arrows count waiting hints${arrows.length > kDrawnArrowsMax ? ', for the largest pairs only' : ''}. `, links.canCut && 'Click a link to cut or heal it.')),
     h('figure', {}, linkMatrix(names, cells), h('figcaption', {}, 'Each row is one node\'s view of the others. ',
-      names.length > kDrawnNodesMax ? '× is dead or without a link, ! is suspect or relayed. Point at a cell for its round trip.' : 'Times are round trips of recent reads.'))]);
+      names.length > kDrawnNodesMax ? '× is dead or without a link, ! is suspect or relayed. Point at a cell for its round trip.' : 'A time also means alive: it is the round trip of recent reads.'))]);
 }

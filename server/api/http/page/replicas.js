@@ -39,7 +39,8 @@ function holds(record) {
 function holdingsTable(explained, fallbacks, {hasClocks}) {
   const replicas = replicasOf(explained);
   const others = explained.nodes.filter((node) => node.record || node.hints?.length).map((node) => node.name);
-  const roleOf = (name) => (replicas.includes(name) ? 'replica' : fallbacks.includes(name) ? 'fallback' : 'other');
+  const isFallback = (name) => fallbacks.includes(name) || explained.nodes.some((node) => node.name === name && node.hints?.length);
+  const roleOf = (name) => (replicas.includes(name) ? 'replica' : isFallback(name) ? 'fallback' : 'other');
   const copy = (record, ...before) => h('div', {}, before, holds(record),
     hasClocks && record?.clock && h('small', {class: 'clock'}, clockText(record.clock), !explained.converged && ` record ${record.digest.slice(0, 8)}`,
       record.older_than.length > 0 && h('b', {}, ` behind ${listed(record.older_than)}`)));
