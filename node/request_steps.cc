@@ -96,12 +96,13 @@ void RequestSteps::Identify(OpContext& context, PlacedRequest& write,
 Coordination RequestSteps::CoordinationOf(const OpContext& context, PlacedRequest& placed) const {
   wire::ClientRequest& request = placed.request;
   const BucketProperties& bucket = placed.bucket;
+  std::string key = storage::EncodeKey({placed.token.value, request.bucket, request.key});
   Coordination coordination{
       .op = placed.op,
       .origin = placed.origin,
       .bucket = std::move(request.bucket),
       .client_key = std::move(request.key),
-      .key = storage::EncodeKey({placed.token.value, coordination.bucket, coordination.client_key}),
+      .key = std::move(key),
       .quorum = placed.quorum,
       .asked = request.quorum,
       .conflict = bucket.conflict,
