@@ -276,7 +276,7 @@ bool PutOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   }
   record_ = *std::move(result.record);
   if (kind_ == Kind::kCommand) shown_context_ = std::move(result.reply);
-  if (kind_ == Kind::kPut && !shown_context_.empty()) {
+  if (kind_ == Kind::kPut && shown_context_.size() > kShortTokenBytes) {
     shown_context_ = CompactWriteToken(std::move(shown_context_), record_, coordination_.bucket,
                                        coordination_.client_key);
   }

@@ -11,9 +11,6 @@ namespace eddy::node {
 
 namespace {
 
-// The context of a read and one write on three replicas is shorter, and is not worth decoding.
-constexpr size_t kShortTokenBytes = 96;
-
 bool HasSiblingIn(const lattice::Record& record, const lattice::Interval& interval) {
   const auto next = std::ranges::upper_bound(
       record.siblings(), lattice::Dot{interval.actor, interval.after}, {}, &lattice::Sibling::dot);
@@ -62,7 +59,6 @@ lattice::CausalContext CompactWriteContext(const lattice::CausalContext& context
 
 std::string CompactWriteToken(std::string token, std::string_view record, std::string_view bucket,
                               std::string_view key) {
-  if (token.size() <= kShortTokenBytes) return token;
   const auto context = wire::DecodeContextToken(token, bucket, key);
   const auto outline = storage::DecodeOutline(record);
   if (!context || !outline) return token;

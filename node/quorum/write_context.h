@@ -25,11 +25,14 @@ namespace eddy::node {
 // As text, such a context has less than 1,000 characters.
 inline constexpr size_t kWriteContextIntervalsMax = 24;
 
+// The context of a read and one write on three replicas is shorter, and is not worth decoding.
+inline constexpr size_t kShortTokenBytes = 96;
+
 // `record`: the coordinator's, after the put.
 lattice::CausalContext CompactWriteContext(const lattice::CausalContext& context,
                                            const lattice::Record& record);
 
-// The same for a token (wire/context_token.h) and an encoded record. A short token stays as it is.
+// The same for a token (wire/context_token.h) and an encoded record.
 std::string CompactWriteToken(std::string token, std::string_view record, std::string_view bucket,
                               std::string_view key);
 
