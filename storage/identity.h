@@ -48,9 +48,9 @@
 namespace eddy::storage {
 
 // The newest that is read.
-inline constexpr uint32_t kFormatVersion = 19;
+inline constexpr uint32_t kFormatVersion = 20;
 // That of the previous release, which is the oldest that may be a member.
-inline constexpr uint32_t kCommonFormatMin = 18;
+inline constexpr uint32_t kCommonFormatMin = 19;
 inline constexpr uint32_t kFormatFounded = 1;
 // With the row `settings`; and where that is of a later format than the first.
 inline constexpr uint32_t kFormatOfSettings = 2;
