@@ -124,6 +124,8 @@ inline constexpr uint32_t kFormatOfPackedOrders = 19;
 inline constexpr uint32_t kFormatOfRecords = 19;
 // Nodes answer runs of reads (node/features/commands/reads/read_run.h).
 inline constexpr uint32_t kFormatOfReadRuns = 19;
+// With a blind addition (model/types/structures/blind_additions.h).
+inline constexpr uint32_t kFormatOfBlindAdditions = 20;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

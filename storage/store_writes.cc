@@ -361,7 +361,13 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
   if (damage_.any() && place.space == Space::kData) damage_.Replaced(place.key);
   wrote_unlogged_ = wrote_unlogged_ || logging == Logging::kUnlogged;
   NeedFormat(died_at ? kFormatOfDeathTimes : FormatNeeded(record));
-  if (format_ < kFormatOfNotes && HasNotes(record)) NeedFormat(kFormatOfNotes);
+  if (HasFields(record)) {
+    if (format_ < kFormatOfNotes && HasNotes(record)) NeedFormat(kFormatOfNotes);
+    // A blind addition is never written as a patch, so large records need no scan.
+    if (format_ < kFormatOfBlindAdditions && patch.empty() && HasBlindAdditions(record)) {
+      NeedFormat(kFormatOfBlindAdditions);
+    }
+  }
   const std::string_view key = RecordKeyIn(place.space, place.key);
   if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
   if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);

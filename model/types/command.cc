@@ -91,6 +91,17 @@ Manner MannerOf(std::span<const std::string_view> words) {
   return manner;
 }
 
+bool IsAddition(std::span<const std::string_view> words) {
+  const Command* const command = words.empty() ? nullptr : FindCommand(words.front());
+  if (command == nullptr || (command->flags & Command::kAdds) == 0) return false;
+  if (command->name != "ZADD") return true;
+  const auto first = std::ranges::find_if(words.subspan(1), [](std::string_view word) {
+    return !WordIs(word, "CH") && !WordIs(word, "INCR");
+  });
+  return first == words.end() || !(WordIs(*first, "NX") || WordIs(*first, "XX") ||
+                                   WordIs(*first, "GT") || WordIs(*first, "LT"));
+}
+
 uint64_t DotsFor(std::span<const std::string_view> words) {
   if (words.front() == kChunkEdit) return DotsOfChunkEdit(words);
   if (words.front() == kSeveral) {

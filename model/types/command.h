@@ -23,6 +23,10 @@ enum class Manner : uint8_t { kUnknown, kLooks, kShrinks, kGrows };
 Manner MannerOf(std::string_view name);
 Manner MannerOf(std::span<const std::string_view> words);
 
+// Whether the command only adds to a collection, whatever that holds, so that it can run as a blind
+// addition (model/types/structures/blind_additions.h).
+bool IsAddition(std::span<const std::string_view> words);
+
 // The name of several commands on one key in one: each as its random number and its words, packed.
 // It answers nothing.
 inline constexpr std::string_view kSeveral = "EDDY.ALL";

@@ -51,6 +51,7 @@ struct CommandInfo {
     kStep = 1 << 14,        // made by types::Step
     kSeesKey = 1 << 15,     // the handler's words include the key
     kSharesView = 1 << 16,  // uses only elements, so an EditSeries need not reread the record
+    kAdds = 1 << 17,        // may run without knowing the key (IsAddition in model/types/command.h)
 
     // Common combinations.
     kRead = kReadOnly | kFast,

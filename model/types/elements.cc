@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "model/types/chunks/chunks.h"
 #include "model/types/renewal.h"
+#include "model/types/structures/blind_additions.h"
 #include "model/types/structures/registers.h"
 #include "model/types/structures/stream.h"
 
@@ -42,6 +43,11 @@ char TagOf(Type type) {
 }
 
 char TagOf(const Sibling& sibling) { return sibling.field.empty() ? '\0' : sibling.field[0]; }
+
+// Whether it is an element of the type with this tag, blind or not.
+bool HasTag(const Sibling& sibling, char tag) {
+  return TagOf(sibling) == tag || (IsBlind(sibling) && OrdinaryTagOf(sibling) == tag);
+}
 
 std::string FieldOf(Type type, std::string_view name) {
   std::string field;
@@ -133,17 +139,34 @@ void Elements::Read() {
   std::array<bool, kTags.size()> empty{};
   for (;;) {
     FindType(empty);
-    if (type_ == Type::kNone) return;
+    if (type_ == Type::kNone) break;
     ReadElements(TagOf(type_));
     if (size() > 0) return;
     // Nothing is left but additions to what has expired.
     const auto of = std::ranges::find(kTags, type_, &std::pair<char, Type>::second);
     empty[static_cast<size_t>(of - kTags.begin())] = true;
-    elements_.clear();
-    slots_.clear();
-    hidden_.clear();
-    type_ = Type::kNone;
+    ForgetElements();
   }
+  if (has_blind_) ReadBlindCollection();
+}
+
+void Elements::ForgetElements() {
+  elements_.clear();
+  slots_.clear();
+  hidden_.clear();
+  type_ = Type::kNone;
+}
+
+void Elements::ReadBlindCollection() {
+  const BlindCollection blind(record_, now_);
+  if (blind.tag() == '\0') return;
+  type_ = std::ranges::find(kTags, blind.tag(), &std::pair<char, Type>::first)->second;
+  ReadElements(blind.tag(), &blind);
+  if (size_ == 0) return ForgetElements();
+  expires_at_ = blind.expires_at();
+  is_unconfirmed_ = !blind.is_confirmed();
+  // Chunks hold only what has expired.
+  if (is_unconfirmed_) beyond_.counts = {};
 }
 
 void Elements::FindType(std::span<const bool> empty) {
@@ -168,8 +191,12 @@ void Elements::FindType(std::span<const bool> empty) {
       expiries_.push_back(place);
     } else {
       const auto of = std::ranges::find(kTags, tag, &std::pair<char, Type>::first);
-      has_notes_ |= of == kTags.end() && IsNoteField(sibling.field);
-      if (of == kTags.end() || sibling.ExpiredAt(now_)) continue;
+      if (of == kTags.end()) {
+        has_notes_ |= IsNoteField(sibling.field);
+        has_blind_ |= IsBlind(sibling);
+        continue;
+      }
+      if (sibling.ExpiredAt(now_)) continue;
       const auto number = static_cast<size_t>(of - kTags.begin());
       there[number] |= !empty[number];
     }
@@ -189,7 +216,7 @@ void Elements::FindType(std::span<const bool> empty) {
   if (type_ == Type::kNone) expires_at_ = Sibling::kNever;
 }
 
-void Elements::ReadElements(char tag) {
+void Elements::ReadElements(char tag, const BlindCollection* blind) {
   const std::vector<Sibling>& siblings = record_.siblings();
   next_.assign(siblings.size(), kNone);
   if (tag != 'l' && siblings.size() > kSearchedElementsMax) {
@@ -199,7 +226,7 @@ void Elements::ReadElements(char tag) {
   // Backwards, so that siblings of one field are in the order of their dots.
   for (size_t place = siblings.size(); place-- > 0;) {
     const Sibling& sibling = siblings[place];
-    if (TagOf(sibling) != tag) {
+    if (blind != nullptr ? !blind->Includes(sibling) : !HasTag(sibling, tag)) {
       const bool belongs = tag == '\0' ? IsNoteField(sibling.field) : TagOf(sibling) == kExpiryTag;
       if (!belongs) hidden_.push_back(place);
       continue;
@@ -225,6 +252,7 @@ void Elements::ReadElements(char tag) {
     element.place = place;
   }
   for (Element& element : elements_) {
+    if (has_blind_ && type_ != Type::kString) HideOutdatedParts(&element);
     if (Resolve(&element)) {
       ++size_;
       continue;
@@ -232,6 +260,28 @@ void Elements::ReadElements(char tag) {
     element.gone = true;
     for (size_t place = element.place; place != kNone; place = next_[place]) {
       hidden_.push_back(place);
+    }
+  }
+}
+
+void Elements::HideOutdatedParts(Element* element) {
+  const Sibling* const base = BaseOf(*element);
+  if (base == nullptr || (!IsBlind(*base) && !base->ExpiredAt(now_))) return;
+  const auto stays = [&](size_t place) {
+    const Sibling& part = record_.siblings()[place];
+    // A blind value replaces earlier increments, and a blind increment outlives an expired value.
+    if (IsBlind(*base)) return part.chain == 0 || part.timestamp >= base->timestamp;
+    return IsBlind(part) && part.chain != 0 && part.timestamp.wall() >= base->expires_at;
+  };
+  size_t first = element->place;
+  while (first != kNone && !stays(first)) first = next_[first];
+  if (first == kNone) return;
+  for (size_t* link = &element->place; *link != kNone;) {
+    if (stays(*link)) {
+      link = &next_[*link];
+    } else {
+      hidden_.push_back(*link);
+      *link = next_[*link];
     }
   }
 }
@@ -258,16 +308,19 @@ bool Elements::Resolve(Element* element) {
     sum += TotalOf(siblings[place]);
   }
   if (base != nullptr) {
-    element->expires_at = type_ == Type::kString ? expires_at_ : base->expires_at;
+    if (!IsBlind(*base)) {
+      element->expires_at = type_ == Type::kString ? expires_at_ : base->expires_at;
+    }
     if (element->expires_at <= now_) return false;
     element->value = PlainValueOf(*base);
   }
   if (type_ == Type::kSortedSet) {
     element->score = ScoreAfter(element->value, sum);
-  } else if (type_ == Type::kHyperLogLog && next_[element->place] != kNone) {
+  } else if (type_ == Type::kHyperLogLog && (next_[element->place] != kNone || IsBlindEdit())) {
     Registers registers;
     for (size_t place = element->place; place != kNone; place = next_[place]) {
-      registers.Join(siblings[place].value);
+      // A blind PFADD would write the ordinary registers again, which may have been deleted.
+      if (!IsBlindEdit() || IsBlind(siblings[place])) registers.Join(siblings[place].value);
     }
     element->value = Keep(registers.Encode());
   } else if (type_ == Type::kStream && next_[element->place] != kNone) {
@@ -420,7 +473,9 @@ void Elements::AddNote(std::string_view field, std::string value, WallTime expir
 
 void Elements::Drop(Element* element) {
   dropped_.resize(record_.siblings().size());
-  for (size_t place = element->place; place != kNone; place = next_[place]) dropped_[place] = true;
+  for (size_t place = element->place; place != kNone; place = next_[place]) {
+    dropped_[place] = !terms_->is_blind || IsBlind(record_.siblings()[place]);
+  }
   if (element->added != kNone) taken_back_[element->added] = true;
   if (element->sum != kNone) taken_back_[element->sum] = true;
   element->place = element->added = element->sum = kNone;
@@ -440,8 +495,13 @@ void Elements::Clear() {
 }
 
 void Elements::Begin(Type type) {
+  CHECK(type_ == type || type_ == Type::kNone);
+  // What is hidden or has expired here may be alive at the primary replicas.
+  if (terms_->is_blind) {
+    type_ = type;
+    return;
+  }
   if (type_ != Type::kNone) {
-    CHECK(type_ == type);
     dropped_.resize(record_.siblings().size());
     for (const size_t place : hidden_) dropped_[place] = true;
     return;
@@ -545,6 +605,8 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
     type_ = Type::kString;
   }
   Element& element = Make(name);
+  // Otherwise a clock that is behind would make the increment count as replaced.
+  if (has_blind_ && !terms_->is_blind && type != Type::kString) ConfirmValue(&element, false);
   const std::vector<Sibling>& siblings = record_.siblings();
   Amount total = amount;
   uint64_t chain = kNewChain;
@@ -558,7 +620,7 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
     const Sibling& part = siblings[place];
     const lattice::Author& author = terms_->author;
     const bool own = part.chain != 0 && part.dot.actor == author.actor &&
-                     part.dot.counter >= author.history.begin;
+                     part.dot.counter >= author.history.begin && IsBlind(part) == terms_->is_blind;
     if (!own) continue;
     // The chain goes on.
     dropped_.resize(siblings.size());
@@ -576,6 +638,63 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   } else {
     Amount now = NumberIn(element.value).value_or(Amount());
     element.value = Keep(FormatAmount(now += amount));
+  }
+}
+
+void Elements::ConfirmValue(Element* element, bool with_increments) {
+  if (element->added != kNone) return;
+  const std::vector<Sibling>& siblings = record_.siblings();
+  const Sibling* const base = BaseOf(*element);
+  const auto is_taken_in = [&](const Sibling& part) {
+    return with_increments && part.chain != 0 && IsBlind(part);
+  };
+  std::optional<Amount> sum;
+  for (size_t place = element->place; place != kNone; place = next_[place]) {
+    if (is_taken_in(siblings[place])) sum = sum.value_or(Amount()) += TotalOf(siblings[place]);
+  }
+  if (!sum && (base == nullptr || !IsBlind(*base))) return;
+  std::string value(base == nullptr ? std::string_view() : std::string_view(base->value));
+  if (type_ == Type::kSortedSet) {
+    value = EncodeScore(ScoreAfter(value, sum.value_or(Amount())));
+  } else if (type_ != Type::kHash) {
+    value = type_ == Type::kSet ? std::string_view() : element->value;
+  } else if (const auto number = base == nullptr ? Amount() : NumberIn(value); number && sum) {
+    value = FormatAmount(*sum += *number);
+  }
+  for (size_t place = element->place; place != kNone; place = next_[place]) {
+    if (siblings[place].chain == 0 || is_taken_in(siblings[place])) dropped_[place] = true;
+  }
+  Sibling& sibling = Put(element, type_);
+  sibling.value = std::move(value);
+  sibling.expires_at = element->expires_at;
+}
+
+void Elements::ConfirmBlindAdditions() {
+  Begin(type_);
+  for (Element& element : elements_) {
+    if (element.gone) continue;
+    // A blind value that has lost against a later one goes without a trace.
+    ConfirmValue(&element, true);
+    for (size_t place = element.place; place != kNone; place = next_[place]) {
+      if (IsBlind(record_.siblings()[place])) dropped_[place] = true;
+    }
+  }
+  if (!is_unconfirmed_) return;
+  // All siblings are dropped now, and the chunks have to follow.
+  Expire(expires_at_);
+  cleared_ = true;
+}
+
+void Elements::MakeAddedBlind() {
+  // It replaces what it has seen by its time, because it must not drop ordinary siblings.
+  Timestamp timestamp = terms_->timestamp;
+  for (const Sibling& sibling : record_.siblings()) {
+    timestamp.value = std::max(timestamp.value, sibling.timestamp.value + 1);
+  }
+  for (Sibling& sibling : added_) {
+    MakeBlind(&sibling);
+    sibling.timestamp = timestamp;
+    sibling.expires_at = terms_->ttl.count() > 0 ? now_ + terms_->ttl : Sibling::kNever;
   }
 }
 
@@ -623,7 +742,7 @@ void Elements::ExpireString(WallTime expires_at) {
 
 void Elements::ExpireField(const Element* field, WallTime expires_at) {
   const Sibling* const base = field->added == kNone ? BaseOf(*field) : nullptr;
-  if (!terms_->writes_notes || base == nullptr) {
+  if (!terms_->writes_notes || base == nullptr || IsBlind(*base)) {
     return Set(Type::kHash, field->name, std::string(field->value), expires_at);
   }
   Begin(Type::kHash);
@@ -658,6 +777,13 @@ void Elements::Finish(lattice::Record* record) {
   const bool changes = !dropped_.empty() || !added_.empty();
   if (!changes) return;
   if (size() == 0) Clear();
+  if (terms_->is_blind) {
+    MakeAddedBlind();
+  } else if (has_blind_ && !cleared_) {
+    // A removal or a new expiry field would otherwise revive what the blind additions hide.
+    Begin(type_);
+    if (is_unconfirmed_) Expire(expires_at_);
+  }
   if (needs_removal_mark_ && !cleared_ && terms_->marks_removals) Expire(expires_at_);
   if (cleared_ && (type_ == Type::kNone || type_ == Type::kString)) {
     const std::vector<size_t> undecided = UndecidedStrings();

@@ -12,6 +12,7 @@
 //                                 (model/types/structures/stream.h)
 //   any but a string   'e'        none; its expiry is that of the key
 //   string       'o', 't'         notes (model/types/string_notes.h)
+//   'H', 'S', 'Z', 'P'            blind additions (model/types/structures/blind_additions.h)
 //
 // Concurrent changes merge by field: additions to one number add up, of two values of one field the
 // later shows, a removal takes what it has seen, registers join. Where replicas that were apart
@@ -73,6 +74,9 @@ struct EditTerms {
   bool marks_removals = false;
   // The record is mutable, and nobody reads it until the edit is finished.
   bool owns_record = false;
+  // The record may lack what the key holds, so the command makes a blind addition
+  // (model/types/structures/blind_additions.h). Requires IsAddition (model/types/command.h).
+  bool is_blind = false;
 
   // Nobody sees such dots. They sort behind all others, so adding one moves no sibling.
   void MakeProvisional(ActorId unique) {
@@ -89,6 +93,8 @@ inline constexpr EditTerms kScratchTerms{.author = {.actor = {.high = 0, .low = 
                                          .dots = UINT32_MAX,
                                          .timestamp = {},
                                          .now = WallTime::min()};
+
+class BlindCollection;
 
 class Elements {
  public:
@@ -165,6 +171,8 @@ class Elements {
   const lattice::Record& record() const { return record_; }
   // Of an edit.
   const EditTerms& terms() const { return *terms_; }
+  // Whether blind additions have begun the key, and no ordinary write has followed.
+  bool is_unconfirmed() const { return is_unconfirmed_; }
   // As text, whole as long as no fraction was added.
   std::string_view text() const { return type_ == Type::kString ? elements_[0].value : ""; }
 
@@ -193,6 +201,9 @@ class Elements {
   // Requires that there is a key.
   void Expire(WallTime expires_at);
   void ExpireField(const Element* field, WallTime expires_at);
+  // Replaces all blind additions by ordinary elements, or removes them if they are dropped.
+  // Requires a collection, and a dot for each of them and one more.
+  void ConfirmBlindAdditions();
   // What ExpireField has changed without a new dot.
   std::span<const lattice::ExpiryChange> expiry_changes() const { return expiry_changes_; }
   // All that there was has gone, also what was not looked at.
@@ -213,7 +224,12 @@ class Elements {
   // Which siblings belong to the type that shows; the others are what the next write ends.
   // `empty`: the types of which there are no elements after all.
   void FindType(std::span<const bool> empty);
-  void ReadElements(char tag);
+  // `blind`: the collection to read, if it is not an ordinary one.
+  void ReadElements(char tag, const BlindCollection* blind = nullptr);
+  void ReadBlindCollection();
+  void ForgetElements();
+  // A blind addition has seen none of the element's history, so times decide what it replaces.
+  void HideOutdatedParts(Element* element);
   // The last sibling that has set the element; null: it has only increments.
   const lattice::Sibling* BaseOf(const Element& element) const;
   // What its siblings come to; false: it has expired.
@@ -239,6 +255,12 @@ class Elements {
   void AddNote(std::string_view field, std::string value, WallTime expires_at);
   void ExpireString(WallTime expires_at);
 
+  bool IsBlindEdit() const { return terms_ != nullptr && terms_->is_blind; }
+  // Gives the element an ordinary value in place of a blind one. `with_increments`: that value also
+  // takes in the blind increments. Ordinary increments stay, because other nodes may continue them.
+  void ConfirmValue(Element* element, bool with_increments);
+  void MakeAddedBlind();
+
   void Begin(Type type);
   Element& Make(std::string_view name);
   lattice::Sibling& NewSibling(Type type, std::string_view name);
@@ -262,6 +284,8 @@ class Elements {
   WallTime expires_at_ = lattice::Sibling::kNever;
   const lattice::Sibling* string_ = nullptr;  // the winning one, also if it has expired
   bool has_notes_ = false;
+  bool has_blind_ = false;
+  bool is_unconfirmed_ = false;
   bool overwrites_ = false;
 
   // Most keys are small, and looked at for one command: their tables take no allocation.

@@ -8,6 +8,7 @@
 #include "model/types/chunks/chunk_edit.h"
 #include "model/types/command.h"
 #include "model/types/reach.h"
+#include "model/types/structures/blind_additions.h"
 
 namespace eddy::types {
 
@@ -111,6 +112,8 @@ std::optional<std::string> EditNarrowly(std::span<const std::string_view> words,
   Contents beyond;
   beyond.siblings = ReadNamed(named.names, excerpt, &survey);
   if (survey.siblings == 0 || !survey.uniform) return std::nullopt;
+  // A blind addition may name an unread element, or follow their expiry.
+  if (std::ranges::any_of(excerpt->record().siblings(), IsBlind)) return std::nullopt;
   if (named.kind != Reach::Kind::kNames) {
     const Reach reach = ReachOf(words, survey.siblings);
     if (!IsNarrow(reach)) return std::nullopt;
@@ -133,7 +136,7 @@ std::string EditExcerpt(std::span<const std::string_view> words, const EditTerms
     EditChunk(words, terms, excerpt);
     return {};
   }
-  if (!excerpt->whole() && MannerOf(words.front()) > Manner::kLooks) {
+  if (!excerpt->whole() && !terms.is_blind && MannerOf(words.front()) > Manner::kLooks) {
     if (auto reply = EditNarrowly(words, terms, excerpt)) return *std::move(reply);
   }
   return Edit(words, terms, &excerpt->ReadAll());

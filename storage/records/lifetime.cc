@@ -10,6 +10,7 @@
 #include "model/record/sibling_bytes.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/string_notes.h"
+#include "model/types/structures/blind_additions.h"
 #include "model/types/structures/number.h"
 #include "storage/features/voted/outcomes.h"
 #include "storage/features/voted/voted.h"
@@ -63,6 +64,10 @@ class KeyVisibility {
       chunks_until_ = std::max(chunks_until_, sibling.expires_at);
     } else if (kElementTags.contains(sibling.field.front())) {
       elements_until_ = std::max(elements_until_, sibling.expires_at);
+    } else if (types::IsBlindField(sibling.field)) {
+      blind_added_at_ =
+          std::max(blind_added_at_.value_or(Lifetime::kEnded), sibling.timestamp.wall());
+      blind_until_ = std::max(blind_until_, sibling.expires_at);
     } else {
       has_origin_note_ |= sibling.field == types::kOriginNoteField;
       has_expiry_note_ |= sibling.field == types::kExpiryNoteField;
@@ -83,8 +88,13 @@ class KeyVisibility {
     return key_until_ == Lifetime::kNever && collection_until() == Lifetime::kNever;
   }
   WallTime until() const {
-    return std::max(string_until_.value_or(has_counter_ ? Lifetime::kNever : Lifetime::kEnded),
-                    collection_until());
+    const WallTime string_until =
+        string_until_.value_or(has_counter_ ? Lifetime::kNever : Lifetime::kEnded);
+    const WallTime ordinary_until = std::max(string_until, collection_until());
+    if (!blind_added_at_) return ordinary_until;
+    const WallTime ends_at = std::max(string_until, key_until_.value_or(Lifetime::kEnded));
+    return std::max(
+        {ordinary_until, ends_at, *blind_added_at_ >= ends_at ? blind_until_ : ends_at});
   }
 
  private:
@@ -105,6 +115,8 @@ class KeyVisibility {
   std::optional<WallTime> key_until_;
   WallTime elements_until_ = Lifetime::kEnded;
   WallTime chunks_until_ = Lifetime::kEnded;
+  std::optional<WallTime> blind_added_at_;  // of the last one
+  WallTime blind_until_ = Lifetime::kEnded;
 };
 
 }  // namespace
@@ -157,6 +169,20 @@ bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until) {
     const lattice::ParsedSibling parsed = lattice::ParseSibling(rest, has_fields);
     if (parsed.bytes == 0) break;
     if (parsed.view.expires_at > from && parsed.view.expires_at <= until) return true;
+    rest.remove_prefix(parsed.bytes);
+  }
+  return false;
+}
+
+bool HasBlindAdditions(std::string_view encoded) {
+  if (!HasFields(encoded) || IsVoted(encoded)) return false;
+  ByteReader reader(encoded.substr(1));
+  SkipContext(&reader);
+  uint64_t siblings = reader.Varint();
+  for (std::string_view rest = reader.rest(); siblings > 0; --siblings) {
+    const lattice::ParsedSibling parsed = lattice::ParseSibling(rest, true);
+    if (parsed.bytes == 0) break;
+    if (types::IsBlindField(parsed.view.field)) return true;
     rest.remove_prefix(parsed.bytes);
   }
   return false;

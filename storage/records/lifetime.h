@@ -33,5 +33,7 @@ bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until);
 
 // Whether it is a string with notes (model/types/string_notes.h), which needs kFormatOfNotes.
 bool HasNotes(std::string_view encoded);
+// Whether it has a blind addition, which needs kFormatOfBlindAdditions. Reads all siblings.
+bool HasBlindAdditions(std::string_view encoded);
 
 }  // namespace eddy::storage

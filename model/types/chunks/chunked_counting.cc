@@ -27,6 +27,7 @@ constexpr size_t kDeferredChunksAhead = 4;
 
 bool ChunkedKey::MayRunUncounted(const Reach& reach) const {
   if (book_ == nullptr || book_->whole() || levels_ == 0 || lacking_.count) return false;
+  if (blind_siblings_ > 0) return false;
   if (reach.kind != Reach::Kind::kNames || book_->uncounted_commands() >= kUncountedCommandsMax) {
     return false;
   }

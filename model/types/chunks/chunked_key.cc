@@ -15,6 +15,7 @@
 #include "model/types/reach.h"
 #include "model/types/reply.h"
 #include "model/types/run.h"
+#include "model/types/structures/blind_additions.h"
 #include "model/types/structures/scores.h"
 
 namespace eddy::types {
@@ -56,7 +57,8 @@ ChunkedKey::ChunkedKey(Record root, ChunkBook* book, const ChunkLimits& limits,
       terms_(terms),
       marks_removals_(terms.marks_removals),
       levels_before_(ChunkLevels(root.context())),
-      levels_(levels_before_) {
+      levels_(levels_before_),
+      blind_siblings_(static_cast<size_t>(std::ranges::count_if(root.siblings(), IsBlind))) {
   terms_.MakeProvisional(Random(terms.random).NextId<ActorId>());
   Row& own = rows_[""];
   own.contents = ContentsOf(root.siblings(), terms_.now);
@@ -78,7 +80,7 @@ bool ChunkedKey::IsCurrent(const ChunkBook& book, const Record& root) {
 
 bool ChunkedKey::ShowsChunks(const Record& root, WallTime now) {
   const Elements own(root, now);
-  if (own.type() != Type::kNone) return own.type() != Type::kString;
+  if (own.type() != Type::kNone) return own.type() != Type::kString && !own.is_unconfirmed();
   WallTime until = WallTime::min();
   for (const Sibling& sibling : root.siblings()) {
     if (sibling.field == kExpiryField) until = std::max(until, sibling.expires_at);
@@ -157,7 +159,8 @@ bool ChunkedKey::HasCounts() {
     if (row != nullptr) Recount(row);
     has = has && row != nullptr;
   }
-  has = CountForeignChanges() && has && NameSuspects() && Settle() && SettlePending();
+  has = CountForeignChanges() && has && NameSuspects() && ConfirmBlindAdditions() && Settle() &&
+        SettlePending();
   reached_ = by_commands;
   return has;
 }
@@ -287,7 +290,9 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
     if (auto loaded = LoadInSlices(words)) return loaded;
   }
   Reach reach = levels_ == 0 ? Reach() : ReachOf(words, total.counts[ShownOf(total.counts)]);
-  if (book_ == nullptr && reach.kind != Reach::Kind::kNames) return std::nullopt;
+  if (book_ == nullptr && (reach.kind != Reach::Kind::kNames || blind_siblings_ > 0)) {
+    return std::nullopt;
+  }
   if (reach.search && !NarrowSearch(&reach)) return std::nullopt;
   if (reach.kind == Reach::Kind::kAll && levels_ > 0) {
     if (total.bytes > kWholeBytesMax) return RefusalOf(TooLargeText(total));
@@ -425,6 +430,27 @@ std::optional<ChunkedKey::Outline> ChunkedKey::Show() {
                  .expires_at = key.expires_at(),
                  .bytes = key.bytes(),
                  .written_at = std::max(beyond_.written_at, Timestamp())};
+}
+
+bool ChunkedKey::ConfirmBlindAdditions() {
+  // In a small key they can stay, because each command sees all of it.
+  const bool is_small =
+      levels_ == 0 && (limits_.elements == 0 || blind_siblings_ <= limits_.elements);
+  if (blind_siblings_ == 0 || is_small) return true;
+  std::vector<std::string_view> names;
+  for (const Sibling& sibling : root().record().siblings()) {
+    if (IsBlind(sibling)) names.push_back(NameIn(sibling));
+  }
+  std::vector<Seen> seen;
+  if (!GatherNames(names, &seen)) return false;
+  View(std::move(seen));
+  terms_.dots = names.size() + 1;
+  Elements key(view_, terms_, beyond_);
+  blind_siblings_ = 0;
+  if (key.type() == Type::kNone || key.type() == Type::kString) return true;
+  key.ConfirmBlindAdditions();
+  Finish(&key);
+  return true;
 }
 
 bool ChunkedKey::Settle() {

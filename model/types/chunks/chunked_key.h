@@ -312,6 +312,9 @@ class ChunkedKey {
   void FinishInSlices(Elements* key);
   // One element that several rows hold, as replicas that were apart have made it, is in one again.
   bool Settle();
+  // Makes ordinary elements of the blind additions (model/types/structures/blind_additions.h),
+  // which the index and the order know nothing of. False: something is lacking.
+  bool ConfirmBlindAdditions();
 
   // --- Trims that leave whole chunks unread (chunked_trim.cc).
 
@@ -370,6 +373,7 @@ class ChunkedKey {
   bool marks_removals_;  // as given; `terms_` has it for the current command
   unsigned levels_before_;
   unsigned levels_;
+  size_t blind_siblings_;  // in the key's own record, as it came; 0 once they are confirmed
   bool discards_chunks_ = false;
   bool suspects_ = false;
   Rows rows_;

@@ -52,7 +52,7 @@ std::span<const Command> HyperLogLogCommands() {
   static constexpr auto kCommands = std::to_array<Command>({
       Step("EDDY.PFJOIN", 1, kStore, Scope::kSize, kNoGrowth, Event('$', "pfadd", kAlways),
            RunPfJoin),
-      {"PFADD", -2, kStore | kFast, kOneKey, Scope::kSize, kNoGrowth,
+      {"PFADD", -2, kStore | kFast | kAdds, kOneKey, Scope::kSize, kNoGrowth,
        Event('$', "pfadd", kUnlessZero), RunPfAdd, "hyperloglog", "2.8.9",
        "Adds elements to a HyperLogLog."},
       Step("PFCOUNT", 1, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunPfCount),

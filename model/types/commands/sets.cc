@@ -114,7 +114,7 @@ std::span<const Command> SetCommands() {
   using enum Command::Flag;
   using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"SADD", -3, kStore | kFast | kSharesView, kOneKey, Scope::kArguments, kAddsElements,
+      {"SADD", -3, kStore | kFast | kAdds | kSharesView, kOneKey, Scope::kArguments, kAddsElements,
        Event('s', "sadd", kUnlessZero), RunSAdd, "set", "1.0.0", "Adds members."},
       {"SCARD", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunSCard, "set",
        "1.0.0", "Returns the number of members."},

@@ -361,15 +361,15 @@ std::span<const Command> SortedSetCommands() {
   using enum Command::Flag;
   using enum Event::When;
   static constexpr auto kCommands = std::to_array<Command>({
-      {"ZADD", -4, kStore | kFast | kSharesView, kOneKey, Scope::kMembers, kAddsElements,
+      {"ZADD", -4, kStore | kFast | kAdds | kSharesView, kOneKey, Scope::kMembers, kAddsElements,
        Event('z', "zadd", kAlways), RunZAdd, "sorted-set", "1.2.0",
        "Adds members, or changes their scores."},
       {"ZCARD", 2, kRead | kSharesView, kOneKey, Scope::kSize, kNoGrowth, kNoEvent, RunZCard,
        "sorted-set", "1.2.0", "Returns the number of members."},
       {"ZCOUNT", 4, kRead, kOneKey, Scope::kRanks, kNoGrowth, kNoEvent, RunZCount, "sorted-set",
        "2.0.0", "Counts the members in a range of scores."},
-      {"ZINCRBY", 4, kStore | kFast | kShows | kSharesView, kOneKey, Scope::kSecond, kAddsElements,
-       Event('z', "zincr", kAlways), RunZIncrBy, "sorted-set", "1.2.0",
+      {"ZINCRBY", 4, kStore | kFast | kAdds | kShows | kSharesView, kOneKey, Scope::kSecond,
+       kAddsElements, Event('z', "zincr", kAlways), RunZIncrBy, "sorted-set", "1.2.0",
        "Increments the score of a member."},
       {"ZLEXCOUNT", 4, kRead, kOneKey, Scope::kRanks, kNoGrowth, kNoEvent, RunZLexCount,
        "sorted-set", "2.8.9", "Counts the members in a lexicographical range."},

@@ -1,0 +1,70 @@
+// Blind additions: elements that were added to a collection without a read quorum of its primary
+// replicas, so that their writer could not know the key's type or expiry. Such an element is a
+// sibling in the key's own record whose field has its type's tag in capitals, such as 'S' member
+// (model/types/elements.h). It is written without the key's expiry field, and replaces only other
+// blind siblings. So it cannot change, hide or revive anything that its writer has not seen.
+//
+//   the key holds                                 a blind addition
+//   a collection of the same type                 is one of its elements, and expires with it
+//   another type                                  is dropped
+//   something that expired after the addition     has expired with it
+//   nothing, or what had expired before           begins a new collection: the BlindCollection
+//
+// A blind sibling's own expiry is the bucket's ttl. It counts only while no ordinary write has
+// given the key an expiry field. The next ordinary write removes the dropped additions.
+#pragma once
+
+#include <algorithm>
+#include <string_view>
+
+#include "base/time.h"
+#include "model/record/record.h"
+
+namespace eddy::types {
+
+inline bool IsBlindField(std::string_view field) {
+  const char tag = field.empty() ? '\0' : field.front();
+  return tag == 'H' || tag == 'S' || tag == 'Z' || tag == 'P';
+}
+inline bool IsBlind(const lattice::Sibling& sibling) { return IsBlindField(sibling.field); }
+
+// The tag of the ordinary elements of the same type. Requires a blind sibling.
+inline char OrdinaryTagOf(const lattice::Sibling& blind) {
+  return static_cast<char>(blind.field.front() - 'A' + 'a');
+}
+// Requires an element of a hash, set, sorted set or HyperLogLog.
+inline void MakeBlind(lattice::Sibling* element) {
+  element->field.front() = static_cast<char>(element->field.front() - 'a' + 'A');
+}
+
+// Whether the record says nothing about the key but that somebody has added to it.
+inline bool HasOnlyBlindAdditions(const lattice::Record& record) {
+  return !record.siblings().empty() && std::ranges::all_of(record.siblings(), IsBlind);
+}
+
+// The collection that blind additions form in a record which shows no ordinary value.
+class BlindCollection {
+ public:
+  BlindCollection(const lattice::Record& record, WallTime now);
+
+  // The ordinary tag of its type, which the earliest addition decides; '\0': there is none.
+  char tag() const { return tag_; }
+  WallTime expires_at() const { return expires_at_; }
+  // Whether an ordinary write has given the key an expiry field that still holds.
+  bool is_confirmed() const { return is_confirmed_; }
+  // Whether the sibling is a part of one of its elements.
+  bool Includes(const lattice::Sibling& sibling) const;
+
+ private:
+  bool Counts(const lattice::Sibling& blind) const;
+
+  WallTime now_;
+  WallTime value_ended_at_ = WallTime::min();   // the last ordinary value
+  WallTime fields_ended_at_ = WallTime::min();  // the last field of an ordinary hash
+  bool has_expired_ = false;                    // by its expiry field
+  bool is_confirmed_ = false;
+  char tag_ = '\0';
+  WallTime expires_at_ = WallTime::min();
+};
+
+}  // namespace eddy::types

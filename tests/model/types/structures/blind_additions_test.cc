@@ -1,0 +1,221 @@
+// A blind addition that is merged with any unseen state gives what Redis would have made of the
+// same command on that state: it joins a collection of its type, and changes nothing otherwise.
+#include "model/types/structures/blind_additions.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "model/types/reply.h"
+#include "storage/records/lifetime.h"
+#include "tests/model/types/chunks/chunked_replica.h"
+
+namespace eddy::types {
+namespace {
+
+enum class AddedType : uint8_t { kSet, kHash, kSortedSet, kHyperLogLog, kList, kString };
+
+Words DrawAddition(AddedType type, Random* random) {
+  const std::string name = fmt::format("e{}", random->Below(24));
+  const std::string number = std::to_string(random->Between(1, 9));
+  const bool increments = random->Chance(1, 2);
+  switch (type) {
+    case AddedType::kSet:
+      return {"SADD", name};
+    case AddedType::kHash:
+      return {increments ? "HINCRBY" : "HSET", name, number};
+    case AddedType::kSortedSet:
+      return {increments ? "ZINCRBY" : "ZADD", number, name};
+    case AddedType::kHyperLogLog:
+      return {"PFADD", name};
+    case AddedType::kList:
+      return {"RPUSH", name};
+    case AddedType::kString:
+      break;
+  }
+  return {increments ? "INCRBY" : "APPEND", number};
+}
+
+Words DrawOtherChange(Random* random) {
+  const std::string name = fmt::format("e{}", random->Below(24));
+  const std::string soon = std::to_string(random->Between(1, 4000));
+  const std::vector<Words> commands = {{"DEL"},        {"PEXPIRE", soon},  {"PEXPIRE", soon},
+                                       {"PERSIST"},    {"SREM", name},     {"HDEL", name},
+                                       {"ZREM", name}, {"PEXPIRE", "9000"}};
+  return commands[random->Below(commands.size())];
+}
+
+bool IsRefusal(const std::string& reply) {
+  return ReplyReader(reply).Next().value_or(ReplyValue()).kind == ReplyKind::kError;
+}
+
+// As a node chooses between the two ways to run a command.
+std::string RunAsLeader(ChunkedReplica* replica, const Words& words, bool may_split) {
+  const bool is_large = ChunkLevels(replica->rows[""].context()) > 0;
+  return is_large || may_split ? replica->Run(words) : replica->RunOnOwnRecord(words, false);
+}
+
+// All that clients can see of the key.
+std::vector<std::string> Observe(ChunkedReplica* replica) {
+  const std::vector<Words> reads = {
+      {"TYPE"},    {"PTTL"}, {"GET"},   {"SMEMBERS"},          {"SCARD"},
+      {"HGETALL"}, {"HLEN"}, {"ZCARD"}, {"LRANGE", "0", "-1"}, {"ZRANGE", "0", "-1", "WITHSCORES"},
+      {"PFCOUNT"}};
+  std::vector<std::string> seen;
+  for (const Words& words : reads) {
+    const std::string reply = RunAsLeader(replica, words, false);
+    std::vector<std::string> values;
+    ReplyReader reader(reply);
+    while (const auto value = reader.Next()) {
+      const std::string text = fmt::format("{}:{}:{}", value->text, value->number, value->real);
+      const bool is_value_of_field =
+          words[0] == "HGETALL" && !values.empty() && !value->text.starts_with('e');
+      is_value_of_field ? values.back().append(text) : values.emplace_back(text);
+    }
+    if (words[0] == "SMEMBERS" || words[0] == "HGETALL") std::ranges::sort(values);
+    seen.push_back(fmt::format("{} {}", words[0], fmt::join(values, " ")));
+  }
+  return seen;
+}
+
+void AdvanceAll(std::initializer_list<ChunkedReplica*> replicas, uint64_t milliseconds) {
+  for (ChunkedReplica* replica : replicas) replica->now += std::chrono::milliseconds(milliseconds);
+}
+
+TEST(BlindAdditions, GiveWhatTheCommandsWouldHaveMadeOfAnyUnseenState) {
+  size_t large_keys = 0;
+  size_t expired_keys = 0;
+  for (uint64_t seed = 1; seed <= 400; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    Random random(seed);
+    ChunkedReplica::ResetClock();
+    ChunkedReplica primary(1);
+    ChunkedReplica fallback(2);
+    ChunkedReplica expected(3);
+    const bool may_split = random.Chance(1, 2);
+    auto type = static_cast<AddedType>(random.Below(6));
+    for (uint64_t left = random.Below(40); left > 0; --left) {
+      const Words words =
+          random.Chance(1, 6) ? DrawOtherChange(&random) : DrawAddition(type, &random);
+      RunAsLeader(&primary, words, may_split);
+      if (words[0] == "DEL") type = static_cast<AddedType>(random.Below(6));
+      // A hint may have brought some earlier state of the key's own record.
+      if (random.Chance(1, 25)) fallback.rows[""] = primary.rows[""];
+      AdvanceAll({&primary, &fallback, &expected}, random.Between(1, 200));
+    }
+    expected.Join(primary, nullptr);
+    if (ChunkLevels(primary.rows[""].context()) > 0) ++large_keys;
+    if (Elements(primary.rows[""], primary.now).expired_at()) ++expired_keys;
+
+    if (type > AddedType::kHyperLogLog || random.Chance(1, 3)) {
+      type = static_cast<AddedType>(random.Below(4));
+    }
+    for (uint64_t left = random.Between(1, 12); left > 0; --left) {
+      const Words words = DrawAddition(type, &random);
+      ASSERT_TRUE(IsAddition(Views(words)));
+      if (!IsRefusal(fallback.RunOnOwnRecord(words, true)))
+        RunAsLeader(&expected, words, may_split);
+    }
+    primary.Join(fallback, nullptr);
+
+    // The first look may come after the key has expired.
+    for (int round = 0; round < 4; ++round) {
+      if (random.Chance(1, 2)) AdvanceAll({&primary, &expected}, random.Between(1, 3000));
+      ASSERT_EQ(Observe(&primary), Observe(&expected)) << "round " << round;
+      const lattice::Record& own = primary.rows[""];
+      if (ChunkLevels(own.context()) == 0) {
+        const auto lifetime = storage::LifetimeOf(storage::EncodeRecord(own), false);
+        ASSERT_EQ(lifetime.visible_until > primary.now,
+                  Elements(own, primary.now).type() != Type::kNone);
+      }
+      const Words words =
+          random.Chance(1, 2) ? DrawOtherChange(&random) : DrawAddition(type, &random);
+      RunAsLeader(&primary, words, may_split);
+      RunAsLeader(&expected, words, may_split);
+      // A hint that arrives again changes nothing.
+      if (random.Chance(1, 3)) primary.Join(fallback, nullptr);
+    }
+  }
+  EXPECT_GT(large_keys, 40U);
+  EXPECT_GT(expired_keys, 10U);
+}
+
+int64_t NumberAfter(ChunkedReplica* replica, const Words& words) {
+  const std::string reply = RunAsLeader(replica, words, false);
+  const ReplyValue value = ReplyReader(reply).Next().value_or(ReplyValue());
+  return value.kind == ReplyKind::kInteger ? value.number : ParseInteger(value.text).value_or(-1);
+}
+
+TEST(BlindAdditions, ExpireWithTheBucketsTtlOnlyWhereTheKeyHasNoExpiry) {
+  ChunkedReplica primary(1);
+  ChunkedReplica fallback(2);
+  fallback.ttl = std::chrono::seconds(5);
+  primary.RunOnOwnRecord({"SADD", "bread"}, false);
+  fallback.RunOnOwnRecord({"SADD", "pears"}, true);
+  primary.Join(fallback, nullptr);
+  EXPECT_EQ(NumberAfter(&fallback, {"PTTL"}), 5000);
+  AdvanceAll({&primary, &fallback}, 5000);
+  EXPECT_EQ(NumberAfter(&fallback, {"SCARD"}), 0);
+  EXPECT_EQ(NumberAfter(&primary, {"SCARD"}), 2);
+  EXPECT_EQ(NumberAfter(&primary, {"PTTL"}), -1);
+}
+
+TEST(BlindAdditions, OfTwoTypesShowTheEarlierOne) {
+  ChunkedReplica first(1);
+  ChunkedReplica second(2);
+  first.RunOnOwnRecord({"ZADD", "1", "ann"}, true);
+  second.RunOnOwnRecord({"HSET", "name", "bob"}, true);
+  first.Join(second, nullptr);
+  EXPECT_EQ(NumberAfter(&first, {"ZCARD"}), 1);
+}
+
+TEST(BlindAdditions, IncrementAFieldThatHasExpiredFromZero) {
+  ChunkedReplica primary(1);
+  ChunkedReplica early(2);
+  ChunkedReplica late(3);
+  primary.RunOnOwnRecord({"HSET", "visits", "10", "name", "ann"}, false);
+  primary.RunOnOwnRecord({"HPEXPIRE", "1000", "FIELDS", "1", "visits"}, false);
+  early.RunOnOwnRecord({"HINCRBY", "visits", "5"}, true);
+  primary.Join(early, nullptr);
+  EXPECT_EQ(NumberAfter(&primary, {"HGET", "visits"}), 15);
+  AdvanceAll({&primary, &late}, 2000);
+  late.RunOnOwnRecord({"HINCRBY", "visits", "1"}, true);
+  primary.Join(late, nullptr);
+  EXPECT_EQ(NumberAfter(&primary, {"HGET", "visits"}), 1);
+}
+
+TEST(BlindAdditions, ThatContinueAfterALargeKeyHasTakenThemInCountOnce) {
+  ChunkedReplica primary(1);
+  ChunkedReplica fallback(2);
+  for (int i = 0; i < 20; ++i) primary.Run({"HINCRBY", std::to_string(i), "10"});
+  for (int round = 1; round <= 3; ++round) {
+    fallback.RunOnOwnRecord({"HINCRBY", "19", "1"}, true);
+    primary.Join(fallback, nullptr);
+    EXPECT_EQ(NumberAfter(&primary, {"HGET", "19"}), 10 + round);
+    EXPECT_FALSE(std::ranges::any_of(primary.rows[""].siblings(), IsBlind));
+  }
+}
+
+TEST(BlindAdditions, AreOnlyCommandsWithoutACondition) {
+  for (const Words& words : std::vector<Words>{{"zadd", "CH", "1", "a"}, {"HMSET", "a", "b"}}) {
+    EXPECT_TRUE(IsAddition(Views(words))) << words[0];
+  }
+  for (const Words& words : std::vector<Words>{{"ZADD", "ch", "nx", "1", "a"},
+                                               {"ZADD", "GT", "1", "a"},
+                                               {"HSETNX", "a", "b"},
+                                               {"INCR"},
+                                               {"RPUSH", "a"},
+                                               {"XADD", "*", "a", "b"},
+                                               {"SREM", "a"}}) {
+    EXPECT_FALSE(IsAddition(Views(words))) << words[0];
+  }
+}
+
+}  // namespace
+}  // namespace eddy::types
