@@ -47,6 +47,7 @@ enum class Reason : uint8_t {
   kDiskFull = 8,      // no other leader would find room either
   kContended = 9,     // other clients are changing the same keys
   kNoSuchTable = 10,  // the cluster has no table of that name
+  kNoPrimary = 11,    // it depends on a key whose primary replicas this node cannot reach
 };
 
 struct Error {

@@ -321,6 +321,12 @@ void Client::Core::OnReply(NodeIndex node, wire::ClientReply reply, TimePoint no
     operation.coordinator = node;
   }
   operation.tried.insert(node);
+  if (operation.last.error->reason == Reason::kNoPrimary) {
+    // Another node may be on the side of the primary replicas, but waiting is not worth it.
+    if (!pool_.Choose(operation.token, operation.tried, now)) return GiveUp(at);
+    operation.retry_at = now;
+    return Retry(at, now);
+  }
   ++operation.attempts;
   operation.retry_at = now + Backoff(operation.attempts);
   Retry(at, now);

@@ -68,6 +68,9 @@ struct OpenedKey {
   Digest agreed = {};     // what all have said whom a digest read has asked; zero: they have not
   // of its database's log (node/features/log/database_log.h) when the read began
   uint64_t term = 0;
+  // No primary replica, or no read quorum, has answered. Blind additions can run on `record` even
+  // if other commands get `error`.
+  bool is_partial = false;
 
   // What the next edit has to be told of it.
   std::string TakeNews() {

@@ -27,7 +27,7 @@ FlatAction ToAction(FlatBufferBuilder* builder, const GetAction& get) {
   const auto words = ToBytes(builder, get.words);
   return {flat::Action::GetAction,
           flat::CreateGetAction(*builder, get.all_siblings, get.values, get.only ? &only : nullptr,
-                                words, get.record)
+                                words, get.record, get.for_update)
               .Union()};
 }
 FlatAction ToAction(FlatBufferBuilder* builder, const PutAction& put) {
@@ -140,6 +140,7 @@ Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
       const flat::GetAction& get = *flat->action_as_GetAction();
       GetAction action{.all_siblings = get.all_siblings(), .values = get.values()};
       action.record = get.record();
+      action.for_update = get.for_update();
       if (get.only() != nullptr) action.only = FromDot(*get.only());
       action.words = FromBytes(get.words());
       request.action = std::move(action);
@@ -215,7 +216,8 @@ Offset<flat::ClientReply> ToClientReply(FlatBufferBuilder* builder, const Client
   const flat::RequestId id = ToRequestId(reply.id);
   return flat::CreateClientReply(
       *builder, &id, error, reply.needed, reply.answered, context, siblings, reply.primaries,
-      result, static_cast<uint8_t>(reply.waiting), seen, reply.read_at.time_since_epoch().count());
+      result, static_cast<uint8_t>(reply.waiting), seen, reply.read_at.time_since_epoch().count(),
+      reply.no_primary, reply.is_blind);
 }
 
 Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payload_bytes) {
@@ -227,6 +229,8 @@ Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payloa
   reply.needed = flat->needed();
   reply.answered = flat->answered();
   reply.primaries = flat->primaries();
+  reply.no_primary = flat->no_primary();
+  reply.is_blind = flat->blind();
   reply.context = FromBytes(flat->context());
   reply.result = FromBytes(flat->result());
   if (flat->waiting() > static_cast<uint8_t>(Waiting::kOver)) return Malformed("reply");

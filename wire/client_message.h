@@ -49,6 +49,10 @@ struct GetAction {
   bool record = false;
   // False: the reply may leave out the context. This stays on the client's node.
   bool wants_context = true;
+  // A put with the reply's context follows. A sloppy bucket with siblings then answers wherever
+  // that put can succeed, if need be blindly (ClientReply::is_blind), because the put replaces only
+  // what it has seen. Others refuse with Reason::kNoPrimary, so that the client need not wait.
+  bool for_update = false;
 
   friend bool operator==(const GetAction&, const GetAction&) = default;
 };
@@ -223,6 +227,10 @@ struct ClientReply {
   std::string seen = {};
   // With the record of a key in a replicated log: the log's time, which decides what has expired.
   WallTime read_at = {};
+  // None of the key's primary replicas has answered, only fallback nodes.
+  bool no_primary = false;
+  // A plain read would have been refused, so the key may hold anything that this one does not show.
+  bool is_blind = false;
 
   WallTime ReadTimeOr(WallTime clock) const { return read_at == WallTime() ? clock : read_at; }
 

@@ -34,6 +34,8 @@ export interface Entry {
   type: string;
   /** When the last of the values expires, in Unix milliseconds. Missing if one of them never does. */
   expiresAtMs?: number;
+  /** Set if only fallback nodes answered, so that the key may hold other values too. */
+  noPrimary?: boolean;
 }
 
 /** Overrides the bucket's read quorum. Linearizable buckets refuse these options. */
@@ -81,6 +83,11 @@ export interface UpdateOptions extends ReadQuorum, WriteQuorum, RetryOptions {
   ttlMs?: number;
   /** `false` writes without an expiry, or with that of the bucket. */
   keepExpiry?: boolean;
+  /**
+   * Called before `merge` if no primary replica answered. `merge` then gets what the fallback nodes know, which may be nothing, and
+   * its result becomes a sibling. Throw to prevent that.
+   */
+  onNoPrimary?: () => unknown;
 }
 
 export interface BatchOptions {

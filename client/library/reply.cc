@@ -176,6 +176,15 @@ int eddy_reply_event(const eddy_reply* reply) { return reply->event; }
 eddy_text eddy_reply_key(const eddy_reply* reply) { return Text(reply->key); }
 int eddy_reply_needed(const eddy_reply* reply) { return reply->reply.needed; }
 int eddy_reply_answered(const eddy_reply* reply) { return reply->reply.answered; }
+int eddy_reply_no_primary(const eddy_reply* reply) {
+  const std::optional<eddy::Error>& error = reply->reply.error;
+  return (error ? error->reason == eddy::Reason::kNoPrimary : reply->reply.no_primary) ? 1 : 0;
+}
+int eddy_reply_blind(const eddy_reply* reply) { return reply->reply.is_blind ? 1 : 0; }
+
+eddy_reply* eddy_reply_new_error(int code, const char* text) {
+  return eddy::library::MakeReply(eddy::Error{static_cast<eddy::Code>(code), text}).release();
+}
 
 const eddy_item* eddy_reply_item(const eddy_reply* reply) {
   return reply->has_item ? &reply->item : nullptr;

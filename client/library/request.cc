@@ -82,6 +82,12 @@ void Set(eddy_request* request, int setting, int64_t value) {
         return;
       }
       return Complain(request, "only a get shows siblings");
+    case EDDY_FOR_UPDATE:
+      if (auto* const get = std::get_if<wire::GetAction>(&made.action)) {
+        get->for_update = value != 0;
+        return;
+      }
+      return Complain(request, "only a get can be for an update");
     case EDDY_REPEAT:
       if (request->command.empty()) return Complain(request, "only a command may be done twice");
       request->may_repeat = value != 0;

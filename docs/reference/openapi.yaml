@@ -68,6 +68,8 @@ components:
   headers:
     Context: {schema: {type: string}, description: For the next write of this key.}
     Session: {schema: {type: string}, description: For the session's next request.}
+    NoPrimary: {schema: {type: boolean}, description: None of the key's primary replicas answered.}
+    Blind: {schema: {type: boolean}, description: "A read without `X-Eddy-For-Update` would have failed, so the key may hold other values."}
     ETag: {schema: {type: string}, description: "The key's version, in quotes."}
 
   responses:
@@ -76,6 +78,7 @@ components:
         The request failed. A write that fails with the code `unknown-outcome` may have been stored. A request that is not valid
         HTTP, or exceeds a limit before it is complete, gets plain text.
       headers:
+        X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
         X-Eddy-Session: {$ref: "#/components/headers/Session"}
       content:
         application/json: {schema: {$ref: "#/components/schemas/ErrorResponse"}}
@@ -91,6 +94,7 @@ components:
     Written:
       description: The write is stored.
       headers:
+        X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
         ETag: {$ref: "#/components/headers/ETag"}
         X-Eddy-Context: {$ref: "#/components/headers/Context"}
         X-Eddy-Session: {$ref: "#/components/headers/Session"}
@@ -808,10 +812,13 @@ paths:
         - {name: values, in: query, schema: {type: boolean}, description: "`false` is like `all`, without the values."}
         - {name: dot, in: query, schema: {type: string}, description: Returns only this sibling.}
         - {name: wait, in: query, allowEmptyValue: true, schema: {type: string}, description: Waits until the key has another version.}
+        - {name: X-Eddy-For-Update, in: header, schema: {type: boolean}, description: "A PUT follows, so a write quorum suffices."}
       responses:
         "200":
           description: The value. It is JSON with `all` or `values`, and for a Redis collection.
           headers:
+            X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
+            X-Eddy-Blind: {$ref: "#/components/headers/Blind"}
             ETag: {$ref: "#/components/headers/ETag"}
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
@@ -831,6 +838,8 @@ paths:
         "404":
           description: The key does not exist. Use the context for the write that creates it.
           headers:
+            X-Eddy-No-Primary: {$ref: "#/components/headers/NoPrimary"}
+            X-Eddy-Blind: {$ref: "#/components/headers/Blind"}
             X-Eddy-Context: {$ref: "#/components/headers/Context"}
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
           content:

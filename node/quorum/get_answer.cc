@@ -1,10 +1,14 @@
 // What a read answers, once its owners agree on it or enough of them have said what they hold.
 #include <algorithm>
+#include <optional>
 #include <utility>
+
+#include <fmt/core.h>
 
 #include "base/text/words.h"
 #include "model/types/command.h"
 #include "model/types/reply.h"
+#include "model/types/structures/blind_additions.h"
 #include "node/inbox.h"
 #include "node/quorum/get_op.h"
 #include "node/quorum/shown_record.h"
@@ -56,13 +60,39 @@ bool GetOp::AskAgain(OpContext& context) {
   return true;
 }
 
-void GetOp::AnswerJoin(OpContext& context) {
+Error GetOp::TooFewReachable() const {
+  return {Code::kUnavailable,
+          fmt::format("r = {} (pr = {}) replicas are needed, {} answered ({} of them primary "
+                      "replicas) and no other of {} can be reached{}; start the others, or ask for "
+                      "a smaller r if your client can",
+                      std::max(coordination_.quorum.r, full_quorum_), coordination_.quorum.pr,
+                      CountOf(State::kAnswered), OwnersOf(State::kAnswered), heirs_begin_,
+                      coordination_.placement.MachinesNote())};
+}
+
+std::optional<Error> GetOp::WhyUnknown() const {
+  if (full_quorum_ != 0) return TooFewReachable();
+  // Fallback nodes know what they keep, and nothing of what they never saw: it may well be there.
+  const auto known = storage::DecodeOutline(repair_.encoded());
+  if (known && !known->empty() && !types::HasOnlyBlindAdditions(*known)) return std::nullopt;
+  // A plain read may wait for a replica to return, but a write is refused at once.
+  const bool precedes_write = action_.for_update || coordination_.origin.Is<ToEditQueue>();
+  return Error{Code::kUnavailable,
+               "none of the key's primary replicas answered, and the fallback nodes do not have "
+               "it, so it is not known whether it exists; start its replicas, or try again",
+               precedes_write ? Reason::kNoPrimary : Reason::kNone};
+}
+
+void GetOp::AnswerJoin(OpContext& context, std::optional<Error> unknown) {
+  if (unknown && !ServesAddition()) return AnswerWith(context, *std::move(unknown));
   if (const auto* const queue = std::get_if<ToEditQueue>(&coordination_.origin.to)) {
     context.inbox.opened.push_back({.op = coordination_.op,
                                     .key = coordination_.key,
                                     .record = repair_.encoded(),
+                                    .error = std::move(unknown),
                                     .program = queue->run,
-                                    .term = queue->term});
+                                    .term = queue->term,
+                                    .is_partial = IsPartial() && ServesAddition()});
     return;
   }
   const std::string_view command = FirstWord(action_.words);
@@ -84,7 +114,10 @@ void GetOp::AnswerJoin(OpContext& context) {
     return;
   }
   wire::ClientReply reply;
-  reply.needed = coordination_.quorum.r;
+  reply.needed = std::max(coordination_.quorum.r, full_quorum_);
+  reply.no_primary = OwnersOf(State::kAnswered) == 0;
+  reply.is_blind = unknown.has_value();
+  if (unknown) context.counters.Add(Count::kBlindAdditions);
   reply.answered = static_cast<uint8_t>(CountOf(State::kAnswered));
   reply.primaries = coordination_.placement.Fewest(HoldingPlaces(), &Placement::WriteSet::r);
   ShowRecord(context, {coordination_, action_, repair_.encoded(), repair_.join()}, &reply);

@@ -535,8 +535,23 @@ void GetOp::Repair(OpContext& context, size_t place, bool wait) {
   context.Send(candidates_[place], std::move(write));
 }
 
+bool GetOp::ServesAddition() const {
+  if (!coordination_.quorum.sloppy || coordination_.linearizable()) return false;
+  const auto* const queue = std::get_if<ToEditQueue>(&coordination_.origin.to);
+  if (queue != nullptr) return queue->run == 0;
+  return action_.for_update && coordination_.conflict != Conflict::kLastWriter;
+}
+
+bool GetOp::LowerToWriteQuorum() {
+  Quorum& quorum = coordination_.quorum;
+  if (quorum.r <= quorum.w || coordination_.asked.r || !ServesAddition()) return false;
+  full_quorum_ = std::exchange(quorum.r, quorum.w);
+  auto& machines = coordination_.placement.write_sets[0].machines;
+  machines.r = std::min(machines.r, machines.w);
+  return true;
+}
+
 bool GetOp::Progress(OpContext& context) {
-  const size_t needed = coordination_.quorum.r;
   if (phase_ == Phase::kReading) {
     if (!AskEnough(context)) {
       // After kUnavailable the client's node would choose a second leader for the key.
@@ -544,17 +559,8 @@ bool GetOp::Progress(OpContext& context) {
         AnswerWith(context, {Code::kBusy, "the key's other replicas are overloaded; slow down"});
         return true;
       }
-      AnswerWith(
-          context,
-          Error{
-              Code::kUnavailable,
-              fmt::format(
-                  "r = {} (pr = {}) replicas are needed, {} answered ({} of them primary replicas) "
-                  "and no other of {} can be reached{}; start the others, or ask for a smaller r "
-                  "if your client can",
-                  needed, coordination_.quorum.pr, CountOf(State::kAnswered),
-                  OwnersOf(State::kAnswered), heirs_begin_,
-                  coordination_.placement.MachinesNote())});
+      if (LowerToWriteQuorum()) return Progress(context);
+      AnswerWith(context, TooFewReachable());
       return true;
     }
     if (!Suffice(PlacesIn(State::kAnswered))) return false;
@@ -612,16 +618,7 @@ bool GetOp::Progress(OpContext& context) {
                                 "show what they hold; try again"});
       return true;
     }
-    // Stand-ins know what they keep, and nothing of what they never saw: it may well be there.
-    if (repair_.encoded().empty() && OwnersOf(State::kAnswered) == 0) {
-      AnswerWith(
-          context,
-          Error{Code::kUnavailable,
-                "none of the key's primary replicas answered, and the fallback nodes do not have "
-                "it, so it is not known whether it exists; start its replicas, or try again"});
-      return true;
-    }
-    AnswerJoin(context);
+    AnswerJoin(context, IsPartial() ? WhyUnknown() : std::nullopt);
     phase_ = Phase::kAnswered;
   }
   RepairAllBehind(context, false);

@@ -19,6 +19,9 @@
 // Writing back before the answer keeps what a quorum read has shown from vanishing when its writer
 // died half-way. A read with r = 1 makes no such promise and repairs afterwards only.
 //
+// A read for an addition needs only a write quorum, and no primary replica: it then shows what the
+// reachable nodes know, and says that this may not be all.
+//
 // While a newer layout is being filled, its owners (the heirs) are not read from, but what a read
 // with r > 1 shows must not vanish when they take over: so the join is brought to r of their list
 // as well, as far as they answer in time. The reply says how many owners hold it where fewest do.
@@ -175,7 +178,17 @@ class GetOp {
   // `held`: what the replica had before, if it was asked for that.
   void WrittenBack(size_t place, bool done, std::string held = {});
   bool Progress(OpContext& context);
-  void AnswerJoin(OpContext& context);
+  Error TooFewReachable() const;
+  // Whether what follows may be a blind addition, or a put that keeps unseen values as siblings.
+  bool ServesAddition() const;
+  // Asks only for as many replicas as the write will need. False: it must not, or that is no less.
+  bool LowerToWriteQuorum();
+  // Whether no primary replica has answered, or the quorum was lowered.
+  bool IsPartial() const { return full_quorum_ != 0 || OwnersOf(State::kAnswered) == 0; }
+  // Why such a read cannot say what the key holds; nullopt: it can.
+  std::optional<Error> WhyUnknown() const;
+  // `unknown`: as from WhyUnknown. Only a read that serves an addition shows anything then.
+  void AnswerJoin(OpContext& context, std::optional<Error> unknown = std::nullopt);
   // Of a linearizable bucket: ends, to begin anew when a vote has settled what was read, or when no
   // transaction holds the key.
   bool AskAgain(OpContext& context);
@@ -209,6 +222,7 @@ class GetOp {
   std::optional<MonotonicTime> hedge_at_;
 
   bool met_overload_ = false;  // a replica has refused the read as overloaded
+  uint8_t full_quorum_ = 0;    // not 0: the r that was lowered
 
   // What this node read here, and said to the others that it holds.
   Digest said_;

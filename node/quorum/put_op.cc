@@ -159,7 +159,8 @@ Error PutOp::TooFewReachable(const OpContext& context) const {
             "delete with the context of {}",
             needed(), coordination_.quorum.pw, reached(fewest), CountPlaces(fewest.places),
             placement().MachinesNote(),
-            reached(fewest) == 0 ? "an earlier read" : "a read with a smaller r, and a smaller w")};
+            reached(fewest) == 0 ? "an earlier read" : "a read with a smaller r, and a smaller w"),
+        reached(fewest) == 0 ? Reason::kNoPrimary : Reason::kNone};
   }
   return {
       Code::kUnavailable,
@@ -619,7 +620,8 @@ void PutOp::AnswerAll(OpContext& context, const std::optional<Error>& error) {
                            .primaries = primaries(),
                            .context = shows_reply() ? std::string() : shown_context_,
                            .result = shows_reply() ? shown_context_ : std::string(),
-                           .seen = std::move(seen)});
+                           .seen = std::move(seen),
+                           .no_primary = owners_.acked == 0 && fallbacks_.acked() != 0});
 }
 
 }  // namespace eddy::node

@@ -125,6 +125,10 @@ class Reply {
     const int64_t expires = eddy_reply_key_expires_ms(reply_.get());
     return expires == 0 ? std::nullopt : std::optional(expires);
   }
+  // Whether none of the key's primary replicas answered, only fallback nodes.
+  bool no_primary() const { return eddy_reply_no_primary(reply_.get()) != 0; }
+  // Of a Get for an update: the key may hold values that this reply lacks.
+  bool blind() const { return eddy_reply_blind(reply_.get()) != 0; }
   // For the write that replaces what this reply has shown, or written.
   std::string_view context() const& { return ToView(eddy_reply_context(reply_.get())); }
   std::string_view context() && = delete;
@@ -164,6 +168,7 @@ struct Get {
   std::string_view key;
   bool all_siblings = false;  // also where the last writer wins
   Quorum quorum = {};
+  bool for_update = false;  // as EDDY_FOR_UPDATE (eddy/eddy.h)
 };
 
 struct Put {
@@ -222,6 +227,7 @@ inline eddy_request* With(const Quorum& quorum, bool reads, bool writes, eddy_re
 inline eddy_request* ToRequest(const Get& get) {
   eddy_request* const request = eddy_request_get(ToText(get.bucket), ToText(get.key));
   if (get.all_siblings) eddy_request_set(request, EDDY_ALL_SIBLINGS, 1);
+  if (get.for_update) eddy_request_set(request, EDDY_FOR_UPDATE, 1);
   return With(get.quorum, true, false, request);
 }
 
@@ -340,7 +346,8 @@ class Client {
   // merge. So `merge` must give the same in whatever order it meets values. After kUnknownOutcome
   // the write may be there: where merging twice does no harm, update again. In a linearizable
   // bucket a write in between, also one that creates or deletes the key, makes this kConflict:
-  // update again. The key keeps the expiry that was read.
+  // update again. The key keeps the expiry that was read. If no primary replica can be reached, a
+  // bucket with siblings gives `merge` what the fallback nodes know, which may be nothing.
   Reply Update(std::string_view bucket, std::string_view key, const Merge& merge) {
     return UpdateWith(bucket, key, merge, std::nullopt);
   }
@@ -359,9 +366,15 @@ class Client {
  private:
   Reply UpdateWith(std::string_view bucket, std::string_view key, const Merge& merge,
                    std::optional<std::chrono::milliseconds> ttl) {
-    Reply read = Get(bucket, key);
+    Reply read = Do(eddy::Get{.bucket = bucket, .key = key, .for_update = true});
     if (!read) return read;
     const std::optional<std::string> merged = merge(read.values());
+    if (!merged && read.blind()) {
+      return Reply(eddy_reply_new_error(
+          EDDY_UNAVAILABLE,
+          "nothing deleted: too few of the key's primary replicas answered to know what it holds; "
+          "start them, or try again"));
+    }
     if (!merged) return Delete(bucket, key, read.context());
     return Do(eddy::Put{.bucket = bucket,
                         .key = key,

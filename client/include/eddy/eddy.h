@@ -137,6 +137,8 @@ enum {
                           // when its node dies, but in a linearizable bucket, where others know it
   EDDY_EXPIRES_AT_MS = 10,  // of a put without EDDY_TTL_MS: when it expires, as from
                             // eddy_reply_key_expires_ms; 0: as the bucket says
+  EDDY_FOR_UPDATE = 11,     // of a get, 1: a put with its context follows. A bucket with siblings
+                            // then answers wherever that can succeed; see eddy_reply_blind
 };
 // Values for EDDY_R, EDDY_PR, EDDY_W and EDDY_PW besides numbers: one, a majority or all of the
 // key's replicas.
@@ -177,6 +179,13 @@ eddy_text eddy_reply_session(const eddy_reply* reply);
 // How many replicas had to answer, and had when the reply was made.
 int eddy_reply_needed(const eddy_reply* reply);
 int eddy_reply_answered(const eddy_reply* reply);
+// 1: none of the key's primary replicas answered, only fallback nodes.
+int eddy_reply_no_primary(const eddy_reply* reply);
+// Of a get with EDDY_FOR_UPDATE, 1: a plain get would have failed, so the key may hold values that
+// the reply lacks. A put with its context becomes their sibling. Do not delete on such a reply.
+int eddy_reply_blind(const eddy_reply* reply);
+// A reply with this error, for functions that are made of several requests. The caller frees it.
+eddy_reply* eddy_reply_new_error(int code, const char* text);
 
 // What a command answers.
 typedef struct eddy_item eddy_item;

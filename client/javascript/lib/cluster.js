@@ -9,7 +9,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { readAddresses } = require("./addresses.js");
 const { checkOptions, regionNames } = require("./arguments.js");
 const { pinAgent } = require("./cluster_pin.js");
-const { EddyError, errorOf } = require("./errors.js");
+const { EddyError, NO_PRIMARY, errorOf } = require("./errors.js");
 const { PATIENCE_MS, RegionChoice } = require("./region_choice.js");
 const { REPORT_PATH, reportFromMetrics } = require("./region_report.js");
 
@@ -175,6 +175,7 @@ class Cluster {
     const finalError = () => (maybeStored ? new EddyError("unknown-outcome", `the write may be stored; ${failure.message}`) : failure);
     while (await pause()) {
       let untrusted = 0;
+      let noPrimary;
       const chosen = this.#choose().filter(mayTake);
       if (maybeStored && chosen.length === 0) break;
       for (const index of chosen.sort((a, b) => this.#nodes[a].isDown - this.#nodes[b].isDown)) {
@@ -185,6 +186,7 @@ class Cluster {
           const response = await this.#exchange(index, request, deadline);
           if (response.status < (maybeStored ? 400 : 500)) return response;
           failure = errorOf(response);
+          if (response.headers[NO_PRIMARY]) noPrimary = failure;
           maybeStored ||= request.writes && MAY_BE_STORED.has(failure.code);
         } catch (error) {
           if (!(error instanceof NoResponse)) throw error;
@@ -196,6 +198,11 @@ class Cluster {
         }
         // A conflict on a retry is an unknown outcome too, because the first attempt may have caused it.
         if (!WORTH_RETRYING.has(failure.code) || (maybeStored && request.once) || untrusted === this.#nodes.length) throw finalError();
+      }
+      // No node is on the side of the key's primary replicas, and waiting for them is not worth it.
+      if (noPrimary) {
+        failure = noPrimary;
+        break;
       }
     }
     throw finalError();

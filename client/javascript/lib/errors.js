@@ -1,5 +1,7 @@
 "use strict";
 
+const NO_PRIMARY = "x-eddy-no-primary"; // a header
+
 class EddyError extends Error {
   constructor(code, message) {
     super(message);
@@ -29,4 +31,4 @@ function errorOf({ status, body }) {
   }
 }
 
-module.exports = { BatchError, EddyError, conflict, errorOf };
+module.exports = { BatchError, EddyError, NO_PRIMARY, conflict, errorOf };

@@ -3,7 +3,7 @@
 
 const { bytesOf, checkOptions } = require("./arguments.js");
 const { entryFromJson, jsonOf, quote, target, wholeMs } = require("./encoding.js");
-const { BatchError, EddyError, conflict, errorOf } = require("./errors.js");
+const { BatchError, EddyError, NO_PRIMARY, conflict, errorOf } = require("./errors.js");
 const { sendWithQuorumNames } = require("./quorum_names.js");
 
 const ATTEMPTS = 64;
@@ -15,7 +15,7 @@ const DELETE = Symbol.for("eddy-client.DELETE");
 const READ_OPTIONS = ["r", "pr", "sloppy"];
 const DELETE_OPTIONS = ["context", "ifVersion", "w", "pw", "sloppy"];
 const PUT_OPTIONS = ["ttlMs", "expiresAtMs", "ifAbsent", ...DELETE_OPTIONS];
-const UPDATE_OPTIONS = ["ttlMs", "keepExpiry", "attempts", "w", "pw", ...READ_OPTIONS];
+const UPDATE_OPTIONS = ["ttlMs", "keepExpiry", "attempts", "onNoPrimary", "w", "pw", ...READ_OPTIONS];
 
 function checkKey(key) {
   // Without a key, a request would be about the whole bucket.
@@ -73,27 +73,7 @@ class Keys {
   }
 
   async get(bucket, key, options) {
-    const { r, pr, sloppy } = checkOptions(options, READ_OPTIONS);
-    const read = (dot) => this.#send({ method: "GET", path: target(pathOf(bucket, key), { r, pr, sloppy, dot }) });
-    for (const pause = this.#cluster.pauses(); await pause(); ) {
-      const response = await read();
-      const found = { values: [], context: contextOf(response), version: versionOf(response), type: "string" };
-      if (response.status === 404) return found;
-      const expiry = response.headers["x-eddy-expires-at-ms"];
-      if (expiry) found.expiresAtMs = Number(expiry);
-      if (response.status === 200) return { ...found, values: [response.body], type: response.headers["x-eddy-type"] ?? "string" };
-      if (response.status !== 409) throw errorOf(response);
-      const shown = jsonOf(response);
-      for (const sibling of shown.siblings.filter(({ value, value_base64 }) => (value ?? value_base64) === undefined)) {
-        // It was too large to be listed, and may have been replaced meanwhile.
-        const single = await read(sibling.dot);
-        if (single.status === 200) sibling.value = single.body;
-        else if (single.status !== 404) throw errorOf(single);
-      }
-      const entry = entryFromJson(shown);
-      if (entry) return entry;
-    }
-    throw new EddyError("busy", "the key's siblings kept changing while they were read: try again");
+    return (await this.#read(bucket, key, checkOptions(options, READ_OPTIONS))).entry;
   }
 
   async put(bucket, key, value, options) {
@@ -110,10 +90,12 @@ class Keys {
   }
 
   async update(bucket, key, merge, options) {
-    const { ttlMs, keepExpiry = true, attempts = ATTEMPTS, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
+    const { ttlMs, keepExpiry = true, attempts = ATTEMPTS, onNoPrimary, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
     let failure;
     for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
-      const { values, context, expiresAtMs } = await this.get(bucket, key, { r, pr, sloppy });
+      const { entry, isBlind } = await this.#read(bucket, key, { r, pr, sloppy }, { "X-Eddy-For-Update": "true" });
+      const { values, context, expiresAtMs } = entry;
+      if (entry.noPrimary) await onNoPrimary?.();
       const exists = values.length > 0;
       const merged = await merge(values);
       if (merged === undefined && exists) warnOfUndefined(merge);
@@ -121,6 +103,10 @@ class Keys {
       const deletes = merged === undefined || merged === DELETE;
       try {
         if (!deletes) return await this.put(bucket, key, merged, { context, ...expiry, w, pw, sloppy });
+        if (isBlind) {
+          throw new EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it holds; " +
+            "start them, or try again");
+        }
         // A delete without a context would remove values that were written after the read.
         return context && (await this.delete(bucket, key, { context, w, pw, sloppy }));
       } catch (error) {
@@ -150,6 +136,34 @@ class Keys {
       bytesOf(key, "a key");
       return () => this.delete(bucket, key, { ...shared, ...own });
     });
+  }
+
+  // `isBlind`: the read was answered only because `headers` say that an update follows.
+  async #read(bucket, key, { r, pr, sloppy }, headers) {
+    const read = (dot) => this.#send({ method: "GET", path: target(pathOf(bucket, key), { r, pr, sloppy, dot }), headers });
+    for (const pause = this.#cluster.pauses(); await pause(); ) {
+      const response = await read();
+      const result = (entry) => ({
+        entry: response.headers[NO_PRIMARY] ? { ...entry, noPrimary: true } : entry,
+        isBlind: Boolean(response.headers["x-eddy-blind"]),
+      });
+      const found = { values: [], context: contextOf(response), version: versionOf(response), type: "string" };
+      if (response.status === 404) return result(found);
+      const expiry = response.headers["x-eddy-expires-at-ms"];
+      if (expiry) found.expiresAtMs = Number(expiry);
+      if (response.status === 200) return result({ ...found, values: [response.body], type: response.headers["x-eddy-type"] ?? "string" });
+      if (response.status !== 409) throw errorOf(response);
+      const shown = jsonOf(response);
+      for (const sibling of shown.siblings.filter(({ value, value_base64 }) => (value ?? value_base64) === undefined)) {
+        // It was too large to be listed, and may have been replaced meanwhile.
+        const single = await read(sibling.dot);
+        if (single.status === 200) sibling.value = single.body;
+        else if (single.status !== 404) throw errorOf(single);
+      }
+      const entry = entryFromJson(shown);
+      if (entry) return result(entry);
+    }
+    throw new EddyError("busy", "the key's siblings kept changing while they were read: try again");
   }
 
   async #write(method, path, body, { context, expiresAtMs, ifVersion, ifAbsent, w, pw, sloppy }, ttl) {

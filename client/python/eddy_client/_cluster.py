@@ -30,6 +30,7 @@ PORT = 7480
 
 # The http- codes are responses without JSON: from a node that has too many connections, or from a proxy.
 MAY_BE_STORED = {"unknown-outcome", "http-502", "http-504"}
+NO_PRIMARY = "x-eddy-no-primary"  # a header
 WORTH_RETRYING = {"unavailable", "busy", "timeout", "corruption", "io", "http-503", *MAY_BE_STORED}
 # A node that has left the cluster answers `unavailable`. Probes tell it from one that only lacks a quorum.
 _NOT_AN_ANSWER = {"unavailable", "http-502", "http-503", "http-504"}
@@ -242,6 +243,7 @@ class Cluster:
         for pause in _backoff(limit.deadline):
             await self.pause(pause)
             untrusted = 0
+            no_primary: EddyError | None = None
             chosen = self._choose()
             # Another region could not recognise the write.
             if maybe_stored and not (chosen := [index for index in chosen if self._choice.share_region(previous, index)]):
@@ -266,10 +268,15 @@ class Cluster:
                     if response.status < (400 if maybe_stored else 500):
                         return response
                     failure = error_of(response)
+                    if NO_PRIMARY in response.headers:
+                        no_primary = failure
                     maybe_stored |= request.writes and failure.code in MAY_BE_STORED
                 # A conflict on a retry is an unknown outcome too, because the first attempt may have caused it.
                 if failure.code not in WORTH_RETRYING or (maybe_stored and request.once) or untrusted == len(self._nodes):
                     raise _final_error(failure, maybe_stored)
+            # No node is on the side of the key's primary replicas, and waiting for them is not worth it.
+            if no_primary:
+                raise _final_error(no_primary, maybe_stored)
         raise _final_error(failure, maybe_stored)
 
     def pauses(self, attempts: int | None = None) -> Iterator[float]:

@@ -14,7 +14,7 @@ import warnings
 from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
 
 from . import _quorum_names
-from ._cluster import Cluster, Data, Request, error_of, quote, target, to_bytes
+from ._cluster import NO_PRIMARY, Cluster, Data, Request, error_of, quote, target, to_bytes
 from ._connection import Response
 from ._errors import BatchError, Conflict, EddyError
 
@@ -44,6 +44,7 @@ class Entry:
     version: str | None  # for a conditional write
     type: str = "string"  # or that of a Redis collection, such as "hash", whose value is JSON
     expires_at_ms: int | None = None  # when the last of the values expires, in Unix milliseconds; None: never
+    no_primary: bool = False  # only fallback nodes answered, so the key may hold other values too
 
     @property
     def value(self) -> bytes | None:
@@ -99,26 +100,7 @@ class AsyncKeys:
 
     async def get(self, bucket: str, key: Data, *, r: Quorum | None = None, pr: Quorum | None = None, sloppy: bool | None = None) -> Entry:
         """Reads a key. The entry has no values if the key does not exist."""
-        path = _path(bucket, key)
-        for pause in self._cluster.pauses():
-            await self._cluster.pause(pause)
-            response = await self._send(Request("GET", target(path, r=r, pr=pr, sloppy=sloppy)))
-            context = response.headers.get("x-eddy-context")
-            if response.status == 200:
-                expiry = response.headers.get("x-eddy-expires-at-ms")
-                return Entry((response.body,), context, _version_of(response), response.headers.get("x-eddy-type") or "string",
-                             int(expiry) if expiry else None)
-            if response.status == 404:
-                return Entry((), context, None)
-            if response.status != 409:
-                raise error_of(response)
-            shown = json.loads(response.body)
-            for sibling in shown["siblings"]:
-                if "value" not in sibling and "value_base64" not in sibling:
-                    await self._fetch_value(sibling, target(path, r=r, pr=pr, sloppy=sloppy, dot=sibling["dot"]))
-            if entry := entry_from_json(shown):
-                return entry
-        raise EddyError("busy", "the key's siblings kept changing while they were read: try again")
+        return (await self._read(_path(bucket, key), {}, r, pr, sloppy))[0]
 
     async def put(self, bucket: str, key: Data, value: Data, *, context: str | None = None, ttl: float | None = None,
                   expires_at_ms: int | None = None, if_version: str | None = None, if_absent: bool = False,
@@ -144,7 +126,7 @@ class AsyncKeys:
         return await self._write("DELETE", target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy), b"", context, if_version, False)
 
     async def update(self, bucket: str, key: Data, merge: Merge, *, ttl: float | None = None, keep_expiry: bool = True,
-                     attempts: int = ATTEMPTS,
+                     attempts: int = ATTEMPTS, on_no_primary: Callable[[], object] | None = None,
                      r: Quorum | None = None, pr: Quorum | None = None, w: Quorum | None = None, pw: Quorum | None = None,
                      sloppy: bool | None = None) -> str | None:
         """Reads a key, passes all its values to `merge`, and writes the result. DELETE deletes the key.
@@ -153,10 +135,15 @@ class AsyncKeys:
         was read, unless `ttl` gives another or `keep_expiry` is False.
 
         A concurrent write is not lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the
-        update starts again, so `merge` can run several times; Conflict is raised after `attempts` or the client's timeout."""
+        update starts again, so `merge` can run several times; Conflict is raised after `attempts` or the client's timeout.
+
+        If no primary replica can be reached, a bucket with siblings gives `merge` what the fallback nodes know, which may be
+        nothing, and the result becomes a sibling. `on_no_primary` is called before that, and may raise to prevent it."""
         for pause in self._cluster.pauses(attempts):
             await self._cluster.pause(pause)
-            entry = await self.get(bucket, key, r=r, pr=pr, sloppy=sloppy)
+            entry, is_blind = await self._read(_path(bucket, key), {"X-Eddy-For-Update": "true"}, r, pr, sloppy)
+            if entry.no_primary and on_no_primary:
+                await resolved(on_no_primary())
             merged: Data | Deletion | None = await resolved(merge(entry.values))
             if merged is None and entry.values:
                 warnings.warn(f"the merge function {getattr(merge, '__qualname__', merge)} returned None, which deletes the key: return "
@@ -166,6 +153,9 @@ class AsyncKeys:
                 if merged is not None and not isinstance(merged, Deletion):
                     return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, expires_at_ms=expires_at_ms,
                                           w=w, pw=pw, sloppy=sloppy)
+                if is_blind:
+                    raise EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it "
+                                    "holds; start them, or try again")
                 # A delete without a context would remove values that were written after the read.
                 return entry.context and await self.delete(bucket, key, context=entry.context, w=w, pw=pw, sloppy=sloppy)
             except Conflict as error:
@@ -193,12 +183,37 @@ class AsyncKeys:
         return await self._batch(_key_list(keys), concurrency,
                                  lambda key: self.delete(bucket, key, context=known.get(key), w=w, pw=pw, sloppy=sloppy))
 
+    async def _read(self, path: str, headers: dict[str, str], r: Quorum | None, pr: Quorum | None,
+                    sloppy: bool | None) -> tuple[Entry, bool]:
+        """Also returns whether the read was blind: answered only because `headers` say that an update follows."""
+        for pause in self._cluster.pauses():
+            await self._cluster.pause(pause)
+            response = await self._send(Request("GET", target(path, r=r, pr=pr, sloppy=sloppy), headers))
+            context = response.headers.get("x-eddy-context")
+            if response.status == 200:
+                expiry = response.headers.get("x-eddy-expires-at-ms")
+                entry: Entry | None = Entry((response.body,), context, _version_of(response),
+                                            response.headers.get("x-eddy-type") or "string", int(expiry) if expiry else None)
+            elif response.status == 404:
+                entry = Entry((), context, None)
+            elif response.status == 409:
+                shown = json.loads(response.body)
+                for sibling in shown["siblings"]:
+                    if "value" not in sibling and "value_base64" not in sibling:
+                        await self._fetch_value(sibling, target(path, r=r, pr=pr, sloppy=sloppy, dot=sibling["dot"]), headers)
+                entry = entry_from_json(shown)
+            else:
+                raise error_of(response)
+            if entry:
+                return dataclasses.replace(entry, no_primary=NO_PRIMARY in response.headers), "x-eddy-blind" in response.headers
+        raise EddyError("busy", "the key's siblings kept changing while they were read: try again")
+
     async def _send(self, request: Request) -> Response:
         return await _quorum_names.send(self._cluster, request)
 
-    async def _fetch_value(self, sibling: dict[str, Any], where: str) -> None:
+    async def _fetch_value(self, sibling: dict[str, Any], where: str, headers: dict[str, str]) -> None:
         """Adds the value of a sibling that was too large to be listed, unless it has been replaced meanwhile."""
-        response = await self._send(Request("GET", where))
+        response = await self._send(Request("GET", where, headers))
         if response.status == 200:
             sibling["value_base64"] = base64.b64encode(response.body)
         elif response.status != 404:

@@ -67,8 +67,9 @@ class EditQueue {
     std::optional<wire::GetAction> look = {};
     // Its read serves no other.
     bool alone = false;
-    bool grows = true;   // it needs room on the disk
-    bool tends = false;  // it is types::kTend
+    bool grows = true;      // it needs room on the disk
+    bool tends = false;     // it is types::kTend
+    bool is_blind = false;  // as in types::EditTerms
     Intent intent = Intent::kNone;
     ChunkWork work = ChunkWork::kNone;
     std::string transaction = {};  // that wants to hold the key

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <iterator>
 
+#include "model/types/command.h"
 #include "node/features/commands/chunks/large_request.h"
 #include "node/features/leaders/hang_detector.h"
 #include "node/features/log/database_logs.h"
 #include "node/time_limit.h"
+#include "storage/identity.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
@@ -25,6 +28,28 @@ Error NoRoomForReply() {
   return {Code::kBusy,
           "nothing done: its large reply waited too long for memory; try again with less at once, "
           "or raise memory_limit"};
+}
+
+// The chunks of a large collection cannot be read then.
+Error LargeKeyNeedsPrimary() {
+  return {Code::kUnavailable,
+          "none of the key's primary replicas answered, and the fallback nodes have only a part of "
+          "it; start its replicas, or try again",
+          Reason::kNoPrimary};
+}
+
+// Marks the additions among the commands of a partial read as blind. They go to the key's own
+// record and need no run, so the other commands on a large key are refused. True: there is one.
+bool MarkBlindAdditions(OpenedKey* opened, Commit::Edits* edits) {
+  bool has_blind = false;
+  bool needs_run = storage::HasChunks(opened->record);
+  for (EditQueue::Edit& edit : *edits) {
+    edit.is_blind = !edit.look && types::IsAddition(edit.words.unpacked());
+    has_blind |= edit.is_blind;
+    needs_run |= edit.look.has_value() || edit.tends;
+  }
+  if (has_blind && needs_run && !opened->error) opened->error = LargeKeyNeedsPrimary();
+  return has_blind;
 }
 
 // Of a read that has shared a run with writes. It has no outcome that could be unknown.
@@ -190,8 +215,11 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   const bool settles = turn.edits.front().intent == EditQueue::Intent::kSettle;
   Commit& commit = commits_.For(opened);
   Commit::Edits later = commit.ScreenCommands(context, opened, &turn.edits);
+  const bool has_blind = opened.is_partial &&
+                         node_.view.common_format >= storage::kFormatOfBlindAdditions &&
+                         MarkBlindAdditions(&opened, &turn.edits);
   const size_t in_run =
-      opened.error || turn.edits.empty() ? 0 : commit.CountForRun(opened, turn.edits);
+      opened.error || has_blind || turn.edits.empty() ? 0 : commit.CountForRun(opened, turn.edits);
   if (in_run > 0) {
     if (!runs_.full()) {
       const auto rest = turn.edits.begin() + static_cast<std::ptrdiff_t>(in_run);
@@ -204,7 +232,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   for (EditQueue::Edit& edit : turn.edits) {
     order_.Leave(context, &edit);
     if (locks_.WaitsForHolder(context, opened, &edit)) continue;
-    if (opened.error || node_.operations.full()) {
+    if ((opened.error && !edit.is_blind) || node_.operations.full()) {
       edit.Answer(context, {.error = NothingWritten(opened.error.value_or(TooManyOperations()))});
     } else {
       Commit& own = commits_.For(edit.coordination);

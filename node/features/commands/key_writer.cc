@@ -42,6 +42,11 @@ void KeyWriter::Run(OpContext& context, EditQueue::Edit&& edit, OpenedKey* opene
   auto verb = VerbOf(context, coordination, std::move(edit.words), dots, opened);
   if (!verb) return edit.Answer(context, {.error = verb.error()});
   verb->seen = std::move(edit.seen);
+  if (edit.is_blind) {
+    context.counters.Add(Count::kBlindAdditions);
+    verb->terms.is_blind = true;
+    verb->patch_bytes_min = SIZE_MAX;
+  }
   if (coordination.one_order) verb->request = RequestOf(context.now, coordination);
   const uint64_t id = coordination.op = operations.NextId();
   node_.fences.Succeed(opened->op, id);

@@ -39,6 +39,10 @@ constexpr std::string_view kForm =
     "keys";
 
 constexpr std::string_view kExpiryHeader = "X-Eddy-Expires-At-Ms";
+// A header rather than a parameter, because a node of version 0.5 refuses an unknown parameter.
+constexpr std::string_view kForUpdateHeader = "X-Eddy-For-Update";
+constexpr std::string_view kNoPrimaryHeader = "X-Eddy-No-Primary";
+constexpr std::string_view kBlindHeader = "X-Eddy-Blind";
 
 // What a request may ask for behind the '?'; which of it, its method decides.
 struct Parameters {
@@ -177,6 +181,14 @@ Result<std::string> ReadContext(const HttpRequest& request) {
   return wire::ContextTokenFromText(**context);
 }
 
+Result<bool> ReadForUpdate(const HttpRequest& request) {
+  const std::string* const text = request.Header("x-eddy-for-update");
+  if (text == nullptr) return false;
+  std::optional<bool> flag;
+  if (Status ok = ReadFlag(kForUpdateHeader, *text, &flag); !ok) return std::unexpected(ok.error());
+  return *flag;
+}
+
 // When the value of a PUT expires.
 struct PutExpiry {
   WallTime at = lattice::Sibling::kNever;  // kNever: as the bucket says
@@ -307,7 +319,9 @@ HttpReply CollectionReply(const wire::ClientReply& reply, const types::Collectio
 }
 
 HttpReply AbsentReply(const wire::ClientReply& reply, WallTime now) {
-  Json object = ErrorObject("not-found", "nothing is stored under this key");
+  Json object = ErrorObject("not-found", reply.is_blind
+                                             ? "the nodes that answered hold nothing under this key"
+                                             : "nothing is stored under this key");
   SetSiblings(reply, true, now, &object);
   return JsonReply(404, object);
 }
@@ -506,10 +520,13 @@ std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
     return Refusal(RefuseInJson(400, ok.error().text));
   }
   if (is_read) {
+    const Result<bool> for_update = ReadForUpdate(request);
+    if (!for_update) return Refusal(RefuseInJson(400, for_update.error().text));
     call.request.action = wire::GetAction{.all_siblings = call.all,
                                           .values = parameters->values.value_or(true),
                                           .only = parameters->dot,
-                                          .record = true};
+                                          .record = true,
+                                          .for_update = *for_update};
   } else if (!call.conditions.empty()) {
     call.request.action =
         ConditionalWrite(call.conditions, request.method == HTTP_DELETE, request.body, *expiry);
@@ -556,6 +573,10 @@ HttpReply KvReply(const wire::ClientReply& reply, bool is_write, bool all, WallT
     answer = ReadReply(reply, all, now);
     SetVersion(ShownVersionOf(reply, now), all, conditions, &answer);
   }
+  if (reply.error ? reply.error->reason == Reason::kNoPrimary : reply.no_primary) {
+    answer.headers.emplace_back(kNoPrimaryHeader, "true");
+  }
+  if (reply.is_blind) answer.headers.emplace_back(kBlindHeader, "true");
   if (!reply.context.empty()) {
     answer.headers.emplace_back(kContextHeader, wire::ContextTokenToText(reply.context));
   }

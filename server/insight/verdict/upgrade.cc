@@ -32,6 +32,7 @@ constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {19, "the last changes of a deleted table in its stream"},
     {19, "small votes in a replicated log while a member is slow or dead"},
     {19, "restarts without rebuilding the Merkle trees of colocated databases"},
+    {20, "additions to collections while none of a key's primary replicas can be reached"},
 });
 
 std::vector<std::string_view> WaitingFeatures(const Upgrade& upgrade) {

@@ -91,6 +91,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"retries_recognised",
      "Client retries that were recognised by their request id and not applied twice."},
     {"crowded_writes", "Writes that left a key with 25 or more siblings."},
+    {"blind_additions",
+     "Additions and updates that ran without a primary replica, or without a read quorum."},
     {"replica_reads", "Reads that this node served as a replica for other coordinators."},
     {"replica_reads_same",
      "Replica reads answered without data because the coordinator had the same version."},

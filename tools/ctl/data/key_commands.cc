@@ -133,6 +133,7 @@ void SetReply(const wire::ClientReply& reply, Json* object) {
   (*object)["context"] = wire::ContextTokenToText(reply.context);
   (*object)["needed"] = reply.needed;
   (*object)["answered"] = reply.answered;
+  (*object)["no_primary"] = reply.no_primary;
 }
 
 // Of the value, whether it came along or not.
@@ -207,7 +208,7 @@ Result<std::string> ValueToPut(const PutOptions& options) {
 // stored now, so that the write replaces it.
 std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
                                                     const GlobalOptions& global,
-                                                    const WriteOptions& options) {
+                                                    const WriteOptions& options, bool deletes) {
   const Output& output = global.output;
   if (!options.context.empty() && options.blind) {
     return std::unexpected(output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument),
@@ -221,8 +222,16 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   if (options.blind) return std::string();
   wire::ClientRequest request = RequestOf(global, options);
   request.quorum = {.n = options.quorum.n, .r = options.quorum.r, .pr = options.quorum.pr};
-  request.action = wire::GetAction{.all_siblings = true, .values = false};
+  request.action = wire::GetAction{.all_siblings = true, .values = false, .for_update = true};
   wire::ClientReply seen = client->Execute(std::move(request));
+  // Where the last writer wins, a put needs no context.
+  if (!deletes && seen.error && seen.error->reason == Reason::kNoPrimary) return std::string();
+  if (deletes && (seen.error ? seen.error->reason == Reason::kNoPrimary : seen.is_blind)) {
+    return std::unexpected(output.Fail(
+        Error{Code::kUnavailable,
+              "nothing was deleted, because too few of the key's primary replicas answered to know "
+              "what it holds; start them, or give the --context of an earlier read"}));
+  }
   // A node of an older version sends the values along, or the context alone where they are too
   // much.
   if (seen.error && seen.error->code == Code::kTooLarge && !seen.context.empty()) {
@@ -290,7 +299,7 @@ ExitCode WriteIf(const GlobalOptions& global, const WriteOptions& options, clien
   return ExitCode::kOk;
 }
 
-ExitCode Write(const GlobalOptions& global, const WriteOptions& options,
+ExitCode Write(const GlobalOptions& global, const WriteOptions& options, bool deletes,
                const std::function<void(std::string context, wire::ClientRequest*)>& set_action) {
   const Output& output = global.output;
   auto client = OpenClient(global, Routing::kGivenNodes);
@@ -300,11 +309,14 @@ ExitCode Write(const GlobalOptions& global, const WriteOptions& options,
     set_action({}, &request);
     return WriteIf(global, options, client->get(), std::move(request));
   }
-  auto context = ContextToWrite(client->get(), global, options);
+  auto context = ContextToWrite(client->get(), global, options, deletes);
   if (!context) return context.error();
   set_action(std::move(*context), &request);
   const wire::ClientReply reply = (*client)->Execute(std::move(request));
   if (reply.error) return output.Fail(*reply.error);
+  if (reply.no_primary) {
+    output.Note("no primary replica answered: fallback nodes keep the write until one returns");
+  }
   if (output.json()) {
     Json object;
     SetKey(options, &object);
@@ -329,14 +341,14 @@ ExitCode Put(const GlobalOptions& global, const PutOptions& options) {
     if (!clock) return global.output.Fail(clock.error());
     expires_at = clock->Now() + *options.ttl;
   }
-  return Write(global, options, [&](std::string context, wire::ClientRequest* request) {
+  return Write(global, options, false, [&](std::string context, wire::ClientRequest* request) {
     request->action = wire::PutAction{
         .value = std::move(*value), .context = std::move(context), .expires_at = expires_at};
   });
 }
 
 ExitCode Delete(const GlobalOptions& global, const WriteOptions& options) {
-  return Write(global, options, [&](std::string context, wire::ClientRequest* request) {
+  return Write(global, options, true, [&](std::string context, wire::ClientRequest* request) {
     request->action = wire::DeleteAction{.context = std::move(context)};
   });
 }
@@ -464,6 +476,8 @@ ExitCode Get(const GlobalOptions& global, const GetOptions& options) {
                                    .record = true};
   wire::ClientReply reply = (*client)->Execute(std::move(request));
   if (reply.error) return output.Fail(*reply.error);
+  if (reply.no_primary)
+    output.Note("no primary replica answered, so the key may hold other values");
   ShownCollection collection;
   if (ShowsCollection(reply)) {
     // When the node answered, the key lived. Only fields that expire go by this machine's clock.
