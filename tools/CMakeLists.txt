@@ -28,7 +28,7 @@ eddy_library(eddy_tools
           backup/export/shown_values.cc backup/export/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
-          chaos/chaos_availability.cc chaos/chaos_probes.cc
+          chaos/chaos_availability.cc chaos/chaos_carts.cc chaos/chaos_probes.cc
           chaos/chaos_queue_judge.cc chaos/chaos_queues.cc chaos/chaos_tables.cc tables/json_parts.cc tables/table_api.cc
           ctl/admin_json.cc ctl/diagnose/bundle.cc ctl/cluster_terms.cc ctl/command.cc ctl/command_again.cc ctl/command_tree.cc
           ctl/completion.cc ctl/each_member.cc ctl/exit_code.cc ctl/interrupt.cc

@@ -39,6 +39,7 @@ eddy_library(eddy_sim
           redis/redis_clients.cc redis/redis_protocol.cc redis/redis_workload.cc redis/sim_server.cc
           checkers/wait_checker.cc node/sim_admission.cc
           availability/availability.cc availability/availability_plan.cc availability/sickness.cc tunnels.cc
+          availability/cart.cc availability/cart_world.cc
           tables/item_history.cc tables/sim_tables.cc tables/table_bugs.cc tables/table_calls.cc tables/table_clients.cc
           tables/stream_bugs.cc tables/stream_clients.cc tables/stream_history.cc
           tables/table_faults.cc tables/table_items.cc tables/table_plan.cc tables/table_reads.cc tables/table_writes.cc

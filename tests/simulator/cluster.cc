@@ -15,6 +15,7 @@
 #include "ring/token.h"
 #include "storage/features/transaction_buckets.h"
 #include "storage/records/key.h"
+#include "tests/simulator/availability/cart_world.h"
 #include "tests/simulator/cluster_world.h"
 #include "tests/simulator/operator/operator_world.h"
 #include "tests/simulator/regions/region_world.h"
@@ -652,6 +653,7 @@ bool Cluster::Rot(NodeIndex node) {
 }
 
 Report RunWorld(const RunOptions& options) {
+  if (options.plan.carts) return RunCartWorld(options);
   if (options.plan.has_operator) return RunOperatorWorld(options);
   return options.plan.regions ? RunRegionWorld(options) : Cluster(options).Run();
 }

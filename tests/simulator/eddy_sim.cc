@@ -58,6 +58,7 @@ struct Options {
   bool connections = false;
   bool availability = false;
   bool sickness = false;
+  bool carts = false;
   bool regions = false;
   bool rewind = false;
   bool has_operator = false;
@@ -115,6 +116,7 @@ RunOptions RunOptionsOf(const Options& options, uint64_t seed) {
   run.plan.connections = options.connections;
   run.plan.availability = options.availability || IsOfAvailability(run.bug);
   run.plan.sickness = options.sickness;
+  run.plan.carts = options.carts || IsOfCarts(run.bug);
   run.plan.has_operator = options.has_operator || IsOfOperators(run.bug);
   run.plan.rewind = options.rewind;
   run.listener = ListenerOf(options);
@@ -199,6 +201,7 @@ std::string Reproduction(const RunOptions& run) {
   if (run.plan.connections) command += " --connections";
   if (run.plan.availability) command += " --availability";
   if (run.plan.sickness) command += " --sickness";
+  if (run.plan.carts) command += " --carts";
   if (run.plan.has_operator) command += " --operator";
   if (run.plan.rewind) command += " --rewind";
   if (run.plan.regions) command += " --regions";
@@ -454,6 +457,11 @@ void AddFaultOptions(CLI::App* app, Options* options) {
                 "Give careless admin commands during faults, and follow doctor's advice")
       ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
                  "--linearizable", "--focus", "--rewind", "--only", "--without");
+  app->add_flag("--carts", options->carts,
+                "Check that every side of a partition takes additions, and that they are kept")
+      ->excludes("--regions", "--tables", "--streams", "--log", "--admission", "--availability",
+                 "--linearizable", "--focus", "--rewind", "--only", "--without", "--operator",
+                 "--sickness", "--connections");
   app->add_flag("--restarts-behind-cut", options->restarts_behind_cut,
                 "Restart the node that a split leaves with one neighbour")
       ->needs("--regions");

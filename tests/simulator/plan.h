@@ -364,6 +364,7 @@ struct PlanOptions {
   bool rewind = false;               // tests/simulator/rewind/rewind_plan.h
   bool has_operator = false;         // tests/simulator/operator/operator_world.h
   bool sickness = false;             // tests/simulator/availability/sickness.h
+  bool carts = false;                // tests/simulator/availability/cart_world.h
 };
 
 inline constexpr uint32_t kNodesMax = 50;

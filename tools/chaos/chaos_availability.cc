@@ -72,7 +72,9 @@ void CheckAvailability(const ChaosHistory& history, ChaosVerdict* verdict) {
       verdict->overload = overload;
     };
     for (auto& [load, figures] : verdict->loads) {
-      if (figures.probes == 0) continue;
+      const bool needs_majority = load != ChaosLoad::kSiblings && load != ChaosLoad::kSpreadKeys &&
+                                  load != ChaosLoad::kCarts;
+      if (figures.probes == 0 || (window.is_partition && needs_majority)) continue;
       const std::string outage = OutageInWindow(history, window, load);
       figures.available = figures.available.value_or(true) && (outage.empty() || !overload.empty());
       if (outage.empty()) continue;
@@ -80,7 +82,7 @@ void CheckAvailability(const ChaosHistory& history, ChaosVerdict* verdict) {
       report("clients are served",
              fmt::format("{}, {}: {}", window.fault, ChaosLoadName(load), outage));
     }
-    if (window.elections <= kElectionsInWindowMax) continue;
+    if (window.is_partition || window.elections <= kElectionsInWindowMax) continue;
     report("elections stop", fmt::format("{}: {} elections", window.fault, window.elections));
   }
   for (auto& [load, figures] : verdict->loads) {

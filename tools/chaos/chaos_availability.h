@@ -4,6 +4,8 @@
 //                         over a second, and each such node serves at least one.
 //   Elections stop.       The logs begin at most four elections, which a handover can need.
 //
+// In a partition only the first applies, to the workloads that need no majority, on both sides.
+//
 // A failed check is no violation if the machine was overloaded: a probe of the baseline failed or
 // took a quarter of that second, or the processors were saturated in the baseline or the window.
 #pragma once

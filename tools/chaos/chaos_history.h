@@ -102,11 +102,28 @@ struct ChaosTableChecks {
   std::string unread = {};  // why the table could not be read at the end; empty: it was
 };
 
+// What a client of tools/chaos/chaos_carts.h was promised, and whether it holds after the healing.
+struct ChaosCartPromise {
+  std::string key;
+  std::string item;  // that was added; empty: the key was written and then deleted
+  Duration began{};
+  Duration ended{};
+  bool holds = false;
+};
+
 // The workloads, as the report lists them.
-enum class ChaosLoad : uint8_t { kSiblings, kSpreadKeys, kTransactions, kQueues, kCache, kTable };
+enum class ChaosLoad : uint8_t {
+  kSiblings,
+  kSpreadKeys,
+  kTransactions,
+  kQueues,
+  kCache,
+  kTable,
+  kCarts
+};
 inline std::string_view ChaosLoadName(ChaosLoad load) {
-  constexpr std::array kLoadNames = {"siblings", "spread keys", "transactions",
-                                     "queues",   "cache",       "table"};
+  constexpr std::array kLoadNames = {"siblings", "spread keys", "transactions", "queues",
+                                     "cache",    "table",       "carts"};
   return kLoadNames[static_cast<size_t>(load)];
 }
 
@@ -128,6 +145,7 @@ struct ChaosWindow {
   Duration ended{};
   uint64_t elections = 0;
   uint64_t idle_percent = 100;  // of the machine's processors
+  bool is_partition = false;    // with W nodes on each side, so only eventual workloads must serve
 };
 
 struct ChaosHistory {
@@ -142,6 +160,8 @@ struct ChaosHistory {
   // Why the lists could not be read at the end; empty: they were.
   std::string queues_unread = {};
   ChaosTableChecks tables = {};
+  std::vector<ChaosCartPromise> cart_promises = {};
+  std::string carts_unread = {};  // like `queues_unread`
   std::vector<ChaosProbe> probes = {};
   std::vector<ChaosWindow> windows = {};
   std::optional<ChaosWindow> baseline = {};  // before the first fault

@@ -574,6 +574,24 @@ void Count(const ChaosOperation& operation, ChaosVerdict* verdict) {
   }
 }
 
+std::vector<ChaosViolation> JudgeCarts(const ChaosHistory& history) {
+  std::vector<ChaosViolation> violations;
+  for (const ChaosCartPromise& promise : history.cart_promises) {
+    if (promise.holds || violations.size() == ChaosVerdict::kViolationsMax) continue;
+    // The two quorums may have shared only the replica that lost its disk.
+    const bool met_loss = std::ranges::any_of(history.disk_losses, [&](Duration at) {
+      return at >= promise.began && at <= promise.ended;
+    });
+    if (!promise.item.empty()) {
+      violations.push_back(
+          {"additions are kept", fmt::format("{} lacks {}", promise.key, promise.item), {}});
+    } else if (!met_loss) {
+      violations.push_back({"a strict delete deletes", promise.key + " has its value", {}});
+    }
+  }
+  return violations;
+}
+
 }  // namespace
 
 ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
@@ -604,6 +622,13 @@ ChaosVerdict JudgeChaos(const ChaosHistory& history, bool converged) {
   }
   if (converged && !history.tables.unread.empty()) {
     violate(ChaosLoad::kTable, {"tables can be read", history.tables.unread, {}});
+  }
+  if (converged && !history.carts_unread.empty()) {
+    violate(ChaosLoad::kCarts, {"carts can be read", history.carts_unread, {}});
+  } else if (converged) {
+    for (ChaosViolation& violation : JudgeCarts(history)) {
+      violate(ChaosLoad::kCarts, std::move(violation));
+    }
   }
   if (std::ranges::any_of(history.probes, &ChaosProbe::stale)) {
     violate(ChaosLoad::kCache, {"no stale value", "the cache returned an overwritten value", {}});

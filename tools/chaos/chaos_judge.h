@@ -24,6 +24,8 @@
 //   Nothing is lost.             When all is healed, the context of every key covers all that was
 //                                ever acknowledged, whatever disks were lost, and all replicas
 //                                show the same through every node.
+//   Additions are kept.          Each cart has every item that was acknowledged.
+//   A strict delete deletes.     Without a context it leaves no value that was acknowledged before.
 #pragma once
 
 #include <cstddef>

@@ -64,7 +64,8 @@ const colours = {kill: "#b3261e", wipe: "#7d1d4f", pause: "#b07b1a", restart: "#
   isolate: "#3f5fb5", delay: "#8c7a2b", loss: "#a3572a",
   clock: "#4d7031", "disk full": "#84513f", unplug: "#26418f",
   "region kill": "#6e1410", "region cut": "#2f2570",
-  "long freeze": "#8a5a00", "broken link": "#6b3fa0", "slow node": "#6f6420"};
+  "long freeze": "#8a5a00", "broken link": "#6b3fa0", "slow node": "#6f6420",
+  "long partition": "#6b3fa0"};
 
 // Rows of faults in which none lies over another.
 const rows = [];

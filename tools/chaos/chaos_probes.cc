@@ -59,6 +59,8 @@ class ChaosProbeClient {
         return UseCache(key, probe);
       case ChaosLoad::kTable:
         return PutItem(key);
+      case ChaosLoad::kCarts:
+        break;  // ChaosCarts has probes of its own
     }
     return false;
   }

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "tools/chaos/chaos_carts.h"
 #include "tools/chaos/chaos_cluster.h"
 #include "tools/chaos/chaos_plan.h"
 #include "tools/chaos/chaos_probes.h"
@@ -36,6 +37,7 @@ constexpr Duration kDiskFullMin = std::chrono::seconds(2);
 constexpr Duration kClockOffsetMax = std::chrono::seconds(5);
 // A run of this length begins with the baseline and the lasting faults.
 constexpr Duration kLastingFaultsFrom = std::chrono::seconds(60);
+constexpr size_t kNodesOfTwoQuorums = 4;
 constexpr Duration kLastingFaultSettles = std::chrono::seconds(12);
 constexpr Duration kLastingFaultChecked = std::chrono::seconds(5);
 constexpr uint32_t kSlowNodeMilliseconds = 200;
@@ -102,6 +104,7 @@ class Director {
     if (has(ChaosLoad::kTransactions)) transactions.emplace(load);
     if (has(ChaosLoad::kQueues)) queues.emplace(load);
     ChaosProbes probes(load, loads);
+    ChaosCarts carts(load);
     outcome_.history.keys = workload.keys();
     if (LastingFaultsTime(options_) > Duration::zero()) RunLastingFaults(workload);
     const Duration end = Elapsed() + options_.seconds;
@@ -117,6 +120,7 @@ class Director {
     if (queues) outcome_.history.queue_commands = queues->Stop();
     if (tables) tables->Stop();
     outcome_.history.probes = probes.Stop();
+    carts.Stop(&outcome_.history);
     workload.Stop();
     outcome_.history.operations = workload.TakeOperations();
     outcome_.faults_ended = Elapsed();
@@ -133,6 +137,9 @@ class Director {
     load.nodes = cluster_.AddressesOfMembers();
     if (transactions) outcome_.history.transactions.push_back(ChaosTransactions::ReadAll(load));
     if (queues) ReadQueues(load);
+    if (Status read = ChaosCarts::Verify(load, &outcome_.history.cart_promises); !read) {
+      outcome_.history.carts_unread = read.error().text;
+    }
     if (tables) outcome_.history.tables = tables->Finish(load.nodes);
     NoteCrashes();
     return std::move(outcome_);
@@ -223,16 +230,32 @@ class Director {
     }
     cluster_.SetFaults(std::move(delays));
     HoldFault(workload, "slow node", nodes()[slow].name, slow);
+    if (options_.nodes >= kNodesOfTwoQuorums) HoldPartition(workload);
     cluster_.SetFaults({});
+  }
+
+  // The first two nodes are a write quorum, and lack all primary replicas of some keys.
+  void HoldPartition(const ChaosWorkload& workload) {
+    std::vector<LinkFault> cuts;
+    for (const size_t other : Members()) {
+      for (size_t small = 0; small < 2 && other >= 2; ++small) {
+        cuts.push_back({.from = small, .to = other, .drop = true});
+        cuts.push_back({.from = other, .to = small, .drop = true});
+      }
+    }
+    cluster_.SetFaults(std::move(cuts));
+    const std::string what = fmt::format("{} {} | the others", nodes()[0].name, nodes()[1].name);
+    HoldFault(workload, "long partition", what, std::nullopt, true);
   }
 
   // Records the window in which the cluster must be available. Returns the leader at its end.
   size_t HoldFault(const ChaosWorkload& workload, std::string_view kind, const std::string& what,
-                   std::optional<size_t> impaired) {
+                   std::optional<size_t> impaired, bool is_partition = false) {
     const size_t band = OpenBand(kind, what, !impaired);
     RunFor(workload, kLastingFaultSettles);
-    ChaosWindow window =
-        Measure(workload, {.fault = fmt::format("{} {}", kind, what), .impaired = impaired});
+    ChaosWindow window = Measure(workload, {.fault = fmt::format("{} {}", kind, what),
+                                            .impaired = impaired,
+                                            .is_partition = is_partition});
     if (!Interrupted()) outcome_.history.windows.push_back(std::move(window));
     const size_t leader = FindLeader(workload);
     CloseBand(band);
@@ -645,8 +668,10 @@ class Director {
 std::chrono::seconds LastingFaultsTime(const ChaosOptions& options) {
   if (options.seconds < kLastingFaultsFrom || options.regions > 1) return {};
   constexpr Duration kBetweenFaults = std::chrono::seconds(6);  // to find leaders, and to thaw one
+  const int faults = options.nodes >= kNodesOfTwoQuorums ? 4 : 3;
   return std::chrono::ceil<std::chrono::seconds>(kWarmUp + kLastingFaultChecked + kBetweenFaults +
-                                                 3 * (kLastingFaultSettles + kLastingFaultChecked));
+                                                 faults *
+                                                     (kLastingFaultSettles + kLastingFaultChecked));
 }
 
 Result<ChaosOutcome> RunChaos(const ChaosOptions& options, ChaosMachines* machines,

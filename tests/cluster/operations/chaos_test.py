@@ -29,7 +29,7 @@ class ChaosTest(unittest.TestCase):
             self.assertGreater(report["queue_commands"], 50)
             self.assertGreater(report["table_requests"], 20, report["notes"])
             self.assertEqual([load["name"] for load in report["workloads"] if load["safe"] and load["served"] > 0],
-                             ["siblings", "spread keys", "transactions", "queues", "cache", "table"], report["notes"])
+                             ["siblings", "spread keys", "transactions", "queues", "cache", "table", "carts"], report["notes"])
             self.assertEqual({load["available"] for load in report["workloads"]}, {True if harness.LONG else None})
             self.assertGreater(report["final_reads"], 5000)
             self.assertGreaterEqual(len({fault["kind"] for fault in report["faults"]}), KINDS_MIN, report["faults"])

@@ -109,6 +109,7 @@ RunOptions OptionsOfHunt(PlantedBug bug, uint64_t seed) {
   options.plan.availability = IsOfAvailability(bug);
   options.plan.sickness = IsOfSickness(bug);
   if (options.plan.sickness) options.length = kSicknessLength;
+  options.plan.carts = IsOfCarts(bug);
   options.plan.has_operator = IsOfOperators(bug);
   options.plan.rewind = IsOfRewinds(bug);
   if (options.plan.rewind) options.length = kRewindLength;

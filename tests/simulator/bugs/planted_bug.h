@@ -14,15 +14,20 @@ namespace eddy::sim {
 
 enum class PlantedBug : uint16_t {
   kNone,
-  kAckBeforeSync,       // what was only committed is called durable
-  kForgetHistory,       // after a crash the history goes on as if nothing could have been forgotten
-  kReuseCounters,       // after a start the counters begin where they first began
-  kDropJoin,            // now and then a replica acknowledges a record without keeping it
-  kOverwriteJoin,       // a replica keeps the siblings it is sent in place of its own
-  kPutSeesAll,          // a put replaces what its client has never seen
-  kPutSeesNothing,      // a put forgets what its client has seen
-  kDeleteErases,        // a delete leaves no tombstone
-  kDeleteAsksNobody,    // a replica does not tell a delete what else it holds
+  kAckBeforeSync,     // what was only committed is called durable
+  kForgetHistory,     // after a crash the history goes on as if nothing could have been forgotten
+  kReuseCounters,     // after a start the counters begin where they first began
+  kDropJoin,          // now and then a replica acknowledges a record without keeping it
+  kOverwriteJoin,     // a replica keeps the siblings it is sent in place of its own
+  kPutSeesAll,        // a put replaces what its client has never seen
+  kPutSeesNothing,    // a put forgets what its client has seen
+  kDeleteErases,      // a delete leaves no tombstone
+  kDeleteAsksNobody,  // a replica does not tell a delete what else it holds
+  // Of additions (tests/simulator/availability/cart_world.h).
+  kUpdateNeedsPrimary,    // an update's read is refused like a plain one
+  kAdditionNeedsPrimary,  // a blind addition is refused
+  kAdditionCreatesKey,    // a blind addition writes the key's type and expiry
+  // Of reads and writes again.
   kErrorIsAbsent,       // a read error is called 'not found'
   kStaleRead,           // a replica now and then shows a record that it held before
   kSameAlways,          // a replica says that it holds the same without looking
@@ -297,6 +302,9 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "put-sees-nothing",
                         "delete-erases",
                         "delete-asks-nobody",
+                        "update-needs-primary",
+                        "addition-needs-primary",
+                        "addition-creates-key",
                         "error-is-absent",
                         "stale-read",
                         "same-always",
@@ -549,6 +557,9 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "reply-lost"};
 
 constexpr bool IsOfAdmission(PlantedBug bug) { return bug >= PlantedBug::kWaitsExpireLate; }
+constexpr bool IsOfCarts(PlantedBug bug) {
+  return bug >= PlantedBug::kUpdateNeedsPrimary && bug <= PlantedBug::kAdditionCreatesKey;
+}
 constexpr bool IsOfConnections(PlantedBug bug) {
   return bug >= PlantedBug::kRefusalStopsNothing && bug <= PlantedBug::kLeaderUnwatched;
 }

@@ -440,6 +440,9 @@ void SimNode::Submit(uint64_t ticket, wire::ClientRequest request) {
   // The reply still names the request, but no two attempts are alike.
   if (setting_.bug == PlantedBug::kNoRequestIds) request.id.client = ticket << 8;
   if (setting_.bug == PlantedBug::kSessionForgotten) request.seen.clear();
+  if (auto* const get = std::get_if<wire::GetAction>(&request.action)) {
+    get->for_update &= setting_.bug != PlantedBug::kUpdateNeedsPrimary;
+  }
   node_->Submit(ProcessNow(), ticket, std::move(request));
   Perform();
 }

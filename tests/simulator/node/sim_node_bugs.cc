@@ -59,6 +59,17 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
     case PlantedBug::kDeleteAsksNobody:
       if (join != nullptr && storage::ConsultsForDelete(*join)) join->overwrites = false;
       return true;
+    case PlantedBug::kAdditionNeedsPrimary:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action);
+          edit && edit->terms.is_blind) {
+        results_.push_back({verb->id, storage::Stage::kApplied,
+                            Fail(Code::kUnavailable, "no primary replica answered")});
+        return false;
+      }
+      return true;
+    case PlantedBug::kAdditionCreatesKey:
+      if (auto* edit = std::get_if<storage::EditVerb>(&verb->action)) edit->terms.is_blind = false;
+      return true;
     case PlantedBug::kHintAsOwn:
       if (put != nullptr) verb->hint_owner.reset();
       return true;

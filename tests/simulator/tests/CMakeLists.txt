@@ -18,7 +18,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   # The simulator runs seeds on every core.
   eddy_python_test(sim_compilers_test SCRIPT compilers_test.py ARGS 1..30 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   eddy_python_test(sim_compilers_more_test SCRIPT compilers_test.py ARGS 31..60 TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
-  foreach(mode linearizable log)
+  foreach(mode carts linearizable log)
     eddy_python_test(sim_compilers_${mode}_test SCRIPT compilers_test.py ARGS 1..20 --${mode} TIMEOUT 900 COST 100 PROCESSORS 2 DEEP)
   endforeach()
   foreach(mode admission regions streams tables)  # their seeds take twice as long

@@ -265,6 +265,25 @@ void ExpectSickNodesSlowNoOther(const std::vector<uint64_t>& seeds) {
   EXPECT_GT(probes, 50 * seeds.size());
 }
 
+void ExpectCartsTakeAdditions(const std::vector<uint64_t>& seeds) {
+  uint64_t blind_additions = 0;
+  for (const uint64_t seed : seeds) {
+    RunOptions options;
+    options.plan.seed = seed;
+    options.plan.carts = true;
+    const Report report = RunWorld(options);
+    ASSERT_EQ(report.violation, "") << "eddy-sim --carts --seed " << seed;
+    blind_additions += report.counters.at("blind_additions");
+  }
+  EXPECT_GT(blind_additions, 10 * seeds.size());
+}
+
+TEST(TenSeeds, TakeAdditionsOnEverySide) {
+  ExpectCartsTakeAdditions({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
+}
+
+TEST(ChosenSeeds, TakeAdditionsOnEverySide) { ExpectCartsTakeAdditions(Sweep(11, 400)); }
+
 TEST(TenSeeds, WithASickNodeSlowNoOther) {
   ExpectSickNodesSlowNoOther({1, 2, 3, 4, 5, 6, 7, 8, 9, 10});
 }

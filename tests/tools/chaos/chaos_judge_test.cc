@@ -356,6 +356,20 @@ TEST_F(ChaosJudgeTest, FindsReplicasThatDiffer) {
   EXPECT_EQ(verdict.broken.at("all replicas are equal"), 1);
 }
 
+TEST(ChaosCarts, AreJudgedForLostAdditionsAndSurvivingValues) {
+  using std::chrono::seconds;
+  ChaosHistory history;
+  history.disk_losses = {seconds(10)};
+  history.cart_promises = {{"cart", "kept", seconds(1), seconds(2), true},
+                           {"cart", "lost", seconds(9), seconds(11), false},
+                           {"survives", "", seconds(1), seconds(2), false},
+                           {"excused", "", seconds(9), seconds(11), false}};
+  const std::map<std::string, uint64_t> broken = {{"a strict delete deletes", 1},
+                                                  {"additions are kept", 1}};
+  EXPECT_EQ(JudgeChaos(history).broken, broken);
+  EXPECT_TRUE(JudgeChaos(history, false).kept());
+}
+
 TEST_F(ChaosJudgeTest, ShowsNoMoreThanItsLimits) {
   for (int i = 0; i < 100; ++i) Read({{kA, 1}}, {{{kA, 1}, 0}});
   const ChaosVerdict verdict = Judge();
