@@ -76,9 +76,7 @@ void HealthKeeper::UpdateStanding() {
                         .store_failed = health_.store_failed(),
                         .moved_here = moved_here_};
   // The other penalties only guard against a second election, which such keys do not have.
-  constexpr uint32_t kEventualPenaltyFormat = 19;
-  if (standing.candidacy.penalty >= wire::Penalty::kSlow &&
-      node_.view.common_format >= kEventualPenaltyFormat) {
+  if (standing.candidacy.penalty >= wire::Penalty::kSlow) {
     standing.candidacy.eventual_penalty = standing.candidacy.penalty;
   }
   leadership_.Want(standing);

@@ -444,6 +444,10 @@ bool Node::IsFirstReplica(std::string_view bucket, ring::PartitionId partition) 
   return !replicas.empty() && std::ranges::min(replicas, {}, handicap) == kSelf;
 }
 
+bool Node::KeepsMetadata(std::string_view bucket) const {
+  return core_->buckets.Find(bucket).metadata;
+}
+
 bool Node::RunsInSeveralRegions(std::string_view bucket) const {
   return core_->topology.RunsInSeveralRegions(bucket, core_->buckets.Find(bucket));
 }

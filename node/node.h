@@ -69,7 +69,7 @@ class Node {
   // Whether a leader has found nothing for it, so that it sees every write from now on.
   bool HasWaited(uint64_t ticket) const;
   // Sends a message to the subscribers of the other members that `wants` accepts, without a log
-  // (node/features/log/messages/direct_messages.h). Requires storage::kFormatOfOrderedMessages.
+  // (node/features/log/messages/direct_messages.h).
   void Publish(Now now, const wire::Publication& message, const std::function<bool(NodeId)>& wants);
   // Programs wait for this call, so that those which arrive together share one batch
   // (node/features/commands/programs/program_queues.h). While has_groups(), the caller is to submit
@@ -256,6 +256,8 @@ class Node {
   bool IsFirstReplica(std::string_view bucket, ring::PartitionId partition) const;
   // Whether several regions run the bucket's commands, each for its own clients.
   bool RunsInSeveralRegions(std::string_view bucket) const;
+  // Whether the bucket has the property `metadata`.
+  bool KeepsMetadata(std::string_view bucket) const;
   // Of what this node has coordinated.
   const Staleness& staleness() const;
   // Why replicas may be further apart than that says, for people; empty: no reason is known.

@@ -219,6 +219,7 @@ struct Coordination {
   // Instead of that: it is linearizable by a replicated log (node/features/log/), and has plain
   // records.
   bool logged = false;
+  bool shows_metadata = false;
   // Of a read by such a log's leader, whose disk has failed or is late. A majority stores every
   // record that has left the log, so the read need not include this replica.
   bool any_majority_suffices = false;

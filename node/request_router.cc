@@ -8,12 +8,17 @@
 
 #include "base/limits.h"
 #include "base/ordered_bucket.h"
+#include "base/text/text.h"
+#include "base/text/words.h"
 #include "node/features/listing/item_list.h"
 #include "node/features/listing/key_list.h"
 #include "node/features/log/database_logs.h"
 #include "node/routing/lost_data.h"
 #include "ring/token.h"
+#include "storage/identity.h"
 #include "storage/records/key.h"
+#include "storage/records/lifetime.h"
+#include "wire/conditional_put.h"
 
 namespace eddy::node {
 
@@ -30,6 +35,32 @@ Status CheckRestoreOfItem(const BucketTable& buckets, const wire::ClientRequest&
               fmt::format("nothing restored: table {} has a stream, which would miss the change. "
                           "Restore again with this release's eddyctl, or disable the stream first",
                           items->second.table));
+}
+
+bool WritesMetadata(const wire::ClientRequest& request) {
+  if (const auto* const put = std::get_if<wire::PutAction>(&request.action)) {
+    return !put->metadata.empty();
+  }
+  if (const auto* const edit = std::get_if<wire::EditAction>(&request.action)) {
+    const std::string_view command = FirstWord(edit->words);
+    return command == wire::kPutIfWithMetadata || command == wire::kPutWithMetadata;
+  }
+  const auto* const restore = std::get_if<wire::RestoreAction>(&request.action);
+  return restore != nullptr && storage::HasMetadata(restore->record);
+}
+
+Status CheckMetadataIsKept(const Services& node, const wire::ClientRequest& request) {
+  if (node.view.common_format < storage::kFormatOfMetadata) {
+    return Fail(Code::kUnsupported,
+                "nothing written: the cluster keeps metadata once its upgrade is finished; see "
+                "'eddyctl upgrade status'");
+  }
+  const bool restores = std::holds_alternative<wire::RestoreAction>(request.action);
+  if (restores || node.buckets.Find(request.bucket).metadata) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("nothing written: bucket {} keeps no metadata; give it the property "
+                          "metadata=true with 'eddyctl bucket set'",
+                          Quoted(request.bucket)));
 }
 
 }  // namespace
@@ -108,6 +139,10 @@ Status RequestRouter::Check(const Origin& origin, const wire::ClientRequest& req
   if (const ring::BucketLoss* const loss = node_.buckets.LossOf(request.bucket);
       loss != nullptr && !origin.forwarder() && !origin.Is<ToNobody>()) {
     if (auto ok = CheckNotLost(*loss, request); !ok) return ok;
+  }
+  // Likewise, because another node may learn of the property a moment later.
+  if (WritesMetadata(request) && !origin.forwarder()) [[unlikely]] {
+    if (auto ok = CheckMetadataIsKept(node_, request); !ok) return ok;
   }
   if (!IsOrderedBucket(request.bucket)) return {};
   if (auto ok = node_.buckets.CheckTable(request.bucket); !ok) return ok;

@@ -108,14 +108,14 @@ eddy_library(eddy_server
           admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
           admin/admin_looks.cc admin/admin_process.cc admin/settings/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc
           admin/admin_tasks.cc admin/cluster_answers.cc admin/cluster_links.cc admin/member_rounds.cc admin/changes/replica_moves.cc
-          admin/settings/settings_sync.cc admin/settings/settings_waits.cc
+          admin/settings/settings_sync.cc admin/settings/settings_waits.cc admin/settings/previous_release.cc
           admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc
           api/changes/cache_feed.cc
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/database_guards.cc config/service_variables.cc
           api/http/http_admin.cc api/http/http_changes.cc api/http/http_conditions.cc api/http/http_browser.cc api/http/http_door.cc
-          api/http/http_hosts.cc api/http/http_items.cc api/http/http_json.cc api/http/http_keys.cc api/http/http_kv.cc
+          api/http/http_hosts.cc api/http/http_items.cc api/http/http_json.cc api/http/http_keys.cc api/http/http_kv.cc api/http/http_metadata.cc
           api/http/http_message.cc
           api/http/http_page.cc api/http/http_test_cluster.cc api/http/http_tables.cc api/http/http_transaction.cc
           peers/fault_gate.cc peers/fault_table.cc peers/gossip_door.cc peers/handshake.cc net/input_buffer.cc

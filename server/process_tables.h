@@ -26,7 +26,6 @@ class ProcessTables final : private TableHost {
  private:
   Front& front() override { return front_; }
   const node::BucketTable& buckets() override { return node_.buckets(); }
-  uint32_t CommonFormat() override { return cluster_.common_format(); }
   void AdmitReply(ReplyMemory::Admitted admitted) override;
   void ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
                       Changed done) override;

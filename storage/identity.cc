@@ -26,6 +26,8 @@ constexpr std::string_view kLayoutsRow = "layouts";
 constexpr std::string_view kVotesRow = "votes";
 constexpr std::string_view kSettingsRow = "settings";
 constexpr std::string_view kMaskedRow = "masked";
+// Versions 0.4 and 0.5 look behind the first mask, and would refuse the format that they find.
+constexpr std::string_view kSecondMaskedRow = "masked-2";
 constexpr std::string_view kLayoutLogRow = "layout-log";
 constexpr std::string_view kRowsFormatRow = "rows-format";
 constexpr std::string_view kCommonFormatRow = "common-format";
@@ -160,8 +162,8 @@ Status ReadHints(Engine* engine, std::map<NodeId, HintUsage>* hints) {
   });
 }
 
-Status UnmaskIdentity(Engine* engine, DirectoryIdentity* identity) {
-  const Result<std::optional<std::string>> row = ReadRow(engine, kMaskedRow);
+Status UnmaskIdentity(Engine* engine, std::string_view name, DirectoryIdentity* identity) {
+  const Result<std::optional<std::string>> row = ReadRow(engine, name);
   if (!row.has_value()) return std::unexpected(row.error());
   if (!row->has_value()) return {};
   ByteReader reader(**row);
@@ -173,7 +175,7 @@ Status UnmaskIdentity(Engine* engine, DirectoryIdentity* identity) {
                             "the eddyctl of a newer version",
                             identity->format, kFormatVersion));
   }
-  if (!reader.AtEnd()) return Damaged(kMaskedRow);
+  if (!reader.AtEnd()) return Damaged(name);
   return {};
 }
 
@@ -369,11 +371,14 @@ Result<DirectoryIdentity> PeekIdentity(Engine* engine) {
   Result<std::vector<TokenRange>> damaged = ReadDamage(engine);
   if (!damaged.has_value()) return std::unexpected(damaged.error());
   identity.damaged = *std::move(damaged);
-  if (Status real = UnmaskIdentity(engine, &identity); !real) return std::unexpected(real.error());
+  for (const std::string_view mask : {kMaskedRow, kSecondMaskedRow}) {
+    const Status real = UnmaskIdentity(engine, mask, &identity);
+    if (!real) return std::unexpected(real.error());
+  }
   return identity;
 }
 
-WriteBatch MaskIdentity(uint32_t format, const std::string& settings) {
+WriteBatch MaskIdentity(uint32_t format, const std::string& settings, uint32_t tool_format) {
   std::string real;
   AppendU32(&real, format);
   AppendBytes(&real, settings);
@@ -381,8 +386,9 @@ WriteBatch MaskIdentity(uint32_t format, const std::string& settings) {
   std::string too_new;
   AppendBytes(&too_new, "");
   AppendBytes(&too_new, std::string{'S', static_cast<char>(format)});
-  return {PutRow(kMaskedRow, std::move(real)), PutRow(kSettingsRow, std::move(too_new)),
-          Write{Space::kMeta, FormatRowKey(), FormatRowValue(kFormatOfMask)}};
+  const std::string_view mask = tool_format > kFormatOfMask ? kSecondMaskedRow : kMaskedRow;
+  return {PutRow(mask, std::move(real)), PutRow(kSettingsRow, std::move(too_new)),
+          Write{Space::kMeta, FormatRowKey(), FormatRowValue(tool_format)}};
 }
 
 Status CloseIdentity(Engine* engine, lattice::History history) {

@@ -112,20 +112,12 @@ inline constexpr uint32_t kFormatOfFinishedUpgrades = 19;
 inline constexpr uint32_t kFormatOfSubtrees = 19;
 // The row of a replicated log names pages (node/features/log/messages/log_pages.h).
 inline constexpr uint32_t kFormatOfLogPages = 19;
-// Nodes number the messages outside logs, a log's row says whether its entries publish
-// invalidations (node/features/log/messages/log_messages.h), and leaders hold keys for MOVE.
-inline constexpr uint32_t kFormatOfOrderedMessages = 19;
-// Replicas list a colocated database without its tombstones. If only some did, their lists would
-// differ, and each tombstone would be read by itself.
-inline constexpr uint32_t kFormatOfLiveListings = 19;
-// A sorted set may have more members than a leader of version 0.4 could keep in order.
-inline constexpr uint32_t kFormatOfPackedOrders = 19;
 // Settings with the prefix "record/", the locks of restores, and their commands on items.
 inline constexpr uint32_t kFormatOfRecords = 19;
-// Nodes answer runs of reads (node/features/commands/reads/read_run.h).
-inline constexpr uint32_t kFormatOfReadRuns = 19;
 // With a blind addition (model/types/structures/blind_additions.h).
 inline constexpr uint32_t kFormatOfBlindAdditions = 20;
+// With a value that has metadata (model/record/metadata.h).
+inline constexpr uint32_t kFormatOfMetadata = 20;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.
@@ -195,11 +187,12 @@ struct DirectoryIdentity {
 };
 [[nodiscard]] Result<DirectoryIdentity> PeekIdentity(Engine* engine);
 
-// The rows that make a checkpoint of this format look like kFormatOfMask, with settings that no
-// version decodes. Only PeekIdentity sees the real format and settings. So an older eddyctl can
-// verify the checkpoint, but refuses to restore it.
-inline constexpr uint32_t kFormatOfMask = 15;
-WriteBatch MaskIdentity(uint32_t format, const std::string& settings);
+// The rows that make a checkpoint of this format look like `tool_format`, with settings that no
+// version decodes. Only PeekIdentity sees the real format and settings. So an older eddyctl, which
+// reads up to `tool_format`, can verify the checkpoint, but refuses to restore it.
+inline constexpr uint32_t kFormatOfMask = 15;  // that of version 0.3, and the least
+WriteBatch MaskIdentity(uint32_t format, const std::string& settings,
+                        uint32_t tool_format = kFormatOfMask);
 
 // Marks a clean stop, durably: nothing acknowledged or minted is missing from the store.
 [[nodiscard]] Status CloseIdentity(Engine* engine, lattice::History history);

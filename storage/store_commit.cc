@@ -157,7 +157,7 @@ void Store::Cache(std::string_view key, std::string_view record, uint64_t rememb
   // An outline has no place for votes.
   if (!cache_.Takes(key, 0) || IsVoted(record)) return cache_.Erase(key);
   // It keeps the names of elements, so making one of a large collection would copy it in vain.
-  if (HasFields(record) && !HasNotes(record)) return cache_.Erase(key);
+  if (HasFields(record) && !HasNotes(record) && !HasMetadata(record)) return cache_.Erase(key);
   const Result<lattice::Record> outline = DecodeOutline(record);
   if (!outline.has_value()) return cache_.Erase(key);
   const Digest digest = known_digest ? *known_digest : RecordDigest(record);

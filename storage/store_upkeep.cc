@@ -127,8 +127,7 @@ std::optional<StoreResult> Store::PrepareScan(StoreVerb* verb) const {
   auto& scan = std::get<ScanVerb>(verb->action);
   if (scan.is_strict && census_.IsDroppedBucket(scan.bucket)) return DroppedPage(verb->id);
   if (scan.bucket.empty()) return std::nullopt;
-  scan.skips_tombstones =
-      common_format_ >= kFormatOfLiveListings && BucketDirectory::IsColocated(scan.bucket);
+  scan.skips_tombstones = BucketDirectory::IsColocated(scan.bucket);
   const TokenSpan tokens = TokensOfScan(*verb);
   if (scan.is_strict && damage_.HoldsAny(tokens.first, tokens.last)) {
     return StoreResult{.id = verb->id, .record = std::unexpected(BeingRepaired())};

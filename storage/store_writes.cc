@@ -367,6 +367,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
     if (format_ < kFormatOfBlindAdditions && patch.empty() && HasBlindAdditions(record)) {
       NeedFormat(kFormatOfBlindAdditions);
     }
+    if (format_ < kFormatOfMetadata && HasMetadata(record)) NeedFormat(kFormatOfMetadata);
   }
   const std::string_view key = RecordKeyIn(place.space, place.key);
   if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);

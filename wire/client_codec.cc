@@ -25,18 +25,22 @@ struct FlatAction {
 FlatAction ToAction(FlatBufferBuilder* builder, const GetAction& get) {
   const flat::Dot only = get.only ? ToDot(*get.only) : flat::Dot();
   const auto words = ToBytes(builder, get.words);
+  Offset<flatbuffers::Vector<Offset<flatbuffers::String>>> known;
+  if (!get.known_versions.empty()) known = builder->CreateVectorOfStrings(get.known_versions);
   return {flat::Action::GetAction,
           flat::CreateGetAction(*builder, get.all_siblings, get.values, get.only ? &only : nullptr,
-                                words, get.record, get.for_update)
+                                words, get.record, get.for_update, get.wants_outline, known)
               .Union()};
 }
 FlatAction ToAction(FlatBufferBuilder* builder, const PutAction& put) {
   const auto value = ToBytes(builder, put.value);
   const auto context = ToBytes(builder, put.context);
-  return {flat::Action::PutAction,
-          flat::CreatePutAction(*builder, value, context, ToMilliseconds(put.expires_at),
-                                put.ttl.count())
-              .Union()};
+  const auto plain = flat::CreatePutAction(*builder, value, context, ToMilliseconds(put.expires_at),
+                                           put.ttl.count());
+  if (put.metadata.empty()) return {flat::Action::PutAction, plain.Union()};
+  const auto metadata = ToBytes(builder, put.metadata.encoded());
+  return {flat::Action::PutWithMetadata,
+          flat::CreatePutWithMetadata(*builder, plain, metadata).Union()};
 }
 FlatAction ToAction(FlatBufferBuilder* builder, const DeleteAction& remove) {
   const auto context = ToBytes(builder, remove.context);
@@ -58,13 +62,31 @@ FlatAction ToAction(FlatBufferBuilder* builder, const ListAction& list) {
           flat::CreateListAction(*builder, list.cursor, list.limit).Union()};
 }
 
+PutAction FromPutAction(const flat::PutAction& put) {
+  return {.value = std::string(FromBytes(put.value())),
+          .context = std::string(FromBytes(put.context())),
+          .expires_at = FromMilliseconds(put.expires_at_ms()),
+          .ttl = std::chrono::milliseconds(put.ttl_ms())};
+}
+
+// It only saves traffic to know a version, so what exceeds the limits is left out.
+void ReadKnownVersions(const flatbuffers::Vector<Offset<flatbuffers::String>>& versions,
+                       GetAction* get) {
+  constexpr size_t kVersionsMax = 1024;
+  constexpr size_t kVersionBytesMax = 16;
+  for (const flatbuffers::String* const version : versions) {
+    if (get->known_versions.size() == kVersionsMax) return;
+    if (version->size() <= kVersionBytesMax) get->known_versions.push_back(version->str());
+  }
+}
+
 // The reply's siblings fit into one frame, with room for what surrounds them.
 bool FitsFrame(const ClientReply& reply) {
   constexpr size_t kSiblingOverheadBytes = 128;
   if (reply.siblings.size() > kReplySiblingsMax) return false;
   size_t bytes = reply.context.size() + reply.result.size();
   for (const ShownSibling& sibling : reply.siblings) {
-    bytes += sibling.value.size() + kSiblingOverheadBytes;
+    bytes += sibling.value.size() + sibling.metadata.encoded().size() + kSiblingOverheadBytes;
   }
   return bytes <= kPayloadBytesMax - 64 * 1024;
 }
@@ -143,15 +165,19 @@ Result<ClientRequest> FromClientRequest(const flat::ClientRequest* flat) {
       action.for_update = get.for_update();
       if (get.only() != nullptr) action.only = FromDot(*get.only());
       action.words = FromBytes(get.words());
+      action.wants_outline = get.wants_outline();
+      if (get.known_versions() != nullptr) ReadKnownVersions(*get.known_versions(), &action);
       request.action = std::move(action);
       break;
     }
-    case flat::Action::PutAction: {
-      const flat::PutAction& put = *flat->action_as_PutAction();
-      request.action = PutAction{.value = std::string(FromBytes(put.value())),
-                                 .context = std::string(FromBytes(put.context())),
-                                 .expires_at = FromMilliseconds(put.expires_at_ms()),
-                                 .ttl = std::chrono::milliseconds(put.ttl_ms())};
+    case flat::Action::PutAction:
+      request.action = FromPutAction(*flat->action_as_PutAction());
+      break;
+    case flat::Action::PutWithMetadata: {
+      const flat::PutWithMetadata& with = *flat->action_as_PutWithMetadata();
+      PutAction put = FromPutAction(*with.put());
+      put.metadata = lattice::Metadata(FromBytes(with.metadata()));
+      request.action = std::move(put);
       break;
     }
     case flat::Action::DeleteAction:
@@ -203,10 +229,11 @@ Offset<flat::ClientReply> ToClientReply(FlatBufferBuilder* builder, const Client
     siblings = builder->CreateVector<Offset<flat::Sibling>>(reply.siblings.size(), [&](size_t i) {
       const ShownSibling& sibling = reply.siblings[i];
       const auto value = ToBytes(builder, sibling.value);
+      const auto metadata = ToBytes(builder, sibling.metadata.encoded());
       const flat::Dot dot = ToDot(sibling.dot);
       return flat::CreateSibling(*builder, &dot, sibling.timestamp.value,
                                  ToMilliseconds(sibling.expires_at), value,
-                                 ToOptional(sibling.left_out_bytes));
+                                 ToOptional(sibling.left_out_bytes), metadata);
     });
   }
   const auto context = ToBytes(builder, reply.context);
@@ -217,7 +244,7 @@ Offset<flat::ClientReply> ToClientReply(FlatBufferBuilder* builder, const Client
   return flat::CreateClientReply(
       *builder, &id, error, reply.needed, reply.answered, context, siblings, reply.primaries,
       result, static_cast<uint8_t>(reply.waiting), seen, reply.read_at.time_since_epoch().count(),
-      reply.no_primary, reply.is_blind);
+      reply.no_primary, reply.is_blind, reply.is_outline);
 }
 
 Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payload_bytes) {
@@ -235,6 +262,7 @@ Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payloa
   reply.result = FromBytes(flat->result());
   if (flat->waiting() > static_cast<uint8_t>(Waiting::kOver)) return Malformed("reply");
   reply.waiting = static_cast<Waiting>(flat->waiting());
+  reply.is_outline = flat->is_outline();
   reply.seen = FromBytes(flat->seen());
   reply.read_at = WallTime(WallTime::duration(flat->read_at_ms()));
   if (flat->siblings() == nullptr) return reply;
@@ -243,15 +271,16 @@ Result<ClientReply> FromClientReply(const flat::ClientReply* flat, size_t payloa
   size_t value_bytes = 0;
   for (const flat::Sibling* sibling : *flat->siblings()) {
     const std::string_view value = FromBytes(sibling->value());
-    value_bytes += value.size();
+    const std::string_view metadata = FromBytes(sibling->metadata());
+    value_bytes += value.size() + metadata.size();
     // More bytes than came: many siblings that share one value, which no encoder of ours writes.
     if (sibling->dot() == nullptr || value_bytes > payload_bytes) return Malformed("reply");
-    reply.siblings.push_back(
-        ShownSibling{.dot = FromDot(*sibling->dot()),
-                     .timestamp = Timestamp{sibling->timestamp()},
-                     .expires_at = FromMilliseconds(sibling->expires_at_ms()),
-                     .value = std::string(value),
-                     .left_out_bytes = FromOptional(sibling->left_out_bytes())});
+    reply.siblings.push_back(ShownSibling{.dot = FromDot(*sibling->dot()),
+                                          .timestamp = Timestamp{sibling->timestamp()},
+                                          .expires_at = FromMilliseconds(sibling->expires_at_ms()),
+                                          .value = std::string(value),
+                                          .left_out_bytes = FromOptional(sibling->left_out_bytes()),
+                                          .metadata = lattice::Metadata(metadata)});
   }
   return reply;
 }

@@ -53,6 +53,9 @@ Status CheckRequest(const ClientRequest& request) {
       return Fail(Code::kInvalidArgument, "the expiry is before 1970");
     }
     if (Status status = CheckValue(put->value); !status) return status;
+    if (!put->metadata.empty()) [[unlikely]] {
+      if (Status status = put->metadata.Check(); !status) return status;
+    }
     return CheckContext(put->context);
   }
   if (const auto* remove = std::get_if<DeleteAction>(&request.action)) {

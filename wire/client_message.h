@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "model/record/metadata.h"
 #include "model/record/record.h"
 #include "model/vector_clock/dot.h"
 
@@ -53,6 +54,10 @@ struct GetAction {
   // that put can succeed, if need be blindly (ClientReply::is_blind), because the put replaces only
   // what it has seen. Others refuse with Reason::kNoPrimary, so that the client need not wait.
   bool for_update = false;
+  // The reply may be an outline (wire/outline.h): whatever the key holds; or if it shows one value,
+  // and has one of these versions, where "*" is any.
+  bool wants_outline = false;
+  std::vector<std::string> known_versions = {};
 
   friend bool operator==(const GetAction&, const GetAction&) = default;
 };
@@ -67,6 +72,8 @@ struct PutAction {
   // Not zero: `expires_at` is this long after the sender's clock, and a replicated log counts from
   // its own time instead.
   std::chrono::milliseconds ttl{0};
+  // Only for a bucket with the property `metadata`.
+  lattice::Metadata metadata = {};
 
   friend bool operator==(const PutAction&, const PutAction&) = default;
 };
@@ -196,6 +203,7 @@ struct ShownSibling {
   std::string value;
   // Set: so many bytes has the value, which was not asked for and is empty here.
   std::optional<uint32_t> left_out_bytes = {};
+  lattice::Metadata metadata = {};
 
   friend bool operator==(const ShownSibling&, const ShownSibling&) = default;
 };
@@ -223,6 +231,7 @@ struct ClientReply {
   // for.
   std::string result = {};
   Waiting waiting = Waiting::kNo;
+  bool is_outline = false;  // `result` is a wire::Outline, and the values are left out
   // Of a client in a session: what it has seen of the key now. Empty: no more than before.
   std::string seen = {};
   // With the record of a key in a replicated log: the log's time, which decides what has expired.

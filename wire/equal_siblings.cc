@@ -10,12 +10,15 @@ namespace eddy::wire {
 
 std::vector<DistinctValue> DistinctValues(std::span<const ShownSibling> siblings) {
   std::vector<DistinctValue> values;
-  std::map<std::string_view, size_t> known;  // the place in `values`
+  // By bytes and metadata, the place in `values`.
+  std::map<std::pair<std::string_view, std::string_view>, size_t> known;
   for (size_t index = 0; index < siblings.size(); ++index) {
     const ShownSibling& sibling = siblings[index];
-    const size_t place = sibling.left_out_bytes
-                             ? values.size()
-                             : known.try_emplace(sibling.value, values.size()).first->second;
+    const size_t place =
+        sibling.left_out_bytes
+            ? values.size()
+            : known.try_emplace({sibling.value, sibling.metadata.encoded()}, values.size())
+                  .first->second;
     if (place == values.size()) {
       values.push_back({index, sibling.expires_at});
       continue;

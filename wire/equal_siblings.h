@@ -1,5 +1,6 @@
-// Siblings with equal bytes read as one value, because a write that is repeated through another
-// node may be stored twice. The reply's context and version still cover all of them. Pure.
+// Siblings with equal bytes and metadata read as one value, because a write that is repeated
+// through another node may be stored twice. The reply's context and version still cover all of
+// them. Pure.
 #pragma once
 
 #include <cstddef>

@@ -36,6 +36,10 @@ export interface Entry {
   expiresAtMs?: number;
   /** Set if only fallback nodes answered, so that the key may hold other values too. */
   noPrimary?: boolean;
+  /** These two are those of the last of the values that has any, in a bucket with the property `metadata`. */
+  contentType?: string;
+  /** Names are in lower case. */
+  metadata?: Record<string, string>;
 }
 
 /** Overrides the bucket's read quorum. Linearizable buckets refuse these options. */
@@ -71,6 +75,9 @@ export interface PutOptions extends DeleteOptions {
   expiresAtMs?: number;
   /** Writes only if the key does not exist, and otherwise fails with the code "conflict". */
   ifAbsent?: boolean;
+  /** These two need a bucket with the property `metadata`. `update` keeps them. */
+  contentType?: string;
+  metadata?: Record<string, string>;
 }
 
 export interface RetryOptions {

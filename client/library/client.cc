@@ -236,6 +236,13 @@ void eddy_client::Start(Call call) {
   if (!request.command.empty()) return StartCommand(std::move(call));
   auto* const put = std::get_if<eddy::wire::PutAction>(&request.request.action);
   if (put != nullptr && request.ttl) put->expires_at = eddy::library::ExpiryIn(*request.ttl);
+  if (eddy::lattice::Metadata metadata(request.metadata); !metadata.empty()) {
+    const eddy::Status ok = put != nullptr
+                                ? metadata.Check()
+                                : eddy::Fail(Code::kInvalidArgument, "only a put has metadata");
+    if (!ok) return Finish(call, MakeReply(ok.error()));
+    put->metadata = std::move(metadata);
+  }
   const bool conditional = request.version.has_value();
   if (conditional) request.request.action = eddy::library::ConditionalAction(request);
   const bool once = std::holds_alternative<eddy::wire::EditAction>(request.request.action);

@@ -1,6 +1,7 @@
 #include "client/library/reply.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -82,6 +83,13 @@ void TakeAnswer(eddy_reply* reply) {
 
 eddy_text Text(std::string_view view) { return {view.data(), view.size()}; }
 
+// Null beyond the last value or entry.
+const std::pair<const std::string, std::string>* MetadataEntry(const eddy_reply* reply,
+                                                               size_t index, size_t entry) {
+  if (entry >= eddy_reply_metadata_size(reply, index)) return nullptr;
+  return &*std::next(reply->metadata.at(index).entries.begin(), static_cast<ptrdiff_t>(entry));
+}
+
 // A failed command has none, and whoever did not look at the error reads nothing.
 const eddy_item& ItemOr(const eddy_item* item) {
   static const eddy_item none;
@@ -99,6 +107,10 @@ std::unique_ptr<eddy_reply> MakeReply(wire::ClientReply reply) {
   std::ranges::sort(made->reply.siblings, [](const auto& a, const auto& b) {
     return std::tie(a.timestamp, a.dot) < std::tie(b.timestamp, b.dot);
   });
+  for (size_t index = 0; index < made->reply.siblings.size(); ++index) {
+    const lattice::Metadata& metadata = made->reply.siblings[index].metadata;
+    if (!metadata.empty()) made->metadata.emplace(index, metadata.Shown());
+  }
   return made;
 }
 
@@ -167,6 +179,26 @@ int64_t eddy_reply_expires_ms(const eddy_reply* reply, size_t index) {
   if (index >= eddy_reply_size(reply)) return 0;
   const eddy::WallTime expires = reply->reply.siblings[index].expires_at;
   return expires >= eddy::wire::kForEver ? 0 : expires.time_since_epoch().count();
+}
+
+eddy_text eddy_reply_content_type(const eddy_reply* reply, size_t index) {
+  const auto found = reply->metadata.find(index);
+  return found == reply->metadata.end() ? Text("") : Text(found->second.content_type);
+}
+
+size_t eddy_reply_metadata_size(const eddy_reply* reply, size_t index) {
+  const auto found = reply->metadata.find(index);
+  return found == reply->metadata.end() ? 0 : found->second.entries.size();
+}
+
+eddy_text eddy_reply_metadata_name(const eddy_reply* reply, size_t index, size_t entry) {
+  const auto* const found = eddy::library::MetadataEntry(reply, index, entry);
+  return found == nullptr ? eddy_text{} : Text(found->first);
+}
+
+eddy_text eddy_reply_metadata_value(const eddy_reply* reply, size_t index, size_t entry) {
+  const auto* const found = eddy::library::MetadataEntry(reply, index, entry);
+  return found == nullptr ? eddy_text{} : Text(found->second);
 }
 
 eddy_text eddy_reply_version(const eddy_reply* reply) { return Text(reply->version); }

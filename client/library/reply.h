@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -22,6 +23,8 @@ struct eddy_item {
 
 struct eddy_reply {
   eddy::wire::ClientReply reply;  // its siblings in the order of their times, without equal ones
+  // By the index of a sibling that has any.
+  std::map<size_t, eddy::lattice::Metadata::Fields> metadata = {};
   std::string version = {};
   std::string session = {};
   int event = EDDY_NO_EVENT;

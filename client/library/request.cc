@@ -4,7 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/text/text.h"
 #include "base/text/words.h"
+#include "client/library/reply.h"
+#include "wire/conditional_put.h"
 #include "wire/named_quorum.h"
 
 namespace eddy::library {
@@ -105,11 +108,7 @@ wire::EditAction ConditionalAction(const eddy_request& request) {
   if (put == nullptr) {
     return {.words = PackWords(std::vector<std::string_view>{"EDDY.DELIF", condition})};
   }
-  const bool expires = put->expires_at != lattice::Sibling::kNever;
-  const std::string until =
-      expires ? std::to_string(put->expires_at.time_since_epoch().count()) : "";
-  return {.words =
-              PackWords(std::vector<std::string_view>{"EDDY.PUTIF", put->value, until, condition})};
+  return wire::ConditionalPut(*put, {&condition, 1});
 }
 
 }  // namespace eddy::library
@@ -158,6 +157,18 @@ void eddy_request_set_version(eddy_request* request, eddy_text version) {
     return eddy::library::Complain(request, "only a put and a delete take a version");
   }
   request->version = View(version);
+}
+
+void eddy_request_set_content_type(eddy_request* request, eddy_text content_type) {
+  request->metadata.content_type = View(content_type);
+}
+
+void eddy_request_set_metadata(eddy_request* request, eddy_text name, eddy_text value) {
+  request->metadata.entries[eddy::LowerCase(View(name))] = View(value);
+}
+
+void eddy_request_keep_metadata(eddy_request* request, const eddy_reply* read) {
+  if (!read->metadata.empty()) request->metadata = read->metadata.rbegin()->second;
 }
 
 void eddy_request_set_session(eddy_request* request, eddy_text session) {

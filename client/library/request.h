@@ -14,6 +14,7 @@ struct eddy_request {
   eddy::wire::ClientRequest request;
   // Of a put; it begins when the request is sent.
   std::optional<std::chrono::milliseconds> ttl = {};
+  eddy::lattice::Metadata::Fields metadata = {};  // of a put, until the request is sent
   // Of a command: its name, and its words packed (base/text/words.h). Whether it looks at the key
   // or changes it is for the nodes to know, who may be newer than this library.
   std::string command = {};

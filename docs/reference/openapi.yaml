@@ -124,6 +124,8 @@ components:
         written_ms: {type: integer, format: int64}
         expires_at_ms: {type: integer, format: int64}
         bytes: {type: integer, format: int64}
+        content_type: {type: string}
+        metadata: {type: object, additionalProperties: {type: string}}
         type: {type: string, description: The type of a Redis collection.}
         value: {description: "A string, or the JSON of a Redis collection. Omitted if the values are too large together."}
         value_base64: {type: string, format: byte}
@@ -824,6 +826,7 @@ paths:
             X-Eddy-Session: {$ref: "#/components/headers/Session"}
             X-Eddy-Expires-At-Ms: {schema: {type: integer, format: int64}, description: The expiry in Unix milliseconds.}
             X-Eddy-Type: {schema: {type: string}, description: The type of a Redis collection.}
+            X-Eddy-Typed: {schema: {type: boolean}, description: The `Content-Type` is the one that was stored with the value.}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             application/json:
@@ -863,6 +866,10 @@ paths:
         - $ref: "#/components/parameters/pw"
         - $ref: "#/components/parameters/Context"
         - {name: ttl, in: query, schema: {type: string, example: 30s}, description: The value's time to live.}
+        - name: metadata
+          in: query
+          schema: {type: boolean}
+          description: Whether the `Content-Type` and the headers `X-Eddy-Meta-*` must be stored. By default, the bucket's property decides.
         - name: X-Eddy-Expires-At-Ms
           in: header
           schema: {type: integer, format: int64, minimum: 1}

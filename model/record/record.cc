@@ -15,7 +15,7 @@ namespace {
 bool Yields(const Sibling& mine, const Sibling& theirs) {
   const auto rank = [](const Sibling& sibling) {
     return std::tie(sibling.timestamp, sibling.expires_at, sibling.value, sibling.field,
-                    sibling.chain);
+                    sibling.chain, sibling.metadata);
   };
   return rank(mine) < rank(theirs);
 }

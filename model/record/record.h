@@ -21,6 +21,7 @@
 
 #include "base/hybrid_clock.h"
 #include "base/time.h"
+#include "model/record/metadata.h"
 #include "model/vector_clock/causal_context.h"
 #include "model/vector_clock/dot.h"
 
@@ -37,6 +38,7 @@ struct Sibling {
   // Not 0: `value` is a running total. An actor's next one replaces the last, and all of them are
   // one chain, named by the counter of its first dot.
   uint64_t chain = 0;
+  Metadata metadata = {};  // only without a field and a chain
 
   static constexpr WallTime kNever = WallTime::max();
 

@@ -21,6 +21,7 @@ struct SiblingView {
   std::string_view value;
   std::string_view field;
   uint64_t chain = 0;
+  std::string_view metadata = {};
 
   // Into one that is new.
   void CopyTo(Sibling* sibling) const {
@@ -30,6 +31,9 @@ struct SiblingView {
     if (!value.empty()) sibling->value.append(value);
     if (!field.empty()) sibling->field.append(field);
     sibling->chain = chain;
+    if (!metadata.empty()) [[unlikely]] {
+      sibling->metadata = Metadata(metadata);
+    }
   }
 
   friend bool operator==(const SiblingView&, const SiblingView&) = default;
@@ -38,11 +42,19 @@ struct SiblingView {
 // Index, counter, timestamp, expiry and the length of an empty value.
 inline constexpr size_t kSiblingBytesMin = 1 + 1 + 8 + 1 + 1;
 
+// A value with metadata is written with this tag and the metadata in place of its field, and with
+// this chain. The chain keeps it off the short way below, so collections pay nothing for the tag.
+inline constexpr char kMetadataTag = '\0';
+inline constexpr uint64_t kMetadataChain = 1;
+
 inline size_t EncodedBytesMax(const Sibling& sibling) {
   // The index and two lengths are below 2^35.
   constexpr size_t kAround = 3 * 5 + 3 * kVarintBytesMax + sizeof(Timestamp);
-  return kAround + sibling.value.size() + sibling.field.size();
+  return kAround + sibling.value.size() + sibling.field.size() + sibling.metadata.encoded().size();
 }
+
+// What follows the value of a sibling that has it.
+void WriteMetadata(const Metadata& metadata, ByteWriter* writer);
 
 // `actor_index`: which of the context's actors its own is.
 inline void WriteSibling(const Sibling& sibling, uint64_t actor_index, bool has_fields,
@@ -55,6 +67,9 @@ inline void WriteSibling(const Sibling& sibling, uint64_t actor_index, bool has_
   writer->Varint(sibling.expires_at == Sibling::kNever ? 0 : static_cast<uint64_t>(expiry) + 1);
   writer->Bytes(sibling.value);
   if (!has_fields) return;
+  if (!sibling.metadata.empty()) [[unlikely]] {
+    return WriteMetadata(sibling.metadata, writer);
+  }
   writer->Bytes(sibling.field);
   writer->Varint(sibling.chain);
 }

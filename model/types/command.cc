@@ -168,7 +168,8 @@ std::optional<int64_t> Call::Integer(std::string_view word) const {
 
 void ReplaceText(const Call& call, std::string value) {
   const bool there = call.key.type() != Type::kNone;
-  call.key.SetString(std::move(value), there ? std::optional(call.key.expires_at()) : std::nullopt);
+  call.key.SetString(std::move(value), there ? std::optional(call.key.expires_at()) : std::nullopt,
+                     call.key.metadata());
 }
 
 std::optional<ScanPage> BeginScanReply(const Call& call, Type type) {

@@ -544,7 +544,8 @@ Sibling& Elements::Put(Element* element, Type type) {
   return NewSibling(type, element->name);
 }
 
-void Elements::SetString(std::string value, std::optional<WallTime> expires_at) {
+void Elements::SetString(std::string value, std::optional<WallTime> expires_at,
+                         lattice::Metadata metadata) {
   const WallTime usual = terms_->ttl.count() > 0 ? now_ + terms_->ttl : Sibling::kNever;
   const bool is_derived = Derives() && !overwrites_ && !ContinuesOverwrite();
   Clear();
@@ -555,6 +556,7 @@ void Elements::SetString(std::string value, std::optional<WallTime> expires_at) 
   sibling.expires_at = element.expires_at = expires_at_;
   sibling.timestamp = TimestampAfterStrings(record_, terms_->timestamp);
   sibling.value = std::move(value);
+  sibling.metadata = std::move(metadata);
   // Only the bytes of a short string move with its sibling.
   const bool is_short = sibling.value.size() <= sizeof(std::string);
   element.value = is_short ? Keep(sibling.value) : std::string_view(sibling.value);
@@ -594,7 +596,7 @@ void Elements::Renew(const Element* element) {
 void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   if (Derives() && ContinuesOverwrite()) {
     Amount sum = NumberIn(text()).value_or(Amount());
-    return SetString(FormatAmount(sum += amount), expires_at_);
+    return SetString(FormatAmount(sum += amount), expires_at_, metadata());
   }
   if (type != Type::kString || type_ != Type::kNone) {
     Begin(type);
@@ -733,6 +735,7 @@ void Elements::ExpireString(WallTime expires_at) {
   // Writes the value again. Its increments stay beside it.
   Sibling& sibling = Put(&elements_[0], Type::kString);
   sibling.value = string_ == nullptr ? "0" : string_->value;
+  sibling.metadata = metadata();
   sibling.timestamp = TimestampAfterStrings(record_, terms_->timestamp);
   sibling.expires_at = expires_at;
   if (string_ == nullptr || !RankOf(record_, *string_).IsDerived()) return;

@@ -175,6 +175,11 @@ class Elements {
   bool is_unconfirmed() const { return is_unconfirmed_; }
   // As text, whole as long as no fraction was added.
   std::string_view text() const { return type_ == Type::kString ? elements_[0].value : ""; }
+  // Of the string that the record holds; none once this edit has replaced it.
+  lattice::Metadata metadata() const {
+    const bool is_stored = type_ == Type::kString && string_ != nullptr && !cleared_;
+    return is_stored ? string_->metadata : lattice::Metadata();
+  }
 
   // Changes. A key that is absent, or expired, begins anew. Elements stay where they are until
   // Finish. Each adds one fresh dot at most, and the first of a new key one more.
@@ -183,7 +188,8 @@ class Elements {
   // other change of a string is derived from the value that it has found.
   void Overwrite() { overwrites_ = !terms_->has_read; }
   // The whole key. `expires_at`: nullopt: as long as the bucket's values live.
-  void SetString(std::string value, std::optional<WallTime> expires_at);
+  void SetString(std::string value, std::optional<WallTime> expires_at,
+                 lattice::Metadata metadata = {});
   // The text, to be changed and given to SetString, which must follow. With EditTerms::owns_record
   // it is not copied, so that each SETBIT of a script does not cost the whole bitmap.
   std::string TakeText();

@@ -36,7 +36,8 @@ Cluster::Cluster(Options options, ring::Member self, const storage::Identity& id
       membership_(options, self, identity, random.Fork()),
       gossiper_(options, self, random.Fork()),
       format_(identity.common_format, options.newest_format),
-      owes_hold_(options.hold_upgrade && membership_.IsMember()) {
+      owes_hold_(options.hold_upgrade),
+      is_newcomer_(!membership_.IsMember()) {
   Publish();
 }
 
@@ -218,7 +219,15 @@ Status Cluster::ClearStage(Now now) {
 
 // --- Upgrades
 
+void Cluster::NoteAdmission() {
+  if (!is_newcomer_ || !membership_.IsMember()) return;
+  is_newcomer_ = false;
+  // A cluster that is being bootstrapped has no release to return to.
+  if (layouts()->newest().version() == 1) owes_hold_ = false;
+}
+
 void Cluster::UpdateFormat() {
+  NoteAdmission();
   if (format_.is_newest() || !membership_.IsMember()) return;
   if (!IsUpgradeHeld() && !format_.IsHeldByPeer() && MayFinishUpgrade()) format_.Raise();
 }
@@ -228,7 +237,8 @@ const LayoutNote* Cluster::FindHold() const {
 }
 
 void Cluster::KeepHold(Context& context) {
-  if (!context.holds_upgrade || !membership_.IsMember()) return;
+  NoteAdmission();
+  if (!IsUpgradeHeld() || !membership_.IsMember()) return;
   owes_hold_ = false;
   const LayoutNote* const hold = FindHold();
   if (hold != nullptr && !log().IsAging(*hold)) return;
@@ -281,8 +291,7 @@ void Cluster::WriteRows() {
   // First, so that a new member does not store its layout without it.
   if (auto row = membership_.IsMember() ? format_.NextRow() : std::nullopt) {
     storage::PutMetaVerb put{.value = storage::CommonFormatRowValue(*std::move(row))};
-    if (common_format() >= storage::kFormatOfFinishedUpgrades)
-      put.directory_format = common_format();
+    put.directory_format = common_format();
     effects_.verbs.push_back(storage::StoreVerb{
         .id = kFormatVerb, .key = storage::CommonFormatRowKey(), .action = std::move(put)});
   }

@@ -173,6 +173,7 @@ class Cluster {
   // After anything that may have changed what is to be written, or the view.
   void WriteRows();
   void Publish();
+  void NoteAdmission();
   void UpdateFormat();
   const LayoutNote* FindHold() const;
   // Notes the hold that the options ask for, and renews one before it drops out of the log.
@@ -187,7 +188,8 @@ class Cluster {
   Membership membership_;
   Gossiper gossiper_;
   CommonFormat format_;
-  bool owes_hold_;  // Options::hold_upgrade, until the log has the hold
+  bool owes_hold_;    // Options::hold_upgrade, until the log has the hold
+  bool is_newcomer_;  // it has not been a member yet
   Report report_;
   bool has_asked_to_go_ = false;
 

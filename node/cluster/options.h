@@ -27,7 +27,7 @@ struct Options {
   std::string replaces;
   // Whether those who ask are let in without an order; and whether this node wants to be.
   bool auto_join = true;
-  // Whether a member that starts during an upgrade holds it.
+  // Whether a node that starts or joins during an upgrade holds it.
   bool hold_upgrade = false;
   // Lower only to simulate the previous release.
   uint32_t newest_format = storage::kFormatVersion;

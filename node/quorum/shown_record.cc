@@ -1,15 +1,20 @@
 #include "node/quorum/shown_record.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include <fmt/core.h>
 
 #include "base/text/words.h"
 #include "model/types/collection.h"
 #include "model/types/command.h"
+#include "model/types/version.h"
 #include "storage/features/voted/voted.h"
 #include "storage/records/record_codec.h"
 #include "wire/context_token.h"
+#include "wire/equal_siblings.h"
+#include "wire/outline.h"
 
 namespace eddy::node {
 
@@ -39,6 +44,7 @@ void ShowValues(OpContext& context, const RecordRead& read, const lattice::Recor
         reply->siblings.emplace_back(sibling.dot, sibling.timestamp, sibling.expires_at,
                                      action.values ? std::string(sibling.value) : std::string());
     if (!action.values) shown.left_out_bytes = static_cast<uint32_t>(sibling.value.size());
+    if (read.coordination.shows_metadata) shown.metadata = sibling.metadata;
   };
   if (action.only) {
     // A reader that has seen one sibling replaces only that one.
@@ -83,6 +89,7 @@ void ShowParts(OpContext& context, const RecordRead& read, wire::ClientReply* re
     context.clock.Observe(last->timestamp, context.now.wall);
     wire::ShownSibling& shown = reply->siblings.emplace_back(
         wire::ShownSibling{last->dot, last->timestamp, key.expires_at()});
+    if (read.coordination.shows_metadata) shown.metadata = key.metadata();
     if (has_text && action.values) {
       shown.value = key.text();
     } else {
@@ -93,7 +100,50 @@ void ShowParts(OpContext& context, const RecordRead& read, wire::ClientReply* re
   ShowContext(read, read.record.context(), reply);
 }
 
+void ShowKey(OpContext& context, const RecordRead& read, wire::ClientReply* reply) {
+  if (!storage::HasFields(read.encoded)) return ShowValues(context, read, read.record, reply);
+  if (types::HasParts(read.record)) return ShowParts(context, read, reply);
+  const bool one_wins =
+      read.coordination.conflict == Conflict::kLastWriter && !read.action.all_siblings;
+  ShowValues(context, read, types::WithNotesApplied(read.record, one_wins), reply);
+}
+
+// Requires a reply with siblings.
+wire::Outline OutlineOf(const wire::ClientReply& reply, WallTime now) {
+  wire::Outline outline;
+  if (reply.result.empty()) {
+    std::vector<lattice::Dot> dots;
+    for (const wire::ShownSibling& sibling : reply.siblings) dots.push_back(sibling.dot);
+    outline.version = types::VersionOf(dots);
+    outline.has_conflict = wire::DistinctValues(reply.siblings).size() > 1;
+  } else if (const auto parts = storage::DecodeRecord(reply.result)) {
+    outline.version = types::VersionOf(*parts, now, true);
+    const types::Type type = types::Elements(*parts, now).type();
+    if (type != types::Type::kString) outline.collection = types::NameOf(type);
+  }
+  return outline;
+}
+
 }  // namespace
+
+void OutlineReply(const wire::GetAction& action, WallTime now, wire::ClientReply* reply) {
+  if (!action.wants_outline && action.known_versions.empty()) return;
+  size_t bytes = reply->result.size();
+  for (const wire::ShownSibling& sibling : reply->siblings) bytes += sibling.value.size();
+  if (reply->error || reply->siblings.empty() || bytes <= wire::kUnoutlinedBytesMax) return;
+  const wire::Outline outline = OutlineOf(*reply, now);
+  const bool is_known = std::ranges::any_of(action.known_versions, [&](const std::string& known) {
+    return known == "*" || known == outline.version;
+  });
+  if (outline.version.empty()) return;
+  if (!action.wants_outline && (!is_known || outline.has_conflict)) return;
+  for (wire::ShownSibling& sibling : reply->siblings) {
+    const std::string value = std::exchange(sibling.value, {});
+    if (!sibling.left_out_bytes) sibling.left_out_bytes = static_cast<uint32_t>(value.size());
+  }
+  reply->result = outline.Encode();
+  reply->is_outline = true;
+}
 
 void ShowRecord(OpContext& context, const RecordRead& read, wire::ClientReply* reply) {
   const Coordination& coordination = read.coordination;
@@ -106,10 +156,8 @@ void ShowRecord(OpContext& context, const RecordRead& read, wire::ClientReply* r
                                 Hash64(coordination.key, coordination.op ^ time));
     return;
   }
-  if (!storage::HasFields(read.encoded)) return ShowValues(context, read, read.record, reply);
-  if (types::HasParts(read.record)) return ShowParts(context, read, reply);
-  const bool one_wins = coordination.conflict == Conflict::kLastWriter && !read.action.all_siblings;
-  ShowValues(context, read, types::WithNotesApplied(read.record, one_wins), reply);
+  ShowKey(context, read, reply);
+  OutlineReply(read.action, context.now.wall, reply);
 }
 
 bool IsOversizedRead(const Origin& origin, size_t bytes) {

@@ -21,6 +21,9 @@ struct RecordRead {
 // Sets the values, the context and the result of the reply, or its error.
 void ShowRecord(OpContext& context, const RecordRead& read, wire::ClientReply* reply);
 
+// Makes the reply of a read an outline (wire/outline.h), if its action allows that.
+void OutlineReply(const wire::GetAction& action, WallTime now, wire::ClientReply* reply);
+
 // Whether a read must be handed back (Node::LimitReads), because its reply or its chunks have so
 // many bytes. A reply can be far larger than its record, as HRANDFIELD repeats elements.
 bool IsOversizedRead(const Origin& origin, size_t bytes);

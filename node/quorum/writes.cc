@@ -17,6 +17,7 @@
 #include "storage/features/voted/voted.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
+#include "wire/conditional_put.h"
 #include "wire/context_token.h"
 #include "wire/expiry.h"
 
@@ -50,7 +51,17 @@ void Writes::Begin(OpContext& context, const BucketProperties& bucket, Coordinat
   }
 }
 
+static std::string CommandOfPutWithMetadata(const wire::PutAction& put, bool is_logged) {
+  const int64_t ms =
+      put.expires_at == wire::kForEver ? -1 : put.expires_at.time_since_epoch().count();
+  const std::string until = put.expires_at == lattice::Sibling::kNever ? "" : std::to_string(ms);
+  const std::string ttl = fmt::format("!+{}", is_logged ? put.ttl.count() : 0);
+  return PackWords(std::vector<std::string_view>{wire::kPutWithMetadata, put.value, until,
+                                                 put.metadata.encoded(), ttl});
+}
+
 static std::string CommandOfPut(const wire::PutAction& put, bool is_logged) {
+  if (!put.metadata.empty()) return CommandOfPutWithMetadata(put, is_logged);
   if (put.expires_at == lattice::Sibling::kNever) {
     return PackWords(std::vector<std::string_view>{"SET", put.value});
   }
@@ -217,7 +228,8 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
   lattice::Sibling sibling{.dot = {node_.lease.actor(), *counter},
                            .timestamp = context.clock.Tick(context.now.wall),
                            .expires_at = action.expires_at,
-                           .value = std::move(action.value)};
+                           .value = std::move(action.value),
+                           .metadata = std::move(action.metadata)};
   if (sibling.expires_at == wire::kForEver) {
     sibling.expires_at = lattice::Sibling::kNever;
   } else if (sibling.expires_at == lattice::Sibling::kNever && bucket.ttl.count() > 0) {

@@ -100,6 +100,8 @@ struct BucketProperties {
   uint8_t w_regions = 1;
   // Replicas keep what its rows held before each change (storage/features/undo/undo_log.h).
   bool point_in_time = false;
+  // Writes may have metadata (model/record/metadata.h), and reads show it.
+  bool metadata = false;
   uint64_t spread = 0;  // as in ReplicaCount; the table sets it
 
   // As `home`: each region runs the commands of its own clients.

@@ -17,12 +17,14 @@
 #include "node/features/commands/reads/read_run.h"
 #include "server/admin/admin_backups.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/settings/previous_release.h"
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_show.h"
 #include "server/monitor/metrics/process_figures.h"
 #include "server/monitor/metrics/stream_metrics.h"
 #include "server/version.h"
+#include "storage/identity.h"
 #include "wire/hello.h"
 
 namespace eddy::server {
@@ -125,6 +127,13 @@ AdminAnswer ShowSettings(const ProcessSubject& process, const Json& /*none*/) {
   Config in_force = process.config;
   in_force.buckets = process.buckets;
   Json shown = ShowConfig(in_force);
+  // Backups record this, and the previous release would try to restore a property that it lacks.
+  if (process.cluster.common_format() < storage::kFormatVersion) {
+    std::erase_if(shown["settings"].get_ref<Json::array_t&>(), [](const Json& setting) {
+      return setting.value("section", "").starts_with("bucket") &&
+             !PreviousReleaseHasBucketProperty(setting.value("key", ""));
+    });
+  }
   shown["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
   return shown;
 }

@@ -85,6 +85,8 @@ class Front {
   // As Prometheus reads it (server/monitor/metrics/metrics.h).
   virtual std::string Metrics() = 0;
   virtual const ring::Layout& layout() = 0;
+  // Whether the bucket has the property `metadata`.
+  virtual bool KeepsMetadata(std::string_view /*bucket*/) { return false; }
   // As node::Node::RunsInSeveralRegions.
   virtual bool RunsInSeveralRegions(std::string_view /*bucket*/) { return false; }
   // As node::Node::CopiesOf.

@@ -21,7 +21,6 @@
 #include "server/monitor/monitor.h"
 #include "server/net/socket_address.h"
 #include "server/peers/peer_network.h"
-#include "storage/identity.h"
 #include "wire/port_switch.h"
 
 namespace eddy::server {
@@ -80,6 +79,9 @@ class Listeners::PortFront final : public Front {
     return listeners_.options_.input_age->WaitedBy({since}) >= listeners_.context_.config.deadline;
   }
   void SyncSettings(Synced synced) override { backend_.admin->SyncSettings(std::move(synced)); }
+  bool KeepsMetadata(std::string_view bucket) override {
+    return backend_.shard->node().KeepsMetadata(bucket);
+  }
   bool RunsInSeveralRegions(std::string_view bucket) override {
     return backend_.shard->node().RunsInSeveralRegions(bucket);
   }
@@ -228,6 +230,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
   resp_clients_.sentinel().names.Configure(SplitNames(context.config.sentinel_names));
   // A shorter script costs less to send each time than to look up.
   constexpr size_t kNamedScriptBytesMin = 1024;
+  resp_clients_.sends_read_runs = true;
   resp_clients_.named_script_bytes_min = kNamedScriptBytesMin;
   // Only a request of its own is checked against that limit.
   resp_clients_.batch_limits.part_bytes_max =
@@ -440,8 +443,6 @@ void Listeners::Follow(const cluster::Settings& settings) {
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
   if (view.layouts) native_.SetCluster(view.layouts->origin());
-  resp_clients_.common_format = view.common_format;
-  resp_clients_.sends_read_runs = view.common_format >= storage::kFormatOfReadRuns;
 }
 
 void Listeners::ReviewConnections(const RevokedUsers& revoked) {
@@ -473,7 +474,7 @@ void Listeners::SendToPeers(wire::Publication publication,
   const bool is_for_subscribers =
       publication.kind == wire::Publication::Kind::kMessage &&
       !(publication.sharded && publication.channel == RespScripts::kLoadChannel);
-  if (!is_for_subscribers || view_.common_format < storage::kFormatOfOrderedMessages) {
+  if (!is_for_subscribers) {
     return backend_.peers->Publish(own_front_->layout(), std::move(publication), wants);
   }
   backend_.shard->node().Publish(own_front_->now(), publication, wants);

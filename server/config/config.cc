@@ -276,6 +276,7 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       ChoiceField("failover", kFailovers, &bucket->failover),
       NumberField("w_regions", 1, ring::kRegionsMax, &bucket->w_regions),
       SwitchField("point_in_time", &bucket->point_in_time),
+      SwitchField("metadata", &bucket->metadata),
   };
 }
 

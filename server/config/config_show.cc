@@ -27,8 +27,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"", "seeds", "Nodes to contact at startup. The first seed bootstraps a new cluster."},
     {"", "auto_join", "Whether new nodes join without waiting for 'eddyctl cluster commit'."},
     {"", "hold_upgrade",
-     "Whether a node that starts with a new release holds the upgrade, as 'eddyctl upgrade hold' "
-     "does."},
+     "Whether a node that starts or joins with a new release holds the upgrade, as 'eddyctl "
+     "upgrade hold' does."},
     {"", "partitions",
      "Number of ring partitions. Fixed when the cluster is bootstrapped. With several cores per "
      "node, the default is about 32 for each core of the seeds."},
@@ -202,6 +202,8 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "point_in_time",
      "Keeps replaced and deleted values for the cluster-wide setting undo_hours, so that a later "
      "backup can be restored to any second of that time."},
+    {kBucketSection, "metadata",
+     "Whether each value keeps its Content-Type and up to 2 KB of X-Eddy-Meta-* headers."},
 });
 
 Json Description(std::string_view section, std::string_view key, std::string_view variable,

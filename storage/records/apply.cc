@@ -65,6 +65,7 @@ std::unexpected<Error> CommandIsDamaged() {
 void AddEqualSiblings(const Record& record, const lattice::Sibling& put, CausalContext* replaced) {
   for (const lattice::Sibling& sibling : record.siblings()) {
     if (types::IsString(sibling) && sibling.value == put.value &&
+        sibling.metadata == put.metadata &&
         types::ExpiryOfString(record, &sibling) <= put.expires_at) {
       replaced->Add({sibling.dot.actor, sibling.dot.counter - 1, sibling.dot.counter});
     }

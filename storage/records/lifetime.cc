@@ -188,20 +188,40 @@ bool HasBlindAdditions(std::string_view encoded) {
   return false;
 }
 
-bool HasNotes(std::string_view encoded) {
+namespace {
+
+// Whether `matches` holds for a sibling. It stops at a collection, which is not worth reading.
+template <class Matches>
+bool StringHas(std::string_view encoded, Matches matches) {
   if (!HasFields(encoded)) return false;
-  if (IsVoted(encoded)) return HasNotes(DecodeVoted(encoded)->record);
+  if (IsVoted(encoded)) return StringHas(DecodeVoted(encoded)->record, matches);
   ByteReader reader(encoded.substr(1));
   SkipContext(&reader);
   uint64_t siblings = reader.Varint();
   for (std::string_view rest = reader.rest(); siblings > 0; --siblings) {
     const auto [bytes, actor_index, sibling] = lattice::ParseSibling(rest, true);
-    // Any other field belongs to a collection, which is not worth reading to its end.
-    if (bytes == 0 || !sibling.field.empty()) return types::IsNoteField(sibling.field);
-    if (sibling.chain != 0 && !types::TailOfAmount(sibling.value).empty()) return true;
+    if (bytes == 0) return false;
+    if (matches(sibling)) return true;
+    const bool is_of_string = sibling.field.empty() || types::IsNoteField(sibling.field) ||
+                              sibling.field.starts_with(types::kBookField);
+    if (!is_of_string) return false;
     rest.remove_prefix(bytes);
   }
   return false;
+}
+
+}  // namespace
+
+bool HasNotes(std::string_view encoded) {
+  return StringHas(encoded, [](const lattice::SiblingView& sibling) {
+    if (!sibling.field.empty()) return types::IsNoteField(sibling.field);
+    return sibling.chain != 0 && !types::TailOfAmount(sibling.value).empty();
+  });
+}
+
+bool HasMetadata(std::string_view encoded) {
+  return StringHas(encoded,
+                   [](const lattice::SiblingView& sibling) { return !sibling.metadata.empty(); });
 }
 
 }  // namespace eddy::storage

@@ -35,5 +35,7 @@ bool HasExpiryBetween(std::string_view encoded, WallTime from, WallTime until);
 bool HasNotes(std::string_view encoded);
 // Whether it has a blind addition, which needs kFormatOfBlindAdditions. Reads all siblings.
 bool HasBlindAdditions(std::string_view encoded);
+// Whether a value in it has metadata (model/record/metadata.h).
+bool HasMetadata(std::string_view encoded);
 
 }  // namespace eddy::storage

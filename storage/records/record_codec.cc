@@ -40,7 +40,7 @@ constexpr size_t kIntervalBytesUsual = 32;
 
 std::unexpected<Error> Malformed() { return Fail(Code::kCorruption, "malformed record"); }
 
-// `is_plain`: without fields, numbers and marks.
+// `is_plain`: without fields, numbers, metadata and marks.
 uint8_t FormatFor(const CausalContext& context, bool is_plain) {
   if (types::ChunkLevels(context) > 0) return kChunksFormat;
   return is_plain ? kPlainFormat : kFieldsFormat;
@@ -49,7 +49,7 @@ uint8_t FormatFor(const CausalContext& context, bool is_plain) {
 uint8_t FormatOf(const Record& record) {
   const bool is_plain =
       record.marks().empty() && std::ranges::all_of(record.siblings(), [](const Sibling& sibling) {
-        return sibling.field.empty() && sibling.chain == 0;
+        return sibling.field.empty() && sibling.chain == 0 && sibling.metadata.empty();
       });
   return FormatFor(record.context(), is_plain);
 }
@@ -218,7 +218,8 @@ class SiblingCursor {
       sibling.dot.actor = actors_.data()->actor;
       sound_ = index == actor_index_ && bytes > 0 && walk_.Reach(sibling.dot) &&
                sibling.chain <= sibling.dot.counter;
-      is_plain_ = is_plain_ && sibling.field.empty() && sibling.chain == 0;
+      is_plain_ =
+          is_plain_ && sibling.field.empty() && sibling.chain == 0 && sibling.metadata.empty();
       if (sound_) take(sibling, own);
     };
     lattice::ParseSibling(rest_, head_->format != kPlainFormat, check);

@@ -12,6 +12,7 @@
 //              chain(varint))* mark-count(varint) mark*          where it has fields or numbers
 //   record   = format(1 byte, = 5) as format 2           where the key has had chunks: its context
 //              counts their levels (model/types/chunks/chunks.h)
+//   field    = 0x00 metadata, with the chain 1           of a value (model/record/metadata.h)
 //   mark     = field(bytes) actor(id) counter(varint) chain(varint) total(bytes)
 //   record   = voted                                             (storage/features/voted/voted.h)
 //   stored   = record remembered-since(u64) checksum
@@ -78,7 +79,7 @@ RecordDifference DifferenceBetween(std::string_view before, std::string_view aft
 // Borrowed. Nullopt unless it is a sound record with exactly one sibling.
 std::optional<std::string_view> OnlyValueIn(std::string_view encoded);
 
-// Whether it has fields or numbers.
+// Whether it has fields, numbers or metadata.
 bool HasFields(std::string_view encoded);
 // The format that a directory has in which it lies (docs/reference/disk-formats.md).
 uint32_t FormatNeeded(std::string_view encoded);

@@ -50,11 +50,37 @@ Result<std::unique_ptr<Families>> OpenCheckpoint(const std::string& directory) {
   return Families::Open(directory, options, Families::Access::kWrite);
 }
 
-Status SetFormatOfCheckpoint(const std::string& directory, uint32_t format) {
+// Empty if there are none.
+Result<std::string> SettingsOfCheckpoint(Families* families) {
+  std::string settings;
+  const rocksdb::Status read = families->db()->Get(
+      rocksdb::ReadOptions(), families->Of(Space::kMeta), SettingsRowKey(), &settings);
+  if (read.IsNotFound()) return settings;
+  const Status sound = read.ok() ? UnsealRow(SettingsRowKey(), &settings) : ToStatus(read);
+  if (!sound) return std::unexpected(sound.error());
+  return settings;
+}
+
+Status WriteToCheckpoint(Families* families, const WriteBatch& rows) {
+  for (const Write& row : rows) {
+    const rocksdb::Status put = families->db()->Put(
+        rocksdb::WriteOptions(), families->Of(row.space), row.key, row.value.value_or(""));
+    if (!put.ok()) return ToStatus(put);
+  }
+  return {};
+}
+
+// For a tool of version 0.4 or later. `format`: what the rows need.
+Status RelabelCheckpoint(const std::string& directory, uint32_t format, uint32_t tool_format) {
   const auto opened = OpenCheckpoint(directory);
   if (!opened) return std::unexpected(opened.error());
-  return ToStatus((*opened)->db()->Put(rocksdb::WriteOptions(), (*opened)->Of(Space::kMeta),
-                                       FormatRowKey(), FormatRowValue(format)));
+  if (format <= tool_format) {
+    return WriteToCheckpoint(opened->get(),
+                             {Write{Space::kMeta, FormatRowKey(), FormatRowValue(format)}});
+  }
+  const Result<std::string> settings = SettingsOfCheckpoint(opened->get());
+  if (!settings) return std::unexpected(settings.error());
+  return WriteToCheckpoint(opened->get(), MaskIdentity(format, *settings, tool_format));
 }
 
 Status MaskCheckpoint(const std::string& directory, uint32_t format,
@@ -65,14 +91,8 @@ Status MaskCheckpoint(const std::string& directory, uint32_t format,
   if (families.Of(Space::kUndo) != nullptr) {
     if (Status dropped = families.Replace(Space::kUndo, nullptr); !dropped) return dropped;
   }
-  rocksdb::ColumnFamilyHandle* const meta = families.Of(Space::kMeta);
-  std::string settings;
-  const rocksdb::Status read =
-      families.db()->Get(rocksdb::ReadOptions(), meta, SettingsRowKey(), &settings);
-  if (!read.IsNotFound()) {
-    Status sound = read.ok() ? UnsealRow(SettingsRowKey(), &settings) : ToStatus(read);
-    if (!sound) return sound;
-  }
+  const Result<std::string> settings = SettingsOfCheckpoint(&families);
+  if (!settings) return std::unexpected(settings.error());
   WriteBatch rows;
   // The old tool would restore items with their events, and cannot read the keys of batches.
   bool is_restorable = format < kFormatOfTableStreams;
@@ -83,14 +103,9 @@ Status MaskCheckpoint(const std::string& directory, uint32_t format,
   if (is_restorable) {
     rows.push_back(Write{Space::kMeta, FormatRowKey(), FormatRowValue(kFormatOfMask)});
   } else {
-    for (Write& row : MaskIdentity(format, settings)) rows.push_back(std::move(row));
+    for (Write& row : MaskIdentity(format, *settings)) rows.push_back(std::move(row));
   }
-  for (const Write& row : rows) {
-    const rocksdb::Status put = families.db()->Put(rocksdb::WriteOptions(), families.Of(row.space),
-                                                   row.key, row.value.value_or(""));
-    if (!put.ok()) return ToStatus(put);
-  }
-  return {};
+  return WriteToCheckpoint(&families, rows);
 }
 
 }  // namespace
@@ -104,7 +119,7 @@ Status CheckpointForOldTool(RocksEngine* engine, const std::string& directory,
   const Result<uint32_t> needed = FormatOfRows(engine);
   if (!needed) return std::unexpected(needed.error());
   Status masked = tool_format <= kFormatOfMask ? MaskCheckpoint(directory, *needed, log_keys)
-                                               : SetFormatOfCheckpoint(directory, *needed);
+                                               : RelabelCheckpoint(directory, *needed, tool_format);
   for (const char* name : {"LOCK", "LOG"}) {
     std::error_code ignored;
     std::filesystem::remove(std::filesystem::path(directory) / name, ignored);

@@ -19,6 +19,7 @@ from harness import RespError, wait_until  # noqa: E402
 SECONDS = 120
 CORE_PORT_STEP = 100
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN")
+PROGRAMS_OF_0_4 = os.environ.get("EDDY_0_4_BIN")
 PROGRAMS_OF_0_3 = os.environ.get("EDDY_0_3_BIN")
 ONE_REGION = ("",) * 3
 
@@ -138,8 +139,8 @@ class Deployment:
         return self.has_history_and_streams() or self.cluster.eddyd == os.path.join(PROGRAMS_OF_0_3 or harness.BIN, "eddyd")
 
     def has_history_and_streams(self):
-        """Whether nodes start with this version or the previous release."""
-        return self.cluster.eddyd in (harness.EDDYD, os.path.join(OLD_PROGRAMS or harness.BIN, "eddyd"))
+        """Whether nodes start with version 0.4 or later."""
+        return self.cluster.eddyd in (os.path.join(programs or harness.BIN, "eddyd") for programs in (None, OLD_PROGRAMS, PROGRAMS_OF_0_4))
 
     def restart(self, node):
         """An orderly restart, which applies the current programs and settings."""

@@ -1,5 +1,5 @@
 """The long tier of the feature matrix. EDDY_OLD_BIN is the folder with the eddyd and eddyctl of the previous release,
-EDDY_0_3_BIN that of version 0.3, EDDY_OLDER_BIN that of version 0.2, and EDDY_OLDEST_BIN that of version 0.1."""
+EDDY_0_4_BIN that of version 0.4, EDDY_0_3_BIN that of 0.3, EDDY_OLDER_BIN that of 0.2, and EDDY_OLDEST_BIN that of 0.1."""
 
 import os
 import unittest
@@ -8,7 +8,7 @@ import operations
 import rollback
 import transactions
 from data_set import DataSet
-from deployment import OLD_PROGRAMS, PROGRAMS_OF_0_3, Deployment, harness
+from deployment import OLD_PROGRAMS, PROGRAMS_OF_0_3, PROGRAMS_OF_0_4, Deployment, harness
 from operations import OPERATIONS
 from values import TWO_CHUNK_LEVELS, Hash, SortedSet
 
@@ -68,6 +68,15 @@ class RollbackTest(MatrixCase):
             rollback.hold_and_lose_the_upgraded_node, rollback.upgrade_under_load, rollback.restore_with_the_previous_release,
             transactions.interrupt, rollback.roll_back_under_load, rollback.upgrade_under_load, rollback.finish_under_load,
             rollback.refuse_the_previous_release])
+
+
+@unittest.skipUnless(PROGRAMS_OF_0_4, "EDDY_0_4_BIN does not name the programs of version 0.4")
+class Release04Test(MatrixCase):
+    def test_its_nodes_are_refused_and_keep_their_data_for_an_upgrade_of_all(self):
+        operations.run_chain(*self.deploy(PROGRAMS_OF_0_4), [transactions.interrupt, operations.upgrade_together])
+
+    def test_its_backup_restores(self):
+        operations.run_chain(*self.deploy(PROGRAMS_OF_0_4), [transactions.interrupt, operations.backup_and_restore])
 
 
 @unittest.skipUnless(PROGRAMS_OF_0_3, "EDDY_0_3_BIN does not name the programs of version 0.3")

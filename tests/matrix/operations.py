@@ -272,12 +272,12 @@ def tls(deployment, data):
 
 
 def upgrade_together(deployment, data):
-    """For a deployment of version 0.1 to 0.3: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
+    """For a deployment of version 0.1 to 0.4: the operator tries a rolling upgrade, and then follows the advice in the refusal."""
     deployment.cluster.eddyd, deployment.eddyctl = harness.EDDYD, harness.EDDYCTL
     first = deployment.nodes[0]
     assert first.stop() == harness.STOPPED, first.log()
     deployment.launch(first)
-    advice = "upgrade every node to 0.4 first, one release at a time, or stop all nodes and upgrade them together"
+    advice = "upgrade every node to 0.5 first, one release at a time, or stop all nodes and upgrade them together"
     wait_until(lambda: f"which is too old for n1: {advice}" in first.log(), "the refusal")
     wait_until(lambda: advice in " ".join(deployment.run("doctor", node=first).stdout.decode().split()), "doctor to give the advice")
     for node in deployment.nodes:

@@ -37,7 +37,7 @@ PROPERTIES = {
     "is refused while the bucket has keys": "consistency",
     "converts keys without changing them, and is otherwise refused while the bucket has keys": "log, log_databases",
     "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, sloppy, siblings_max, closed",
-    "harmless": "r, pr, staleness, home, failover, reap_minutes",
+    "harmless": "r, pr, staleness, home, failover, reap_minutes, metadata",
 }
 # An API cannot ask, so each dangerous call has a preview, which eddyctl shows. Calls that accept GET change nothing.
 ADMIN_CALLS = {

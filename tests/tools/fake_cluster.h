@@ -80,8 +80,12 @@ class FakeCluster {
     if (const auto* get = std::get_if<wire::GetAction>(&request.action)) {
       if (types::HasParts(records[key])) AnswerParts(records[key], *get, &reply);
       for (const lattice::Sibling& sibling : Shown(key, now, get->all_siblings)) {
-        reply.siblings.push_back(
-            {sibling.dot, sibling.timestamp, sibling.expires_at, sibling.value});
+        reply.siblings.push_back({sibling.dot,
+                                  sibling.timestamp,
+                                  sibling.expires_at,
+                                  sibling.value,
+                                  {},
+                                  sibling.metadata});
       }
       reply.context = wire::EncodeContextToken(records[key].context(), key.first, key.second);
     } else if (const auto* put = std::get_if<wire::PutAction>(&request.action)) {
@@ -107,6 +111,7 @@ class FakeCluster {
         wire::ShownSibling{last->dot, last->timestamp, key.expires_at()});
     if (key.type() == types::Type::kString) {
       shown.value = key.text();
+      shown.metadata = key.metadata();
     } else if (get.record || !get.values) {
       shown.left_out_bytes = 1;
     } else {
@@ -136,7 +141,8 @@ class FakeCluster {
         .dot = {{.high = 9, .low = 9}, ++writes_},
         .timestamp = {static_cast<uint64_t>(now.time_since_epoch().count()) << 16},
         .expires_at = put.expires_at,
-        .value = put.value};
+        .value = put.value,
+        .metadata = put.metadata};
     if (sibling.expires_at == lattice::Sibling::kNever && HasTtl(key.first)) {
       sibling.expires_at = now + std::chrono::hours(1);
     }

@@ -8,7 +8,7 @@ import unittest
 from cli_case import BIN, OK, Cluster, daemon_environment, wait_until
 
 RELEASED = pathlib.Path(__file__).resolve().parent / "released"
-NEWEST = "57d099b"
+NEWEST = "7fbac61"
 
 
 class ReleasedScriptsTest(unittest.TestCase):

@@ -43,6 +43,7 @@ BucketSettings::Values BuiltInProperties() {
           {"siblings_max", "100"},
           {"bytes_max", R"("0")"},
           {"closed", "false"},
+          {"metadata", "false"},
           {"staleness", R"("off")"},
           {"regions", R"("")"},
           {"home", R"("")"},

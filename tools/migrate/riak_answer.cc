@@ -39,17 +39,42 @@ std::string DataTypeIn(const Headers& headers) {
   return type->second.substr(0, type->second.find(';')).substr(kApplication.size());
 }
 
-// Of an object or of one sibling. Eddy keeps no headers, so a reader could not tell that a value
-// is compressed.
+// Riak passes on any bytes, and HTTP libraries write headers in Latin-1.
+std::string RiakHeaderAsUtf8(const std::string& text) {
+  if (IsUtf8(text)) return text;
+  std::string converted;
+  for (const char each : text) {
+    const auto code = static_cast<unsigned char>(each);
+    if (code >= 0x80) converted += static_cast<char>(0xc0 | code >> 6);
+    converted += code >= 0x80 ? static_cast<char>(0x80 | (code & 0x3f)) : each;
+  }
+  return converted;
+}
+
+lattice::Metadata RiakMetadata(const Headers& headers) {
+  constexpr std::string_view kPrefix = "x-riak-meta-";
+  lattice::Metadata::Fields fields;
+  for (const auto& [name, value] : headers) {
+    if (name == "content-type") fields.content_type = RiakHeaderAsUtf8(value);
+    if (!name.starts_with(kPrefix)) continue;
+    fields.entries[name.substr(kPrefix.size())] = RiakHeaderAsUtf8(value);
+  }
+  return lattice::Metadata(fields);
+}
+
+// Of an object or of one sibling. Eddy keeps no Content-Encoding, so a reader could not tell that a
+// value is compressed.
 Result<Entry::Value> RiakValue(const Headers& headers, std::string body) {
   if (const std::string type = DataTypeIn(headers); !type.empty()) {
     return Fail(Code::kUnsupported, fmt::format("it is a {}, a data type that Eddy lacks", type));
   }
   const auto encoding = headers.find("content-encoding");
-  if (encoding == headers.end()) return Entry::Value{.bytes = std::move(body)};
-  auto decoded = DecodeContent(encoding->second, std::move(body));
-  if (!decoded) return std::unexpected(decoded.error());
-  return Entry::Value{.bytes = *std::move(decoded)};
+  if (encoding != headers.end()) {
+    auto decoded = DecodeContent(encoding->second, std::move(body));
+    if (!decoded) return std::unexpected(decoded.error());
+    body = *std::move(decoded);
+  }
+  return Entry::Value{.bytes = std::move(body), .metadata = RiakMetadata(headers)};
 }
 
 // multipart/mixed; boundary=XYZ

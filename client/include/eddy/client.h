@@ -27,6 +27,7 @@
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -92,6 +93,9 @@ using Values = std::vector<std::string_view>;
 // What replaces them; nullopt deletes the key.
 using Merge = std::function<std::optional<std::string>(const Values&)>;
 
+// What HTTP shows as X-Eddy-Meta-NAME, in a bucket with the property `metadata`.
+using Metadata = std::map<std::string, std::string>;
+
 class Reply {
  public:
   explicit Reply(eddy_reply* reply) : reply_(reply) {}
@@ -129,6 +133,18 @@ class Reply {
   bool no_primary() const { return eddy_reply_no_primary(reply_.get()) != 0; }
   // Of a Get for an update: the key may hold values that this reply lacks.
   bool blind() const { return eddy_reply_blind(reply_.get()) != 0; }
+  // Of values()[index], in a bucket with the property `metadata`. Names are in lower case.
+  std::string content_type(size_t index = 0) const {
+    return std::string(ToView(eddy_reply_content_type(reply_.get(), index)));
+  }
+  Metadata metadata(size_t index = 0) const {
+    Metadata entries;
+    for (size_t i = 0; i < eddy_reply_metadata_size(reply_.get(), index); ++i) {
+      entries.emplace(ToView(eddy_reply_metadata_name(reply_.get(), index, i)),
+                      ToView(eddy_reply_metadata_value(reply_.get(), index, i)));
+    }
+    return entries;
+  }
   // For the write that replaces what this reply has shown, or written.
   std::string_view context() const& { return ToView(eddy_reply_context(reply_.get())); }
   std::string_view context() && = delete;
@@ -185,6 +201,10 @@ struct Put {
   Quorum quorum = {};
   // Counts if `ttl` is zero. Reply::expires_at_ms() of a read keeps the key's expiry.
   std::optional<int64_t> expires_at_ms = {};
+  // Only for a bucket with the property `metadata`.
+  std::string_view content_type = {};
+  Metadata metadata = {};
+  const Reply* keep_metadata_of = nullptr;  // a read, for what these two leave out
 };
 
 struct Delete {
@@ -238,6 +258,11 @@ inline eddy_request* ToRequest(const Put& put) {
   if (put.if_version) eddy_request_set_version(request, ToText(*put.if_version));
   if (put.ttl != put.ttl.zero()) eddy_request_set(request, EDDY_TTL_MS, put.ttl.count());
   if (put.expires_at_ms) eddy_request_set(request, EDDY_EXPIRES_AT_MS, *put.expires_at_ms);
+  if (put.keep_metadata_of) eddy_request_keep_metadata(request, put.keep_metadata_of->handle());
+  if (!put.content_type.empty()) eddy_request_set_content_type(request, ToText(put.content_type));
+  for (const auto& [name, value] : put.metadata) {
+    eddy_request_set_metadata(request, ToText(name), ToText(value));
+  }
   return With(put.quorum, false, true, request);
 }
 
@@ -346,8 +371,9 @@ class Client {
   // merge. So `merge` must give the same in whatever order it meets values. After kUnknownOutcome
   // the write may be there: where merging twice does no harm, update again. In a linearizable
   // bucket a write in between, also one that creates or deletes the key, makes this kConflict:
-  // update again. The key keeps the expiry that was read. If no primary replica can be reached, a
-  // bucket with siblings gives `merge` what the fallback nodes know, which may be nothing.
+  // update again. The key keeps the expiry and the metadata that were read. If no primary replica
+  // can be reached, a bucket with siblings gives `merge` what the fallback nodes know, which may be
+  // nothing.
   Reply Update(std::string_view bucket, std::string_view key, const Merge& merge) {
     return UpdateWith(bucket, key, merge, std::nullopt);
   }
@@ -381,7 +407,8 @@ class Client {
                         .value = *merged,
                         .context = read.context(),
                         .ttl = ttl.value_or(std::chrono::milliseconds(0)),
-                        .expires_at_ms = ttl ? std::nullopt : read.expires_at_ms()});
+                        .expires_at_ms = ttl ? std::nullopt : read.expires_at_ms(),
+                        .keep_metadata_of = &read});
   }
 
   internal::Owned<eddy_client, eddy_close> client_;

@@ -120,6 +120,12 @@ void eddy_request_set_context(eddy_request* request, eddy_text context);
 // earlier reply, "": if nothing is stored; and otherwise EDDY_CONFLICT. In a partition both sides
 // may do so, but in a linearizable bucket.
 void eddy_request_set_version(eddy_request* request, eddy_text version);
+// Of a put into a bucket with the property `metadata`: what HTTP shows as the value's Content-Type
+// and X-Eddy-Meta-NAME. UTF-8 without control characters; up to 2 KB of names and values.
+void eddy_request_set_content_type(eddy_request* request, eddy_text content_type);
+void eddy_request_set_metadata(eddy_request* request, eddy_text name, eddy_text value);
+// Sets both as an update should keep them: from the last of the read's values that has any.
+void eddy_request_keep_metadata(eddy_request* request, const eddy_reply* read);
 // Makes it a part of a session, which reads its own writes with any quorum and through any node:
 // eddy_reply_session of the session's last reply, also of another process; "" begins one.
 void eddy_request_set_session(eddy_request* request, eddy_text session);
@@ -169,6 +175,11 @@ eddy_text eddy_reply_value(const eddy_reply* reply, size_t index);
 // Milliseconds since 1970. Of one that does not expire: 0.
 int64_t eddy_reply_written_ms(const eddy_reply* reply, size_t index);
 int64_t eddy_reply_expires_ms(const eddy_reply* reply, size_t index);
+// Of a value: its content type or "", and the entries of its metadata, by their lower-case names.
+eddy_text eddy_reply_content_type(const eddy_reply* reply, size_t index);
+size_t eddy_reply_metadata_size(const eddy_reply* reply, size_t index);
+eddy_text eddy_reply_metadata_name(const eddy_reply* reply, size_t index, size_t entry);
+eddy_text eddy_reply_metadata_value(const eddy_reply* reply, size_t index, size_t entry);
 // For the write that replaces what this reply has shown, or written. Any bytes.
 eddy_text eddy_reply_context(const eddy_reply* reply);
 // Of a get: names what is stored; "": nothing. Of a write with a version: the next one; after

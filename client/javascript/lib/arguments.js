@@ -32,10 +32,15 @@ function areRegions(value) {
   return names.length > 0 && names.every(Boolean) && new Set(names).size === names.length;
 }
 
+function isObjectOfStrings(value) {
+  return Object.prototype.toString.call(value) === "[object Object]" && Object.values(value).every((each) => typeof each === "string");
+}
+
 const KINDS = {
   attemptTimeoutMs: LIMIT,
   attempts: LIMIT,
   concurrency: LIMIT,
+  contentType: orNull(TEXT),
   context: orNull(TEXT),
   exists: FLAG,
   expiresAtMs: ["a time in Unix milliseconds", (value) => Number.isInteger(value) && value > 0],
@@ -43,6 +48,7 @@ const KINDS = {
   ifVersion: TEXT,
   keepExpiry: FLAG,
   key: orNull(DATA),
+  metadata: orNull(["a plain object whose values are strings", isObjectOfStrings]),
   password: orNull(TEXT),
   pr: orNull(QUORUM),
   prefix: orNull(DATA),

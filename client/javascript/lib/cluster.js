@@ -10,6 +10,7 @@ const { readAddresses } = require("./addresses.js");
 const { checkOptions, regionNames } = require("./arguments.js");
 const { pinAgent } = require("./cluster_pin.js");
 const { EddyError, NO_PRIMARY, errorOf } = require("./errors.js");
+const { isMetadataHeader } = require("./metadata.js");
 const { PATIENCE_MS, RegionChoice } = require("./region_choice.js");
 const { REPORT_PATH, reportFromMetrics } = require("./region_report.js");
 
@@ -159,7 +160,7 @@ class Cluster {
   async send(request) {
     for (const [name, text] of Object.entries(request.headers ?? {})) {
       // Contexts and session tokens often come back from a browser.
-      if (/[^ -~]/.test(text)) {
+      if (/[^ -~]/.test(text) && !isMetadataHeader(name)) {
         throw new EddyError("invalid-argument", `${name} has a character that no token has: pass the token unchanged`);
       }
     }

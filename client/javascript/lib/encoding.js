@@ -2,6 +2,7 @@
 "use strict";
 
 const { bytesOf } = require("./arguments.js");
+const { metadataFromSiblings } = require("./metadata.js");
 
 function quote(name) {
   return bytesOf(name, "a bucket's or key's name")
@@ -30,13 +31,14 @@ function entryFromJson({ siblings, context, version }) {
   const expiries = siblings.map((sibling) => sibling.expires_at_ms);
   if (expiries.length > 0 && !expiries.includes(undefined)) entry.expiresAtMs = Math.max(...expiries);
   if (siblings[0]?.type) return { ...entry, values: [Buffer.from(JSON.stringify(siblings[0].value) + "\n")] };
-  for (const sibling of [...siblings].sort((a, b) => a.written_ms - b.written_ms || (a.dot < b.dot ? -1 : 1))) {
+  const ordered = [...siblings].sort((a, b) => a.written_ms - b.written_ms || (a.dot < b.dot ? -1 : 1));
+  for (const sibling of ordered) {
     const value = bytesIn(sibling, "value");
     if (value === undefined) return undefined;
     // A write that was retried may be stored twice.
     entry.values = [...entry.values.filter((other) => !other.equals(value)), value];
   }
-  return entry;
+  return { ...entry, ...metadataFromSiblings(ordered) };
 }
 
 const jsonOf = (response) => JSON.parse(response.body.toString());

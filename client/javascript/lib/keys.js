@@ -4,6 +4,7 @@
 const { bytesOf, checkOptions } = require("./arguments.js");
 const { entryFromJson, jsonOf, quote, target, wholeMs } = require("./encoding.js");
 const { BatchError, EddyError, NO_PRIMARY, conflict, errorOf } = require("./errors.js");
+const { metadataFromHeaders, metadataToHeaders } = require("./metadata.js");
 const { sendWithQuorumNames } = require("./quorum_names.js");
 
 const ATTEMPTS = 64;
@@ -14,7 +15,7 @@ const DELETE = Symbol.for("eddy-client.DELETE");
 
 const READ_OPTIONS = ["r", "pr", "sloppy"];
 const DELETE_OPTIONS = ["context", "ifVersion", "w", "pw", "sloppy"];
-const PUT_OPTIONS = ["ttlMs", "expiresAtMs", "ifAbsent", ...DELETE_OPTIONS];
+const PUT_OPTIONS = ["ttlMs", "expiresAtMs", "ifAbsent", "contentType", "metadata", ...DELETE_OPTIONS];
 const UPDATE_OPTIONS = ["ttlMs", "keepExpiry", "attempts", "onNoPrimary", "w", "pw", ...READ_OPTIONS];
 
 function checkKey(key) {
@@ -94,7 +95,7 @@ class Keys {
     let failure;
     for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
       const { entry, isBlind } = await this.#read(bucket, key, { r, pr, sloppy }, { "X-Eddy-For-Update": "true" });
-      const { values, context, expiresAtMs } = entry;
+      const { values, context, expiresAtMs, contentType, metadata } = entry;
       if (entry.noPrimary) await onNoPrimary?.();
       const exists = values.length > 0;
       const merged = await merge(values);
@@ -102,7 +103,7 @@ class Keys {
       const expiry = keepExpiry && ttlMs === undefined ? { expiresAtMs } : { ttlMs };
       const deletes = merged === undefined || merged === DELETE;
       try {
-        if (!deletes) return await this.put(bucket, key, merged, { context, ...expiry, w, pw, sloppy });
+        if (!deletes) return await this.put(bucket, key, merged, { context, ...expiry, contentType, metadata, w, pw, sloppy });
         if (isBlind) {
           throw new EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it holds; " +
             "start them, or try again");
@@ -151,6 +152,7 @@ class Keys {
       if (response.status === 404) return result(found);
       const expiry = response.headers["x-eddy-expires-at-ms"];
       if (expiry) found.expiresAtMs = Number(expiry);
+      Object.assign(found, metadataFromHeaders(response.headers));
       if (response.status === 200) return result({ ...found, values: [response.body], type: response.headers["x-eddy-type"] ?? "string" });
       if (response.status !== 409) throw errorOf(response);
       const shown = jsonOf(response);
@@ -166,15 +168,17 @@ class Keys {
     throw new EddyError("busy", "the key's siblings kept changing while they were read: try again");
   }
 
-  async #write(method, path, body, { context, expiresAtMs, ifVersion, ifAbsent, w, pw, sloppy }, ttl) {
-    const headers = {};
+  async #write(method, path, body, { context, expiresAtMs, ifVersion, ifAbsent, w, pw, sloppy, ...described }, ttl) {
+    const headers = metadataToHeaders(described);
+    // It makes a bucket that keeps no metadata refuse the write.
+    const metadata = Object.keys(headers).length > 0 ? true : undefined;
     // Redis commands can set times that a number holds only roughly, and that may be rounded beyond what a node takes.
     if (expiresAtMs !== undefined) headers["X-Eddy-Expires-At-Ms"] = String(Math.min(expiresAtMs, Number.MAX_SAFE_INTEGER));
     if (context) headers["X-Eddy-Context"] = context;
     if (ifVersion !== undefined) headers["If-Match"] = `"${ifVersion}"`;
     if (ifAbsent) headers["If-None-Match"] = "*";
     const once = ifVersion !== undefined || Boolean(ifAbsent);
-    const response = await this.#send({ method, path: target(path, { w, pw, sloppy, ttl }), headers, body, writes: true, once });
+    const response = await this.#send({ method, path: target(path, { w, pw, sloppy, ttl, metadata }), headers, body, writes: true, once });
     if (response.status === 200 || response.status === 204) return contextOf(response);
     if (response.status === 412) throw conflict("the key has changed since it was read: read it again", { version: versionOf(response) });
     throw errorOf(response);

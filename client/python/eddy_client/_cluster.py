@@ -16,7 +16,7 @@ import time
 import urllib.parse
 from typing import Iterator, Mapping, Sequence, Union
 
-from . import _cluster_pin, _region_report
+from . import _metadata, _cluster_pin, _region_report
 from ._addresses import read_addresses
 from ._cluster_pin import ClusterPin
 from ._connection import Connection, Limit, Response
@@ -171,7 +171,7 @@ class Node:
             if not isinstance(text, str):
                 raise TypeError(f"{name} must be the str that the client returned, not {type(text).__name__}")
             # Contexts and session tokens often come back from a browser.
-            if not (text.isascii() and text.isprintable()):
+            if not (text.isascii() and text.isprintable()) and not _metadata.is_header(name):
                 raise EddyError("invalid-argument", f"{name} has a character that no token has: pass the token unchanged")
         lines = [f"{request.method} {request.target} HTTP/1.1", *(f"{name}: {text}" for name, text in headers.items()), "", ""]
         return "\r\n".join(lines).encode() + request.body

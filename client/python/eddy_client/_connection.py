@@ -94,7 +94,7 @@ class Connection:
         status_line, *lines = (await self._read_until(b"\r\n\r\n", limit)).decode("latin-1").split("\r\n")
         if not status_line.startswith("HTTP/1."):
             raise ConnectionError("the response is not HTTP")
-        headers = {name.lower(): text.strip() for name, _, text in (line.partition(":") for line in lines)}
+        headers = {name.lower(): text.strip(" \t") for name, _, text in (line.partition(":") for line in lines)}
         status = _number(status_line[9:12], 10)
         self._chunked = headers.get("transfer-encoding", "").lower() == "chunked"
         if self._chunked or status in (204, 304):

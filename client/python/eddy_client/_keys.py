@@ -13,7 +13,7 @@ import time
 import warnings
 from typing import Any, Awaitable, Callable, Iterable, Literal, Mapping, Sequence, Tuple, TypeVar, Union, cast
 
-from . import _quorum_names
+from . import _metadata, _quorum_names
 from ._cluster import NO_PRIMARY, Cluster, Data, Request, error_of, quote, target, to_bytes
 from ._connection import Response
 from ._errors import BatchError, Conflict, EddyError
@@ -45,6 +45,9 @@ class Entry:
     type: str = "string"  # or that of a Redis collection, such as "hash", whose value is JSON
     expires_at_ms: int | None = None  # when the last of the values expires, in Unix milliseconds; None: never
     no_primary: bool = False  # only fallback nodes answered, so the key may hold other values too
+    # In a bucket with the property `metadata`: those of the last of the values that has any. Names are in lower case.
+    content_type: str | None = None
+    metadata: Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
 
     @property
     def value(self) -> bytes | None:
@@ -75,7 +78,8 @@ def entry_from_json(shown: Mapping[str, Any]) -> Entry | None:
     if len(values) < len(siblings):
         return None
     # A write that was retried may be stored twice.
-    return Entry(tuple(reversed(dict.fromkeys(reversed(values)))), context, version, expires_at_ms=expires_at_ms)
+    return Entry(tuple(reversed(dict.fromkeys(reversed(values)))), context, version, expires_at_ms=expires_at_ms,
+                 **_metadata.from_siblings(siblings))
 
 
 def milliseconds(seconds: float) -> int:
@@ -104,12 +108,14 @@ class AsyncKeys:
 
     async def put(self, bucket: str, key: Data, value: Data, *, context: str | None = None, ttl: float | None = None,
                   expires_at_ms: int | None = None, if_version: str | None = None, if_absent: bool = False,
+                  content_type: str | None = None, metadata: Mapping[str, str] | None = None,
                   w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> str | None:
         """Replaces the values that `context` has seen, and returns the context for the next write. `ttl` is in seconds.
 
         Without a context the value becomes a sibling, or replaces the others in a last-writer-wins bucket. With `if_version`
         (of an Entry) or `if_absent`, it raises Conflict if another client has written since. In place of `ttl`, the
-        `expires_at_ms` of an Entry keeps the key's expiry."""
+        `expires_at_ms` of an Entry keeps the key's expiry. `content_type` and `metadata` need a bucket with the property
+        `metadata`."""
         if expires_at_ms is not None:
             if ttl is not None:
                 raise ValueError("give ttl or expires_at_ms, not both")
@@ -117,8 +123,10 @@ class AsyncKeys:
                 raise TypeError(f"expires_at_ms must be an int, not {type(expires_at_ms).__name__}")
             # For a node of version 0.5, which ignores the exact time. It takes at most a hundred years.
             ttl = min(max(expires_at_ms / 1000 - time.time(), 0.001), _TTL_MAX_SECONDS)
-        where = target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy, ttl=None if ttl is None else f"{milliseconds(ttl)}ms")
-        return await self._write("PUT", where, to_bytes(value), context, if_version, if_absent, expires_at_ms)
+        headers = _metadata.to_headers(content_type, metadata)
+        where = target(_path(bucket, key), w=w, pw=pw, sloppy=sloppy, ttl=None if ttl is None else f"{milliseconds(ttl)}ms",
+                       metadata=True if headers else None)
+        return await self._write("PUT", where, to_bytes(value), context, if_version, if_absent, expires_at_ms, headers)
 
     async def delete(self, bucket: str, key: Data, *, context: str | None = None, if_version: str | None = None,
                      w: Quorum | None = None, pw: Quorum | None = None, sloppy: bool | None = None) -> str | None:
@@ -132,7 +140,7 @@ class AsyncKeys:
         """Reads a key, passes all its values to `merge`, and writes the result. DELETE deletes the key.
 
         None deletes it too, with a warning, because a function that lacks its `return` gives None. The key keeps the expiry that
-        was read, unless `ttl` gives another or `keep_expiry` is False.
+        was read, unless `ttl` gives another or `keep_expiry` is False. It keeps its content type and metadata too.
 
         A concurrent write is not lost. In an eventually consistent bucket it becomes a sibling. In a linearizable bucket the
         update starts again, so `merge` can run several times; Conflict is raised after `attempts` or the client's timeout.
@@ -152,7 +160,7 @@ class AsyncKeys:
             try:
                 if merged is not None and not isinstance(merged, Deletion):
                     return await self.put(bucket, key, merged, context=entry.context, ttl=ttl, expires_at_ms=expires_at_ms,
-                                          w=w, pw=pw, sloppy=sloppy)
+                                          content_type=entry.content_type, metadata=entry.metadata, w=w, pw=pw, sloppy=sloppy)
                 if is_blind:
                     raise EddyError("unavailable", "nothing deleted: too few of the key's primary replicas answered to know what it "
                                     "holds; start them, or try again")
@@ -193,7 +201,8 @@ class AsyncKeys:
             if response.status == 200:
                 expiry = response.headers.get("x-eddy-expires-at-ms")
                 entry: Entry | None = Entry((response.body,), context, _version_of(response),
-                                            response.headers.get("x-eddy-type") or "string", int(expiry) if expiry else None)
+                                            response.headers.get("x-eddy-type") or "string", int(expiry) if expiry else None,
+                                            **_metadata.from_headers(response.headers))
             elif response.status == 404:
                 entry = Entry((), context, None)
             elif response.status == 409:
@@ -220,8 +229,8 @@ class AsyncKeys:
             raise error_of(response)
 
     async def _write(self, method: str, where: str, body: bytes, context: str | None, if_version: str | None,
-                     if_absent: bool, expires_at_ms: int | None = None) -> str | None:
-        headers = {}
+                     if_absent: bool, expires_at_ms: int | None = None, metadata: Mapping[str, str] | None = None) -> str | None:
+        headers = dict(metadata or {})
         if expires_at_ms is not None:
             headers["X-Eddy-Expires-At-Ms"] = str(expires_at_ms)
         if context:

@@ -30,6 +30,10 @@ void AppendEditedDot(std::string* packed, const lattice::Dot& dot) {
   AppendVarint(packed, dot.counter);
 }
 
+// The byte after an added sibling's expiry, if it is not 0.
+constexpr uint8_t kAddedAmount = 1;
+constexpr uint8_t kAddedWithMetadata = 2;
+
 std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
   ByteReader reader(packed);
   ChunkEdit edit;
@@ -42,7 +46,10 @@ std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
     added.field = reader.Bytes();
     added.value = reader.Bytes();
     added.expires_at = WallTime(WallTime::duration(static_cast<WallTime::rep>(reader.U64())));
-    added.adds = reader.U8() != 0;
+    const uint8_t kind = reader.U8();
+    added.adds = kind == kAddedAmount;
+    if (kind == kAddedWithMetadata) added.metadata = lattice::Metadata(reader.Bytes());
+    if (!added.metadata.empty() && !added.field.empty()) return std::nullopt;
   }
   for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
     lattice::Mark& mark = edit.marks.emplace_back();
@@ -94,7 +101,8 @@ ChunkEdit EditBetween(std::span<const lattice::Dot> before, const lattice::Recor
   edit.added.reserve(after.siblings().size() + edit.dropped.size() - before.size());
   for (const Sibling& sibling : after.siblings()) {
     if (sibling.dot.actor != author) continue;
-    edit.added.push_back({sibling.field, sibling.value, sibling.expires_at, sibling.chain != 0});
+    edit.added.push_back(
+        {sibling.field, sibling.value, sibling.expires_at, sibling.chain != 0, sibling.metadata});
   }
   for (const lattice::Mark& mark : after.marks()) {
     if (std::ranges::binary_search(edit.dropped, mark.seen)) edit.marks.push_back(mark);
@@ -116,7 +124,12 @@ std::string PackChunkEdit(const ChunkEdit& edit) {
     AppendBytes(&packed, added.field);
     AppendBytes(&packed, added.value);
     AppendU64(&packed, static_cast<uint64_t>(added.expires_at.time_since_epoch().count()));
-    AppendU8(&packed, added.adds ? 1 : 0);
+    if (added.metadata.empty()) {
+      AppendU8(&packed, added.adds ? kAddedAmount : 0);
+    } else {
+      AppendU8(&packed, kAddedWithMetadata);
+      AppendBytes(&packed, added.metadata.encoded());
+    }
   }
   AppendVarint(&packed, edit.marks.size());
   for (const lattice::Mark& mark : edit.marks) {
@@ -186,7 +199,9 @@ void EditChunk(ChunkEdit* edit, const EditTerms& terms, lattice::Excerpt* excerp
     sibling.value = each.adds ? each.value : std::exchange(each.value, {});
     sibling.field = each.field;
     if (!each.adds) {
-      if (each.field.empty()) sibling.timestamp = TimestampAfterStrings(*record, terms.timestamp);
+      if (!each.field.empty()) continue;
+      sibling.timestamp = TimestampAfterStrings(*record, terms.timestamp);
+      sibling.metadata = each.metadata;
       continue;
     }
     sibling.chain = sibling.dot.counter;

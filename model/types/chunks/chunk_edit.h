@@ -26,6 +26,7 @@ struct ChunkEdit {
     std::string value;  // of a number: an amount (model/types/structures/number.h)
     WallTime expires_at = lattice::Sibling::kNever;
     bool adds = false;  // to a number
+    lattice::Metadata metadata = {};
   };
 
   unsigned levels = 0;  // the key has at least so many from now on

@@ -354,7 +354,8 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
       edit.edit.added.push_back({.field = sibling.field,
                                  .value = sibling.value,
                                  .expires_at = sibling.expires_at,
-                                 .adds = sibling.chain != 0});
+                                 .adds = sibling.chain != 0,
+                                 .metadata = sibling.metadata});
     }
     edit.edit.spends_dot = marks_removals_ && chunk.empty() && bytes_added_ > 0 &&
                            edit.edit.empty() && row.record().siblings().empty();

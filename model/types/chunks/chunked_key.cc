@@ -36,14 +36,12 @@ std::string TooLargeText(const Contents& total) {
 }
 
 // About what the order of a sorted set takes, whether it is in memory or not.
-size_t OrderBytesOf(const Contents& total, bool is_packed) {
+size_t OrderBytesOf(const Contents& total) {
   // Besides the name: what BytesOf adds, the tag and the score.
   constexpr size_t kAroundName = 16 + 1 + 8;
   const size_t sibling_bytes = total.bytes / std::max<size_t>(total.siblings, 1);
   const size_t name_bytes = sibling_bytes - std::min(sibling_bytes, kAroundName);
-  const size_t around =
-      is_packed ? ScoreOrder::kBytesPerMember : ScoreOrder::kUnpackedBytesPerMember;
-  return total.counts[Type::kSortedSet] * (around + name_bytes);
+  return total.counts[Type::kSortedSet] * (ScoreOrder::kBytesPerMember + name_bytes);
 }
 
 std::string RefusalOf(const std::string& why) { return ErrorReply("ERR " + why); }
@@ -339,8 +337,7 @@ std::optional<std::string> ChunkedKey::WhyNoMore(const Elements& key) const {
         "spread them over several keys",
         limits_.named_max);
   }
-  if (type == Type::kSortedSet &&
-      OrderBytesOf(Total(), limits_.all_pack_orders) > limits_.order_bytes) {
+  if (type == Type::kSortedSet && OrderBytesOf(Total()) > limits_.order_bytes) {
     return fmt::format(
         "the order of this sorted set takes {} MiB, a quarter of its key leader's memory_limit: "
         "remove members, spread them over several keys, or raise the limit",

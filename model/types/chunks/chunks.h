@@ -59,8 +59,6 @@ struct ChunkLimits {
   size_t linearizable_chunks_max = size_t{1} << 16;
   // A command on very many elements works on so many at a time; 0: on all at once.
   size_t slice_elements = 0;
-  // False: the next leader may be of version 0.4, which needs more memory for a score order.
-  bool all_pack_orders = true;
 
   // Either counts as full with so many bytes, too.
   size_t bytes() const { return size_t{512} * elements; }

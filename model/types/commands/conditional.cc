@@ -2,6 +2,8 @@
 // and If-None-Match of the HTTP door and eddyctl's --if-version are made of.
 //
 //   EDDY.PUTIF value expires-ms condition+    expires-ms: empty: as the bucket has it
+//   EDDY.PUTIFMETA value expires-ms metadata condition+            (model/record/metadata.h)
+//   EDDY.PUTMETA value expires-ms metadata [!+MS]     a plain put, where that runs as a command
 //   EDDY.DELIF condition+
 //   EDDY.CHECK condition+                      only looks: for transactions (key_steps.h)
 //   EDDY.SHOW                                  likewise: the version, and the string or null
@@ -15,12 +17,14 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "model/types/run.h"
 #include "model/types/structures/number.h"
 #include "model/types/version.h"
+#include "model/types/whole.h"
 
 namespace eddy::types {
 
@@ -65,25 +69,41 @@ bool MayWrite(const Call& call, std::span<const std::string_view> conditions,
   return true;
 }
 
-void RunPutIf(const Call& call) {
+// `conditions`: a last one, !+MS, counts the expiry from this command's time. It is always true.
+// False: the expiry is malformed, which is answered.
+bool PutValue(const Call& call, std::string_view metadata,
+              std::span<const std::string_view> conditions) {
   std::optional<WallTime> expires_at;
   if (!call.words[2].empty()) {
     const auto ms = call.Integer(call.words[2]);
-    if (!ms) return;
-    expires_at = WallTime(std::chrono::milliseconds(*ms));
-    // A last word !+MS counts from this command's time. To older nodes it is a true condition.
-    const std::string_view last = call.words.back();
+    if (!ms) return false;
+    expires_at = ExpiryOfLoad(*ms);
+    const std::string_view last = conditions.empty() ? std::string_view() : conditions.back();
     const int64_t ttl = last.starts_with("!+") ? ParseInteger(last.substr(2)).value_or(0) : 0;
     if (ttl > 0 && ttl < INT64_MAX / 2) {
       expires_at = call.key.now() + std::chrono::milliseconds(ttl);
     }
   }
-  if (!MayWrite(call, call.words.subspan(3), call.key.terms().last_writer_wins)) return;
-  call.key.SetString(std::string(call.words[1]), expires_at);
+  call.key.SetString(std::string(call.words[1]), expires_at, lattice::Metadata(metadata));
+  return true;
+}
+
+void PutValueIf(const Call& call, std::string_view metadata,
+                std::span<const std::string_view> conditions) {
+  if (!MayWrite(call, conditions, call.key.terms().last_writer_wins)) return;
+  if (!PutValue(call, metadata, conditions)) return;
   // The value is all that is there now, under the first of the fresh dots.
   const EditTerms& terms = call.key.terms();
   const lattice::Dot dot{.actor = terms.author.actor, .counter = terms.first_counter};
   call.reply.Status(VersionOf({&dot, 1}));
+}
+
+void RunPutIf(const Call& call) { PutValueIf(call, {}, call.words.subspan(3)); }
+void RunPutIfMeta(const Call& call) { PutValueIf(call, call.words[3], call.words.subspan(4)); }
+
+void RunPutMeta(const Call& call) {
+  call.key.Overwrite();
+  if (PutValue(call, call.words[3], call.words.subspan(4))) call.reply.Status("OK");
 }
 
 void RunDelIf(const Call& call) {
@@ -113,6 +133,9 @@ std::span<const Command> ConditionalCommands() {
       Step("EDDY.CHECK", 2, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunCheck),
       Step("EDDY.DELIF", 2, kWrite, Scope::kWhole, kNoGrowth, kNoEvent, RunDelIf),
       Step("EDDY.PUTIF", 4, kStore, Scope::kWhole, kNoGrowth, kNoEvent, RunPutIf),
+      Step("EDDY.PUTIFMETA", 5, kStore, Scope::kWhole, kNoGrowth, kNoEvent, RunPutIfMeta),
+      Step("EDDY.PUTMETA", 4, kStore, Scope::kSize, kNoGrowth,
+           Event('$', "set", Event::When::kUnlessEmpty), RunPutMeta),
       Step("EDDY.SHOW", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunShow),
   });
   return kCommands;

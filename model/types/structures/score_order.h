@@ -48,7 +48,6 @@ class ScoreOrder {
   size_t bytes() const;
   // What the limit on members assumes for each, besides its name.
   static constexpr size_t kBytesPerMember = 40;
-  static constexpr size_t kUnpackedBytesPerMember = 104;  // at a node of version 0.4
   // How many members have a known rank. All of them, at both ends, if no chunk is deferred.
   AtEnds Known() const;
   // In logarithmic time; good until the next change. Each counts from its end, and requires a

@@ -275,7 +275,7 @@ void Leadership::Receive(MonotonicTime now, PeerIndex from, const wire::LeaderNo
   }
   news_ = true;
 
-  // A new node of version 0.4 makes no report until it has heard from every member.
+  // The code below relies on a first report, and a notice comes from the network.
   std::vector<wire::MemberReport>& reports = state.heard->reports;
   if (reports.empty()) reports.push_back({.node = peers_.IdOf(from)});
   reports.front().fitness = notice.fitness;

@@ -517,7 +517,7 @@ void DatabaseLog::AppendRow(std::vector<AppendOp::Row>* rows) {
 }
 
 LogEntry DatabaseLog::TakeNextEntry(OpContext& context) {
-  const bool updates_pages = MayWritePages() && pages_.NeedsUpdate();
+  const bool updates_pages = pages_.NeedsUpdate();
   if (updates_pages && open_.empty()) OpenEntry();
   const bool fits = !open_.empty() && (decided_.changes.empty() ||
                                        decided_.bytes + open_.front().bytes <= kEntryBytesMax);
@@ -641,8 +641,7 @@ void DatabaseLog::Tick(OpContext& context) {
     wants_vote_ |= backlog_.has_records() && now >= voted_at_ + kAppliesAfter;
     wants_vote_ |= row_has_changes_ && now >= voted_at_ + kEmptiesAfter;
     wants_vote_ |= row_has_messages_ && messages_.empty() && now >= voted_at_ + kEmptiesAfter;
-    wants_vote_ |=
-        now >= voted_at_ + kEmptiesAfter && MayWritePages() && pages_.AreMostlyConfirmed();
+    wants_vote_ |= now >= voted_at_ + kEmptiesAfter && pages_.AreMostlyConfirmed();
   } else {
     wants_vote_ |= now >= voted_at_ + kAppliesAfter;
   }

@@ -173,7 +173,6 @@ class DatabaseLog {
   bool has_waiters() const { return !reads_.empty() || !barriers_.replies.empty(); }
   // Whether replies wait until their entry is applied.
   bool WritesThrough() const { return !node_.buckets.Find(database_).keeps_log(); }
-  bool MayWritePages() const { return node_.view.common_format >= storage::kFormatOfLogPages; }
   Result<Topology::Placed> Place() const;
   void Elect(OpContext& context);
   // Takes the result of the election, or of the read of a page.

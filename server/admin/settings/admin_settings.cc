@@ -18,6 +18,7 @@
 #include "server/admin/changes/region_rename.h"
 #include "server/admin/changes/replica_moves.h"
 #include "server/admin/settings/leader_checks.h"
+#include "server/admin/settings/previous_release.h"
 #include "server/admin/settings/table_checks.h"
 #include "server/api/redis/programs/resp_libraries.h"
 #include "server/api/redis/programs/script_time_limit.h"
@@ -33,6 +34,7 @@
 #include "server/insight/settings/undo_default.h"
 #include "server/insight/verdict/bucket_rules.h"
 #include "server/insight/verdict/regions.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -355,22 +357,25 @@ bool RestoresSettings(const SettingsOrder& order) {
          order.by.contains("(calls itself 'restore ");
 }
 
-Status ReviewRecords(const ProcessSubject& process, SettingsOrder* order) {
+Status ReviewRecords(SettingsOrder* order) {
   for (SettingsChange& change : order->changes) {
     if (!change.name.starts_with(Settings::kRecordPrefix)) continue;
     // An older eddyctl would copy the records of the cluster that was backed up.
     if (change.seen == 0 && RestoresSettings(*order)) change.value.reset();
     if (!change.value) continue;
-    if (process.cluster.common_format() < storage::kFormatOfRecords) {
-      return Fail(Code::kUnsupported,
-                  "the cluster keeps such records once the upgrade is finished: see 'eddyctl "
-                  "upgrade status'");
-    }
     if (change.name == insight::kRestoresSetting && !insight::DecodeRestores(*change.value)) {
       return Fail(Code::kInvalidArgument,
                   "only 'eddyctl backup restore' and 'eddyctl backup abandon' change the record of "
                   "restores");
     }
+  }
+  return {};
+}
+
+Status CheckWayBack(const ProcessSubject& process, const SettingsOrder& order) {
+  if (process.cluster.common_format() == storage::kFormatVersion) return {};
+  for (const SettingsChange& change : order.changes) {
+    if (Status ok = CheckPreviousReleaseReads(change); !ok) return ok;
   }
   return {};
 }
@@ -518,13 +523,6 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   for (const Json& json : *changes) {
     auto change = ReadChange(json);
     if (!change) return std::unexpected(change.error());
-    // Version 0.4 cannot restore a backup that has this setting.
-    if (change->name == ScriptTimeLimit::kSetting && change->value &&
-        process.cluster.common_format() < storage::kFormatOfFinishedUpgrades) {
-      return Fail(Code::kConflict,
-                  "lua-time-limit can be set once the upgrade is finished (see 'eddyctl upgrade "
-                  "status'); until then, set script_time_ms in each node's [limits]");
-    }
     order.changes.push_back(*std::move(change));
   }
   std::set<std::string> unused;
@@ -543,7 +541,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
       if (!named) order.changes.push_back({.name = name, .value = std::move(text)});
     }
   }
-  if (Status ok = ReviewRecords(process, &order); !ok) return std::unexpected(ok.error());
+  if (Status ok = ReviewRecords(&order); !ok) return std::unexpected(ok.error());
   if (Status ok = ReviewLostBuckets(settings, &order); !ok) return std::unexpected(ok.error());
   const auto amendments = ReviewDatabases(process, facts, &order);
   if (!amendments) return std::unexpected(amendments.error());
@@ -589,6 +587,7 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
   if (Status ok = CheckConsistency(process, *buckets, unused); !ok) {
     return std::unexpected(ok.error());
   }
+  if (Status ok = CheckWayBack(process, order); !ok) return std::unexpected(ok.error());
   Json answer = {{"order", order.id}, {"version", next->version()}, {"replicas", Json::array()}};
   answer.update(*amendments);
   const bool is_plan = arguments.value("plan", Json()) == true;

@@ -7,7 +7,6 @@
 #include "base/text/text.h"
 #include "server/config/cluster_buckets.h"
 #include "server/insight/settings/table_definition.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -39,15 +38,7 @@ bool PlacesTables(const node::BucketTable& buckets) {
   return buckets.Find(kBuiltInParent).holds_tables;
 }
 
-Status CheckBuiltInParent(const ProcessSubject& process, const cluster::Settings& next,
-                          const node::BucketTable& after) {
-  const cluster::Settings::Value* const setting = next.Find(SettingOfBucket(kBuiltInParent));
-  if (PlacesTables(after) && setting != nullptr && setting->text.contains("\"point_in_time\"") &&
-      process.cluster.common_format() < storage::kFormatOfFinishedUpgrades) {
-    return Fail(Code::kConflict, fmt::format("bucket '{}' takes point_in_time once the upgrade is "
-                                             "finished; until then, use 'eddyctl table set'",
-                                             kBuiltInParent));
-  }
+Status CheckBuiltInParent(const ProcessSubject& process, const node::BucketTable& after) {
   if (PlacesTables(process.buckets) == PlacesTables(after)) return {};
   if (!PlacesTables(after)) {
     return Fail(
@@ -119,7 +110,7 @@ Status CheckTables(const ProcessSubject& process, const cluster::Settings& next,
   if (after.next_id < before.next_id || std::ranges::any_of(after.live, was_dropped)) {
     return Fail(Code::kInvalidArgument, "the id of a deleted table or index cannot be used again");
   }
-  if (Status ok = CheckBuiltInParent(process, next, buckets); !ok) return ok;
+  if (Status ok = CheckBuiltInParent(process, buckets); !ok) return ok;
   if (PlacesTables(buckets) && process.buckets.uses_built_in_parent()) {
     unused->erase(std::string(kBuiltInParent));
   }

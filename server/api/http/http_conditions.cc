@@ -1,6 +1,7 @@
 #include "server/api/http/http_conditions.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include <fmt/core.h>
 
@@ -77,6 +78,15 @@ std::vector<std::string> HttpConditions::Words() const {
   if (match_) words.push_back("=" + *match_);
   if (none_match_) words.push_back("!" + *none_match_);
   return words;
+}
+
+std::vector<std::string> HttpConditions::KnownVersions() const {
+  std::vector<std::string> versions;
+  if (!none_match_) return versions;
+  for (const auto version : std::views::split(*none_match_, ',')) {
+    versions.emplace_back(version.begin(), version.end());
+  }
+  return versions;
 }
 
 std::optional<int> HttpConditions::Judge(std::string_view version) const {

@@ -22,6 +22,8 @@ class HttpConditions {
   bool empty() const { return !match_ && !none_match_; }
   // In words of EDDY.PUTIF and EDDY.DELIF.
   std::vector<std::string> Words() const;
+  // The versions of If-None-Match, or "*".
+  std::vector<std::string> KnownVersions() const;
   // The status in place of a read's own: 304 or 412; nullopt: it is shown.
   std::optional<int> Judge(std::string_view version) const;
 

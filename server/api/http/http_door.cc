@@ -305,7 +305,8 @@ class HttpSession final : public Session {
       if (request.path() == "/livez") AddIdentity(door_->options_.identity, &reply);
       return Reply(reply, asked);
     }
-    auto call = ReadKvCall(std::move(request), door_->front_->now().wall);
+    auto call = ReadKvCall(std::move(request), door_->front_->now().wall,
+                           [this](auto bucket) { return door_->front_->KeepsMetadata(bucket); });
     if (!call) return Reply(call.error(), asked);
     if (Status may = MayRequest(authority, *user, call->request, from_); !may) {
       return Reply(HttpDenied(may.error(), from_page), asked);

@@ -20,12 +20,16 @@
 #include "model/types/structures/number.h"
 #include "server/api/http/http_changes.h"
 #include "server/api/http/http_json.h"
+#include "server/api/http/http_metadata.h"
 #include "server/insight/keys/collection_json.h"
 #include "server/insight/keys/key_version.h"
+#include "server/insight/keys/metadata_json.h"
 #include "storage/records/record_codec.h"
+#include "wire/conditional_put.h"
 #include "wire/context_token.h"
 #include "wire/equal_siblings.h"
 #include "wire/named_quorum.h"
+#include "wire/outline.h"
 
 namespace eddy::server {
 
@@ -47,7 +51,7 @@ constexpr std::string_view kBlindHeader = "X-Eddy-Blind";
 // What a request may ask for behind the '?'; which of it, its method decides.
 struct Parameters {
   std::optional<uint8_t> r, w, pr, pw, n;
-  std::optional<bool> sloppy, all, values;
+  std::optional<bool> sloppy, all, values, metadata;
   std::optional<lattice::Dot> dot;
   std::optional<std::chrono::milliseconds> ttl, timeout;
   std::optional<std::string> wait;  // a version
@@ -56,7 +60,7 @@ struct Parameters {
 std::vector<std::string> NamesFor(HttpMethod method) {
   switch (method) {
     case HTTP_PUT:
-      return {"w", "pw", "n", "sloppy", "timeout", "ttl"};
+      return {"w", "pw", "n", "sloppy", "timeout", "ttl", "metadata"};
     case HTTP_DELETE:
       return {"w", "pw", "n", "sloppy", "timeout"};
     default:
@@ -116,6 +120,7 @@ Status ReadParameter(std::string_view name, std::string_view text, Parameters* i
   if (name == "sloppy") return ReadFlag(name, text, &into->sloppy);
   if (name == "all") return ReadFlag(name, text, &into->all);
   if (name == "values") return ReadFlag(name, text, &into->values);
+  if (name == "metadata") return ReadFlag(name, text, &into->metadata);
   if (name == "wait") {
     into->wait = text;
     return {};
@@ -247,6 +252,7 @@ Json SiblingObject(const wire::ShownSibling& sibling, WallTime expires_at, bool 
   if (expires_at != lattice::Sibling::kNever) {
     object["expires_at_ms"] = expires_at.time_since_epoch().count();
   }
+  insight::SetMetadata(sibling.metadata, &object);
   if (!with_value || sibling.left_out_bytes) return object;
   SetBytesInJson("value", sibling.value, &object);
   return object;
@@ -343,7 +349,35 @@ HttpReply ConflictReply(const wire::ClientReply& reply, std::span<const wire::Di
   return JsonReply(409, object);
 }
 
+// Without a body if the value was left out.
+HttpReply ValueReply(const wire::ShownSibling& value, WallTime expires_at) {
+  HttpReply answer{.body = value.value,
+                   .headers = {{"Accept-Ranges", "none"}, {"Cache-Control", "no-store"}}};
+  AddValueHeaders(value.metadata, &answer);
+  answer.headers.emplace_back("Content-Length",
+                              std::to_string(value.left_out_bytes.value_or(value.value.size())));
+  SetExpiry(expires_at, &answer);
+  return answer;
+}
+
+// The status and headers of ReadReply. The length of JSON is not known without the values.
+HttpReply OutlinedReply(const wire::ClientReply& reply, bool all) {
+  const wire::Outline outline = wire::Outline::Decode(reply.result);
+  const WallTime expires_at =
+      std::ranges::max_element(reply.siblings, {}, &wire::ShownSibling::expires_at)->expires_at;
+  if (!all && !outline.has_conflict && outline.collection.empty()) {
+    return ValueReply(reply.siblings.front(), expires_at);
+  }
+  HttpReply answer = JsonReply(outline.has_conflict && !all ? 409 : 200, Json::object());
+  answer.headers.emplace_back("Content-Type", std::exchange(answer.type, {}));
+  if (outline.collection.empty()) return answer;
+  if (!all) SetExpiry(expires_at, &answer);
+  answer.headers.emplace_back("X-Eddy-Type", outline.collection);
+  return answer;
+}
+
 HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
+  if (reply.is_outline && !reply.siblings.empty()) return OutlinedReply(reply, all);
   if (reply.result.size() > kRecordBytesMax) {
     return RefuseInJson(HttpStatusOf(Code::kTooLarge),
                         fmt::format("the key has {} bytes, more than a reply can hold: read parts "
@@ -373,28 +407,22 @@ HttpReply ReadReply(const wire::ClientReply& reply, bool all, WallTime now) {
   }
   const std::vector<wire::DistinctValue> values = wire::DistinctValues(reply.siblings);
   if (values.size() > 1) return ConflictReply(reply, values, now);
-  const wire::ShownSibling& only = reply.siblings[values.front().index];
-  HttpReply answer{.type = "application/octet-stream",
-                   .body = only.value,
-                   .headers = {{"Accept-Ranges", "none"},
-                               {"Cache-Control", "no-store"},
-                               // Whoever can write a value cannot make a page of this door.
-                               {"X-Content-Type-Options", "nosniff"}}};
-  SetExpiry(values.front().expires_at, &answer);
-  return answer;
+  return ValueReply(reply.siblings[values.front().index], values.front().expires_at);
 }
 
-wire::EditAction ConditionalWrite(const HttpConditions& conditions, bool deletes,
-                                  std::string_view value, const PutExpiry& expiry) {
-  const std::string until = expiry.at == lattice::Sibling::kNever
-                                ? ""
-                                : fmt::format("{}", expiry.at.time_since_epoch().count());
-  std::vector<std::string> tests = conditions.Words();
-  if (expiry.ttl.count() > 0) tests.push_back(fmt::format("!+{}", expiry.ttl.count()));
-  std::vector<std::string_view> words = {deletes ? "EDDY.DELIF" : "EDDY.PUTIF"};
-  if (!deletes) words.insert(words.end(), {value, until});
+wire::EditAction ConditionalDelete(const HttpConditions& conditions) {
+  const std::vector<std::string> tests = conditions.Words();
+  std::vector<std::string_view> words = {"EDDY.DELIF"};
   words.insert(words.end(), tests.begin(), tests.end());
   return {.words = PackWords(words)};
+}
+
+// So that values which the client will not get stay at the key's replicas.
+void AllowOutline(HttpMethod method, KvCall* call) {
+  auto& get = std::get<wire::GetAction>(call->request.action);
+  get.wants_outline = method == HTTP_HEAD;
+  if (!call->all) get.known_versions = call->conditions.KnownVersions();
+  if (call->wait_while) get.known_versions.push_back(*call->wait_while);
 }
 
 std::pair<std::string_view, std::string> TagOf(std::string_view version) {
@@ -444,6 +472,7 @@ void SetVersion(const std::string& version, bool all, const HttpConditions& cond
 }  // namespace
 
 std::string ShownVersionOf(const wire::ClientReply& reply, WallTime now) {
+  if (reply.is_outline) return wire::Outline::Decode(reply.result).version;
   const auto record =
       reply.result.empty() ? std::nullopt : std::optional(storage::DecodeRecord(reply.result));
   return insight::ShownVersion(reply, record && *record ? &**record : nullptr, now);
@@ -470,7 +499,9 @@ Json ShownJson(const wire::ClientReply& reply, WallTime now, size_t bytes_max) {
 
 bool IsKvPath(std::string_view path) { return path == "/kv" || path.starts_with(kKvPrefix); }
 
-std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
+std::expected<KvCall, HttpReply> ReadKvCall(
+    HttpRequest request, WallTime now,
+    const std::function<bool(std::string_view bucket)>& keeps_metadata) {
   const bool is_read = request.method == HTTP_GET || request.method == HTTP_HEAD;
   if (!is_read && request.method != HTTP_PUT && request.method != HTTP_DELETE) {
     HttpReply reply = RefuseInJson(405, "a key takes GET, HEAD, PUT and DELETE");
@@ -527,16 +558,27 @@ std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
                                           .only = parameters->dot,
                                           .record = true,
                                           .for_update = *for_update};
-  } else if (!call.conditions.empty()) {
-    call.request.action =
-        ConditionalWrite(call.conditions, request.method == HTTP_DELETE, request.body, *expiry);
+  } else if (request.method == HTTP_DELETE && !call.conditions.empty()) {
+    call.request.action = ConditionalDelete(call.conditions);
   } else if (request.method == HTTP_DELETE) {
     call.request.action = wire::DeleteAction{.context = *std::move(context)};
   } else {
-    call.request.action = wire::PutAction{.value = std::move(request.body),
-                                          .context = *std::move(context),
-                                          .expires_at = expiry->at,
-                                          .ttl = expiry->ttl};
+    wire::PutAction put{.value = std::move(request.body),
+                        .context = *std::move(context),
+                        .expires_at = expiry->at,
+                        .ttl = expiry->ttl};
+    // Clients send a Content-Type unasked, so only the parameter makes it an error to drop it.
+    if (parameters->metadata.value_or(keeps_metadata && keeps_metadata(call.request.bucket))) {
+      put.metadata = MetadataIn(request);
+    }
+    if (const Status ok = put.metadata.Check(); !ok) {
+      return Refusal(RefuseInJson(HttpStatusOf(ok.error().code), ok.error().text, ok.error().code));
+    }
+    if (call.conditions.empty()) {
+      call.request.action = std::move(put);
+    } else {
+      call.request.action = wire::ConditionalPut(put, call.conditions.Words());
+    }
   }
   if (parameters->wait) {
     // It says how long to wait for a change, and each read has its usual time.
@@ -556,6 +598,7 @@ std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now) {
     }
     call.wait_while = version;
   }
+  if (is_read) AllowOutline(request.method, &call);
   if (const Status ok = wire::CheckRequest(call.request); !ok) {
     return Refusal(RefuseInJson(HttpStatusOf(ok.error().code), ok.error().text, ok.error().code));
   }

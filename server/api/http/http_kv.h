@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <expected>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -49,7 +50,10 @@ struct KvCall {
   std::optional<KvSession> session = {};
 };
 // The call, or the refusal of what is wrong with it. `now` is what a `ttl` counts from.
-std::expected<KvCall, HttpReply> ReadKvCall(HttpRequest request, WallTime now);
+// `keeps_metadata` says whether a bucket has that property; none has by default.
+std::expected<KvCall, HttpReply> ReadKvCall(
+    HttpRequest request, WallTime now,
+    const std::function<bool(std::string_view bucket)>& keeps_metadata = {});
 
 // What a get shows, as in the list of siblings, without values where those have more bytes.
 nlohmann::ordered_json ShownJson(const wire::ClientReply& reply, WallTime now, size_t bytes_max);

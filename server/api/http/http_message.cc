@@ -120,6 +120,9 @@ std::string FormatHttp(const HttpReply& reply, bool keep_alive, bool head_only,
   }
   if (!date.empty()) text += fmt::format("Date: {}\r\n", date);
   for (const auto& [name, value] : reply.headers) text += fmt::format("{}: {}\r\n", name, value);
+  for (const auto& [name, value] : reply.user_headers) {
+    text += fmt::format("{}: {}\r\n", name, value);
+  }
   text += fmt::format("Connection: {}\r\n\r\n", keep_alive ? "keep-alive" : "close");
   if (!head_only) text += reply.body;
   return text;

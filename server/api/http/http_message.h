@@ -42,6 +42,7 @@ struct HttpReply {
   std::string_view type;  // of the body; empty: there is none
   std::string body;
   std::vector<std::pair<std::string_view, std::string>> headers;
+  std::vector<std::pair<std::string, std::string>> user_headers = {};  // with names of their own
 };
 
 // `date`: as HttpDate has it; empty: it is left out.

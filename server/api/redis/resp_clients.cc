@@ -10,7 +10,6 @@
 #include "server/api/redis/programs/resp_blocking.h"
 #include "server/api/redis/programs/resp_transaction.h"
 #include "server/api/redis/programs/resp_wait.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -88,10 +87,6 @@ bool RespClients::IsSubscriber(const RespClient& client) const {
   if (count > kSentinelChannelsMax) return true;
   const auto names = channels_.Of(&client, RespChannels::Kind::kChannel);
   return names.size() < count || !std::ranges::all_of(names, RespSentinel::IsEventChannel);
-}
-
-bool RespClients::HasCurrentLog(uint32_t database) const {
-  return logged_databases[database] && common_format >= storage::kFormatOfOrderedMessages;
 }
 
 const RespBatchLimits* RespClients::BatchingOfCache(uint32_t database) {

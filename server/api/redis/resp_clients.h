@@ -149,15 +149,12 @@ class RespClients {
   // Those that accept only reads and deletes. Their logs take no messages either.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> closed_databases;
   RespBatchLimits batch_limits;
-  bool sends_read_runs = false;  // all members know them
+  bool sends_read_runs = false;  // off where a test follows single reads
   CountingLimit counting_limit;
   // Of a logged database. They live as long as this object.
   const RespBatchLimits* BatchingOf(uint32_t database) {
     return size_limits_.Of(database).evicts() ? BatchingOfCache(database) : &batch_limits;
   }
-  uint32_t common_format = 0;  // of the cluster
-  // Whether the database has a log whose leader publishes invalidations, and holds keys for MOVE.
-  bool HasCurrentLog(uint32_t database) const;
   std::function<void(const std::string& text)> warn;  // in the node's log; may be null
   // Scripts from this size on are sent to their key leader by name.
   size_t named_script_bytes_min = SIZE_MAX;

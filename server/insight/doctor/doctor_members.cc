@@ -199,18 +199,6 @@ void ExamineClusters(Diagnosis* diagnosis, std::string&) {
        Command("eddyctl status --node {}", apart.begin()->second), Command("eddyctl export")});
 }
 
-// A node of version 0.4 that has joined while a member was down.
-static void ExamineUnknownFormats(Diagnosis* diagnosis) {
-  for (const NodeFacts& node : diagnosis->nodes()) {
-    if (!node.view.ready() || CounterOf(node.view, "now_common_format") != uint64_t{0}) continue;
-    diagnosis->Problem(
-        fmt::format("{} does not know the cluster's disk format, so it keeps no history for "
-                    "point-in-time recovery",
-                    node.view.member.name),
-        "upgrade it, or start or remove the members that are down");
-  }
-}
-
 void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string& good) {
   std::map<std::string, std::vector<std::string>> nodes;  // by software
   for (const NodeFacts& node : diagnosis->nodes()) {
@@ -226,7 +214,6 @@ void ExamineVersions(Diagnosis* diagnosis, std::string_view version, std::string
       too_old.insert(too_old.end(), names.begin(), names.end());
     }
   }
-  ExamineUnknownFormats(diagnosis);
   if (too_old.empty() && upgrade.is_under_way()) {
     diagnosis->Warning(
         fmt::format("the upgrade to {} is {}", nodes.rbegin()->first, SayUpgrade(upgrade)),

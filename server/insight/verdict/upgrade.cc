@@ -21,18 +21,9 @@ struct FormatFeature {
 
 // What waits for the finish. Add a row with each use of the common format.
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
-    {19, "CONFIG SET lua-time-limit"},
-    {19, "moving eventually consistent keys away from a slow or avoided node"},
-    {19, "exact and recorded restores, and restores into tables with a stream"},
-    {19, "faster pipelined reads"},
-    {19, "point_in_time on the bucket ~tables"},
-    {19, "cheap listings after a flush"},
-    {19, "larger sorted sets"},
-    {19, "ordered invalidations, resending of all published messages, and an isolated MOVE"},
-    {19, "the last changes of a deleted table in its stream"},
-    {19, "small votes in a replicated log while a member is slow or dead"},
-    {19, "restarts without rebuilding the Merkle trees of colocated databases"},
     {20, "additions to collections while none of a key's primary replicas can be reached"},
+    {20, "settings and ACL rules that the previous release does not know"},
+    {20, "content types and metadata of values"},
 });
 
 std::vector<std::string_view> WaitingFeatures(const Upgrade& upgrade) {
@@ -72,7 +63,10 @@ Upgrade UpgradeOf(const std::vector<NodeView>& members) {
       upgrade.old_members.push_back(member.member.name);
     }
   }
-  if (upgrade.is_finished()) upgrade.is_held = false;
+  if (!upgrade.is_finished()) return upgrade;
+  upgrade.is_held = false;
+  // The members have finished an earlier upgrade, and have not begun this one.
+  if (upgrade.newest_format < wanted) upgrade.newest_format = 0;
   return upgrade;
 }
 

@@ -14,7 +14,7 @@ namespace eddy::insight {
 struct Upgrade {
   // The highest that any member reports.
   uint32_t common_format = 0;
-  uint32_t newest_format = 0;  // 0: all that answer are older than 0.5
+  uint32_t newest_format = 0;  // 0: none that answers has begun an upgrade to this release
   bool is_held = false;
   std::vector<std::string> old_members;
   std::vector<std::string> unreachable_members;

@@ -1,5 +1,6 @@
 // Sessions, transactions, followers and replicas of libeddy, against the real nodes in EDDY_NODE,
-// whose bucket `bank` is linearizable. tests/cluster/clients/library_test.py runs it.
+// whose bucket `bank` is linearizable, and whose bucket `pages` keeps metadata.
+// tests/cluster/clients/library_test.py runs it.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -71,6 +72,26 @@ TEST_F(Library, UpdateKeepsTheExpiryThatItHasReadUnlessItIsGivenAnother) {
     ASSERT_TRUE(client_.Update(bucket, "k", merge, {}));
     EXPECT_EQ(client_.Get(bucket, "k").expires_at_ms(), std::nullopt);
   }
+}
+
+TEST_F(Library, AValueKeepsItsMetadataThroughAnUpdate) {
+  Put put{.bucket = "pages",
+          .key = "k",
+          .value = "1",
+          .if_version = "",
+          .content_type = "text/plain",
+          .metadata = {{"Owner", "ann"}}};
+  ASSERT_EQ(client_.Do(put).error(), "");
+  ASSERT_TRUE(client_.Put("pages", "k", "a sibling without any"));
+  ASSERT_TRUE(client_.Update("pages", "k", [](const Values&) { return "merged"; }));
+  const Reply read = client_.Get("pages", "k");
+  EXPECT_EQ(TextsOf(read), Texts{"merged"});
+  EXPECT_EQ(read.content_type(), "text/plain");
+  EXPECT_EQ(read.metadata(), (Metadata{{"owner", "ann"}}));
+  put.bucket = "default";
+  EXPECT_THAT(client_.Do(put).error(), HasSubstr("metadata=true"));
+  put.content_type = "a\r\nb: c";
+  EXPECT_THAT(client_.Do(put).error(), HasSubstr("control characters"));
 }
 
 TEST_F(Library, AQuorumMayBeNamed) {

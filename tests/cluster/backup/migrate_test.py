@@ -378,6 +378,20 @@ class RiakTest(Importing):
         for key in arrive:
             self.assertEqual(self.node.get(key, "--bucket", "arrive"), "apples", key)
 
+    def test_content_types_and_metadata_arrive_in_a_bucket_that_keeps_them(self):
+        def siblings(*heads):
+            body = b"".join(b"\r\n--x\r\n%s\r\n\r\napples" % head for head in heads) + b"\r\n--x--\r\n"
+            return lambda riak, _: riak.answer(300, "multipart/mixed; boundary=x", body)
+
+        Riak.buckets = {"described": {"k": siblings(b"Content-Type: text/plain\r\nX-Riak-Meta-Owner: J\xfcrgen", b"Content-Type: text/css"),
+                                      "too much": siblings(b"X-Riak-Meta-Notes: " + b"x" * 3000)}}
+        url = self.serve()
+        self.assertIn("metadata=true", self.import_from(url, "--into", "plain")["warnings"][0])
+        self.assertEqual(self.node.ctl("bucket", "create", "described", "metadata=true").returncode, harness.OK)
+        self.assertEqual(self.import_from(url, code=harness.PARTIAL)["stored"], 1)
+        shown = json.loads(self.node.ctl("get", "--bucket", "described", "k", "--all", "--json").stdout)["siblings"]
+        self.assertEqual({each["content_type"]: each.get("metadata") for each in shown}, {"text/plain": {"owner": "Jürgen"}, "text/css": None})
+
     def test_a_riak_with_siblings(self):
         Riak.buckets = {
             "photos/of cats": {"k%d é/" % i: [random.randbytes(3000)] for i in range(200)},

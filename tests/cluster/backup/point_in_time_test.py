@@ -22,6 +22,7 @@ from s3_backup_case import S3BackupCase
 from tests.cluster.regions.regions_test import stores
 
 OLD_PROGRAMS = os.environ.get("EDDY_OLD_BIN", "")
+PROGRAMS_OF_0_4 = os.environ.get("EDDY_0_4_BIN", "")
 PROGRAMS_OF_0_3 = os.environ.get("EDDY_0_3_BIN", "")
 FAULTS = ("--enable-fault-injection",)
 PARTIAL = 7
@@ -395,15 +396,9 @@ class PreviousReleaseTest(PastCase):
     def test_so_does_the_eddyctl_of_version_0_3(self) -> None:
         self.back_up_and_restore_with(PROGRAMS_OF_0_3)
 
-    def test_a_backup_warns_of_a_node_that_has_joined_beside_a_dead_one(self) -> None:
-        self.use(Cluster(3, start=False))
-        self.cluster.eddyd = os.path.join(OLD_PROGRAMS, "eddyd")
-        self.cluster.start()
-        self.create("default")
-        self.cluster.nodes[2].kill()
-        self.cluster.add().restart()
-        self.assertIn(b"covers no earlier points in time", self.node.ctl("backup", "create", self.backups, "--without", "n3").stderr)
-        self.assertIn(b"n4 does not know the cluster's disk format", self.node.ctl("doctor").stdout)
+    @unittest.skipUnless(PROGRAMS_OF_0_4, "EDDY_0_4_BIN does not name the programs of version 0.4")
+    def test_so_does_the_eddyctl_of_version_0_4(self) -> None:
+        self.back_up_and_restore_with(PROGRAMS_OF_0_4)
 
     def back_up_and_restore_with(self, programs: str) -> None:
         self.use(Cluster(3))

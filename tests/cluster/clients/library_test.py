@@ -92,6 +92,7 @@ class LibraryTest(unittest.TestCase):
             harness.wait_until(lambda node=node: bucket.encode() in node.ctl("bucket", "list").stdout, "the bucket")
 
     def test_sessions_transactions_followers_and_replicas(self):
+        self.assertEqual(self.cluster.nodes[0].ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
         self.make_linearizable("bank")
         run(os.path.join(harness.BIN, "libeddy_cluster_test"), env={"EDDY_NODE": self.nodes})
 

@@ -9,8 +9,8 @@ import unittest
 import harness
 from harness import OK, Cluster, wait_until
 
-OLD_DATA = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden", "32b061a")
-OLD_FORMAT = 18
+OLD_DATA = os.path.join(os.environ["EDDY_ROOT"], "tests", "storage", "golden", "1ba0e97")
+OLD_FORMAT = 19
 
 
 class UpgradeHoldTest(unittest.TestCase):
@@ -46,13 +46,12 @@ class UpgradeHoldTest(unittest.TestCase):
         self.cluster.start()
         self.assertEqual(self.n1.ctl("wait", "--safe-to-stop", "n2").returncode, OK)
         for command in ("status", "doctor", "history"):
-            self.assertIn(b"held at format 18", b" ".join(self.n2.ctl(command).stdout.split()), command)
+            self.assertIn(b"held at format 19", b" ".join(self.n2.ctl(command).stdout.split()), command)
         shown = self.upgrade(self.n2, "status")
         self.assertTrue(shown["can_roll_back"] and shown["waiting_features"], shown)
         self.assertIn(f"\n  - {shown['waiting_features'][0]}\n", self.n2.ctl("upgrade", "status").stdout.decode())
         self.assertEqual(shown["members_without_hold"], [])
-        with self.n1.resp() as client:
-            self.assertRaisesRegex(harness.RespError, "upgrade is finished", client.ask, "CONFIG", "SET", "lua-time-limit", 9000)
+        self.assertIn(b"does not know 'metadata=true'", self.n1.ctl("bucket", "create", "images", "metadata=true").stderr)
         self.assert_refused("finish", b"--yes")
         shown = self.upgrade(self.n2, "finish", "--yes")
         self.assertFalse(shown["can_roll_back"] or shown["waiting_features"], shown)
@@ -72,6 +71,10 @@ class UpgradeHoldTest(unittest.TestCase):
         self.n2.stop()
         self.n2.restart()
         self.assertEqual(self.n2.counter("now_upgrade_held"), 0)
+
+    def test_the_setting_does_not_hold_a_new_cluster(self):
+        with Cluster(3, environment={"EDDY_HOLD_UPGRADE": "true"}) as cluster:
+            wait_until(lambda: self.upgrade(cluster.nodes[0], "status")["state"] == "finished", "the newest format")
 
     def test_without_a_hold_it_finishes_by_itself(self):
         self.cluster.start()

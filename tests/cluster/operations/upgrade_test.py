@@ -61,6 +61,9 @@ class UpgradeTest(unittest.TestCase):
                 alone = self.alone(record)
                 for node, r in ((running[0], None), (running[0], alone), (running[1], alone)):
                     self.assertEqual(self.read(node, record, r), record["values"], (record["key"], node.name, r))
+                if "metadata" in record:
+                    siblings = json.loads(running[1].ctl("get", "--all", "--json", "--bucket", record["bucket"], record["key"]).stdout)["siblings"]
+                    self.assertEqual({each["value"]: [each.get("content_type"), each.get("metadata")] for each in siblings}, record["metadata"])
             # What was kept for n3 is for nobody else: its successor is filled by the others.
             successor = cluster.nodes[2]
             successor.start("--replace", "n3")

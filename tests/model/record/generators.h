@@ -34,6 +34,7 @@ inline void showValue(const Record& record, std::ostream& out) {
                        sibling.value);
     if (!sibling.field.empty()) out << " in " << sibling.field;
     if (sibling.chain != 0) out << " of chain " << sibling.chain;
+    if (!sibling.metadata.empty()) out << " with " << sibling.metadata.encoded();
   }
   for (const Mark& mark : record.marks()) {
     out << fmt::format("; chain {} of {} in '{}' up to {}: '{}'", mark.chain, mark.seen.actor.low,
@@ -72,13 +73,15 @@ inline rc::Gen<Sibling> ArbitrarySibling() {
       [](const std::tuple<uint64_t, uint64_t, uint64_t, int64_t, std::string, std::string,
                           uint64_t>& parts) {
         const auto& [actor, counter, timestamp, expiry, value, field, chain] = parts;
+        const bool has_metadata = field.empty() && chain == 0 && counter % 2 == timestamp % 2;
         return Sibling{.dot = {Actor(actor), counter},
                        .timestamp = {timestamp},
                        .expires_at = expiry == 0 ? Sibling::kNever
                                                  : WallTime(std::chrono::milliseconds(expiry - 1)),
                        .value = value,
                        .field = field,
-                       .chain = std::min(chain, counter)};
+                       .chain = std::min(chain, counter),
+                       .metadata = Metadata(has_metadata ? value : "")};
       });
 }
 

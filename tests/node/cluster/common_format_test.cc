@@ -31,7 +31,7 @@ TEST_F(CommonFormatTest, RisesWithTheLastMemberAndKeepsOldProgramsOut) {
   Hear(2, {.disk_format = kNew});
   Hear(3, {.disk_format = kOld});
   EXPECT_EQ(format(), kOld);
-  EXPECT_EQ(storage::FormatOf(&bench_.engine()), storage::kFormatFounded);
+  EXPECT_EQ(storage::FormatOf(&bench_.engine()), kOld);
   Hear(3, {.disk_format = kNew});
   EXPECT_EQ(storage::FormatOf(&bench_.engine()), kNew);
   EXPECT_EQ(storage::FormatOfRows(&bench_.engine()), storage::kFormatFounded);

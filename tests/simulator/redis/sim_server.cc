@@ -12,7 +12,6 @@
 #include "server/api/redis/programs/resp_program.h"
 #include "server/evictions.h"
 #include "server/net/session.h"
-#include "storage/identity.h"
 #include "tests/simulator/bugs/read_run_bugs.h"
 #include "tests/simulator/redis/redis_protocol.h"
 
@@ -85,7 +84,7 @@ SimServer::SimServer(Setting setting, Random random)
         node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
       }) {
   clients_.named_script_bytes_min = 0;
-  // The other seeds read as during an upgrade.
+  // The other seeds send each read by itself, as a connection does whose runs do not pay.
   clients_.sends_read_runs = setting_.plan->seed % 3 != 0;
   // So that short pipelines take several batches, some of which stop early.
   if (setting_.plan->seed % 4 != 0) clients_.batch_limits = {.parts_max = 3, .reply_bytes_max = 11};
@@ -101,7 +100,6 @@ SimServer::SimServer(Setting setting, Random random)
         setting_.bug, random_.Fork(), [this](wire::ClientRequest request, Done done) {
           node_.Submit(now(), NewTicket(std::move(done)), std::move(request));
         });
-    clients_.common_format = storage::kFormatVersion;
     // So that short pipelines have to take turns.
     if (setting_.plan->seed % 5 == 0) clients_.turns().limits = {.light = 2, .burst = 0, .turn = 2};
     // Its clients track only keys of logs, which need no change feed.

@@ -73,7 +73,6 @@ class SimTables final : private server::TableHost {
   void ChangeSettings(std::vector<cluster::SettingsChange> changes, std::string by,
                       Changed done) override;
   std::vector<Member> MembersWithoutSettings(uint64_t version) override;
-  uint32_t CommonFormat() override { return setting_.cluster->common_format(); }
   bool Tends(std::string_view bucket, ring::PartitionId partition) override;
   unsigned BackgroundPercent() override { return setting_.background_percent; }
   bool HasWritesOfOtherRegions(Duration ago) override;

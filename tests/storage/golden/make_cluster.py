@@ -99,6 +99,16 @@ def queue(n1, n2):
     return [{"bucket": "redis:5", "key": "jobs", "values": [[str(number) for number in range(399)]]}]
 
 
+def describe(node):
+    """Two siblings with metadata; nothing where that version keeps none."""
+    if node.ctl("bucket", "create", "pages", "metadata=true").returncode != harness.OK:
+        return []
+    put(node, "index", "<p>hello</p>", bucket="pages", flags=("--content-type", "text/html", "--meta", "owner=Jürgen"))
+    put(node, "index", "hello", bucket="pages", flags=("--meta", "draft=yes"))
+    return [{"bucket": "pages", "key": "index", "values": ["<p>hello</p>", "hello"],
+             "metadata": {"<p>hello</p>": ["text/html", {"owner": "Jürgen"}], "hello": [None, {"draft": "yes"}]}}]
+
+
 def write(cluster):
     """All kinds of records, over several lives of the nodes, so that they lie in several files."""
     n1, n2, n3 = cluster.nodes
@@ -143,7 +153,7 @@ def write(cluster):
             records.append({"bucket": "redis", "key": "", "values": ["the empty key"]})
         except harness.RespError:
             pass  # 0.1 has none
-    records += collect(n1, n2) + derive(n1) + log(n1) + queue(n1, n2)
+    records += collect(n1, n2) + derive(n1) + log(n1) + queue(n1, n2) + describe(n1)
     for number in range(100):
         records += put(n1 if number % 2 else n2, "item:%d" % number, "value of %d" % number)
     assert n1.ctl("repair", "--all", "--wait").returncode == harness.OK

@@ -105,6 +105,19 @@ Status Import::Settle(Entry* entry) const {
   return {};
 }
 
+Status Import::SettleMetadata(Entry* entry) {
+  const auto has_none = [](const Entry::Value& value) { return value.metadata.empty(); };
+  if (std::ranges::all_of(entry->values, has_none)) return {};
+  if (options_.buckets.TextOf(entry->bucket, "metadata") != "true") {
+    if (counts_.without_metadata++ == 0) counts_.bucket_without_metadata = entry->bucket;
+    for (Entry::Value& value : entry->values) value.metadata = {};
+  }
+  for (const Entry::Value& value : entry->values) {
+    if (Status ok = value.metadata.Check(); !ok) return ok;
+  }
+  return {};
+}
+
 void Import::Take(LineReader::Line line) {
   CHECK(Ready());
   if (line.text.find_first_not_of(" \t\r") == std::string::npos) return;
@@ -131,6 +144,11 @@ void Import::Refuse(uint64_t number, ListedKey key, const Error& error) {
 void Import::Begin(LineReader::Line line, Entry entry) {
   const std::string source = entry.bucket;
   if (const Status settled = Settle(&entry); !settled) return Fail(line, settled.error());
+  if (const Status kept = SettleMetadata(&entry); !kept) {
+    // A source's key has no line that could be shown.
+    if (line.text.empty()) return Refuse(line.number, {entry.bucket, entry.key}, kept.error());
+    return Fail(line, kept.error());
+  }
   if (entry.values.empty()) {
     counts_.expired++;
     return;
@@ -161,7 +179,7 @@ bool Import::Holds(const std::vector<Entry::Value>& shown, const Entry& entry) c
     return std::ranges::any_of(shown, [&](const Entry::Value& there) {
       const bool has_times = value.written_at != WallTime{} && !IsLoaded(entry);
       return (!has_times || there.written_at == value.written_at) && there.bytes == value.bytes &&
-             SameElements(there.collection, value.collection) &&
+             there.metadata == value.metadata && SameElements(there.collection, value.collection) &&
              expires_alike(there.expires_at, value.expires_at);
     });
   };
@@ -250,7 +268,8 @@ void Import::WriteNext(std::unique_ptr<Work> work, std::string context) {
   request.action =
       wire::PutAction{.value = work->line.text.empty() ? value.bytes : std::move(value.bytes),
                       .context = std::move(context),
-                      .expires_at = value.expires_at};
+                      .expires_at = value.expires_at,
+                      .metadata = value.metadata};
   submit_(std::move(request),
           [this, work = std::move(work)](const wire::ClientReply& reply) mutable {
             if (reply.error) {
@@ -289,7 +308,8 @@ void Import::Return(std::unique_ptr<Work> work, const wire::ClientReply& reply) 
       siblings.push_back({.dot = {},
                           .timestamp = written_at,
                           .expires_at = expires_at,
-                          .value = std::move(value.bytes)});
+                          .value = std::move(value.bytes),
+                          .metadata = value.metadata});
     }
   }
   const lattice::Record record = ReturnedRecord(*seen, std::move(siblings), now);

@@ -54,6 +54,9 @@ struct ImportCounts {
   // Keys that `into` has stored over the same key of another bucket, and the first of them.
   uint64_t collisions = 0;
   std::string first_collision = {};
+  // Keys whose metadata was dropped because their bucket keeps none, and the first such bucket.
+  uint64_t without_metadata = 0;
+  std::string bucket_without_metadata = {};
 };
 
 class Import {
@@ -100,6 +103,7 @@ class Import {
 
   // Where the entry goes, and without what has expired.
   [[nodiscard]] Status Settle(Entry* entry) const;
+  [[nodiscard]] Status SettleMetadata(Entry* entry);
   void Begin(LineReader::Line line, Entry entry);
   bool Holds(const std::vector<Entry::Value>& shown, const Entry& entry) const;
   // Whether there is nothing to be done, since the key is as it should be, or by choice.

@@ -1,5 +1,6 @@
 #include "tools/backup/export/json_lines.h"
 
+#include <algorithm>
 #include <array>
 #include <cmath>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "base/text/text.h"
 #include "model/types/structures/number.h"
 #include "server/insight/keys/collection_json.h"
+#include "server/insight/keys/metadata_json.h"
 #include "tools/json_input.h"
 
 namespace eddy::tools {
@@ -223,6 +225,23 @@ Result<Entry::Value> TakeContent(const Parsed& object) {
   return Entry::Value{.bytes = std::move(**bytes)};
 }
 
+Result<lattice::Metadata> TakeMetadata(const Parsed& object) {
+  const auto type = object.find("content_type");
+  const auto entries = object.find("metadata");
+  lattice::Metadata::Fields fields;
+  if (type != object.end()) {
+    if (!type->is_string()) return Malformed("\"content_type\" is not a string: put it in quotes");
+    fields.content_type = type->get<std::string>();
+  }
+  if (entries != object.end()) {
+    if (!entries->is_object() || !std::ranges::all_of(*entries, &Parsed::is_string)) {
+      return Malformed(R"("metadata" is not an object of strings, such as {"owner":"ann"})");
+    }
+    entries->get_to(fields.entries);
+  }
+  return lattice::Metadata(fields);
+}
+
 Result<Entry::Value> TakeValue(const Parsed& object) {
   auto content = TakeContent(object);
   if (!content) return content;
@@ -231,6 +250,12 @@ Result<Entry::Value> TakeValue(const Parsed& object) {
   if (!expires_at) return std::unexpected(expires_at.error());
   const auto written_at = TakeTime(object, "written_at_ms");
   if (!written_at) return std::unexpected(written_at.error());
+  auto metadata = TakeMetadata(object);
+  if (!metadata) return std::unexpected(metadata.error());
+  if (value.IsCollection() && !metadata->empty()) {
+    return Malformed("only a string has a \"content_type\" or \"metadata\": remove them");
+  }
+  value.metadata = *std::move(metadata);
   value.expires_at = expires_at->value_or(lattice::Sibling::kNever);
   value.written_at = written_at->value_or(WallTime{});
   return value;
@@ -247,11 +272,11 @@ Status CheckMembers(const Parsed& object, std::span<const std::string> known) {
   return {};
 }
 
-const std::array<std::string, 10> kEntryMembers = {
-    "bucket", "bucket_base64", "key",           "key_base64",    "type",
-    "value",  "value_base64",  "expires_at_ms", "written_at_ms", "siblings"};
-const std::array<std::string, 5> kSiblingMembers = {"type", "value", "value_base64",
-                                                    "expires_at_ms", "written_at_ms"};
+const std::array<std::string, 12> kEntryMembers = {
+    "bucket",       "bucket_base64", "key",           "key_base64",   "type",     "value",
+    "value_base64", "expires_at_ms", "written_at_ms", "content_type", "metadata", "siblings"};
+const std::array<std::string, 7> kSiblingMembers = {
+    "type", "value", "value_base64", "expires_at_ms", "written_at_ms", "content_type", "metadata"};
 
 Json ValueMembers(const Entry::Value& value, Json object) {
   if (value.IsCollection()) {
@@ -259,6 +284,7 @@ Json ValueMembers(const Entry::Value& value, Json object) {
     object["value"] = insight::ToJson(value.collection, insight::HashAs::kPairs);
   } else {
     SetBytes("value", value.bytes, &object);
+    insight::SetMetadata(value.metadata, &object);
   }
   if (value.expires_at != lattice::Sibling::kNever) {
     object["expires_at_ms"] = value.expires_at.time_since_epoch().count();
@@ -338,7 +364,8 @@ Result<Entry> ParseJsonLine(std::string_view line, std::string_view bucket_defau
     return entry;
   }
   if (object->contains("value") || object->contains("value_base64") || object->contains("type") ||
-      object->contains("expires_at_ms") || object->contains("written_at_ms")) {
+      object->contains("expires_at_ms") || object->contains("written_at_ms") ||
+      object->contains("content_type") || object->contains("metadata")) {
     return Malformed("both \"siblings\" and a value of its own: keep one");
   }
   if (!siblings->is_array() || siblings->empty() || siblings->size() > kSiblingsMax) {

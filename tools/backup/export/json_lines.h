@@ -19,6 +19,8 @@
 //   "type":"zset","value":[["ann",5],["bob","inf"]]
 //   "type":"set", "type":"list": "value":["apples",{"base64":"/w=="}]
 //
+// A string may have "content_type":"text/html" and "metadata":{"owner":"ann"}.
+//
 // A reader takes objects as well, {"apples":"2"} and {"ann":5}. Other members are refused, so that
 // a misspelt one is not lost in silence. docs/reference/disk-formats.md has the versions. Pure
 // functions.
@@ -48,6 +50,7 @@ struct Entry {
     WallTime expires_at = lattice::Sibling::kNever;
     WallTime written_at = {};           // zero: not told
     types::Collection collection = {};  // with a type: in place of bytes
+    lattice::Metadata metadata = {};    // unchecked; of bytes only
 
     bool IsCollection() const { return collection.type != types::Type::kNone; }
     friend bool operator==(const Value&, const Value&) = default;

@@ -33,6 +33,7 @@ Result<std::vector<Entry::Value>> ShownValues(const wire::ClientReply& reply, Wa
     value.written_at = reply.siblings.front().timestamp.wall();
     if (key.type() == Type::kString) {
       value.bytes = key.text();
+      value.metadata = key.metadata();
     } else {
       value.collection = types::CollectionOf(key);
     }
@@ -41,7 +42,8 @@ Result<std::vector<Entry::Value>> ShownValues(const wire::ClientReply& reply, Wa
   for (const wire::ShownSibling& sibling : reply.siblings) {
     values.push_back({.bytes = sibling.value,
                       .expires_at = sibling.expires_at,
-                      .written_at = sibling.timestamp.wall()});
+                      .written_at = sibling.timestamp.wall(),
+                      .metadata = sibling.metadata});
   }
   return values;
 }
@@ -57,7 +59,8 @@ std::vector<lattice::Sibling> SettledSiblings(const lattice::Record& record, Wal
   return {{.dot = {},
            .timestamp = written_at,
            .expires_at = key.expires_at(),
-           .value = std::string(key.text())}};
+           .value = std::string(key.text()),
+           .metadata = key.metadata()}};
 }
 
 }  // namespace eddy::tools

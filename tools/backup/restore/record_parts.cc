@@ -51,7 +51,8 @@ std::string EncodeRest(const Record& record) {
 constexpr size_t kSiblingBytes = 80;
 
 size_t BytesOf(const Sibling& sibling) {
-  return sibling.field.size() + sibling.value.size() + kSiblingBytes;
+  return sibling.field.size() + sibling.value.size() + sibling.metadata.encoded().size() +
+         kSiblingBytes;
 }
 
 // What the record has seen behind `after`, up to `last`.

@@ -27,7 +27,8 @@ Result<lattice::Record> RecordInReply(const wire::ClientReply& reply,
     shown.push_back({.dot = sibling.dot,
                      .timestamp = sibling.timestamp,
                      .expires_at = sibling.expires_at,
-                     .value = sibling.value});
+                     .value = sibling.value,
+                     .metadata = sibling.metadata});
   }
   auto there = lattice::Record::FromParts(std::move(context), std::move(shown));
   if (!there) return Fail(Code::kCorruption, "the node returned an invalid record");

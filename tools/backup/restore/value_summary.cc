@@ -16,7 +16,8 @@ void ValueSummary::Add(std::span<const lattice::Sibling> siblings, WallTime now)
   for (const lattice::Sibling& sibling : siblings) {
     if (types::IsOfBook(sibling) || sibling.ExpiredAt(now)) continue;
     const auto expiry = static_cast<uint64_t>(sibling.expires_at.time_since_epoch().count());
-    *digest_ += Hash64(sibling.value, Hash64(sibling.field, expiry));
+    const uint64_t seed = Hash64(sibling.metadata.encoded(), Hash64(sibling.field, expiry));
+    *digest_ += Hash64(sibling.value, seed);
   }
 }
 

@@ -272,6 +272,13 @@ class ImportCommand {
                       "bucket or database. To keep both values, import without --into",
                       FormatCount(end.counts.collisions), Quoted(end.counts.first_collision)));
     }
+    if (end.counts.without_metadata > 0) {
+      end.warnings.push_back(fmt::format(
+          "the content type and metadata of {} of the keys were dropped. To keep them, import "
+          "again after 'eddyctl bucket set {} metadata=true'",
+          FormatCount(end.counts.without_metadata),
+          ShellQuoted(end.counts.bucket_without_metadata)));
+    }
     DeleteOthers(&end);
 
     ExitCode exit_code = ExitCode::kOk;

@@ -47,7 +47,7 @@ std::vector<AskedMember> AnsweringMembers(const UpgradeViews& views) {
   return members;
 }
 
-// Whether each of those has the hold. Version 0.4 shows it only in its history.
+// Whether each of those has the hold. The previous release shows it only in its history.
 std::vector<Result<bool>> AskForHold(const GlobalOptions& global, const UpgradeViews& views) {
   const std::vector<AskedMember> members = AnsweringMembers(views);
   const auto changes = nlohmann::ordered_json::array(
@@ -152,8 +152,10 @@ Result<bool> HasHoldSpread(const GlobalOptions& global, const UpgradeViews& view
                 "to the previous release, restore a backup of that release into a new cluster");
   }
   // The same answer shows that a new member has not finished the upgrade first.
-  const auto lacks_hold = [](const insight::NodeView& view) {
-    return view.ready() && insight::CounterOf(view, "now_upgrade_held") == uint64_t{0};
+  const uint32_t newest = insight::UpgradeOf(views).newest_format;
+  const auto lacks_hold = [&](const insight::NodeView& view) {
+    return view.ready() && insight::CounterOf(view, "now_newest_format") == newest &&
+           insight::CounterOf(view, "now_upgrade_held") == uint64_t{0};
   };
   if (std::ranges::any_of(views, lacks_hold)) return false;
   for (const Result<bool>& has : AskForHold(global, views)) {

@@ -23,6 +23,7 @@
 #include "model/types/reply.h"
 #include "server/insight/keys/collection_json.h"
 #include "server/insight/keys/key_version.h"
+#include "server/insight/keys/metadata_json.h"
 #include "server/insight/keys/vector_clocks.h"
 #include "storage/records/record_codec.h"
 #include "tools/backup/export/json_lines.h"
@@ -33,6 +34,7 @@
 #include "tools/ctl/data/clock_form.h"
 #include "tools/ctl/data/other_buckets.h"
 #include "tools/ctl/session.h"
+#include "wire/conditional_put.h"
 #include "wire/context_token.h"
 #include "wire/equal_siblings.h"
 
@@ -60,6 +62,8 @@ struct PutOptions : WriteOptions {
   std::optional<std::string> value;
   std::string file;
   std::optional<std::chrono::milliseconds> ttl;
+  std::string content_type;
+  std::vector<std::string> metadata;  // NAME=VALUE
 };
 
 struct GetOptions : KeyOptions {
@@ -157,6 +161,7 @@ Json SiblingObject(const wire::ShownSibling& sibling, const ShownCollection& col
   if (sibling.expires_at != lattice::Sibling::kNever) {
     object["expires_at_ms"] = sibling.expires_at.time_since_epoch().count();
   }
+  insight::SetMetadata(sibling.metadata, &object);
   if (collection) {
     SetCollection(*collection, &object);
   } else if (!sibling.left_out_bytes) {
@@ -202,6 +207,21 @@ Result<std::string> ValueToPut(const PutOptions& options) {
                 "no value: give it after the key, with --file FILE, or on standard input with -");
   }
   return ReadAll(stdin, "standard input");
+}
+
+Result<lattice::Metadata> MetadataToPut(const PutOptions& options) {
+  lattice::Metadata::Fields fields{.content_type = options.content_type};
+  for (const std::string& entry : options.metadata) {
+    const size_t equals = entry.find('=');
+    if (equals == std::string::npos) {
+      return Fail(Code::kInvalidArgument,
+                  fmt::format("--meta {}: expected NAME=VALUE", Quoted(entry)));
+    }
+    fields.entries[entry.substr(0, equals)] = entry.substr(equals + 1);
+  }
+  lattice::Metadata metadata(fields);
+  if (const Status ok = metadata.Check(); !ok) return std::unexpected(ok.error());
+  return metadata;
 }
 
 // The context to write with: the one given, none for a blind write, and otherwise that of what is
@@ -259,11 +279,7 @@ wire::EditAction Conditional(const wire::ClientRequest& request, const std::stri
   if (put == nullptr) {
     return {.words = PackWords(std::vector<std::string_view>{"EDDY.DELIF", condition})};
   }
-  const bool expires = put->expires_at != lattice::Sibling::kNever;
-  const std::string until =
-      expires ? std::to_string(put->expires_at.time_since_epoch().count()) : "";
-  return {.words =
-              PackWords(std::vector<std::string_view>{"EDDY.PUTIF", put->value, until, condition})};
+  return wire::ConditionalPut(*put, {&condition, 1});
 }
 
 ExitCode WriteIf(const GlobalOptions& global, const WriteOptions& options, client::Client* client,
@@ -329,6 +345,8 @@ ExitCode Write(const GlobalOptions& global, const WriteOptions& options, bool de
 }
 
 ExitCode Put(const GlobalOptions& global, const PutOptions& options) {
+  const Result<lattice::Metadata> metadata = MetadataToPut(options);
+  if (!metadata) return global.output.Fail(metadata.error());
   Result<std::string> value = ValueToPut(options);
   if (!value) return global.output.Fail(value.error());
   if (value->empty() && !options.value && options.file.empty()) {
@@ -342,8 +360,10 @@ ExitCode Put(const GlobalOptions& global, const PutOptions& options) {
     expires_at = clock->Now() + *options.ttl;
   }
   return Write(global, options, false, [&](std::string context, wire::ClientRequest* request) {
-    request->action = wire::PutAction{
-        .value = std::move(*value), .context = std::move(context), .expires_at = expires_at};
+    request->action = wire::PutAction{.value = std::move(*value),
+                                      .context = std::move(context),
+                                      .expires_at = expires_at,
+                                      .metadata = *metadata};
   });
 }
 
@@ -405,6 +425,7 @@ ExitCode ShowJson(const Output& output, const GetOptions& options, const wire::C
     SetCollection(*collection, &object);
   } else if (!options.all) {
     SetBytes("value", reply.siblings.front().value, &object);
+    insight::SetMetadata(reply.siblings.front().metadata, &object);
   }
   Json siblings = Json::array();
   for (const wire::ShownSibling& sibling : reply.siblings) {
@@ -441,6 +462,11 @@ void ShowSiblings(const Output& output, const wire::ClientReply& reply,
       line += "  expires " + FormatWallTime(sibling.expires_at);
     }
     output.Line(line);
+    const lattice::Metadata::Fields fields = sibling.metadata.Shown();
+    if (!fields.content_type.empty()) output.Line("content type " + Quoted(fields.content_type));
+    for (const auto& [name, value] : fields.entries) {
+      output.Line(fmt::format("meta {}={}", name, Quoted(value)));
+    }
     // It is how such a value is fetched.
     if (readable && sibling.left_out_bytes) output.Line("--dot " + lattice::DotToText(sibling.dot));
     if (collection) {
@@ -541,6 +567,12 @@ void AddKeyCommands(Verb app) {
       put, "--ttl",
       "Let the value expire after this long, such as 90s or 7d; an earlier expiry is not kept",
       [put_options](std::chrono::milliseconds ttl) { put_options->ttl = ttl; });
+  put.Take("--content-type", &put_options->content_type,
+           "Store this Content-Type with the value, in a bucket with metadata=true")
+      .Value("TYPE");
+  put.Take("--meta", &put_options->metadata,
+           "Likewise for the header X-Eddy-Meta-NAME; may be repeated")
+      .Value("NAME=VALUE");
   put.Does([put_options](const GlobalOptions& global) { return Put(global, *put_options); });
 
   const Verb get = app.Add("get", "Print the value under a key; a hash, a set or a list as JSON");

@@ -175,7 +175,6 @@ void ChunkReader::Open(OpContext& context, Run& run, Run::Key* key) {
   types::ChunkLimits limits = node_.options.chunks;
   limits.linearizable = linearizable;
   limits.chunks_consumers = true;
-  limits.all_pack_orders = node_.view.common_format >= storage::kFormatOfPackedOrders;
   limits.trims_unread = node_.MayClear(run.coordination());
   if (linearizable) AdaptToVotes(run, *key, &terms);
   if (run.coordination().logged && run.coordination().new_round) {

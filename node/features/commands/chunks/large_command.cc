@@ -77,12 +77,14 @@ std::optional<wire::ClientReply> ShowLargeKey(WallTime now, const Run::Key& key,
   if (shown->type == types::Type::kNone || own->siblings().empty()) return reply;
   wire::ShownSibling& sibling = reply.siblings.emplace_back(
       wire::ShownSibling{own->siblings().back().dot, shown->written_at, shown->expires_at});
+  if (edit.coordination.shows_metadata) sibling.metadata = text.metadata();
   if (is_string && look.values) {
     sibling.value = text.text();
   } else {
     sibling.left_out_bytes =
         static_cast<uint32_t>(std::min<size_t>(shown->bytes, std::numeric_limits<uint32_t>::max()));
   }
+  OutlineReply(look, now, &reply);
   return reply;
 }
 

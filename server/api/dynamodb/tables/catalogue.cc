@@ -12,7 +12,6 @@
 #include "server/insight/settings/table_definition.h"
 #include "server/insight/settings/undo_default.h"
 #include "storage/features/undo/undo_policy.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -194,8 +193,6 @@ void Catalogue::AddDeletion(const insight::Table& table,
     set(std::string(insight::kDefaultUndoHoursSetting),
         std::to_string(buckets.undo_hours().count()));
   }
-  // A node of version 0.4 would drop the items at once.
-  if (context_.host().CommonFormat() < storage::kFormatOfFinishedUpgrades) return;
   for (const auto& [id, stream] : streams_) {
     if (stream->table_id != table.id || stream->closed_at) continue;
     insight::Stream draining = *stream;

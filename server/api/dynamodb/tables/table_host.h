@@ -25,7 +25,6 @@ class TableHost {
   // Only for Submit, SyncSettings, layout and now.
   virtual Front& front() = 0;
   virtual const node::BucketTable& buckets() = 0;
-  virtual uint32_t CommonFormat() = 0;
   // As AdmissionStage::AdmitReply.
   virtual void AdmitReply(ReplyMemory::Admitted admitted) = 0;
 

@@ -17,7 +17,6 @@
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/programs/resp_steps.h"
 #include "server/api/redis/resp_handlers.h"
-#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -36,12 +35,11 @@ class MovedKey {
         database_(database),
         key_(call.arguments[1]),
         token_(token),
-        has_conditions_(std::make_shared<bool>(call.clients.common_format >=
-                                               storage::kFormatOfOrderedMessages)) {}
+        has_conditions_(std::make_shared<bool>(true)) {}
 
   uint32_t database() const { return database_; }
   bool is_held() const { return token_ != 0; }
-  // Whether the conditions of all its writes were checked. Nodes of version 0.4 ignore them.
+  // Whether the conditions of all its writes were checked.
   bool has_conditions() const { return *has_conditions_; }
   // For the commands that pass a hold.
   Reply Read(std::string_view command) const {
@@ -209,7 +207,8 @@ void RespRunMove(const RespCall& call) {
       1;
   const auto key_in = [&](uint32_t each) {
     // A closed database runs no batch, and the requests in its place would wait for their own hold.
-    const bool holds = call.clients.HasCurrentLog(each) && !call.clients.closed_databases[each];
+    const bool holds =
+        call.clients.logged_databases.test(each) && !call.clients.closed_databases[each];
     return MovedKey(call, each, holds ? token : 0);
   };
   RunSteps(call, MoveKey, key_in(call.client.database), key_in(target));

@@ -61,7 +61,7 @@ void LeaderWatch::Review(Front* front) {
     tracked_ |= clients_.tracking().DatabasesOf(*client);
   }
   for (uint32_t database = 0; database < databases_.size(); ++database) {
-    if ((tracked_ >> database & 1) == 0 || !clients_.HasCurrentLog(database)) {
+    if ((tracked_ >> database & 1) == 0 || !clients_.logged_databases.test(database)) {
       clients_.tracking().FollowLog(database, false);
     }
     const bool is_watched = (watched >> database & 1) != 0;
@@ -82,7 +82,7 @@ void LeaderWatch::Read(Front* front, uint32_t database) {
   if (!state.unanswered_since) state.unanswered_since = front->now().monotonic;
   if (state.is_read) return;
   state.is_read = true;
-  const bool tracks = (tracked_ >> database & 1) != 0 && clients_.HasCurrentLog(database);
+  const bool tracks = (tracked_ >> database & 1) != 0 && clients_.logged_databases.test(database);
   wire::ClientRequest read = tracks ? RespTracking::RequestForInvalidations(database)
                                     : RespSteps::Way::Command(database, kRespAnyKey, {"EXISTS"});
   read.is_background = true;

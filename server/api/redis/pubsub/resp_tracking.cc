@@ -75,16 +75,17 @@ void RespTracking::Enter(const RespCall& call, Entered then) {
     tracker->second.databases |= 1U << database;
     then(tracker->second, std::move(finish));
   };
-  call.pipeline.RunAlone([this, database, enter = std::move(enter), front = &call.front,
-                          has_log = call.clients.HasCurrentLog(database)](RespFinish finish) {
-    if (!has_log || FollowsLog(database)) return enter(std::move(finish), true);
-    front->Submit(RequestForInvalidations(database),
-                  [this, database, enter,
-                   finish = std::move(finish)](const wire::ClientReply& reply) mutable {
-                    if (!reply.error) FollowLog(database, true);
-                    enter(std::move(finish), !reply.error);
-                  });
-  });
+  call.pipeline.RunAlone(
+      [this, database, enter = std::move(enter), front = &call.front,
+       has_log = call.clients.logged_databases.test(database)](RespFinish finish) {
+        if (!has_log || FollowsLog(database)) return enter(std::move(finish), true);
+        front->Submit(RequestForInvalidations(database),
+                      [this, database, enter,
+                       finish = std::move(finish)](const wire::ClientReply& reply) mutable {
+                        if (!reply.error) FollowLog(database, true);
+                        enter(std::move(finish), !reply.error);
+                      });
+      });
 }
 
 wire::ClientRequest RespTracking::RequestForInvalidations(uint32_t database) {

@@ -710,17 +710,11 @@ TEST(ChunkedKey, ASortedSetReadsNoChunkForARangeAndHasALimit) {
   EXPECT_EQ(IntegerIn(set.Run({"ZCARD"})), size - 1);
 }
 
-TEST(ChunkedKey, ASortedSetKeepsItsOldLimitUntilAllNodesPackItsOrder) {
-  ChunkedReplica set(1, {.order_bytes = 50'000, .all_pack_orders = false});
+TEST(ChunkedKey, ASortedSetTakesMembersUntilItsOrderIsFull) {
+  ChunkedReplica set(1, {.order_bytes = 50'000});
   int size = 0;
-  const auto fill = [&] {
-    while (IntegerIn(set.Run({"ZADD", "1", "player:" + std::to_string(100'000 + size)})) == 1)
-      ++size;
-    return size;
-  };
-  EXPECT_EQ(fill(), 50'000 / (104 + 13) + 1);
-  set.limits.all_pack_orders = true;
-  EXPECT_EQ(fill(), 50'000 / (40 + 13) + 1);
+  while (IntegerIn(set.Run({"ZADD", "1", "player:" + std::to_string(100'000 + size)})) == 1) ++size;
+  EXPECT_EQ(size, 50'000 / (40 + 13) + 1);
 }
 
 TEST(ChunkedKey, AFullHashTakesNoNewFieldAndAllElse) {

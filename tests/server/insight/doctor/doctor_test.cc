@@ -353,13 +353,6 @@ TEST(Doctor, SaysHowToUpgradeANodeThatTheOthersRefuse) {
   EXPECT_EQ(worst, Weight::kProblem);
 }
 
-TEST(Doctor, NamesANodeThatDoesNotKnowTheCommonFormat) {
-  auto nodes = GoodNodes();
-  nodes[1].view.status->counters.push_back({.name = "now_common_format", .value = 0});
-  EXPECT_THAT(Complaints(nodes, "versions"),
-              HasSubstr("n2 does not know the cluster's disk format"));
-}
-
 TEST(Doctor, SeesTwoVersions) {
   auto nodes = GoodNodes();
   nodes[2].view.status->software = "eddyd 1.3";

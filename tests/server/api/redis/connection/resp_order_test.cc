@@ -25,7 +25,6 @@ class RespOrderTest : public testing::Test {
  protected:
   RespOrderTest() {
     clients_.logged_databases.set().reset(0);
-    clients_.common_format = storage::kFormatVersion;
     clients_.tracking().Fed();
   }
 
@@ -87,13 +86,9 @@ TEST_F(RespOrderTest, NoKindOfCommandRunsBehindAnyThatIsRefused) {
 
 TEST_F(RespOrderTest, AStalledMoveDeletesNoWriteToEitherDatabase) {
   FakeConnection other(&front_, Standalone());
-  // Time or a change of leader has ended the hold. In the last case, a leader of version 0.4 has
-  // let another MOVE write its copy too.
-  constexpr uint32_t kFormat = storage::kFormatOfOrderedMessages;
-  for (const auto& [write, seconds, format] :
-       {std::tuple("SET k old", 5, kFormat), std::tuple("EXPIRE k 99", 0, kFormat),
-        std::tuple("SET k old", 0, kFormat), std::tuple("SET k old", 0, kFormat - 1)}) {
-    clients_.common_format = format;
+  // Time or a change of leader has ended the hold.
+  for (const auto& [write, seconds] :
+       {std::tuple("SET k old", 5), std::tuple("EXPIRE k 99", 0), std::tuple("SET k old", 0)}) {
     Send(&other, "SELECT 1\r\nDEL k\r\nSELECT 0\r\nSET k old\r\n");
     // Two holds, two reads and the copy come before the deletion.
     const size_t copied = front_.requests().size() + 5;
