@@ -176,6 +176,35 @@ bool IsDone(const Layout& layout, const LayoutChange& change) {
   return false;
 }
 
+bool HasBegun(const Layout& layout, const LayoutChange& change) {
+  return IsDone(layout, change) ||
+         (change.kind == Kind::kReplace && layout.Find(change.member.id) != nullptr);
+}
+
+bool Supersedes(const LayoutChange& later, const LayoutChange& earlier) {
+  if (later == earlier) return false;
+  // A new machine may die before it is admitted.
+  if (later.kind == Kind::kJoin && earlier.kind == Kind::kJoin) {
+    return later.member.name == earlier.member.name;
+  }
+  if (later.id != earlier.id) return false;
+  switch (later.kind) {
+    case Kind::kRemove:
+      return true;
+    case Kind::kReplace:
+      return earlier.kind == Kind::kReplace || earlier.kind == Kind::kTakeOver;
+    case Kind::kWeight:
+      // A new weight keeps a member, also before it has begun to leave.
+      return earlier.kind == Kind::kLeave || earlier.kind == Kind::kWeight;
+    case Kind::kLeave:
+      return earlier.kind == Kind::kWeight;
+    case Kind::kZone:
+      return earlier.kind == Kind::kZone;
+    default:
+      return false;
+  }
+}
+
 Result<std::vector<Member>> MembersAfter(const Layout& layout,
                                          std::span<const LayoutChange> changes) {
   std::vector<Member> members = layout.members();

@@ -47,6 +47,12 @@ std::string Describe(const Layout& layout, const LayoutChange& change);
 // Whether the layout is as the change wants it already.
 bool IsDone(const Layout& layout, const LayoutChange& change);
 
+// As IsDone, but a member that answers is replaced in two layouts, of which the first one counts.
+bool HasBegun(const Layout& layout, const LayoutChange& change);
+
+// Whether `later` takes the place of `earlier`, if that still waits.
+bool Supersedes(const LayoutChange& later, const LayoutChange& earlier);
+
 // The members after all of the changes, in order. kInvalidArgument, with a text that names the
 // culprit, where a change is about somebody who is no member, a name is taken, or the members that
 // come out are none that a layout can have.

@@ -50,6 +50,19 @@ const Layout* LayoutHistory::Find(uint64_t version) const {
   return &live_[version - oldest().version()];
 }
 
+bool LayoutHistory::IsFull() const {
+  size_t bytes = 0;
+  for (const Layout& layout : live_) bytes += layout.Encode().size();
+  return bytes >= kLayoutBytesMax;
+}
+
+bool LayoutHistory::RemovesMembers() const {
+  const auto is_removed = [this](const Member& each) { return newest().Find(each.id) == nullptr; };
+  return std::ranges::any_of(live_, [&](const Layout& layout) {
+    return std::ranges::any_of(layout.members(), is_removed);
+  });
+}
+
 LayoutProgress LayoutHistory::ProgressOf(NodeId member) const {
   const auto found = progress_.find(member);
   return found == progress_.end() ? LayoutProgress() : found->second;
@@ -80,9 +93,7 @@ Status LayoutHistory::Add(Layout next) {
     return Fail(Code::kConflict, fmt::format("layout version {} does not follow version {}",
                                              next.version(), newest().version()));
   }
-  if (live_.size() == kLiveMax) {
-    return Fail(Code::kBusy, fmt::format("{} layouts are live already", kLiveMax));
-  }
+  if (IsFull()) return Fail(Code::kBusy, fmt::format("{} layouts are live already", live_.size()));
   live_.push_back(std::move(next));
   ForgetStrangers();
   DropUnread();
@@ -141,6 +152,8 @@ void LayoutHistory::ForgetStrangers() {
 
 void LayoutHistory::DropUnread() {
   const uint64_t read = ReadByAll();
+  if (read == oldest().version()) return;
+  if (AckedByAll() < newest().version() && RemovesMembers()) return;
   std::erase_if(live_, [&](const Layout& layout) { return layout.version() < read; });
 }
 
@@ -175,7 +188,7 @@ Result<LayoutHistory> LayoutHistory::Decode(std::string_view bytes) {
   }
   LayoutHistory history;
   const uint64_t count = reader.Varint();
-  if (!reader.ok() || count == 0 || count > kLiveMax) return corrupt("its layouts");
+  if (!reader.ok() || count == 0) return corrupt("its layouts");
   for (uint64_t i = 0; i < count; ++i) {
     auto layout = Layout::Decode(reader.Bytes());
     if (!layout) return std::unexpected(layout.error());

@@ -55,9 +55,11 @@ struct ProgressNote {
 
 class LayoutHistory {
  public:
-  // Changes are made one at a time, but for those that cancel one, or replace or remove what was
-  // lost for ever while one is under way: two of those on top of it.
-  static constexpr size_t kLiveMax = 4;
+  // Changes are made one at a time, but each loss of a member during one adds a layout. Only their
+  // size is limited, so that the history fits in a message: thousands of layouts for a small ring.
+  static constexpr size_t kLayoutBytesMax = size_t{3} << 20;
+  // The most live layouts that version 0.5 reads.
+  static constexpr size_t kLiveMaxOfFormat19 = 4;
 
   // Of a cluster at its beginning: everybody goes by the only layout.
   explicit LayoutHistory(Layout only);
@@ -67,6 +69,9 @@ class LayoutHistory {
   const Layout& newest() const { return live_.back(); }
   Digest origin() const { return newest().origin(); }
   bool has_regions() const { return std::ranges::any_of(live_, &Layout::has_regions); }
+  bool IsFull() const;
+  // Whether a member of an older live layout is missing in the newest one.
+  bool RemovesMembers() const;
   // Null: not live.
   const Layout* Find(uint64_t version) const;
 
@@ -83,7 +88,7 @@ class LayoutHistory {
   uint64_t ReadBySome() const;
 
   // The next version was decided. kConflict: it does not follow the newest one, or has another
-  // origin. kBusy: kLiveMax are live already.
+  // origin. kBusy: IsFull.
   Status Add(Layout next);
   // A member has come so far, at least. True: that is news.
   bool Advance(NodeId member, LayoutProgress progress);
@@ -92,7 +97,8 @@ class LayoutHistory {
   // anything. The order in which news is joined makes no difference; so no layout is dropped here,
   // since who knows less of the members would drop more.
   Result<bool> Join(const LayoutHistory& other);
-  // Drops the layouts that nobody reads by any more, as far as is known here.
+  // Drops the layouts that nobody reads by any more, as far as is known here. A removal drops none
+  // until all members have acked it, because they derive from the layouts what was lost with it.
   void DropUnread();
 
   // history := format(1) count layout{bytes}* member_count (id acked synced reading)*

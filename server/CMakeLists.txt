@@ -106,6 +106,7 @@ eddy_library(eddy_server
           admin/admin_backups.cc monitor/last_backup.cc monitor/log_buffer.cc monitor/metrics/stream_metrics.cc
           admin/admin.cc admin/changes/admin_changes.cc admin/settings/leader_checks.cc admin/changes/region_checks.cc
           admin/admin_cluster.cc admin/admin_faults.cc admin/admin_hints.cc admin/admin_keys.cc
+          admin/crowded_slot.cc
           admin/admin_looks.cc admin/admin_process.cc admin/settings/admin_settings.cc admin/admin_slow.cc admin/admin_table.cc
           admin/admin_tasks.cc admin/cluster_answers.cc admin/cluster_links.cc admin/member_rounds.cc admin/changes/replica_moves.cc
           admin/settings/settings_sync.cc admin/settings/settings_waits.cc admin/settings/previous_release.cc

@@ -118,6 +118,11 @@ inline constexpr uint32_t kFormatOfRecords = 19;
 inline constexpr uint32_t kFormatOfBlindAdditions = 20;
 // With a value that has metadata (model/record/metadata.h).
 inline constexpr uint32_t kFormatOfMetadata = 20;
+// The log of layouts carries the orders that wait (node/cluster/order_book.h).
+inline constexpr uint32_t kFormatOfStoredOrders = 20;
+// More than four layouts may be live. This needs only members that read the format, because a dead
+// member keeps the common format from rising.
+inline constexpr uint32_t kFormatOfManyLayouts = 20;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.

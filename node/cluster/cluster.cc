@@ -120,6 +120,10 @@ void Cluster::Tick(Now now) {
   gossiper_.Tick(context);
   gossiper_.CompareClocks(now, layouts());
   GoWhenEmptied(now);
+  membership_.TendOrders(context, [this](NodeId member) {
+    const gossip::MemberState* const known = swim() == nullptr ? nullptr : swim()->Find(member);
+    return known != nullptr && known->IsHere();
+  });
   membership_.Tick(context);
   KeepHold(context);
   WriteRows();
@@ -193,9 +197,33 @@ void Cluster::WithdrawAll(Now now, const Orderer& orderer) {
   WriteRows();
 }
 
-void Cluster::Announce(Now now, const Orderer& orderer, std::string text) {
+Status Cluster::Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer) {
+  Context context = ContextAt({.monotonic = {}, .wall = orderer.at});
+  const Status accepted = membership_.Accept(context, changes, orderer);
+  WriteRows();
+  return accepted;
+}
+
+Status Cluster::Cancel(const Orderer& orderer) {
+  Context context = ContextAt({.monotonic = {}, .wall = orderer.at});
+  const Status accepted = membership_.Cancel(context, orderer);
+  WriteRows();
+  return accepted;
+}
+
+Status Cluster::Defer(Now now, SettingsOrder order, std::string text) {
   Context context = ContextAt(now);
-  membership_.Announce(context, orderer, std::move(text));
+  const Status accepted = membership_.Defer(context, std::move(order), std::move(text));
+  WriteRows();
+  return accepted;
+}
+
+void Cluster::EndOrder(OrderId id, const Orderer& ender, std::string_view reason,
+                       Membership::End end) {
+  Context context = ContextAt({.monotonic = {}, .wall = ender.at});
+  membership_.EndOrder(id, ender, reason, end);
+  membership_.PublishBook(context);
+  WriteRows();
 }
 
 Status Cluster::Stage(Now now, std::span<const ring::LayoutChange> changes) {
@@ -205,7 +233,9 @@ Status Cluster::Stage(Now now, std::span<const ring::LayoutChange> changes) {
 
 Status Cluster::Commit(Now now, Digest plan, const Orderer& orderer) {
   Context context = ContextAt(now);
-  return membership_.Commit(context, plan, orderer);
+  const Status accepted = membership_.Commit(context, plan, orderer);
+  WriteRows();
+  return accepted;
 }
 
 Status Cluster::ClearStage(Now now) {

@@ -78,23 +78,26 @@ class Cluster {
   // Founds a cluster though seeds are missing; see Membership::FoundNow.
   Status Found(Now now);
   // Orders changes of the cluster.
-  Status Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer = {}) {
-    return membership_.Order(changes, orderer);
-  }
+  Status Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
   const std::vector<ring::LayoutChange>& orders() const { return membership_.orders(); }
   Result<ring::Layout> PlanCancel() const { return membership_.PlanCancel(); }
-  Status Cancel(const Orderer& orderer = {}) { return membership_.Cancel(orderer); }
+  Status Cancel(const Orderer& orderer = {});
   bool IsCancelling() const { return membership_.IsCancelling(); }
   Membership::Ending CancelledChangeEnding() const { return membership_.CancelledChangeEnding(); }
   void EndCancelledChange(Now now);
   // Changes that wait (node/cluster/waiting_changes.h). All of these require a member.
   const WaitingChanges& waiting() const { return membership_.waiting(); }
   void Permit(Now now, const Permission& permission);
-  Status Defer(SettingsOrder order) { return membership_.waiting().Defer(std::move(order)); }
-  void DropDeferred(const std::string& order) { membership_.waiting().DropDeferred(order); }
+  Status Defer(Now now, SettingsOrder order, std::string text);
+  const OrderBook& book() const { return membership_.book(); }
+  std::vector<std::pair<OrderId, BucketOrder>> HeldBucketOrders() const {
+    return membership_.HeldBucketOrders();
+  }
+  void EndOrder(OrderId id, const Orderer& ender, std::string_view reason, Membership::End end);
+  std::set<NodeId> WhoMayRefuse(std::span<const ring::LayoutChange> changes) const {
+    return membership_.WhoMayRefuse(changes);
+  }
   void WithdrawAll(Now now, const Orderer& orderer);
-  // Adds a note to the log.
-  void Announce(Now now, const Orderer& orderer, std::string text);
   // Whether a vote has gone too far to be withdrawn, and is not decided yet.
   bool IsUndecided() const { return membership_.IsUndecided(); }
   // This node has handed over all its data, and has ordered its own removal.

@@ -16,7 +16,7 @@ namespace eddy::cluster {
 struct Decided {
   const ring::Layout& newest;
   uint64_t settings = 0;  // the version of the newest ones
-  // As many layouts are live as may be: no other can follow yet.
+  // As ring::LayoutHistory::IsFull: no other layout can follow yet.
   bool full = false;
   // Every member is known to be of a version that counts votes by machine.
   bool all_count_machines = false;

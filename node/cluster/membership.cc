@@ -30,8 +30,12 @@ Membership::Membership(const Options& options, ring::Member self, const storage:
     history_ = *std::move(history);
   }
   settings_.Restore(identity.settings, &history_);
-  if (auto log = LayoutLog::Decode(identity.layout_log)) log_ = *std::move(log);
-  log_told_ = log_.Encode();
+  if (auto stored = LogAndOrders::Decode(identity.layout_log)) {
+    log_ = std::move(stored->log);
+    book_ = std::move(stored->book);
+    shares_book_ = !book_.empty();
+    log_told_ = identity.layout_log;
+  }
   if (history_) reached_ = history_->ProgressOf(self_.id);
   // It may be somewhere else than it was.
   if (IsMember() && history_->newest().Find(self_.id)->doors != self_.doors) {
@@ -57,14 +61,7 @@ Result<std::vector<LayoutChange>> Membership::With(std::span<const LayoutChange>
   if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
   std::vector<LayoutChange> orders = orders_;
   for (const LayoutChange& change : changes) {
-    // Whoever is removed is beyond all that waited to be done with it.
-    if (change.kind == Kind::kRemove) {
-      std::erase_if(orders, [&](const LayoutChange& order) { return order.id == change.id; });
-    }
-    // A new weight keeps a member, also before it has begun to leave.
-    if (change.kind == Kind::kWeight) {
-      std::erase(orders, LayoutChange{.kind = Kind::kLeave, .id = change.id, .member = {}});
-    }
+    std::erase_if(orders, [&](const LayoutChange& order) { return Supersedes(change, order); });
     if (std::ranges::find(orders, change) == orders.end()) orders.push_back(change);
   }
   if (orders.size() > kOrdersMax) {
@@ -108,6 +105,16 @@ Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& o
   }
   if (orders_ != *orders) waiting_.Revoke();
   orders_ = *std::move(orders);
+  for (const LayoutChange& change : changes) {
+    const auto is_superseded = [&](const AcceptedOrder& each) {
+      return each.change && Supersedes(change, *each.change) && !IsCarriedOut(each) &&
+             std::ranges::count(changes, *each.change) == 0;
+    };
+    for (const OrderId& id : OpenOrders(is_superseded)) {
+      EndOrder(id, orderer, "a later order replaces it: " + Describe(history_->newest(), change),
+               End::kWithdrawn);
+    }
+  }
   return {};
 }
 
@@ -138,11 +145,14 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
       return Fail(Code::kInvalidArgument, "only the removal of other members can be forced");
     }
   }
-  // What waited is ordered again by whoever still wants it.
-  orders_.clear();
-  waiting_.Revoke();
-  const auto plan = PlanOf(changes);
+  if (!IsMember()) return Fail(Code::kUnavailable, "this node is not a member of a cluster");
+  const auto plan = PlanOnly(changes);
   if (!plan) return std::unexpected(plan.error());
+  if (!WhoMayRefuse(changes).empty()) {
+    return Fail(Code::kUnavailable,
+                "nothing was changed: another layout needs version 0.6 on all members that stay. "
+                "Start and upgrade them, or name them as lost too");
+  }
   LayoutNote note{.version = plan->layout.version(), .at = orderer.at, .by = orderer.by};
   for (const LayoutChange& change : changes) {
     note.changes.push_back(Describe(history_->newest(), change) + ", without a vote");
@@ -151,7 +161,14 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   if (!orderer.by.empty()) AddNote(std::move(note));
   voting_.Stop();
   context.counters.Add(Count::kLayoutsForced);
-  ReviewOrders();
+  // What waited was meant for the cluster as it was.
+  const auto is_left = [&](const AcceptedOrder& each) { return each.change && !IsCarriedOut(each); };
+  for (const OrderId& id : OpenOrders(is_left)) {
+    EndOrder(id, orderer, "members were removed without a vote", End::kFailed);
+  }
+  orders_.clear();
+  waiting_.Revoke();
+  ReviewNotes();
   Changed();
   TellAll(context);
   return {};
@@ -212,13 +229,15 @@ Status Membership::Commit(Context& context, Digest plan, const Orderer& orderer)
                 "nothing was changed: the staged changes or the cluster have changed since the "
                 "plan was shown; run 'eddyctl cluster plan' again");
   }
-  if (Status ordered = Order(changes, orderer); !ordered) return ordered;
+  if (Status ordered = Accept(context, changes, orderer); !ordered) return ordered;
   ClearStage(context);
   return {};
 }
 
 void Membership::ClearStage(Context& context) {
   stage_.Clear();
+  DismissFailures();
+  PublishBook(context);
   TellAll(context);
 }
 
@@ -457,6 +476,18 @@ void Membership::Receive(Context& context, NodeId from, const wire::JoinRequest&
                                "cluster replace NODE {0}' lets it take over from another one",
                                member.name)});
   }
+  // Two nodes that both run would push out each other's orders for ever.
+  const auto is_rival = [&](const LayoutChange& order) {
+    return order.member.id != member.id && Supersedes(change, order) &&
+           context.connected.contains(order.member.id);
+  };
+  if (const auto rival = std::ranges::find_if(orders_, is_rival); rival != orders_.end()) {
+    Remember(context.now.monotonic, request);
+    return Refuse(context, from, request.op,
+                  {Code::kConflict, fmt::format("another node has asked first ({}): stop one of "
+                                                "the two, or give each a name of its own",
+                                                Describe(newest, *rival))});
+  }
   const Orderer itself{.by = fmt::format("{} itself, through {}", member.name, self_.name),
                        .at = context.now.wall};
   if (auto ok = Order({&change, 1}, itself); !ok) {
@@ -524,6 +555,9 @@ void Membership::ApplyProgressNotes() {
 
 void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& news) {
   waiting_.Hear(from, news.waiting);
+  if (readers_of_many_ && news.disk_format >= storage::kFormatOfManyLayouts) {
+    readers_of_many_->insert(from);
+  }
   if (news.settings_stored != 0) settings_stored_[from] = news.settings_stored;
   // Only together with all that the sender knows to be decided: it may have decided some of that
   // by a majority of the members, before its upgrade.
@@ -588,6 +622,7 @@ void Membership::Receive(Context& context, NodeId from, const wire::LayoutNews& 
 }
 
 void Membership::PeerUp(Context& context, NodeId peer) {
+  if (readers_of_many_) readers_of_many_->erase(peer);
   // With the settings, so that a node which was away has them before it serves anybody.
   if (history_) return Tell(context, peer, Detail::kWhole);
   ask_at_ = context.now.monotonic;
@@ -614,7 +649,11 @@ void Membership::Tick(Context& context) {
       Tell(context, *next);
     }
   }
-  ReviewOrders();
+  if (context.common_format >= storage::kFormatOfManyLayouts) readers_of_many_.reset();
+  if (readers_of_many_) {
+    std::erase_if(*readers_of_many_, [&](NodeId id) { return !context.connected.contains(id); });
+  }
+  ReviewOrders(context.now.wall);
   ReviewStage(context);
   settings_.Review(now);
   const bool wants = settings_.has_orders() || IsCancelling() ||

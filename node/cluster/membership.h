@@ -17,11 +17,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -30,6 +33,7 @@
 #include "node/cluster/layout_log.h"
 #include "node/cluster/layout_stage.h"
 #include "node/cluster/options.h"
+#include "node/cluster/order_book.h"
 #include "node/cluster/settings_book.h"
 #include "node/cluster/voting.h"
 #include "node/cluster/waiting_changes.h"
@@ -75,6 +79,23 @@ class Membership {
   // Orders. kUnavailable: this node is no member; otherwise what MembersAfter says of them, taken
   // together with those that wait already.
   Status Order(std::span<const ring::LayoutChange> changes, const Orderer& orderer = {});
+  // As Order, for an operator: the orders are carried out, or the log says why not.
+  Status Accept(Context& context, std::span<const ring::LayoutChange> changes,
+                const Orderer& orderer);
+  // Likewise for a change of n or regions that cannot begin yet. kBusy: too many wait.
+  Status Defer(Context& context, SettingsOrder order, std::string text);
+  const OrderBook& book() const { return book_; }
+  // Those that this node is to carry out.
+  std::vector<std::pair<OrderId, BucketOrder>> HeldBucketOrders() const;
+  enum class End : uint8_t { kWithdrawn, kFailed };
+  // `reason` completes "because". Requires an order of the book.
+  void EndOrder(OrderId id, const Orderer& ender, std::string_view reason, End end);
+  // Call it before Tick. `is_present`: gossip says that some node reaches this member.
+  void TendOrders(Context& context, const std::function<bool(NodeId)>& is_present);
+  // Tells the peers if the book has changed.
+  void PublishBook(Context& context);
+  // The members that would stay after these changes and may not be able to read the next history.
+  std::set<NodeId> WhoMayRefuse(std::span<const ring::LayoutChange> changes) const;
   // Makes the next layout without a vote: for a cluster whose majority is lost for ever. Requires
   // removals alone, of as many members as make the rest a majority of those that are left. If the
   // others are not lost, there may be two layouts of one version, and each side refuses the other.
@@ -83,7 +104,7 @@ class Membership {
   // The layout that takes back the change of members in progress. kConflict says why there is none.
   Result<ring::Layout> PlanCancel() const;
   // Proposes that layout until it or another one is chosen.
-  Status Cancel(const Orderer& orderer);
+  Status Cancel(Context& context, const Orderer& orderer);
   bool IsCancelling() const {
     return reversal_ && reversal_->version() > history_->newest().version();
   }
@@ -109,7 +130,6 @@ class Membership {
     if (waiting_.Permit(context.now.wall, permission)) TellAll(context, Detail::kProgress);
   }
   const WaitingChanges& waiting() const { return waiting_; }
-  WaitingChanges& waiting() { return waiting_; }
   // The layout that only these would make.
   Result<ring::Plan> PlanOnly(std::span<const ring::LayoutChange> changes) const;
   // The layout that these, and those that wait already, would make.
@@ -124,6 +144,7 @@ class Membership {
   Status Stage(Context& context, std::span<const ring::LayoutChange> changes);
   // kConflict: nothing is staged, or the plan would be another one now.
   Status Commit(Context& context, Digest plan, const Orderer& orderer = {});
+  // Also forgets the orders that have failed.
   void ClearStage(Context& context);
   std::vector<ring::Member> Askers() const;
   // Those that wait to be done.
@@ -184,13 +205,24 @@ class Membership {
   void AskToJoin(Context& context);
   void Remember(MonotonicTime now, const wire::JoinRequest& request);
   void Refuse(Context& context, NodeId to, uint64_t op, Error error);
-  void ReviewOrders();
+  void ReviewOrders(WallTime now);
   std::span<const ring::LayoutChange> Permitted() const {
     return waiting_.Permitted(orders_, history_->newest().version());
   }
   void WithdrawUntil(WallTime until);
-  // Obeys the withdrawals in a peer's log that this node's log lacks.
-  void FollowWithdrawals(const LayoutLog& theirs);
+  // Joins the book of a peer, and obeys the withdrawals that only one of the two logs has.
+  void JoinOrders(const LogAndOrders& theirs);
+  Status CheckRoomInBook(size_t bytes) const;
+  void EnterInBook(AcceptedOrder order);
+  std::vector<OrderId> OpenOrders(const std::function<bool(const AcceptedOrder&)>& is_wanted) const;
+  bool IsCarriedOut(const AcceptedOrder& order) const;
+  void Adopt(OrderId id, const AcceptedOrder& order);
+  void ReleaseOrders(const std::function<bool(OrderId)>& is_released);
+  void ReleaseEndedOrders();
+  void ReviewReversals(WallTime now);
+  void DismissFailures();
+  void ShareBook();
+  void EncodeLog();
   // Notes who has ordered what the newest layout has, and forgets what is not to be any more.
   void ReviewNotes();
   void AddNote(LayoutNote note);
@@ -200,8 +232,6 @@ class Membership {
   // What another member has staged. True: it lacks something that is staged here.
   bool JoinStage(Context& context, const std::string& encoded);
   bool MayPropose() const;
-  // Whether the orders remove a core of a machine, and keep another of its cores that seems lost.
-  bool LeavesLostCore() const;
   bool DataMoves() const;
   Decided decided() const;
   // Whether every other member of the newest layout is one of these.
@@ -268,7 +298,13 @@ class Membership {
   std::optional<ring::Layout> reversal_;  // of the last Cancel
   Orderer canceller_;
   LayoutLog log_;
-  std::string log_told_;  // log_, encoded
+  OrderBook book_;
+  // The open orders of the book on which this node acts, each with its part of orders_.
+  std::map<OrderId, std::optional<ring::LayoutChange>> held_;
+  bool book_changed_ = false;
+  bool shares_book_ = false;  // the common format allows it
+  std::optional<MonotonicTime> majority_since_;
+  std::string log_told_;  // log_ and book_, encoded
   bool log_due_ = false;
   bool log_writing_ = false;
   LayoutStage stage_;
@@ -278,6 +314,8 @@ class Membership {
   std::map<NodeId, uint64_t> settings_stored_;  // as each member has said
   // Who counts votes by machine: all that were heard since this start. The others may run 0.1.
   std::set<NodeId> machine_counters_;
+  // The connected peers that read more than four live layouts. nullopt: all members do.
+  std::optional<std::set<NodeId>> readers_of_many_ = std::set<NodeId>();
 
   // What is to be durable, what is on its way there, and what waits for it.
   ring::LayoutProgress reached_;

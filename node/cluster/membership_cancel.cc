@@ -1,6 +1,7 @@
 // How changes are taken back: those that wait, and the one in progress.
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,23 @@ namespace {
 constexpr std::string_view kWithdrawalEntry = "any waiting changes are withdrawn";
 // The clock of the member that has withdrawn the changes may be behind this one's.
 constexpr std::chrono::seconds kWithdrawalSkewMax{10};
+constexpr std::string_view kWithdrawn = "it was withdrawn";
+
+// The latest withdrawal in `log` that `other` lacks; null if there is none.
+const LayoutNote* FindNewWithdrawal(const LayoutLog& log, const LayoutLog& other) {
+  const LayoutNote* latest = nullptr;
+  for (const LayoutNote& note : log.notes()) {
+    if (std::ranges::count(note.changes, kWithdrawalEntry) == 0 || other.notes().contains(note))
+      continue;
+    if (latest == nullptr || note.at > latest->at) latest = &note;
+  }
+  return latest;
+}
+
+// The orders until then are withdrawn.
+WallTime ReachOf(const LayoutNote& withdrawal) {
+  return std::min(withdrawal.at, WallTime::max() - kWithdrawalSkewMax) + kWithdrawalSkewMax;
+}
 
 }  // namespace
 
@@ -26,7 +44,6 @@ Result<ring::Layout> Membership::PlanCancel() const {
         "nothing was changed: no change is in progress; 'eddyctl cluster clear' discards staged "
         "changes, and 'eddyctl cluster set-weight' keeps a node that is about to leave");
   }
-  // The last place among the live layouts is kept for the loss of a member.
   if (history_->live().size() > 2) {
     return Fail(Code::kConflict,
                 "nothing was changed: the change is cancelled already, or a member was removed "
@@ -40,35 +57,64 @@ Result<ring::Layout> Membership::PlanCancel() const {
   return ring::ReversalOf(history_->oldest(), history_->newest());
 }
 
-Status Membership::Cancel(const Orderer& orderer) {
+Status Membership::Cancel(Context& context, const Orderer& orderer) {
   auto reversal = PlanCancel();
   if (!reversal) return std::unexpected(reversal.error());
+  const Digest digest = reversal->digest();
   reversal_ = *std::move(reversal);
   canceller_ = orderer;
+  const auto is_same = [&](const AcceptedOrder& each) { return each.reversal == digest; };
+  if (orderer.by.empty() || !OpenOrders(is_same).empty()) return {};
+  EnterInBook({.orderer = orderer,
+               .taker = {},
+               .text = "the last change is cancelled",
+               .reversal = digest});
+  PublishBook(context);
   return {};
 }
 
 void Membership::WithdrawAll(Context& context, const Orderer& orderer) {
+  const auto waits = [this](const auto& each) { return !each.reversal && !IsCarriedOut(each); };
+  for (const OrderId& id : OpenOrders(waits)) EndOrder(id, orderer, kWithdrawn, End::kWithdrawn);
+  DismissFailures();
   WithdrawUntil(WallTime::max());
   Announce(context, orderer, std::string(kWithdrawalEntry));
 }
 
-void Membership::FollowWithdrawals(const LayoutLog& theirs) {
-  for (const LayoutNote& note : theirs.notes()) {
-    if (std::ranges::count(note.changes, kWithdrawalEntry) == 0 || log_.notes().contains(note))
-      continue;
-    WithdrawUntil(std::min(note.at, WallTime::max() - kWithdrawalSkewMax) + kWithdrawalSkewMax);
+void Membership::JoinOrders(const LogAndOrders& theirs) {
+  const LayoutNote* const news = FindNewWithdrawal(theirs.log, log_);
+  if (news != nullptr) WithdrawUntil(ReachOf(*news));
+  // An order is withdrawn if the member that has it did not know of the withdrawal.
+  std::map<OrderId, Orderer> withdrawn;
+  const auto collect = [&](const OrderBook& unaware, const OrderBook& aware, const LayoutNote* by) {
+    for (const auto& [id, order] : unaware.orders()) {
+      if (by == nullptr || order.orderer.at > ReachOf(*by) || aware.orders().contains(id)) continue;
+      withdrawn.emplace(id, Orderer{.by = by->by, .at = by->at});
+    }
+  };
+  collect(book_, theirs.book, news);
+  collect(theirs.book, book_, FindNewWithdrawal(log_, theirs.log));
+  OrderBook both = book_;
+  both.Join(theirs.book);
+  if (both.Encode().size() <= OrderBook::kJoinedBytesMax) book_ = std::move(both);
+  if (!theirs.book.empty()) ShareBook();
+  ReleaseEndedOrders();
+  const auto waits = [this](const auto& each) { return !each.reversal && !IsCarriedOut(each); };
+  for (const OrderId& id : OpenOrders(waits)) {
+    if (withdrawn.contains(id)) EndOrder(id, withdrawn.at(id), kWithdrawn, End::kWithdrawn);
   }
 }
 
-// The orders by which this node updates its own address and zone have no note, and stay.
+// The orders by which this node updates its own address and zone have no note, and stay. Those of
+// the book end there.
 void Membership::WithdrawUntil(WallTime until) {
   std::erase_if(order_notes_, [&](const OrderNote& each) {
+    const auto is_it = [&](const auto& held) { return held.second == each.change; };
     return each.orderer.at <= until && !IsDone(history_->newest(), each.change) &&
-           std::erase(orders_, each.change) > 0;
+           std::ranges::none_of(held_, is_it) && std::erase(orders_, each.change) > 0;
   });
   settings_.WithdrawMoves(until);
-  waiting_.Withdraw(until);
+  waiting_.Withdraw();
 }
 
 Membership::Ending Membership::CancelledChangeEnding() const {
@@ -85,11 +131,7 @@ Membership::Ending Membership::CancelledChangeEnding() const {
   const bool keeps_first = std::max(reached_.reading, history_->ReadBySome()) <= first.version() &&
                            !layouts_due_ && layouts_writing_.empty();
   if (!has_former_n || !keeps_first) return Ending::kImpossible;
-  for (const ring::Layout& layout : history_->live()) {
-    const auto is_removed = [&](const ring::Member& each) { return last.Find(each.id) == nullptr; };
-    if (std::ranges::any_of(layout.members(), is_removed)) return Ending::kImpossible;
-  }
-  if (!ring::HaveSameReplicas(first, last)) return Ending::kImpossible;
+  if (history_->RemovesMembers() || !ring::HaveSameReplicas(first, last)) return Ending::kImpossible;
   const bool is_unread = reached_.synced <= first.version() || history_->live().size() == 2;
   return is_unread ? Ending::kSafe : Ending::kUnconfirmed;
 }

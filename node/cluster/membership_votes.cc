@@ -7,7 +7,6 @@
 
 #include "base/check.h"
 #include "node/cluster/membership.h"
-#include "ring/machine.h"
 
 namespace eddy::cluster {
 
@@ -17,8 +16,7 @@ using Kind = LayoutChange::Kind;
 
 void Membership::AddNote(LayoutNote note) {
   log_.Add(std::move(note));
-  log_told_ = log_.Encode();
-  log_due_ = true;
+  EncodeLog();
 }
 
 void Membership::Announce(Context& context, const Orderer& orderer, std::string change) {
@@ -29,15 +27,14 @@ void Membership::Announce(Context& context, const Orderer& orderer, std::string 
 }
 
 void Membership::JoinLog(Context& context, const std::string& encoded) {
-  const auto log = LayoutLog::Decode(encoded);
-  if (!log) return context.counters.Add(Count::kRefusedMalformed);
+  if (encoded == log_told_) return;
+  const auto theirs = LogAndOrders::Decode(encoded);
+  if (!theirs) return context.counters.Add(Count::kRefusedMalformed);
   const bool had_waiting = !waiting_.text().empty();
-  FollowWithdrawals(*log);
+  const OrderBook before = book_;
+  JoinOrders(*theirs);
+  if (log_.Join(theirs->log) || book_ != before) EncodeLog();
   if (had_waiting && waiting_.text().empty()) TellAll(context, Detail::kProgress);
-  if (log_.Join(*log)) {
-    log_told_ = log_.Encode();
-    log_due_ = true;
-  }
 }
 
 void Membership::ReviewNotes() {
@@ -51,10 +48,7 @@ void Membership::ReviewNotes() {
     bool waits = false;
     for (const OrderNote& each : order_notes_) {
       if (each.orderer != orderer) continue;
-      // A member that answers is replaced in two layouts, of which the first one counts.
-      const bool has_successor =
-          each.change.kind == Kind::kReplace && newest.Find(each.change.member.id) != nullptr;
-      if (has_successor || IsDone(newest, each.change)) note.changes.push_back(each.text);
+      if (HasBegun(newest, each.change)) note.changes.push_back(each.text);
       waits |= std::ranges::find(orders_, each.change) != orders_.end();
     }
     if (waits) {
@@ -67,14 +61,20 @@ void Membership::ReviewNotes() {
 }
 
 // Drops what is done, and what can never be.
-void Membership::ReviewOrders() {
-  if (orders_.empty()) return;
+void Membership::ReviewOrders(WallTime now) {
+  if (orders_.empty() && order_notes_.empty()) return;
   const ring::Layout& newest = history_->newest();
   std::vector<LayoutChange> possible;
-  for (LayoutChange& order : orders_) {
-    if (IsDone(newest, order)) continue;
-    possible.push_back(std::move(order));
-    if (!MembersAfter(newest, possible)) possible.pop_back();
+  for (const LayoutChange& order : std::exchange(orders_, {})) {
+    if (HasBegun(newest, order)) continue;
+    possible.push_back(order);
+    const auto members = MembersAfter(newest, possible);
+    if (members) continue;
+    possible.pop_back();
+    for (const OrderId& id : OpenOrders([&](const auto& each) { return each.change == order; })) {
+      EndOrder(id, {.by = book_.orders().at(id).orderer.by, .at = now},
+               "it is no longer possible: " + members.error().text, End::kFailed);
+    }
   }
   orders_ = std::move(possible);
   ReviewNotes();
@@ -86,22 +86,19 @@ bool Membership::OwesLayout() const {
 
 bool Membership::DataMoves() const { return history_->live().size() > 1 || OwesLayout(); }
 
-// The cores of a lost machine ask to be replaced one by one. A core that is alive acknowledges the
-// newest layout soon, so one that has not is taken for lost.
-bool Membership::LeavesLostCore() const {
-  const ring::Layout& newest = history_->newest();
-  std::set<NodeId> going;
-  std::set<std::string_view> machines;
-  for (const LayoutChange& order : Permitted()) {
-    const ring::Member* const lost = newest.Find(order.id);
-    if (lost == nullptr || !order.is_forced()) continue;
-    going.insert(lost->id);
-    machines.insert(ring::MachineOf(lost->name));
+std::set<NodeId> Membership::WhoMayRefuse(std::span<const LayoutChange> changes) const {
+  std::set<NodeId> doubted;
+  if (!readers_of_many_ || history_->live().size() < LayoutHistory::kLiveMaxOfFormat19) return {};
+  for (const ring::Member& member : history_->newest().members()) {
+    const auto removes_it = [&](const LayoutChange& each) {
+      return each.is_forced() && each.id == member.id;
+    };
+    const bool reads = member.id == self_.id
+                           ? options_.newest_format >= storage::kFormatOfManyLayouts
+                           : readers_of_many_->contains(member.id);
+    if (!reads && std::ranges::none_of(changes, removes_it)) doubted.insert(member.id);
   }
-  return std::ranges::any_of(newest.members(), [&](const ring::Member& member) {
-    return machines.contains(ring::MachineOf(member.name)) && !going.contains(member.id) &&
-           history_->ProgressOf(member.id).acked < newest.version();
-  });
+  return doubted;
 }
 
 // One change at a time, but that what is lost for ever need not be waited for.
@@ -110,11 +107,8 @@ bool Membership::MayPropose() const {
   if (history_->live().size() == 2 && OwesLayout() && settings_.now().replicas_from() != 0) {
     return true;
   }
-  if (history_->live().size() == LayoutHistory::kLiveMax) return false;
-  // No layout can follow the last one until all its members have caught up.
-  if (history_->live().size() + 1 == LayoutHistory::kLiveMax && LeavesLostCore()) return false;
-  // The places on top of a change are for what was lost for ever, without which nothing can end:
-  // whoever goes by its own will can wait.
+  if (history_->IsFull() || !WhoMayRefuse(Permitted()).empty()) return false;
+  // Without the removal of what was lost for ever nothing can end. A member that leaves can wait.
   return std::ranges::any_of(Permitted(), [this](const LayoutChange& order) {
     return (order.kind == Kind::kRemove && order.id != self_.id) || order.kind == Kind::kReplace;
   });
@@ -123,7 +117,7 @@ bool Membership::MayPropose() const {
 Decided Membership::decided() const {
   return {.newest = history_->newest(),
           .settings = settings_.now().version(),
-          .full = history_->live().size() == LayoutHistory::kLiveMax,
+          .full = history_->IsFull(),
           .all_count_machines = AllAreAmong(machine_counters_)};
 }
 
@@ -163,7 +157,7 @@ void Membership::OnVote(Context& context, NodeId voter, const wire::LayoutVote& 
     note.changes.emplace_back("the previous change is cancelled");
     AddNote(std::move(note));
   }
-  ReviewOrders();
+  ReviewOrders(context.now.wall);
   Changed();
   // Writes may already need a new member, which accepts the layout only with the settings.
   for (const ring::Member& member : history_->newest().members()) {

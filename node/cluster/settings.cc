@@ -15,6 +15,14 @@ namespace {
 // What a layout never begins with.
 constexpr uint8_t kMark = 'S';
 
+size_t BytesOf(const SettingsOrder& order) {
+  std::string bytes;
+  AppendOrder(&bytes, order);
+  return bytes.size();
+}
+
+}  // namespace
+
 void AppendOrder(std::string* out, const SettingsOrder& order) {
   AppendBytes(out, order.id);
   AppendBytes(out, order.by);
@@ -41,14 +49,6 @@ SettingsOrder ReadOrder(ByteReader* reader) {
   }
   return order;
 }
-
-size_t BytesOf(const SettingsOrder& order) {
-  std::string bytes;
-  AppendOrder(&bytes, order);
-  return bytes.size();
-}
-
-}  // namespace
 
 bool SettingsOrder::moves_data() const {
   return std::ranges::find(changes, Settings::kReplicasBeforeName, &SettingsChange::name) !=

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/status.h"
 #include "base/time.h"
 
@@ -43,6 +44,9 @@ struct SettingsOrder {
 
   friend bool operator==(const SettingsOrder&, const SettingsOrder&) = default;
 };
+
+void AppendOrder(std::string* out, const SettingsOrder& order);
+SettingsOrder ReadOrder(ByteReader* reader);
 
 class Settings {
  public:

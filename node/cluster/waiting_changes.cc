@@ -29,28 +29,7 @@ std::span<const ring::LayoutChange> WaitingChanges::Permitted(
   return permission_->changes;
 }
 
-Status WaitingChanges::Defer(SettingsOrder order) {
-  const auto is_changed_again = [&](const SettingsChange& change) {
-    return std::ranges::count(order.changes, change.name, &SettingsChange::name) > 0;
-  };
-  std::erase_if(deferred_, [&](const SettingsOrder& earlier) {
-    return std::ranges::any_of(earlier.changes, is_changed_again);
-  });
-  if (deferred_.size() == kDeferredMax) {
-    return Fail(Code::kBusy,
-                "nothing was changed: too many changes of buckets are waiting; 'eddyctl status' "
-                "says for what, and 'eddyctl cluster cancel' withdraws them");
-  }
-  deferred_.push_back(std::move(order));
-  return {};
-}
-
-void WaitingChanges::DropDeferred(const std::string& id) {
-  std::erase_if(deferred_, [&](const SettingsOrder& order) { return order.id == id; });
-}
-
-void WaitingChanges::Withdraw(WallTime until) {
-  std::erase_if(deferred_, [&](const SettingsOrder& order) { return order.at <= until; });
+void WaitingChanges::Withdraw() {
   heard_.clear();
   text_.clear();
   Revoke();

@@ -1,7 +1,7 @@
-// The changes that members have accepted and not yet put to the vote. Each waits in the memory of
-// the member that accepted it, which describes it to the others, so that all can show it. Whether a
-// change may begin depends on the buckets, so the process decides that
-// (server/admin/changes/change_gate.h). A value, on the cluster's thread.
+// Which of a member's orders may be put to the vote, and for what the others wait. The member
+// describes those to its peers, so that all can show them. Whether a change may begin depends on the
+// buckets, so the process decides that (server/admin/changes/change_gate.h). A value, on the
+// cluster's thread.
 #pragma once
 
 #include <cstddef>
@@ -15,9 +15,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/status.h"
 #include "base/time.h"
-#include "node/cluster/settings.h"
 #include "ring/layout.h"
 #include "ring/layout_change.h"
 
@@ -34,7 +32,6 @@ struct Permission {
 
 class WaitingChanges {
  public:
-  static constexpr size_t kDeferredMax = 64;
   static constexpr size_t kTextBytesMax = size_t{64} << 10;  // of one member; the rest is cut off
 
   // True: text() has changed.
@@ -46,13 +43,8 @@ class WaitingChanges {
                                                 uint64_t newest) const;
   WallTime permitted_at() const { return permitted_at_; }
 
-  // Keeps a change of n or regions, in place of earlier ones of the same buckets. kBusy: too many.
-  Status Defer(SettingsOrder order);
-  void DropDeferred(const std::string& id);
-  const std::vector<SettingsOrder>& deferred() const { return deferred_; }
-
-  // Forgets the deferred changes that were ordered until then, and what the peers have said.
-  void Withdraw(WallTime until);
+  // Forgets what waits, here and at the peers.
+  void Withdraw();
 
   // For wire::LayoutNews::waiting.
   const std::string& text() const { return text_; }
@@ -63,7 +55,6 @@ class WaitingChanges {
  private:
   std::optional<Permission> permission_;
   WallTime permitted_at_;
-  std::vector<SettingsOrder> deferred_;
   std::string text_;
   std::map<NodeId, std::string> heard_;
 };

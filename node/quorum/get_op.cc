@@ -257,6 +257,11 @@ GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
   const auto shares_packet = [&](size_t place) {
     return is_hot && context.peers.HasReadAt(candidates_[place], now);
   };
+  // A penalty outlasts its cause, so of two replicas that are both asked last one may be quick.
+  const auto outruns = [&](size_t lagging, size_t other) {
+    const Duration usual = context.peers.TimeOf(candidates_[other], Work::kRead).usual();
+    return context.peers.ReadsBestDespiteLag(candidates_[lagging], usual);
+  };
   FirstOfMerit owners;
   for (size_t place = 0; IsOwner(place); ++place) {
     if (!MayBeAsked(context, place)) continue;
@@ -264,10 +269,15 @@ GetOp::FirstOfMerit GetOp::OwnersToAsk(const OpContext& context) const {
     const bool lags = context.peers.Lags(peer);
     if (lags && context.peers.ReadsBestDespiteLag(peer, QuickestLeft(context))) return {place};
     auto& first = owners[static_cast<size_t>(MeritOf(context, place))];
-    if (first && lags) continue;
-    if (!first || context.peers.Lags(candidates_[*first]) ||
-        (shares_packet(place) && !shares_packet(*first)))
+    const bool first_lags = first && context.peers.Lags(candidates_[*first]);
+    if (!first) {
       first = place;
+    } else if (lags) {
+      if (outruns(place, *first)) first = place;
+    } else if (first_lags ? !outruns(*first, place)
+                          : shares_packet(place) && !shares_packet(*first)) {
+      first = place;
+    }
   }
   return owners;
 }

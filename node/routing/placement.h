@@ -29,8 +29,9 @@ inline int CountPlaces(PlaceMask places) {
 }
 
 struct Placement {
-  // Layouts that writes go by at the same time: one, and more while data moves.
-  static constexpr size_t kLayoutsMax = ring::LayoutHistory::kLiveMax;
+  // Preference lists that a write needs its quorum in: one, and more while data moves. Those of
+  // further layouts are folded into them (node/routing/placement_builder.h).
+  static constexpr size_t kLayoutsMax = 4;
   static constexpr size_t kPlacesMax = kLayoutsMax * ring::kWalkMax;
   static_assert(kPlacesMax <= 64);
 
@@ -40,6 +41,8 @@ struct Placement {
     uint8_t r = 0;
     uint8_t pw = 0;
     uint8_t pr = 0;
+
+    friend bool operator==(const MachineQuorum&, const MachineQuorum&) = default;
   };
 
   // A preference list that a write must find its quorum in, and that reads go by sooner or later.
@@ -52,6 +55,8 @@ struct Placement {
     // machines are counted: places so that quorums overlap, also with those of older versions, and
     // machines so that one of them cannot act alone or take all copies of a write with it.
     MachineQuorum machines = {};
+
+    friend bool operator==(const WriteSet&, const WriteSet&) = default;
   };
 
   // The owners, each once; a place in here is what operations count by. First the preference list
@@ -64,7 +69,7 @@ struct Placement {
   bool linearizable = false;
   bool ranks_as_eventual = false;         // its leader is that of an eventually consistent key
   std::optional<uint16_t> log_slot = {};  // the hash slot of a logged database
-  // One for each live layout; the first is that of the readers.
+  // One for each live layout, up to kLayoutsMax; the first is that of the readers.
   InlineVector<WriteSet, kLayoutsMax> write_sets;
   // Who stands in for an owner that cannot be reached, in the order of the walk: the nodes behind
   // the preference list, each on a machine (ring/machine.h) that has no owner and no other of them.

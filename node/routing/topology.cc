@@ -228,10 +228,12 @@ void Topology::AddOwners(const Live& live, const List& list, std::vector<PeerInd
 std::vector<PeerIndex> Topology::Owners(ring::PartitionId partition, ReplicaCount n) const {
   std::vector<PeerIndex> owners;
   for (const Live& live : live_) AddOwners(live, ListOf(live, region(), partition, n), &owners);
-  if (!owners.empty()) return owners;
-  owners = AllOwners(partition, n);
+  if (owners.empty()) owners = AllOwners(partition, n);
   // The sender of a record counts their answers in a PlaceMask.
-  if (owners.size() > Placement::kPlacesMax) owners.resize(Placement::kPlacesMax);
+  if (owners.size() > Placement::kPlacesMax) {
+    std::erase_if(owners, [this](PeerIndex owner) { return !IsMember(owner); });
+    owners.resize(std::min(owners.size(), Placement::kPlacesMax));
+  }
   return owners;
 }
 
@@ -322,15 +324,18 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   placement.ranks_as_eventual = bucket.log && bucket.gives_up_log;
   if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);
   PlacementBuilder builder(machine_of_, &placement);
-  const auto add_list = [&](const Live& live, std::span<const ring::MemberIndex> its_walk,
-                            uint8_t w, uint8_t r) {
+  const auto owners_in = [&](const Live& live, std::span<const ring::MemberIndex> its_walk) {
     const size_t n = bucket.n_before && CountsBefore(live) ? *bucket.n_before : bucket.n;
-    const auto owners = its_walk.first(std::min(n, its_walk.size()));
-    builder.AddList(owners, live.peer_of, {.w = w, .r = r},
-                    [&](size_t machines) { return quorum_in(live, machines).value_or(*quorum); });
+    return its_walk.first(std::min(n, its_walk.size()));
   };
-  add_list(read, walk, quorum->w, quorum->r);
-  for (const Live& live : live_) {
+  const auto quorums_of = [&](const Live& live) {
+    return [&, of = &live](size_t machines) { return quorum_in(*of, machines).value_or(*quorum); };
+  };
+  builder.AddList(owners_in(read, walk), read.peer_of, {.w = quorum->w, .r = quorum->r},
+                  quorums_of(read));
+  const bool folds = live_.size() > Placement::kLayoutsMax;
+  for (size_t i = 0; i < live_.size(); ++i) {
+    const Live& live = live_[folds ? live_.size() - 1 - i : i];
     if (&live == &read) continue;
     const std::span<const ring::MemberIndex> its_walk = walk_of(live);
     if (its_walk.empty()) continue;
@@ -340,8 +345,13 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
     const auto of_members = [&](uint8_t figure) {
       return static_cast<uint8_t>(std::min<size_t>(figure, members));
     };
-    add_list(live, its_walk, of_members(its_own ? its_own->w : quorum->w),
-             of_members(its_own ? its_own->r : quorum->r));
+    const Placement::WriteSet set{.w = of_members(its_own ? its_own->w : quorum->w),
+                                  .r = of_members(its_own ? its_own->r : quorum->r)};
+    if (folds && placement.write_sets.size() > 1) {
+      builder.FoldList(owners_in(live, its_walk), live.peer_of, set, quorums_of(live));
+    } else {
+      builder.AddList(owners_in(live, its_walk), live.peer_of, set, quorums_of(live));
+    }
   }
   builder.AddStandIns(walk, read.peer_of);
   return placed;
@@ -365,8 +375,6 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
   const ring::PartitionId partition = newest().PartitionOf(token);
   const ReplicaCount n = bucket.replicas();
   BucketProperties there = QuorumPropertiesOf(bucket);
-  std::array<List, Placement::kLayoutsMax> voters;
-  std::array<std::span<const ring::MemberIndex>, Placement::kLayoutsMax> walks;
   const Live* read = nullptr;
   uint8_t most_replicas = 0;
   for (size_t i = 0; i < live_.size(); ++i) {
@@ -374,10 +382,8 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
     ForEachRegion(live_[i], n, [&](const ring::Layout::Region& each, uint8_t count) {
       if (!bucket.one_order() && each.id() != region) return;
       replicas = static_cast<uint8_t>(replicas + count);
-      walks[i] = each.Walk(partition);
     });
     if (replicas == 0) continue;
-    if (bucket.one_order()) walks[i] = voters[i] = ListOf(live_[i], region, partition, n);
     if (read == nullptr || i == reading_) read = &live_[i];
     // A layout with a region that is being removed has more voters than the next, and all count.
     if (CountsBefore(live_[i])) {
@@ -387,9 +393,13 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
     }
   }
   if (read == nullptr) return StoredNowhere(bucket);
-  auto placed = PlaceBy(*read, token, there, request, [&](const Live& live) {
-    return walks[static_cast<size_t>(&live - live_.data())];
-  });
+  std::array<List, 2> voters;  // by the layout that reads use, and by the one that was asked for last
+  const auto walk_of = [&](const Live& live) -> std::span<const ring::MemberIndex> {
+    if (bucket.one_order()) return voters[&live == read ? 0 : 1] = ListOf(live, region, partition, n);
+    if (&live != read && !ring::HasRegion(RegionsIn(live, n), region)) return {};
+    return live.layout.FindRegion(region)->Walk(partition);
+  };
+  auto placed = PlaceBy(*read, token, there, request, walk_of);
   if (placed && bucket.one_order()) {
     placed->placement.votes_across_regions = !std::has_single_bit(RegionsOf(n));
   } else if (placed) {

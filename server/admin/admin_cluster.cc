@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 
 #include "server/admin/admin_calls.h"
-#include "server/admin/changes/bucket_moves.h"
 
 namespace eddy::server {
 
@@ -36,6 +35,48 @@ std::string_view GossipName(const cluster::Cluster& cluster, NodeId member) {
 
 Json Microseconds(std::optional<Duration> time) {
   return time ? Json(time->count()) : Json(nullptr);
+}
+
+// A node also scans the partitions that it has never held, which moves no data.
+bool MayHoldDataOfOthers(const ring::LayoutHistory& layouts, const node::Node& node) {
+  const auto is_replica = [&](const ring::Layout& layout, ring::PartitionId partition, size_t n) {
+    const ring::Member* const self = layout.Find(node.id());
+    return self != nullptr &&
+           std::ranges::count(layout.RegionOf(*self).PreferenceList(partition, n),
+                              *layout.IndexOf(node.id())) > 0;
+  };
+  for (const node::ReplicaCount n : node.buckets().ReplicaCounts()) {
+    if (n.spread() != 0 && layouts.has_regions()) return true;
+    for (uint32_t i = 0; i < layouts.newest().partition_count(); ++i) {
+      if (is_replica(layouts.newest(), {i}, n.now())) continue;
+      if (layouts.live().size() > 1 ? is_replica(layouts.oldest(), {i}, n.before())
+                                    : node.BytesOfPartition(i) != uint64_t{0}) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+void ShowAcceptedOrders(const cluster::Cluster& cluster, Json* answer) {
+  Json& orders = (*answer)["orders"];
+  Json failed = Json::array();
+  for (const auto& [id, order] : cluster.book().orders()) {
+    if (!order.failure.empty()) {
+      failed.push_back(order.text + std::string(cluster::kOrderEnded) + order.failure);
+    } else if (std::find(orders.begin(), orders.end(), order.text) == orders.end()) {
+      orders.push_back(order.text);
+    }
+  }
+  Json ended = Json::array();
+  for (const cluster::LayoutNote& note : cluster.log().notes()) {
+    for (const std::string& change : note.changes) {
+      if (!change.contains(cluster::kOrderEnded)) continue;
+      ended.push_back({{"at_ms", note.at.time_since_epoch().count()}, {"text", change}});
+    }
+  }
+  (*answer)["failed_orders"] = std::move(failed);
+  (*answer)["ended_orders"] = std::move(ended);
 }
 
 }  // namespace
@@ -90,11 +131,9 @@ AdminAnswer ShowCluster(const AdminSubject& subject, const Json& /*none*/) {
   }
   if (cluster.IsCancelling()) answer["orders"].push_back("the last change is cancelled");
   if (cluster.OwesLayout()) answer["orders"].push_back("the replication factor of buckets changes");
-  for (const cluster::SettingsOrder& order : cluster.waiting().deferred()) {
-    answer["orders"].push_back(DescribeMove(order));
-  }
   if (answer["member"] == false) return answer;
   answer["waiting"] = cluster.waiting().Describe(newest);
+  ShowAcceptedOrders(cluster, &answer);
   for (const LayoutChange& change : cluster.StagedWith({})) {
     answer["staged"].push_back(Describe(newest, change));
   }
@@ -145,6 +184,7 @@ AdminAnswer ShowTransfers(const AdminSubject& subject, const Json& /*none*/) {
               {"partition_bytes", partition_bytes},
               {"partitions_to_hand_over", report.partitions_to_hand_over},
               {"handed_over", node.handed_over()},
+              {"holds_data_of_others", MayHoldDataOfOthers(*layouts, node)},
               {"bytes_per_second", report.background_bytes_per_second},
               {"background_percent", node.background_percent()}};
 }

@@ -1,3 +1,4 @@
+#include "server/admin/crowded_slot.h"
 #include "server/admin/admin_keys.h"
 
 #include <optional>
@@ -94,10 +95,14 @@ AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
                     {"bytes", load.bytes}});
     NameItem(names, load.bucket, load.key, &keys.back());
   }
-  return Json{{"seconds", std::chrono::duration<double>(loads.over).count()},
+  Json answer = {{"seconds", std::chrono::duration<double>(loads.over).count()},
               {"requests", loads.requests},
               {"keys", std::move(keys)},
               {"full_keys", FullKeysJson(process)}};
+  if (arguments.value("crowded", Json()) == true) {
+    answer["crowded"] = ShowCrowdedSlot(process.node, &process.engine);
+  }
+  return answer;
 }
 
 AdminAnswer ShowStaleness(const ProcessSubject& process, const nlohmann::ordered_json& /*none*/) {

@@ -17,6 +17,7 @@
 #include "node/features/commands/reads/read_run.h"
 #include "server/admin/admin_backups.h"
 #include "server/admin/admin_calls.h"
+#include "server/admin/crowded_slot.h"
 #include "server/admin/settings/previous_release.h"
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/config/cluster_buckets.h"
@@ -111,6 +112,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"store_stalled", health.stalled},
       {"backups", ShowLastBackup(process, Json()).value_or(Json())},
       {"hints_for", std::move(hints)},
+      {"partition_sizes", ShowPartitionSizes(process.node)},
       {"eventual_queues", EventualQueues(process)},
       {"tombstone_tables", std::move(tombstone_tables)},
       {"streams", insight::ToJson(streams)},
@@ -135,6 +137,10 @@ AdminAnswer ShowSettings(const ProcessSubject& process, const Json& /*none*/) {
     });
   }
   shown["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
+  if (process.config.partitions_given &&
+      process.config.partition_bits != process.node.layout().partition_bits()) {
+    shown["ignored_partitions"] = ring::PartitionCount(process.config.partition_bits);
+  }
   return shown;
 }
 

@@ -225,8 +225,9 @@ constexpr std::array kTable = {
     AdminCall{"keys.top",
               ShowKeyLoads,
               kLooks,
-              "lists the most requested and the largest keys on this node, or on `node`",
-              {{{"most", ArgumentKind::kNumber}, {"node"}}},
+              "lists the most requested and the largest keys on this node, or on `node`; "
+              "`crowded` adds what fills an oversized partition",
+              {{{"most", ArgumentKind::kNumber}, {"node"}, {"crowded", ArgumentKind::kOther}}},
               Reveals::kAnyKey},
     AdminCall{"log.level",
               LevelOfLog,

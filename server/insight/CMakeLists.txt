@@ -10,7 +10,7 @@ eddy_library(eddy_insight
           verdict/bucket_health.cc verdict/bucket_rules.cc verdict/cluster_verdict.cc verdict/liveness.cc settings/lost_buckets.cc
           verdict/broken_links.cc verdict/missing_trees.cc settings/table_definition.cc
           doctor/doctor.cc doctor/doctor_access.cc doctor/doctor_config.cc doctor/doctor_data.cc doctor/doctor_keys.cc
-          doctor/doctor_limits.cc doctor/doctor_outages.cc
+          doctor/doctor_balance.cc doctor/doctor_limits.cc doctor/doctor_outages.cc
           settings/backup_record.cc doctor/doctor_backups.cc doctor/doctor_machines.cc doctor/doctor_members.cc doctor/doctor_network.cc
           doctor/doctor_regions.cc
   LINKS eddy_base eddy_items eddy_lattice eddy_types eddy_ring eddy_wire fmt::fmt nlohmann_json::nlohmann_json)

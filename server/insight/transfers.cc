@@ -135,7 +135,8 @@ Json MergeTransfers(const std::vector<std::pair<std::string, Json>>& answers) {
       merged["receivers"].push_back(ReceiverOf(name, said, BytesLeftOf(said, answers)));
     }
     // Who is being filled looks through what it holds only afterwards.
-    if (!is_filling && !said.at("handed_over").get<bool>()) {
+    if (!is_filling && !said.at("handed_over").get<bool>() &&
+        said.value("holds_data_of_others", true)) {
       merged["handing_over"].push_back(
           {{"node", name}, {"partitions", said.at("partitions_to_hand_over")}});
     }

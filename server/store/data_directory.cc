@@ -107,6 +107,12 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
   const auto layouts = ring::LayoutHistory::Decode(claimed.identity.layouts);
   if (!layouts) return fail(layouts.error());
   claimed.partition_bits = layouts->newest().partition_bits();
+  if (config.partitions_given && config.partition_bits != claimed.partition_bits) {
+    context_.log.Log(LogLevel::kWarning,
+                     fmt::format("partitions = {} is ignored, because the cluster was bootstrapped "
+                                 "with {}: set it to that number",
+                                 1U << config.partition_bits, 1U << claimed.partition_bits));
+  }
   const uint64_t tree_bytes =
       (sizeof(storage::HashTree) << claimed.partition_bits) * config.buckets.ReplicaCounts().size();
   if (tree_bytes > memory.trees) {

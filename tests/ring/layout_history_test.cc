@@ -117,9 +117,35 @@ TEST(LayoutHistory, RefusesWhatDoesNotFollow) {
   EXPECT_EQ(history.Add(foreign).error().code, Code::kConflict);
   ASSERT_TRUE(history.Add(second).has_value());
   ASSERT_TRUE(history.Add(third).has_value());
-  ASSERT_TRUE(history.Add(After(history.newest(), Join(6))).has_value());
-  EXPECT_EQ(history.Add(After(history.newest(), Join(7))).error().code, Code::kBusy);
-  EXPECT_EQ(history.live().size(), LayoutHistory::kLiveMax);
+}
+
+TEST(LayoutHistory, OnlyTheSizeOfTheLiveLayoutsIsLimited) {
+  LayoutParts parts = First(3).parts();
+  parts.partition_bits = 0;
+  parts.owners.resize(3);
+  for (uint64_t k = 4; k <= kMembersMax; ++k) {
+    parts.members.push_back({.id = {1, k}, .name = std::string(60, 'n') + std::to_string(k)});
+  }
+  LayoutHistory history(Layout::Make(parts).value());
+  parts.origin = history.origin();
+  const auto add = [&] {
+    ++parts.version;
+    return history.Add(Layout::Make(parts).value());
+  };
+  while (!history.IsFull()) ASSERT_TRUE(add());
+  EXPECT_EQ(add().error().code, Code::kBusy);
+  EXPECT_GT(history.live().size(), 30U);
+  EXPECT_EQ(LayoutHistory::Decode(history.Encode()).value(), history);
+}
+
+TEST(LayoutHistory, ARemovalDropsNoLayoutUntilAllHaveAckedIt) {
+  LayoutHistory history(First(3));
+  ASSERT_TRUE(history.Add(After(history.newest(), Join(4))));
+  for (uint64_t k = 1; k <= 3; ++k) history.Advance({1, k}, {.acked = 2, .synced = 2, .reading = 2});
+  ASSERT_TRUE(history.Add(After(history.newest(), Remove(4))));
+  EXPECT_EQ(history.oldest().version(), 1U);
+  AdvanceAll(&history, {.acked = 3});
+  EXPECT_EQ(history.oldest().version(), 2U);
 }
 
 TEST(LayoutHistory, RefusesAnotherClusterAndAnotherTruth) {
@@ -148,7 +174,7 @@ struct Life {
           // Decided by who knows the newest, as a majority makes sure.
           EXPECT_TRUE(truth.Join(view).has_value());
           truth.DropUnread();
-          if (truth.live().size() < LayoutHistory::kLiveMax) {
+          if (truth.live().size() < 8) {
             const bool removes = truth.newest().members().size() > 2 && random.Chance(1, 2);
             const LayoutChange change =
                 removes ? LayoutChange{.kind = LayoutChange::Kind::kRemove,

@@ -62,7 +62,9 @@ std::set<std::string> ChangesToWithdraw(const cluster::Cluster& cluster) {
   for (const std::string& line : cluster.waiting().Describe(newest))
     changes.insert(line.substr(0, line.find(':')));
   for (const ring::LayoutChange& order : cluster.orders()) changes.insert(Describe(newest, order));
-  for (const auto& order : cluster.waiting().deferred()) changes.insert(DescribeMove(order));
+  for (const auto& [id, order] : cluster.book().orders()) {
+    if (order.failure.empty()) changes.insert(order.text);
+  }
   changes.erase("the last change is cancelled");
   return changes;
 }
@@ -88,10 +90,11 @@ Status OrderCancellation(const AdminSubject& subject, const Cancellation& cancel
                          const cluster::Orderer& orderer) {
   if (cancellation.settings.empty()) return subject.cluster.Cancel(orderer);
   const auto time = static_cast<uint64_t>(orderer.at.time_since_epoch().count());
-  return subject.cluster.Defer({.id = fmt::format("{:016x}", Hash64(orderer.by, time)),
-                                .by = orderer.by,
-                                .at = orderer.at,
-                                .changes = cancellation.settings});
+  const cluster::SettingsOrder order{.id = fmt::format("{:016x}", Hash64(orderer.by, time)),
+                                     .by = orderer.by,
+                                     .at = orderer.at,
+                                     .changes = cancellation.settings};
+  return subject.cluster.Defer(subject.now, order, DescribeMove(order));
 }
 
 }  // namespace

@@ -416,11 +416,22 @@ Status CheckOrder(const AdminSubject& subject, const std::vector<LayoutChange>& 
   return CheckRegionsAfter(subject, changes);
 }
 
-Json AnswerToOrder(const AdminSubject& subject, size_t count) {
+// Names the waiting orders that a command has ended.
+void AddEndedOrders(const cluster::LayoutLog& log, const cluster::LayoutLog& before, Json* answer) {
+  for (const cluster::LayoutNote& note : log.notes()) {
+    for (const std::string& change : note.changes) {
+      if (change.contains(cluster::kOrderEnded) && !before.notes().contains(note))
+        (*answer)["ended"].push_back(change);
+    }
+  }
+}
+
+Json AnswerToOrder(const AdminSubject& subject, size_t count, const cluster::LayoutLog& before) {
   const std::vector<LayoutChange>& orders = subject.cluster.orders();
   const auto waiting = ChangeJudge(subject.cluster, subject.node, orders).Judge(orders).waiting;
   Json answer = {{"ordered", count}};
   if (!waiting.empty()) answer["waiting"] = waiting;
+  AddEndedOrders(subject.cluster.log(), before, &answer);
   return answer;
 }
 
@@ -429,10 +440,9 @@ Status CheckForcedLayout(const AdminSubject& subject, const ChangeJudge& judge,
                          const std::vector<LayoutChange>& changes) {
   const ring::LayoutHistory& layouts = *subject.cluster.layouts();
   std::vector<std::string> answering;
-  std::vector<std::string> left_down;
   for (const ring::Member& member : layouts.newest().members()) {
     const bool goes = std::ranges::count(changes, member.id, &LayoutChange::id) > 0;
-    if (goes == judge.Answers(member.id)) (goes ? answering : left_down).push_back(member.name);
+    if (goes && judge.Answers(member.id)) answering.push_back(member.name);
   }
   if (!answering.empty() && (!judge.HasMajority() || judge.LosesData(changes))) {
     return Fail(
@@ -441,15 +451,6 @@ Status CheckForcedLayout(const AdminSubject& subject, const ChangeJudge& judge,
                     "split the "
                     "cluster. Check the names with 'eddyctl members'; --insist removes them anyway",
                     Listed(answering)));
-  }
-  if (!judge.HasMajority() && !left_down.empty() &&
-      layouts.live().size() + 1 == ring::LayoutHistory::kLiveMax) {
-    return Fail(
-        Code::kConflict,
-        fmt::format(
-            "nothing was changed: no further removal could follow this one without {}. Name "
-            "all lost nodes, or pass --insist if the others will return",
-            Listed(left_down)));
   }
   return {};
 }
@@ -533,16 +534,20 @@ AdminAnswer CommitCluster(const AdminSubject& subject, const Json& arguments) {
   const size_t staged = subject.cluster.StagedWith({}).size();
   if (Status ok = CheckOrder(subject, subject.cluster.StagedWith({})); !ok)
     return std::unexpected(ok.error());
+  const cluster::LayoutLog before = subject.cluster.log();
   if (Status ok = subject.cluster.Commit(subject.now, *plan, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
-  return AnswerToOrder(subject, staged);
+  return AnswerToOrder(subject, staged, before);
 }
 
 AdminAnswer ClearCluster(const AdminSubject& subject, const Json& /*none*/) {
   if (Status ok = CheckIsMember(subject.cluster); !ok) return std::unexpected(ok.error());
   const size_t staged = subject.cluster.StagedWith({}).size();
-  if (Status ok = subject.cluster.ClearStage(subject.now); !ok) return std::unexpected(ok.error());
   Json answer = {{"cleared", staged}};
+  for (const auto& [id, order] : subject.cluster.book().orders()) {
+    if (!order.failure.empty()) answer["dismissed"].push_back(order.text);
+  }
+  if (Status ok = subject.cluster.ClearStage(subject.now); !ok) return std::unexpected(ok.error());
   const auto waiting = subject.cluster.waiting().Describe(subject.cluster.layouts()->newest());
   if (!waiting.empty()) answer["waiting"] = waiting;
   return answer;
@@ -566,9 +571,12 @@ AdminAnswer ForceCluster(const AdminSubject& subject, const Json& arguments) {
       return ordered;
     }
   }
+  const cluster::LayoutLog before = subject.cluster.log();
   if (Status ok = subject.cluster.Force(subject.now, *changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
-  return Json{{"layout", subject.cluster.layouts()->newest().version()}};
+  Json answer = {{"layout", subject.cluster.layouts()->newest().version()}};
+  AddEndedOrders(subject.cluster.log(), before, &answer);
+  return answer;
 }
 
 AdminAnswer ShowLayoutLog(const AdminSubject& subject, const Json& /*none*/) {
@@ -613,9 +621,10 @@ AdminAnswer OrderCluster(const AdminSubject& subject, const Json& arguments) {
   const auto changes = ReadChanges(subject.cluster, arguments);
   if (!changes) return std::unexpected(changes.error());
   if (Status ok = CheckOrder(subject, *changes); !ok) return std::unexpected(ok.error());
+  const cluster::LayoutLog before = subject.cluster.log();
   if (Status ok = subject.cluster.Order(*changes, OrdererOf(subject, arguments)); !ok)
     return std::unexpected(ok.error());
-  return AnswerToOrder(subject, changes->size());
+  return AnswerToOrder(subject, changes->size(), before);
 }
 
 }  // namespace eddy::server

@@ -47,7 +47,63 @@ Json WithFormerReplicas(Json own, const node::BucketProperties& bucket,
   return own;
 }
 
+Json PropertiesOfText(std::string_view text) {
+  Json properties = Json::parse(text, nullptr, false);
+  return properties.is_object() ? properties : Json::object();
+}
+
+// Applies to `now` what `wanted` changes about `former`.
+Status MergeProperties(const Json& former, const Json& wanted, Json* now) {
+  Json all = former;
+  all.update(wanted);
+  for (const auto& [name, unused] : all.items()) {
+    const Json was = former.value(name, Json());
+    const Json goal = wanted.value(name, Json());
+    const Json is = now->value(name, Json());
+    if (was == goal || is == goal) continue;
+    if (is != was) return Fail(Code::kConflict, fmt::format("a later change has set {}", name));
+    if (goal.is_null()) {
+      now->erase(name);
+    } else {
+      (*now)[name] = goal;
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+Result<cluster::SettingsOrder> RebaseMove(const cluster::BucketOrder& waiting,
+                                          const cluster::Settings& settings) {
+  cluster::SettingsOrder order = waiting.order;
+  for (size_t i = 0; i < order.changes.size(); ++i) {
+    cluster::SettingsChange& change = order.changes[i];
+    const cluster::Settings::Value* const stored = settings.Find(change.name);
+    if ((stored == nullptr ? 0 : stored->version) == change.seen) continue;
+    if (stored == nullptr) return Fail(Code::kConflict, "the bucket was dropped");
+    Json properties = PropertiesOfText(stored->text);
+    const Status merged = MergeProperties(PropertiesOfText(waiting.former[i]),
+                                          PropertiesOfText(change.value.value_or("")), &properties);
+    if (!merged) return std::unexpected(merged.error());
+    change = ChangeFrom(settings, change.name, properties.dump());
+  }
+  // The error would name the bucket, which not every reader of the log may see.
+  if (const auto next = settings.With(order); !next || !BucketsOf(*next)) {
+    return Fail(Code::kConflict, "it does not fit the properties that a later change has set");
+  }
+  return order;
+}
+
+std::vector<cluster::OrderId> MovesEndedBy(const cluster::OrderBook& book,
+                                           const cluster::Settings& before,
+                                           const cluster::Settings& after) {
+  std::vector<cluster::OrderId> ended;
+  for (const auto& [id, order] : book.orders()) {
+    if (!order.buckets || !order.failure.empty()) continue;
+    if (!RebaseMove(*order.buckets, after) && RebaseMove(*order.buckets, before)) ended.push_back(id);
+  }
+  return ended;
+}
 
 Result<BucketMove> PrepareMove(const cluster::Cluster& cluster, const node::BucketTable& before,
                                cluster::SettingsOrder order, const std::set<std::string>& unused) {

@@ -27,6 +27,17 @@ Result<BucketMove> PrepareMove(const cluster::Cluster& cluster, const node::Buck
 bool MayWait(const cluster::SettingsOrder& order, const node::BucketTable& before,
              const node::BucketTable& after);
 
+// The waiting order for these settings: the properties that it has changed, on top of those that
+// other orders have changed since. kConflict, with a text that completes "because": one of them has
+// changed the same property, or the bucket is gone or would be invalid.
+Result<cluster::SettingsOrder> RebaseMove(const cluster::BucketOrder& waiting,
+                                          const cluster::Settings& settings);
+
+// The waiting changes of buckets that can be made with `before`, but not with `after`.
+std::vector<cluster::OrderId> MovesEndedBy(const cluster::OrderBook& book,
+                                           const cluster::Settings& before,
+                                           const cluster::Settings& after);
+
 // The changes that restore the n and the regions from before the last move.
 Result<std::vector<cluster::SettingsChange>> ReversalOfMove(const cluster::Settings& settings,
                                                             const node::BucketTable& buckets);

@@ -14,13 +14,16 @@ namespace {
 // Other changes may have come first.
 Result<BucketMove> PrepareDeferredMove(const cluster::Cluster& cluster,
                                        const node::BucketTable& buckets,
-                                       const cluster::SettingsOrder& order) {
-  auto move = PrepareMove(cluster, buckets, order);
-  if (!move || move->order.cancels_move()) return move;
-  if (!MayWait(order, buckets, move->buckets))
+                                       const cluster::BucketOrder& waiting) {
+  const auto order = RebaseMove(waiting, cluster.settings());
+  if (!order) return std::unexpected(order.error());
+  auto move = PrepareMove(cluster, buckets, *order);
+  if (!move) return Fail(Code::kConflict, "it does not fit the present settings");
+  if (move->order.cancels_move()) return move;
+  if (!MayWait(*order, buckets, move->buckets))
     return Fail(Code::kConflict, "the consistency of a bucket would change");
-  if (Status ok = CheckRegionsOfBuckets(cluster.layouts()->newest(), buckets, move->buckets); !ok) {
-    return std::unexpected(ok.error());
+  if (!CheckRegionsOfBuckets(cluster.layouts()->newest(), buckets, move->buckets)) {
+    return Fail(Code::kConflict, "the regions of the cluster have changed");
   }
   return move;
 }
@@ -36,15 +39,16 @@ ChangeGate::Facts ChangeGate::FactsOf(const cluster::Cluster& cluster, const nod
               .has_asked_to_go = cluster.has_asked_to_go(),
               .is_cancelling = cluster.IsCancelling(),
               .orders = cluster.orders(),
-              .faults = MemberFaults::Of(cluster, node, cluster.orders())};
-  for (const cluster::SettingsOrder& order : cluster.waiting().deferred()) {
-    if (!cluster.Waits(order.id)) facts.deferred.push_back(order.id);
+              .faults = MemberFaults::Of(cluster, node, cluster.orders()),
+              .may_refuse = cluster.WhoMayRefuse({})};
+  for (const auto& [id, waiting] : cluster.HeldBucketOrders()) {
+    if (!cluster.Waits(waiting.order.id)) facts.deferred.push_back(waiting.order.id);
   }
   return facts;
 }
 
 void ChangeGate::JudgeOrders(Now now, const node::Node& node, cluster::Cluster* cluster) {
-  const bool has_work = !cluster->orders().empty() || !cluster->waiting().deferred().empty() ||
+  const bool has_work = !cluster->orders().empty() || !cluster->HeldBucketOrders().empty() ||
                         cluster->IsCancelling();
   if (!has_work || cluster->layouts()->newest().Find(cluster->id()) == nullptr) {
     judged_.reset();
@@ -64,19 +68,16 @@ void ChangeGate::JudgeOrders(Now now, const node::Node& node, cluster::Cluster* 
 
 void ChangeGate::JudgeMoves(Now now, const node::Node& node, cluster::Cluster* cluster) {
   const ChangeJudge judge(*cluster, node);
-  const std::vector<cluster::SettingsOrder> orders = cluster->waiting().deferred();
+  const auto orders = cluster->HeldBucketOrders();
   // Each is judged by the result of the one before it.
   bool is_voting = !permission_.changes.empty() || judged_->deferred.size() < orders.size();
-  for (const cluster::SettingsOrder& order : orders) {
+  for (const auto& [id, waiting] : orders) {
+    const cluster::SettingsOrder& order = waiting.order;
     if (cluster->Waits(order.id)) continue;
-    auto move = PrepareDeferredMove(*cluster, node.buckets(), order);
+    auto move = PrepareDeferredMove(*cluster, node.buckets(), waiting);
     if (!move) {
-      if (!cluster->settings().HasMade(order.id)) {
-        cluster->Announce(
-            now, {.by = order.by, .at = now.wall},
-            DescribeMove(order) + ": dropped, because another change has overtaken it");
-      }
-      cluster->DropDeferred(order.id);
+      cluster->EndOrder(id, {.by = order.by, .at = now.wall}, move.error().text,
+                        cluster::Membership::End::kFailed);
       continue;
     }
     const bool cancels = move->order.cancels_move() && judge.HasMajority();

@@ -241,14 +241,14 @@ std::string ChangeJudge::ObstacleToOne(const LayoutChange& change) const {
 
 // Members that are down serve nothing, so their removal does not wait for the sake of service.
 std::string ChangeJudge::ObstacleToRemovals(std::span<const LayoutChange> changes) const {
-  if (layouts_.live().size() == ring::LayoutHistory::kLiveMax) return kAwaitsMove;
+  if (layouts_.IsFull()) return kAwaitsMove;
   const auto plan = cluster_.PlanOnly(changes);
   if (!plan) return {};
   const std::string left_down = SayMachines(plan->layout, faults_.down);
   if (!HasMajorityIn(plan->layout))
     return left_down + " to come back, because no majority would be left";
-  if (!left_down.empty() && layouts_.live().size() + 1 == ring::LayoutHistory::kLiveMax) {
-    return left_down + " to come back or be removed too, because no further change could follow";
+  if (const auto old = SayMachines(newest_, cluster_.WhoMayRefuse(changes)); !old.empty()) {
+    return old + " to run version 0.6 or be removed too, because 0.5 cannot follow a further loss";
   }
   const auto may_be_up = [&](const LayoutChange& each) {
     return faults_.unconfirmed.contains(each.id);

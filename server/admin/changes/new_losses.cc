@@ -92,16 +92,45 @@ uint64_t QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& la
   return is_quorum ? lost_in : 0;
 }
 
+struct GroupInLayout {
+  const ring::Layout* layout;
+  const insight::ReplicaGroup* group;
+};
+
+// Whether a member may have placed requests by this layout, perhaps one that is removed now.
+bool MayHaveBeenRead(const ring::LayoutHistory& layouts, const ring::Layout& layout) {
+  return layout.version() <= layouts.ReadBySome() ||
+         std::ranges::all_of(layout.members(), [&](const ring::Member& member) {
+           return layouts.newest().Find(member.id) == nullptr ||
+                  layouts.ProgressOf(member.id).synced >= layout.version();
+         });
+}
+
 // The groups whose write quorums the bucket's acknowledged writes depend on. An eventual bucket
 // gives up its last writes with a removed region by design, and the removal reports their age.
-std::vector<insight::ReplicaGroup> GroupsAtStake(const insight::BucketRules& rules,
-                                                 const insight::BucketClass& buckets) {
-  std::vector<insight::ReplicaGroup> groups = buckets.groups[rules.reading];
-  if (groups.size() == 1) return groups;
-  std::erase_if(groups, [&](const insight::ReplicaGroup& group) {
-    const auto* const region = rules.layouts[rules.reading].FindRegion(group.shares.front().region);
-    return buckets.w_regions > 1 || rules.layouts.back().FindRegion(region->id()) == nullptr;
-  });
+std::vector<GroupInLayout> GroupsAtStake(const ring::LayoutHistory& layouts,
+                                         const insight::BucketRules& rules,
+                                         const insight::BucketClass& buckets) {
+  std::vector<GroupInLayout> groups;
+  const std::vector<insight::ReplicaGroup>& read = buckets.groups[rules.reading];
+  for (size_t i = 0; i < rules.layouts.size(); ++i) {
+    const ring::Layout& layout = rules.layouts[i];
+    for (const insight::ReplicaGroup& group : buckets.groups[i]) {
+      const ring::RegionId region = layout.FindRegion(group.shares.front().region)->id();
+      const auto is_of_region = [&](const insight::ReplicaGroup& other) {
+        return rules.layouts[rules.reading].FindRegion(other.shares.front().region)->id() == region;
+      };
+      // While an eventual bucket changes its regions, a region that stores it by one layout only
+      // acknowledges writes that have no quorum in the other.
+      const bool has_own_writes =
+          i == rules.reading || (!buckets.linearizable && MayHaveBeenRead(layouts, layout) &&
+                                 std::ranges::none_of(read, is_of_region));
+      const bool is_alone = i == rules.reading && read.size() == 1;
+      const bool is_excused =
+          buckets.w_regions > 1 || rules.layouts.back().FindRegion(region) == nullptr;
+      if (has_own_writes && (is_alone || !is_excused)) groups.push_back({&layout, &group});
+    }
+  }
   return groups;
 }
 
@@ -169,7 +198,7 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   const ReplicaHistory replicas(layouts, table, name);
   const bool refuses = before.refuses || PropertiesNamed(table, name).one_order();
   const insight::BucketClass& buckets = *insight::FindClass(rules, name);
-  const std::vector<insight::ReplicaGroup> groups = GroupsAtStake(rules, buckets);
+  const std::vector<GroupInLayout> groups = GroupsAtStake(layouts, rules, buckets);
   // The mark of a colocated database has one partition, which stands for all its keys.
   const auto only = insight::OnlyPartitionOf(newest, name);
   ring::BucketLoss loss{.partition_bits = only ? 0 : newest.partition_bits(), .refuses = refuses};
@@ -177,8 +206,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   for (uint32_t i = 0; i < ring::PartitionCount(loss.partition_bits); ++i) {
     const ring::PartitionId partition = only.value_or(ring::PartitionId{i});
     const bool is_gone = replicas.LostIn(partition) > recorded.layout;
-    const bool is_new = is_gone || std::ranges::any_of(groups, [&](const auto& group) {
-                          return QuorumLostIn(layouts, rules.layouts[rules.reading], group,
+    const bool is_new = is_gone || std::ranges::any_of(groups, [&](const auto& each) {
+                          return QuorumLostIn(layouts, *each.layout, *each.group,
                                               buckets.sloppy, partition) > recorded.layout;
                         });
     const bool was_marked = std::ranges::binary_search(before.partitions, i);
@@ -191,21 +220,12 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   return has_news ? std::optional(std::move(loss)) : std::nullopt;
 }
 
-bool RemovesMembers(const ring::LayoutHistory& layouts) {
-  const auto is_removed = [&](const ring::Member& member) {
-    return layouts.newest().Find(member.id) == nullptr;
-  };
-  return std::ranges::any_of(layouts.live(), [&](const ring::Layout& layout) {
-    return std::ranges::any_of(layout.members(), is_removed);
-  });
-}
-
 }  // namespace
 
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded) {
-  if (!RemovesMembers(layouts)) return std::nullopt;
+  if (!layouts.RemovesMembers()) return std::nullopt;
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
   insight::LostBuckets lost{.layout = layouts.newest().version()};
   bool has_news = false;

@@ -481,6 +481,26 @@ Status ReviewMove(const ProcessSubject& process, const std::set<std::string>& un
   return {};
 }
 
+// `next`: the settings with the order. The answer names the waiting changes that it ends.
+Status PlaceOrder(const ProcessSubject& process, SettingsOrder order, const Settings& next,
+                  Json* answer) {
+  cluster::Cluster& cluster = process.cluster;
+  const auto ended = MovesEndedBy(cluster.book(), cluster.settings(), next);
+  constexpr std::string_view kReason = "this change contradicts it";
+  for (const cluster::OrderId& id : ended) {
+    (*answer)["ended"].push_back(
+        fmt::format("{}{}{}", cluster.book().orders().at(id).text, cluster::kOrderEnded, kReason));
+  }
+  // The gate ends those once this order is decided.
+  if (!answer->contains("waits_for")) return cluster.Order(process.now, std::move(order));
+  if (Status ok = cluster.Defer(process.now, order, DescribeMove(order)); !ok) return ok;
+  for (const cluster::OrderId& id : ended) {
+    cluster.EndOrder(id, {.by = order.by, .at = order.at}, "a later order replaces it",
+                     cluster::Membership::End::kWithdrawn);
+  }
+  return {};
+}
+
 }  // namespace
 
 AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& arguments) {
@@ -502,9 +522,12 @@ AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& argum
   answer["made"] = std::move(made);
   if (awaited.empty()) answer["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
   if (!awaited.empty()) {
-    answer["waits"] =
-        process.cluster.Waits(awaited) ||
-        std::ranges::count(process.cluster.waiting().deferred(), awaited, &SettingsOrder::id) > 0;
+    const auto is_awaited = [&](const auto& each) {
+      const cluster::AcceptedOrder& accepted = each.second;
+      return accepted.buckets && accepted.buckets->order.id == awaited && accepted.failure.empty();
+    };
+    answer["waits"] = process.cluster.Waits(awaited) ||
+                      std::ranges::any_of(process.cluster.book().orders(), is_awaited);
   }
   return answer;
 }
@@ -607,10 +630,9 @@ AdminAnswer ChangeClusterSettings(const ProcessSubject& process, const Json& arg
     }
     return answer;
   }
-  const Status ordered = answer.contains("waits_for")
-                             ? process.cluster.Defer(std::move(order))
-                             : process.cluster.Order(process.now, std::move(order));
-  if (!ordered) return std::unexpected(ordered.error());
+  if (Status ok = PlaceOrder(process, std::move(order), *next, &answer); !ok) {
+    return std::unexpected(ok.error());
+  }
   return answer;
 }
 

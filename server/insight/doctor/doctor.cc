@@ -14,6 +14,7 @@
 #include "server/insight/doctor/diagnosis.h"
 #include "server/insight/doctor/doctor_access.h"
 #include "server/insight/doctor/doctor_backups.h"
+#include "server/insight/doctor/doctor_balance.h"
 #include "server/insight/doctor/doctor_config.h"
 #include "server/insight/doctor/doctor_data.h"
 #include "server/insight/doctor/doctor_keys.h"
@@ -61,7 +62,10 @@ void ExamineCluster(Diagnosis* diagnosis, const std::optional<BucketRules>& rule
   diagnosis->Subject("clusters", "no contact from a separately bootstrapped cluster",
                      [&](std::string& good) { ExamineClusters(diagnosis, good); });
   diagnosis->Subject("replicas", "", [&](std::string& good) { ExamineReplicas(diagnosis, good); });
-  diagnosis->Subject("layout", "", [&](std::string& good) { ExamineLayout(diagnosis, good); });
+  diagnosis->Subject("layout", "", [&](std::string& good) {
+    ExamineLayout(diagnosis, good);
+    ExamineBalance(diagnosis);
+  });
 }
 
 }  // namespace

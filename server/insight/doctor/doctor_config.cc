@@ -33,6 +33,7 @@ struct ReportedConfig {
   NodesByText not_obeyed;
   NodeNames with_faults;
   NodesByText wrong_regions;
+  NodesByText wrong_partitions;
 };
 
 void ReportedConfig::Add(const NodeFacts& node) {
@@ -56,6 +57,12 @@ void ReportedConfig::Add(const NodeFacts& node) {
   }
   for (const Json& differing : node.config->value("not_obeyed", Json::array())) {
     not_obeyed[differing.get<std::string>()].push_back(name);
+  }
+  if (const auto ignored = ReportedFigure(node.config, "ignored_partitions");
+      ignored && node.view.status) {
+    wrong_partitions[fmt::format("partitions = {} is ignored, because the cluster has {}", *ignored,
+                                 node.view.status->partitions)]
+        .push_back(name);
   }
   if (node.config->value("fault_injection", false)) with_faults.push_back(name);
 }
@@ -102,6 +109,11 @@ void ExamineIgnoredSettings(Diagnosis* diagnosis, const ReportedConfig& reported
         {"the cluster-wide setting overrides it; remove it from the node's configuration, or "
          "apply it to the whole cluster with '{}'",
          Command("eddyctl bucket set")});
+  }
+  for (const auto& [text, names] : reported.wrong_partitions) {
+    diagnosis->Warning(fmt::format("on {}, {}", Listed(names), text),
+                       "the number is fixed at bootstrap: correct the setting, or restore a backup "
+                       "into a new cluster with that number");
   }
   for (const auto& [text, names] : reported.wrong_regions) {
     diagnosis->Warning(fmt::format("on {}, {}", Listed(names), text),

@@ -96,6 +96,19 @@ void ExamineQueues(Diagnosis* diagnosis) {
   }
 }
 
+// The counter never falls, so it matters only while the node holds hints.
+void ExamineRefusedHints(Diagnosis* diagnosis, const NodeFacts& node) {
+  const uint64_t refused = CounterOf(node.view, "hints_refused").value_or(0);
+  const auto owners = node.process->at("hints_for").get<std::vector<std::string>>();
+  if (refused == 0 || owners.empty()) return;
+  diagnosis->Warning(
+      fmt::format("{} has refused {} hints since it started, because it had reached "
+                  "hint_bytes_max; it holds hints for {}",
+                  node.view.member.name, FormatCount(refused), Listed(owners)),
+      {"hinted handoff will not bring those replicas up to date: once they are back, run '{}'",
+       Command("eddyctl repair --all --wait")});
+}
+
 // Failures, changes and too small a cluster have their own findings.
 void ExamineSpare(Diagnosis* diagnosis, const BucketRules& rules,
                   const std::vector<NodeView>& views, const std::vector<BucketVerdict>& verdicts) {
@@ -177,6 +190,7 @@ void ExamineReplicas(Diagnosis* diagnosis, std::string& good) {
       unproven.push_back(node.view.member.name);
     }
     if (!node.process || !node.process->contains("hints_for")) continue;
+    ExamineRefusedHints(diagnosis, node);
     for (const Json& owner : node.process->at("hints_for")) {
       const auto is_owner = [&](const NodeFacts& other) {
         return owner == other.view.member.name && other.view.ready();

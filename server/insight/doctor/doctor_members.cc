@@ -52,14 +52,20 @@ void ExaminePendingChanges(Diagnosis* diagnosis) {
     diagnosis->Warning(change, {"it continues by itself; to withdraw it, run: {}",
                                 Command("eddyctl cluster cancel")});
   }
+  for (const std::string& order : ListedByMembers(nodes, "failed_orders")) {
+    diagnosis->Warning(order, {"give the order again if you still want it, or dismiss it with: {}",
+                               Command("eddyctl cluster clear")});
+  }
   std::set<std::string> askers;
+  std::set<std::string> pending;
   for (const NodeFacts& node : nodes) {
     if (!node.cluster) continue;
     for (const Json& order : node.cluster->value("orders", Json::array())) {
       const auto explains = [&](const std::string& text) {
         return text.starts_with(order.get<std::string>());
       };
-      if (std::ranges::any_of(waiting, explains)) continue;
+      if (std::ranges::any_of(waiting, explains) || !pending.insert(order.get<std::string>()).second)
+        continue;
       diagnosis->Warning(fmt::format("{} has a pending membership change: {}",
                                      node.view.member.name, order.get<std::string>()),
                          "a majority of the members must be up to commit it");

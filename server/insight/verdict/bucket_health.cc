@@ -93,12 +93,19 @@ class ReplicaSet {
         group_(*groups.front().group),
         primaries_(group_.ReplicasOf(layout_, partition)) {
     node::PlacementBuilder builder(peers.machine_of, &placement_);
-    for (const LiveGroup& each : groups) {
+    const bool folds = rules.layouts.size() > node::Placement::kLayoutsMax;
+    for (size_t i = 0; i < groups.size(); ++i) {
+      const LiveGroup& each = groups[folds && i > 0 ? groups.size() - i : i];
       const MemberList owners = each.group->ReplicasOf(rules.layouts[each.layout], partition);
       size_t w = each.group->quorums.back().w;
-      if (&each != &groups.front()) w = std::min(w, owners.size());
-      builder.AddList(owners, peers.peer_of[each.layout], {.w = static_cast<uint8_t>(w)},
-                      [&](size_t machines) { return each.group->quorums[machines - 1]; });
+      if (i > 0) w = std::min(w, owners.size());
+      const node::Placement::WriteSet set{.w = static_cast<uint8_t>(w)};
+      const auto quorum_of = [&](size_t machines) { return each.group->quorums[machines - 1]; };
+      if (folds && i > 1) {
+        builder.FoldList(owners, peers.peer_of[each.layout], set, quorum_of);
+      } else {
+        builder.AddList(owners, peers.peer_of[each.layout], set, quorum_of);
+      }
     }
     if (buckets.sloppy && group_.shares.size() == 1) {
       builder.AddStandIns(layout_.FindRegion(group_.shares.front().region)->Walk(partition),

@@ -171,9 +171,7 @@ std::optional<BucketRules> BucketRulesFromJson(const Json& json) {
         return std::nullopt;
       }
     }
-    if (rules.reading >= rules.layouts.size() ||
-        rules.layouts.size() > ring::LayoutHistory::kLiveMax)
-      return std::nullopt;
+    if (rules.reading >= rules.layouts.size()) return std::nullopt;
     for (const Json& each : json.at("buckets")) {
       auto buckets = ReadBucketClass(each, rules.layouts);
       if (!buckets) return std::nullopt;

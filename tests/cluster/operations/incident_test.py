@@ -73,6 +73,46 @@ class IncidentTest(unittest.TestCase):
             self.ctl("cluster cancel --yes")
             self.assertIn("it was withdrawn", waited.result())
 
+    def test_a_waiting_order_survives_the_restart_of_all_nodes(self):
+        self.kill(self.n3)
+        self.assertIn("Accepted, but not begun", self.ctl("cluster leave n2 --yes"))
+        for node in (self.n1, self.n2):
+            node.stop()
+        self.cluster.start()
+        self.ctl("cluster wait")
+        self.assertEqual({each["name"] for each in self.shown("members")}, {"n1", "n3"})
+        self.assertIn("n2 leaves", self.ctl("history"))
+
+    def test_a_waiting_order_survives_the_loss_of_its_node(self):
+        self.kill(self.n3)
+        self.ctl("bucket set redis n=2 --yes")
+        wait_until(lambda: self.shown("orders", self.n2), "n2 to hear of it")
+        self.n1.kill()
+        self.n3.restart()
+        wait_until(lambda: self.shown("waiting", self.n2), "another node to take the order")
+        self.ctl("cluster leave n1 --force --yes", self.n2)
+        self.ctl("cluster wait", self.n2)
+        self.assertRegex(self.ctl("history", self.n2), r'bucket/redis \{[^}]*"n":2')
+
+    def test_a_waiting_change_of_n_survives_other_properties_or_fails_aloud(self):
+        self.kill(self.n3)
+        self.ctl("bucket set redis n=2 --yes")
+        self.assertNotIn("withdraws", self.ctl("bucket set redis siblings_max=20 --yes", self.n2))
+        self.n3.restart()
+        self.ctl("cluster wait")
+        self.assertRegex(self.ctl("bucket set redis siblings_max=20 --yes"), r"n ?= ?2")
+        self.ctl("bucket set redis n=3 --yes --wait")
+
+        self.kill(self.n3)
+        self.ctl("bucket set redis n=2 --yes")
+        self.assertIn("This withdraws a waiting change", self.ctl("bucket set redis w=3 --yes"))
+        self.n3.restart()
+        self.assertIn("not carried out", self.ctl("cluster wait", code=REFUSED))
+        for command in ("history", "doctor"):
+            self.assertIn("not carried out", self.ctl(command, self.n2, None))
+        self.ctl("cluster clear")
+        self.ctl("cluster wait")
+
     def test_correcting_a_wrong_name_does_not_start_the_wrong_removal(self):
         self.kill(self.n3)
         self.ctl("cluster leave n2 --force --yes")

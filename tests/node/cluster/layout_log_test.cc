@@ -76,7 +76,7 @@ TEST(LayoutLog, AnOrderIsNotedOnceItIsDoneAndToldToOthers) {
   auto told = bench.Sent<wire::LayoutNews>(Bench::Peer(2));
   if (told.empty()) told = bench.Sent<wire::LayoutNews>(Bench::Peer(3));
   ASSERT_FALSE(told.empty());
-  EXPECT_EQ(LayoutLog::Decode(told.back().log)->notes(), notes);
+  EXPECT_EQ(LogAndOrders::Decode(told.back().log)->log.notes(), notes);
 }
 
 TEST(LayoutLog, WhatOthersHaveNotedIsKeptOverARestart) {

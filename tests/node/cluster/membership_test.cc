@@ -81,14 +81,76 @@ TEST_F(MemberTest, CancellingAJoinRestoresEveryOwnerAndLetsTheNewNodeLeave) {
   }
 }
 
-TEST_F(MemberTest, OnlySoManyChangesOfBucketsWait) {
-  const auto defer = [&](size_t bucket) {
-    return bench_.cluster().Defer({.changes = {{.name = "bucket/" + std::to_string(bucket)}}});
+TEST_F(MemberTest, OnlySoManyBytesOfOrdersWait) {
+  const auto defer = [&] {
+    const std::string value(cluster::OrderBook::kBytesMax / 3, 'v');
+    return bench_.cluster().Defer(bench_.now(), {.changes = {{"bucket/b", value}}}, "a change");
   };
-  constexpr size_t kMax = cluster::WaitingChanges::kDeferredMax;
-  for (size_t bucket = 0; bucket < kMax; ++bucket) ASSERT_TRUE(defer(bucket));
-  EXPECT_EQ(defer(kMax).error().code, Code::kBusy);
-  EXPECT_TRUE(defer(0)) << "it takes the place of the earlier one";
+  ASSERT_TRUE(defer() && defer());
+  EXPECT_EQ(defer().error().code, Code::kBusy);
+}
+
+TEST_F(MemberTest, ALaterOrderEndsTheOneThatItContradicts) {
+  const cluster::Orderer ann{.by = "ann", .at = bench_.now().wall};
+  const LayoutChange leave{.kind = LayoutChange::Kind::kLeave, .id = Bench::Peer(3), .member = {}};
+  const LayoutChange stay{
+      .kind = LayoutChange::Kind::kWeight, .id = Bench::Peer(3), .member = {.weight = 50}};
+  ASSERT_TRUE(bench_.cluster().Order({&leave, 1}, ann) && bench_.cluster().Order({&stay, 1}, ann));
+  EXPECT_THAT(bench_.cluster().orders(), ::testing::ElementsAre(stay));
+  EXPECT_NE(bench_.cluster().log().Find("n3 leaves: not carried out, because a later order "
+                                        "replaces it: n3 gets weight 50"),
+            nullptr);
+}
+
+TEST_F(MemberTest, ASecondReplacementTakesThePlaceOfOneThatHasDied) {
+  const auto ask = [&](uint64_t k) {
+    bench_.PeerUp(Bench::Peer(k));
+    bench_.Receive(Bench::Peer(k), wire::JoinRequest{.member = NumberedMember(k), .replaces = "n3"});
+    return bench_.cluster().orders().back().member.name;
+  };
+  EXPECT_EQ(ask(4), "n4");
+  EXPECT_EQ(ask(5), "n4");
+  bench_.PeerDown(Bench::Peer(4));
+  EXPECT_EQ(ask(5), "n5");
+  EXPECT_EQ(bench_.cluster().orders().size(), 1U);
+}
+
+TEST_F(MemberTest, AFifthLayoutWaitsUntilAllThatStayCanReadIt) {
+  for (uint64_t k = 4; k <= 6; ++k) {
+    HearOf({.kind = LayoutChange::Kind::kReplace,
+            .id = Bench::Peer(k - 1),
+            .member = NumberedMember(k)});
+  }
+  const LayoutChange lost{.kind = LayoutChange::Kind::kRemove, .id = Bench::Peer(6), .member = {}};
+  EXPECT_EQ(bench_.cluster().Force(bench_.now(), {&lost, 1}).error().code, Code::kUnavailable);
+  bench_.Receive(Bench::Peer(2), wire::LayoutNews{.history = NewsOf(layouts()),
+                                                  .disk_format = storage::kFormatOfManyLayouts});
+  ASSERT_LT(bench_.cluster().common_format(), storage::kFormatOfManyLayouts);
+  ASSERT_TRUE(bench_.cluster().Force(bench_.now(), {&lost, 1}));
+  EXPECT_EQ(layouts().live().size(), 5U);
+}
+
+TEST(OrderBook, AClosedOrderNeverOpensAgainEvenWhenItsIdIsForgotten) {
+  const auto leave = [](uint64_t k) {
+    return cluster::AcceptedOrder{
+        .taker = Bench::Self(),
+        .change = LayoutChange{.kind = LayoutChange::Kind::kLeave, .id = Bench::Peer(k)}};
+  };
+  cluster::OrderBook book;
+  const cluster::OrderId waits = book.Add(leave(2));
+  const cluster::OrderId done = book.Add(leave(3));
+  const cluster::OrderBook away = cluster::OrderBook::Decode(book.Encode()).value();
+  book.Close(done);
+  for (size_t i = 0; i <= cluster::OrderBook::kClosedMax; ++i) {
+    if (i == 0 || i == cluster::OrderBook::kClosedMax) {
+      cluster::OrderBook returned = away;
+      returned.Join(book);
+      book.Join(away);
+      EXPECT_EQ(returned, book);
+      EXPECT_THAT(book.orders(), ::testing::ElementsAre(::testing::Key(waits)));
+    }
+    book.Close(book.Add(leave(4)));
+  }
 }
 
 TEST_F(MemberTest, ARemovalCannotBeCancelled) {

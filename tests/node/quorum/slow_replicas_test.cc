@@ -121,6 +121,33 @@ TEST(SlowReplica, IsAskedAfterAQuickOneThatStillHasAPenalty) {
   EXPECT_EQ(others.RunAll(100, GetOf("k")), milliseconds(0));
 }
 
+// Found by seed 971270351.
+TEST(SlowReplica, IsAskedAfterAQuickOneWhenBothHaveAPenalty) {
+  Bench bench(3, WithoutBackground());
+  Others others(&bench);
+  const auto [slow, quick] = OrderOf(&others);
+  const auto penalize_both = [&] {
+    for (const uint64_t k : {2U, 3U}) {
+      wire::MemberReport report;
+      report.node = Bench::Peer(k);
+      report.candidacy.penalty = wire::Penalty::kSlow;
+      bench.Receive(report.node, wire::LeaderNotice{.op = 1,
+                                                    .life = 1,
+                                                    .fitness = wire::Fitness::kFit,
+                                                    .reports = {report},
+                                                    .clock = seconds(1)});
+    }
+  };
+  others.Take(slow, milliseconds(80));
+  for (int i = 0; i < 3; ++i) {
+    others.Run(GetOf("k"));
+    others.Pass(milliseconds(90));
+  }
+  penalize_both();
+  EXPECT_EQ(others.RunAll(100, GetOf("k")), milliseconds(0));
+  EXPECT_GE(others.TakeAsked(quick), 100U);
+}
+
 TEST(SlowReplica, IsAskedLastAndFirstAgainWhenItIsWell) {
   Bench bench(3, WithoutBackground());
   Others others(&bench);

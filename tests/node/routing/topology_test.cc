@@ -33,6 +33,39 @@ TEST(ReplicaCount, EachPairHasAByteOfItsOwnAndNIsItself) {
   EXPECT_EQ(bytes.size(), 256u);
 }
 
+TEST(ManyLayouts, AWriteQuorumOfThePlacementIsOneInEveryLayout) {
+  Random random(1);
+  ring::LayoutHistory history(LayoutOf(9));
+  for (uint64_t k = 10; k < 22; ++k) {
+    const ring::Layout& newest = history.newest();
+    const ring::LayoutChange change{.kind = ring::LayoutChange::Kind::kReplace,
+                                    .id = newest.members()[1 + random.Below(8)].id,
+                                    .member = {.id = {1, k}, .name = "n" + std::to_string(k)}};
+    const auto plan = ring::PlanLayout({.members = ring::MembersAfter(newest, {&change, 1}).value(),
+                                        .previous = &newest,
+                                        .successions = ring::SuccessionsOf({&change, 1})});
+    ASSERT_TRUE(plan && history.Add(plan->layout));
+  }
+  Peers peers(Bench::Self());
+  Topology topology(LayoutOf(1), &peers);
+  topology.Follow(history, 1);
+  for (int key = 0; key < 50; ++key) {
+    const ring::Token token = ring::TokenOf("b", std::to_string(key));
+    const Placement placement = topology.Place(token, {}, {}).value().placement;
+    for (const ring::Layout& layout : history.live()) {
+      PlaceMask list = 0;
+      for (const ring::MemberIndex index : layout.PreferenceList(layout.PartitionOf(token), 3)) {
+        const PeerIndex peer = *peers.Find(layout.member(index).id);
+        EXPECT_TRUE(placement.IsReplica(peer) || &layout != &history.newest());
+        if (placement.IsReplica(peer)) list |= PlaceBit(placement.PlaceOf(peer));
+      }
+      for (PlaceMask places = 0; places < PlaceBit(placement.replicas.size()); ++places) {
+        ASSERT_TRUE(CountPlaces(places & list) >= 2 || !placement.IsWriteQuorum(places)) << key;
+      }
+    }
+  }
+}
+
 class ReplicasChange : public ::testing::Test {
  protected:
   ReplicasChange() : first_(LayoutOf(6)), next_(After(first_)), history_(first_) {

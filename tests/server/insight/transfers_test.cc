@@ -91,5 +91,13 @@ TEST(Transfers, SaysThatNothingMoves) {
   EXPECT_THROW(MergeTransfers({{"n1", Json::object()}}), Json::exception);
 }
 
+TEST(Transfers, ANodeThatOnlyScansHandsNothingOver) {
+  Json survivor = Said(0, 0, 0);
+  survivor["elapsed_ms"] = nullptr;
+  survivor["handed_over"] = false;
+  survivor["holds_data_of_others"] = false;
+  EXPECT_TRUE(MergeTransfers({{"n1", survivor}}).at("handing_over").empty());
+}
+
 }  // namespace
 }  // namespace eddy::insight

@@ -140,8 +140,7 @@ TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
     // A member reports only the last layout that it has copied for.
     bool has_unreported_copy = false;
     for (int step = 0; step < 5; ++step) {
-      const bool is_full = cluster.history().live().size() == ring::LayoutHistory::kLiveMax;
-      if (is_full || random.Between(0, 3) == 0) cluster.Settle();
+      if (random.Between(0, 3) == 0) cluster.Settle();
       std::set<size_t> removed;
       for (uint64_t i = random.Between(0, 2); i > 0; --i) removed.insert(pick());
       cluster.Change(removed, random.Between(removed.size() / 2, 2));

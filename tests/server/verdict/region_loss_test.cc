@@ -66,6 +66,21 @@ TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
   EXPECT_FALSE(Lost().Contains("orders"));
 }
 
+// Found by seed 972270410 of the operator's mode.
+TEST_F(RegionLossTest, WritesCountInTheRegionThatABucketIsLeaving) {
+  const std::vector members = {MemberIn("eu", 1), MemberIn("eu", 2), MemberIn("us", 3),
+                               MemberIn("eu", 4)};
+  history_ = ring::LayoutHistory(ring::PlanLayout({.members = members, .first_region = "eu"})->layout);
+  table_.SetBefore(2, {{"orders", 3}}, {{"orders", {{"eu", 3}, {"us", 1}}}});
+  ChangeTo(members);
+  // The two that are lost had not switched their reads, and took writes in eu.
+  for (const uint64_t number : {3U, 4U}) {
+    history_.Advance({1, number}, {.acked = 2, .synced = 2, .reading = 2});
+  }
+  ChangeTo({MemberIn("us", 3), MemberIn("eu", 4)});
+  EXPECT_TRUE(Lost().Contains("orders"));
+}
+
 TEST_F(RegionLossTest, CorruptionIsMarkedOnceAndHidesNoGreaterLoss) {
   const auto marked = WithCorruption({"", "patients"}, table_, {}).value();
   EXPECT_THAT(marked.Names(), ElementsAre("", "patients"));

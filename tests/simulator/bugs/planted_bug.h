@@ -143,6 +143,8 @@ enum class PlantedBug : uint16_t {
   kCancelKeepsOrders,     // a cancellation ignores the changes that wait
   kCancelKeepsLayout,     // a cancelled layout needs its quorum until all members answer
   kQuorumLossUnmarked,    // only the loss of all replicas is marked
+  kFourLayoutsOnly,       // no member is removed while four layouts are live
+  kOrderInMemory,         // an order that waits is neither stored nor told to the others
   kVerdictIgnoresChange,  // the verdict leaves out the other live layouts
   kSilenceIsDeath,        // a member that does not answer the operator counts as lost
   // Of point-in-time recovery (tests/simulator/rewind/rewind_judge.h).
@@ -419,6 +421,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "cancel-keeps-orders",
                         "cancel-keeps-layout",
                         "quorum-loss-unmarked",
+                        "four-layouts-only",
+                        "order-in-memory",
                         "verdict-ignores-change",
                         "silence-is-death",
                         "cut-by-own-clock",

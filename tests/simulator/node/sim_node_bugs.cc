@@ -27,7 +27,12 @@ std::string SimNode::MemberName(const Plan& plan, uint32_t index, PlantedBug bug
   return bug == PlantedBug::kCoresAreMachines ? "n" + std::to_string(index) : plan.NameOf(index);
 }
 
+static void ForgetOrders(PlantedBug bug, std::string* log) {
+  if (bug == PlantedBug::kOrderInMemory) *log = cluster::LogAndOrders::Decode(*log)->log.Encode();
+}
+
 void SimNode::PlantInIdentity(storage::Identity* identity) {
+  ForgetOrders(setting_.bug, &identity->layout_log);
   if (setting_.bug == PlantedBug::kForgetHistory) identity->history.begin = 1;
   if (setting_.bug == PlantedBug::kRoundFloorLost) identity->round_floor = 0;
   if (setting_.bug == PlantedBug::kSettingsForgotten) identity->settings.clear();
@@ -307,6 +312,7 @@ void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* 
 }
 
 bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
+  if (auto* news = std::get_if<wire::LayoutNews>(message)) ForgetOrders(setting_.bug, &news->log);
   if (auto reply = PlantInLogSend(setting_.bug, message)) {
     node_->Receive(ProcessNow(), to, *std::move(reply));
   }

@@ -36,6 +36,10 @@ OperatorChecks::OperatorChecks(OperatedCluster* cluster) : cluster_(*cluster) {
 }
 
 void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& after) {
+  for (auto& [id, each] : accepted_) {
+    each.is_done |= each.order.change && HasBegun(after, *each.order.change);
+    each.is_done |= each.order.reversal == after.digest();
+  }
   for (const ring::Member& member : before.members()) {
     if (after.Find(member.id) != nullptr) continue;
     const SimNode& node = cluster_.NodeOf(member.id);
@@ -55,6 +59,8 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
 }
 
 void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
+  for (auto& [id, each] : accepted_)
+    each.is_done |= each.order.buckets && settings.HasMade(each.order.buckets->order.id);
   const insight::LostBuckets lost = server::LostBucketsOf(settings);
   if (lost.layout == std::exchange(marked_layout_, lost.layout)) return;
   if (forced_removals_ == 0)
@@ -64,6 +70,47 @@ void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
       continue;
     write.is_excused = true;
     cluster_.Count("writes_marked_lost");
+  }
+}
+
+void OperatorChecks::NoteAcceptedOrders(const SimNode& asked) {
+  constexpr std::chrono::milliseconds kStoredWithin{30};
+  const bool is_heard = cluster_.calm_for() >= kNoticeMax && cluster_.isolated() != &asked;
+  std::set<NodeId> witnesses;
+  for (const SimNode* node : cluster_.Members()) {
+    const bool hears = node == &asked || (is_heard && cluster_.isolated() != node);
+    if (hears && !node->disk_full()) witnesses.insert(node->id());
+  }
+  bool is_news = false;
+  for (const auto& [id, order] : asked.admin().cluster().book().orders()) {
+    if (order.taker != asked.id() || accepted_.contains(id)) continue;
+    // The node may be behind.
+    const bool is_done =
+        order.change ? HasBegun(cluster_.newest(), *order.change) ||
+                           HasBegun(asked.layouts()->newest(), *order.change)
+                     : order.reversal && cluster_.newest().version() > order.layout;
+    accepted_.emplace(id, Accepted{.order = order, .witnesses = witnesses, .is_done = is_done});
+    cluster_.Count("orders_accepted");
+    is_news = true;
+  }
+  if (is_news) cluster_.Pass(kStoredWithin);
+}
+
+void OperatorChecks::CheckOrders() {
+  for (const auto& [id, each] : accepted_) {
+    // A cancellation that another layout has overtaken cannot be told from one that has ended.
+    const bool is_overtaken = each.order.reversal && cluster_.newest().version() > each.order.layout;
+    if (each.is_done || is_overtaken) continue;
+    const std::string ended = each.order.text + std::string(cluster::kOrderEnded);
+    const auto reports_end = [&](const cluster::LayoutNote& note) {
+      return !note.changes.empty() && note.changes.front().starts_with(ended);
+    };
+    for (const SimNode* node : cluster_.Members()) {
+      if (!each.witnesses.contains(node->id())) continue;
+      if (std::ranges::any_of(node->admin().cluster().log().notes(), reports_end)) continue;
+      return cluster_.Wrong(fmt::format("orders: '{}' was accepted, and {} has forgotten it",
+                                        each.order.text, node->name()));
+    }
   }
 }
 

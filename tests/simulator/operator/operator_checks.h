@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,10 @@ class OperatorChecks {
   // Requires a healthy cluster.
   void ReadBack();
   void CheckVerdict();
+  // Call it right after that node has answered a command.
+  void NoteAcceptedOrders(const SimNode& asked);
+  // Requires a settled cluster.
+  void CheckOrders();
   // Returns doctor's findings.
   std::vector<insight::Finding> CheckAdvice(SimNode* asked);
 
@@ -47,6 +52,12 @@ class OperatorChecks {
     bool is_excused = false;
   };
 
+  struct Accepted {
+    cluster::AcceptedOrder order;
+    std::set<NodeId> witnesses;  // they have stored it
+    bool is_done = false;
+  };
+
   wire::ClientRequest NewWrite(const std::string& bucket, std::optional<uint32_t> partition = {});
   std::vector<wire::ClientReply> Send(const std::vector<OperatedCluster::Request>& requests);
   std::optional<std::string> CommonState() const;
@@ -55,6 +66,7 @@ class OperatorChecks {
 
   OperatedCluster& cluster_;
   std::vector<Written> written_;
+  std::map<cluster::OrderId, Accepted> accepted_;
   uint64_t keys_ = 0;
   uint64_t forced_removals_ = 0;
   uint64_t marked_layout_ = 0;

@@ -22,6 +22,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+// Enough for five losses in a row, each of which leaves a majority.
+constexpr uint32_t kFoundersOfLargeRing = 8;
+
 // The last node is a spare that waits to be admitted.
 Plan DrawOperatorPlan(uint64_t seed) {
   Random random(seed ^ 0x6f706572);
@@ -33,6 +36,7 @@ Plan DrawOperatorPlan(uint64_t seed) {
     plan.founders = 5;
     plan.regions = RegionPlan{.region_of = {0, 0, 0, 1, 1, 0}};
   }
+  if (!plan.regions && seed % 8 == 0) plan.founders = kFoundersOfLargeRing;
   plan.nodes = plan.founders + 1;
   plan.joining = Plan::Joining::kWaiting;
   plan.zones = random.Chance(1, 2) ? 1 : 3;
@@ -53,6 +57,7 @@ class CarelessOperator {
   Report Run() {
     constexpr int kIncidents = 4;
     Begin();
+    if (cluster_.plan().founders == kFoundersOfLargeRing) LoseNodesDuringTransfers();
     for (int i = 0; i < kIncidents && CanAct(); ++i) RunIncident();
     if (!cluster_.is_broken()) Recover();
     return cluster_.TakeReport();
@@ -76,6 +81,9 @@ class CarelessOperator {
   bool IsSettled() {
     const std::vector<SimNode*> members = cluster_.Members();
     const auto is_settled = [&](const SimNode* node) {
+      const auto waits = [](const auto& each) { return each.second.failure.empty(); };
+      if (node->ready() && std::ranges::any_of(node->admin().cluster().book().orders(), waits))
+        return false;
       return node->ready() && node->Settled() && !cluster_.newest().Find(node->id())->leaving &&
              node->settings().replicas_since() <= cluster_.newest().version() &&
              OperatedCluster::StateOf(*node) == OperatedCluster::StateOf(*members.front());
@@ -147,18 +155,34 @@ class CarelessOperator {
     LoseUpToDateReplicas(victim);
   }
 
-  // No further layout can follow the fourth live one, so that would be the end of the cluster. So
-  // would the loss of all nodes with data.
+  // The loss of all nodes with data would be the end of the cluster.
   void Lose(SimNode* victim) {
     const auto may_remain = [&](const SimNode* node) {
       return node != victim && !node->waits() && cluster_.newest().Find(node->id())->weight > 0;
     };
-    const auto is_changing = [](const SimNode* node) {
-      return node->layouts()->live().size() > 2 || node->orders() > 0;
-    };
-    const std::vector<SimNode*> members = cluster_.Members();
-    if (std::ranges::any_of(members, may_remain) && std::ranges::none_of(members, is_changing))
-      cluster_.Destroy(victim);
+    if (std::ranges::any_of(cluster_.Members(), may_remain)) cluster_.Destroy(victim);
+  }
+
+  // Each node is lost before the data of the one before it has moved.
+  void LoseNodesDuringTransfers() {
+    SimNode* victim = AnyMember();
+    cluster_.Destroy(victim);
+    for (uint64_t left = random().Between(4, 5); left > 0 && CanAct(); --left) {
+      const NodeId lost = victim->id();
+      cluster_.Pass(seconds(1));
+      checks_.Write();
+      const Json removal = Removals({victim->name()});
+      const auto is_removed = [&] { return cluster_.newest().Find(lost) == nullptr; };
+      Command(AnyMember(), "cluster.order", removal);
+      if (!cluster_.PassUntil(seconds(30), is_removed)) {
+        return cluster_.Wrong("settles: a lost node cannot be removed: " +
+                              OperatedCluster::StateOf(*AnyMember()));
+      }
+      if (left > 1) cluster_.Destroy(victim = AnyMember());
+    }
+    cluster_.Count("series_of_losses");
+    if (!cluster_.PassUntil(seconds(30), [&] { return IsSettled(); }))
+      cluster_.Wrong("settles: the ring does not: " + OperatedCluster::StateOf(*AnyMember()));
   }
 
   // One node, or its region, misses writes, and then most of the others are lost.
@@ -184,6 +208,7 @@ class CarelessOperator {
     const auto answer = cluster_.Call(asked, call, arguments);
     if (answer && (answer->contains("waiting") || answer->contains("waits_for")))
       cluster_.Count("changes_that_waited");
+    if (answer) checks_.NoteAcceptedOrders(*asked);
     return answer.has_value();
   }
 
@@ -248,6 +273,7 @@ class CarelessOperator {
     const uint64_t oldest = asked->layouts()->oldest().version();
     const bool is_calm =
         cluster_.calm_for() >= OperatorChecks::kNoticeMax && cluster_.isolated() == nullptr;
+    checks_.NoteAcceptedOrders(*asked);
     cluster_.Pass(seconds(2));
     if (!is_calm || (answer && !answer->at("warnings").empty())) return;
     for (SimNode* node : cluster_.Members()) {
@@ -326,6 +352,7 @@ class CarelessOperator {
       if (!CanAct()) break;
       problems = FollowAdvice();
       if (problems.empty() && IsSettled()) {
+        checks_.CheckOrders();
         checks_.CheckVerdict();
         return checks_.ReadBack();
       }

@@ -8,6 +8,9 @@
 //   cancel    a cancellation leaves no change waiting, and gives the former service back
 //   verdict   requests succeed and fail as the verdict says
 //   advice    doctor agrees with the verdict, gives up no running node, and leads to recovery
+//   orders    an accepted order is carried out or the log says why not, unless all nodes that
+//             could know it are gone
+//   settles   any sequence of losses ends in a settled ring
 //   split     no two layouts have the same version
 #pragma once
 

@@ -32,6 +32,10 @@ void SimAdmin::Tick(Now now) {
     cluster_.Follow(node_.report());
   }
   if (bug_ != PlantedBug::kCancelKeepsLayout) gate_.EndCancelledChange(now, node_, &cluster_);
+  if (bug_ == PlantedBug::kFourLayoutsOnly && cluster_.layouts() != nullptr &&
+      cluster_.layouts()->live().size() >= ring::LayoutHistory::kLiveMaxOfFormat19) {
+    return cluster_.Permit(now, {});
+  }
   const auto& orders = cluster_.orders();
   const bool is_forced = std::ranges::any_of(orders, &ring::LayoutChange::is_forced);
   if (!orders.empty() &&

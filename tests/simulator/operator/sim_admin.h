@@ -26,6 +26,8 @@ class SimAdmin {
   void Tick(Now now);
   wire::AdminReply Call(Now now, const wire::AdminRequest& request);
 
+  const cluster::Cluster& cluster() const { return cluster_; }
+
   // These require a member.
   wire::NodeStatus Status() const;
   insight::BucketRules Rules() const;

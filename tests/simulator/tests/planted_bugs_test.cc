@@ -111,6 +111,14 @@ TEST(PinnedSeeds, TheSplitsThatOnceGaveTwoHomesOrAFalseLagHold) {
   }
 }
 
+TEST(PlantedBugs, LossesDuringTransfersFindALimitOnTheLiveLayouts) {
+  RunOptions options;
+  options.plan.has_operator = true;
+  options.plan.seed = 8;
+  options.bug = PlantedBug::kFourLayoutsOnly;
+  EXPECT_TRUE(RunWorld(options).violation.starts_with("settles: "));
+}
+
 TEST(PlantedBugs, WhatIsNotThereIsNotFound) {
   const Mutant mutant = HuntMutant(PlantedBug::kNone, 3);
   EXPECT_EQ(mutant.violation, "");

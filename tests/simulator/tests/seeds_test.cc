@@ -118,7 +118,8 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
     for (const auto& [name, value] : report.counters) sum[name] += value;
   }
   for (const char* name : {"changes_that_waited", "cancellations", "verdicts_checked",
-                           "advice_followed", "writes_marked_lost"}) {
+                           "advice_followed", "writes_marked_lost", "orders_accepted",
+                           "series_of_losses"}) {
     EXPECT_GT(sum[name], 0U) << name;
   }
 }

@@ -52,7 +52,7 @@ struct ChangeOptions {
 ExitCode WaitForLayout(const GlobalOptions& global) {
   const auto status = AskStatus(global);
   if (!status) return global.output.Fail(status.error());
-  return WaitUntilSettled(global, AddressesOfMembers(*status));
+  return WaitForAllOrders(global, AddressesOfMembers(*status));
 }
 
 Json ChangesOf(const ChangeOptions& options) {
@@ -89,7 +89,7 @@ bool IsRowInEffect(const Json& row, const std::vector<wire::MemberStatus>& befor
   return !has_stayed || is_as_planned(*former) || is_as_planned(*member);
 }
 
-// A cluster also comes to rest when a change is cancelled, or disappears while it waits.
+// A cluster also comes to rest when a change is cancelled, or ends while it waits.
 Status CheckPlanIsInEffect(const GlobalOptions& global, const wire::NodeStatus& before,
                            const Json& plan) {
   std::optional<wire::NodeStatus> newest;
@@ -103,8 +103,7 @@ Status CheckPlanIsInEffect(const GlobalOptions& global, const wire::NodeStatus& 
     if (IsRowInEffect(row, former, members)) continue;
     return Fail(Code::kConflict,
                 fmt::format("the change of {} is not in effect: it was withdrawn, cancelled or "
-                            "overtaken, or the node that accepted it has stopped. Check 'eddyctl "
-                            "status', and repeat the command if you still want it",
+                            "overtaken. Check 'eddyctl history', and repeat the command if you still want it",
                             row.value("name", "")));
   }
   return {};
@@ -112,6 +111,7 @@ Status CheckPlanIsInEffect(const GlobalOptions& global, const wire::NodeStatus& 
 
 ExitCode Ordered(const GlobalOptions& global, const wire::NodeStatus& status, const Json& plan,
                  const Json& answer, bool wait, const FinalStep& final_step = {}) {
+  NoteEndedOrders(global.output, answer);
   const auto waiting = answer.value("waiting", std::vector<std::string>());
   if (!waiting.empty()) {
     global.output.Aside(fmt::format(
@@ -280,6 +280,9 @@ ExitCode Clear(const GlobalOptions& global) {
     output.Line(count == 0 ? std::string("Nothing was staged.")
                            : fmt::format("Dropped {} staged change{}; the cluster is unchanged.",
                                          count, count == 1 ? "" : "s"));
+    for (const std::string& order : cleared->value("dismissed", std::vector<std::string>())) {
+      output.Line("Dismissed: " + order);
+    }
     for (const std::string& change : cleared->value("waiting", std::vector<std::string>())) {
       output.Advice(fmt::format(
           "Committed already, so only 'eddyctl cluster cancel' withdraws it: {}.", change));
@@ -456,7 +459,7 @@ void AddChangeCommands(Verb app) {
   commit.Flag("--wait", &committing->wait, "Wait until the data has moved");
   commit.Does(
       [committing](const GlobalOptions& global) { return CommitChanges(global, *committing); });
-  const Verb clear = cluster.Add("clear", "Discard all staged changes");
+  const Verb clear = cluster.Add("clear", "Discard all staged changes, and dismiss orders that have failed");
   clear.Does([](const GlobalOptions& global) { return Clear(global); });
 
   const Verb cancel = cluster.Add(
@@ -468,7 +471,7 @@ void AddChangeCommands(Verb app) {
   cancel.Does(
       [cancelling](const GlobalOptions& global) { return CancelChange(global, *cancelling); });
 
-  const Verb wait = cluster.Add("wait", "Wait until rebalancing is complete");
+  const Verb wait = cluster.Add("wait", "Wait until rebalancing is complete, and fail if an order was not carried out");
   wait.Does([](const GlobalOptions& global) { return WaitForLayout(global); });
 }
 

@@ -96,6 +96,24 @@ void NoteUnreachableMachines(const Output& output, const Moving& moving,
   }
 }
 
+struct EndedOrders {
+  std::set<std::pair<int64_t, std::string>> logged;  // with the time of the end
+  std::set<std::string> failed;
+};
+
+EndedOrders AskEndedOrders(const GlobalOptions& global,
+                           const std::vector<client::Address>& addresses) {
+  EndedOrders ended;
+  for (const auto& said : AskEachJson(global, addresses, "cluster.show", Json::object())) {
+    if (!said) continue;
+    ended.failed.merge(said->value("failed_orders", std::set<std::string>()));
+    for (const Json& each : said->value("ended_orders", Json::array())) {
+      ended.logged.emplace(each.value("at_ms", int64_t{0}), each.value("text", ""));
+    }
+  }
+  return ended;
+}
+
 }  // namespace
 
 std::vector<client::Address> AddressesOfMembers(const wire::NodeStatus& status) {
@@ -165,6 +183,31 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
     output.Line(fmt::format("Layout {} is in force, and all data has moved.", moving.version));
   }
   return ExitCode::kOk;
+}
+
+ExitCode WaitForAllOrders(const GlobalOptions& global,
+                          const std::vector<client::Address>& addresses) {
+  const EndedOrders before = AskEndedOrders(global, addresses);
+  return WaitUntilSettled(global, addresses, [&] {
+    std::vector<client::Address> members = addresses;
+    AddNewMembers(global, &members);
+    auto [logged, texts] = AskEndedOrders(global, members);
+    for (const auto& each : logged) {
+      if (!before.logged.contains(each)) texts.insert(each.second);
+    }
+    if (texts.empty()) return ExitCode::kOk;
+    return global.output.Fail(
+        {Code::kConflict,
+         fmt::format("{}. No data is moving. Give the order again if you still want it, or "
+                     "dismiss it with 'eddyctl cluster clear'",
+                     fmt::join(texts, "; "))});
+  });
+}
+
+void NoteEndedOrders(const Output& output, const Json& answer) {
+  for (const std::string& order : answer.value("ended", std::vector<std::string>())) {
+    output.Aside(fmt::format("This withdraws a waiting change ({}).", order));
+  }
 }
 
 ExitCode Watch(const GlobalOptions& global, const std::function<ExitCode()>& show) {

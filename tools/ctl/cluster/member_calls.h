@@ -28,6 +28,14 @@ ExitCode WaitUntilSettled(const GlobalOptions& global,
                           const std::vector<client::Address>& addresses,
                           const FinalStep& final_step = nullptr);
 
+// As WaitUntilSettled, but it fails if an accepted order ends meanwhile without being carried out,
+// or has failed and was not dismissed.
+ExitCode WaitForAllOrders(const GlobalOptions& global,
+                          const std::vector<client::Address>& addresses);
+
+// Prints the waiting orders that a command has ended, by its answer.
+void NoteEndedOrders(const Output& output, const nlohmann::ordered_json& answer);
+
 // Shows the same again each second, on a terminal in its place, until Ctrl-C. What `show` fails
 // with is shown, and tried again.
 ExitCode Watch(const GlobalOptions& global, const std::function<ExitCode()>& show);

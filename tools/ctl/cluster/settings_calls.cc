@@ -72,6 +72,7 @@ Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
   const auto ordered = AskJson(global, node, "settings.change",
                                {{"changes", std::move(changes)}, {"by", by}, {"unused", unused}});
   if (!ordered) return std::unexpected(ordered.error());
+  NoteEndedOrders(global.output, *ordered);
   const std::string order = ordered->value("order", "");
   const std::string obstacle = ordered->value("waits_for", "");
   const bool waits = !obstacle.empty();
@@ -97,8 +98,8 @@ Result<uint64_t> ChangeSettings(const GlobalOptions& global, Json changes,
     if (now->value("waits", true)) continue;
     if (waits) {
       return Fail(Code::kConflict,
-                  "nothing was changed: the waiting change was withdrawn or overtaken, or its node "
-                  "has restarted");
+                  "nothing was changed: the waiting change was withdrawn or overtaken; 'eddyctl "
+                  "history' says why");
     }
     return Fail(Code::kConflict,
                 "nothing was changed: someone else changed the settings at the same time; check "

@@ -102,6 +102,71 @@ TEST(Doctor, WarnsIfTheHistoryOfAMassDeleteWouldNotFit) {
   EXPECT_THAT(Complaints(nodes, "disk"), HasSubstr("n1 has shortened its recovery window"));
 }
 
+// Six members with equal shares, each of which holds 100 MiB.
+std::vector<NodeFacts> EvenRing() {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  std::vector<wire::MemberStatus> members;
+  Json shares = Json::array();
+  for (uint32_t i = 0; i < 6; ++i) {
+    if (i >= 3) nodes.push_back(nodes[i - 3]);
+    nodes[i].view.member.id.low = i + 1;
+    nodes[i].view.member.name = fmt::format("n{}", i + 1);
+    members.push_back(nodes[i].view.member);
+    shares.push_back({{"name", members.back().name}, {"replicas", 128}});
+  }
+  for (NodeFacts& node : nodes) {
+    node.view.status->members = members;
+    node.view.status->partitions = 256;
+    node.view.status->uptime_seconds = 100;
+    (*node.cluster)["members"] = shares;
+    (*node.process)["partition_sizes"] = {{"bytes", 100U << 20}, {"largest_bytes", 1U << 20}};
+    node.keys = Json{{"seconds", 1}, {"requests", 1000}, {"keys", Json::array()}};
+  }
+  return nodes;
+}
+
+TEST(Doctor, NamesUnevenDataAndItsCause) {
+  std::vector<NodeFacts> nodes = EvenRing();
+  Json& sizes = (*nodes[1].process)["partition_sizes"];
+  sizes["bytes"] = 160U << 20;
+  EXPECT_THAT(Complaints(nodes, "layout"), IsEmpty());
+  sizes["bytes"] = 250U << 20;
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("n2 holds 2.0 times its share of it, in sev"));
+  sizes["largest"] = 7U;
+  sizes["largest_bytes"] = 150U << 20;
+  (*nodes[1].keys)["crowded"] = {{"cause", "key_name"}, {"name_base64", "cHJvZmlsZQ=="}};
+  EXPECT_THAT(Complaints(nodes, "layout"),
+              ::testing::ContainsRegex("partition 7, where many buckets have the key .profile"));
+  (*nodes[0].cluster)["handed_over"] = false;
+  EXPECT_THAT(Complaints(nodes, "layout"), IsEmpty());
+}
+
+TEST(Doctor, NamesUnevenRequests) {
+  std::vector<NodeFacts> nodes = EvenRing();
+  (*nodes[0].keys)["requests"] = 7000;
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("n1 receives 3.5 times its share"));
+  nodes[2].view.status->counters.push_back({"replica_reads", 100'000});
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("n3 serves 6.0 times its share"));
+}
+
+TEST(Doctor, WarnsOfTooFewPartitionsAndOfAnIgnoredNumber) {
+  std::vector<NodeFacts> nodes = EvenRing();
+  (*nodes[0].config)["ignored_partitions"] = 1024U;
+  EXPECT_THAT(Complaints(nodes, "configuration"),
+              HasSubstr("on n1, partitions = 1024 is ignored, because the cluster has 256"));
+  nodes = EvenRing();
+  for (NodeFacts& node : nodes) node.view.status->partitions = 16;
+  EXPECT_THAT(Complaints(nodes, "layout"), HasSubstr("16 partitions are too few"));
+}
+
+TEST(Doctor, WarnsOfRefusedHintsWhileHintsAreHeld) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[0].view.status->counters.push_back({"hints_refused", 12});
+  EXPECT_THAT(Complaints(nodes, "replicas"), IsEmpty());
+  (*nodes[0].process)["hints_for"] = {"n3"};
+  EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("n1 has refused 12 hints"));
+}
+
 TEST(Doctor, WarnsOfASweepThatLasts) {
   std::vector<NodeFacts> nodes = GoodNodes();
   nodes[0].view.status->counters.push_back({"now_log_sweep_seconds", 60});

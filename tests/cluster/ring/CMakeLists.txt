@@ -1,0 +1,1 @@
+eddy_python_test(growing_ring_long_test SCRIPT growing_ring_test.py TIMEOUT 900 COST 120 PROCESSORS 4 LONG)
