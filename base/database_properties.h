@@ -14,7 +14,7 @@ namespace eddy {
 // the others, because each asks for another kind of bucket.
 inline constexpr auto kPropertiesWithoutLog =
     std::to_array<std::string_view>({"consistency", "r", "w", "pr", "pw", "sloppy", "durability",
-                                     "staleness", "home", "w_regions"});
+                                     "staleness", "home", "w_regions", "w_zones"});
 
 // In the setting of a database that is losing its log, or has lost it, together with its keys
 // (docs/internals/decisions/replicated-log.md#giving-up-the-log).

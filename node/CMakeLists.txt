@@ -10,12 +10,13 @@ eddy_library(eddy_node
           health/link_monitor.cc health/node_health.cc health/peers.cc health/stall_window.cc
           hinted_handoff/fallbacks.cc hinted_handoff/hint_delivery.cc
           quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
-          quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/served_op.cc quorum/shown_record.cc
+          quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/second_zone.cc quorum/served_op.cc quorum/shown_record.cc
           quorum/write_context.cc quorum/writes.cc
           routing/bucket.cc routing/bucket_regions.cc routing/coordinator_choice.cc routing/forward_op.cc routing/lost_data.cc
           routing/parked_requests.cc routing/read_choice.cc routing/restore_locks.cc routing/staleness.cc routing/staleness_target.cc
           routing/topology.cc
           tombstones/fences.cc tombstones/garbage_scan.cc tombstones/reaper.cc tombstones/reaper_finding.cc tombstones/sweep.cc
+          tombstones/outdated_copy.cc tombstones/removal_rounds.cc
           features/caches/caches.cc features/caches/evictor.cc features/caches/key_uses.cc features/caches/use_reports.cc
           features/caches/write_credit.cc
           features/commands/commands.cc features/commands/digest_read.cc features/commands/edit_queue.cc features/commands/executor.cc

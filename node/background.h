@@ -107,6 +107,7 @@ class Background {
   bool Lives(uint64_t op) { return errands_.Find(op) != nullptr; }
   size_t in_flight() const { return errands_.size(); }
 
+  const Activity::Setting& setting() const { return setting_; }
   AntiEntropy& anti_entropy() { return anti_entropy_; }
   const AntiEntropy& anti_entropy() const { return anti_entropy_; }
   Syncing& syncing() { return syncing_; }

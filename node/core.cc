@@ -64,15 +64,17 @@ Node::Core::Core(NodeOptions options, BucketTable bucket_table, ring::Member sel
                   [this](const std::string& key) { commands_.room().Change(key); }),
       leases_(quorum_services_, identity.node, std::move(identity.witnessed)),
       recovery_(services_, identity.resend),
+      removals_(background.setting(), view_, identity),
       health_(services_,
               {peers, router.leadership(), readiness_, background.mender(), commands_.blocking(),
                regions_},
               view.member && !identity.common_format.empty()) {
-  for (const auto& [owner, usage] : identity.hints) hints.Note(owner);
+  for (const auto& [owner, usage] : identity.hints) hints.NoteEverywhere(owner);
   background.caches().SetLogs(&logs_);
   topology.Follow(buckets);
   OpContext context = Context(Now{});
   layouts_.Follow(context, std::move(view));
+  removals_.FollowView();
 }
 
 // --- Requests
@@ -361,7 +363,7 @@ void Node::Core::StoreFailed(const Error& error) {
 
 void Node::Core::Complete(Now now, storage::StoreResult&& result) {
   OpContext context = Context(now);
-  if (result.hint_owner) hints.Note(*result.hint_owner);
+  if (result.hint_owner) hints.Note(*result.hint_owner, result.hint_range);
   if (result.damage) background.mender().Found(context, *result.damage);
   // What another node has written may come long after the key's own record has said so.
   if (result.chunk_changed) commands_.executor().chunks().NoteChanged(result.reply);
@@ -410,7 +412,10 @@ void Node::Core::NoteConnectionChanged(PeerIndex peer) {
 void Node::Core::PeerUp(Now now, PeerIndex peer) {
   OpContext context = Context(now);
   peers.Up(peer, now.monotonic);
-  if (topology.IsMember(peer)) lease.EndRounds();
+  if (topology.IsMember(peer)) {
+    removals_.PeerUp(context, peer);
+    lease.EndRounds();
+  }
   NoteConnectionChanged(peer);
   health_.hangs().Heard(now.monotonic, peer);
   recovery_.PeerUp(context, peer);
@@ -438,8 +443,8 @@ void Node::Core::PeerDown(Now now, PeerIndex peer, bool closed) {
 
 void Node::Core::FollowReadiness() {
   if (readiness_.TakeStart()) background.Begin();
-  background.Pause(recovery_.active());
-  regions_.Pause(!readiness_.has_started() || recovery_.active());
+  background.Pause(readiness_.doubts_records());
+  regions_.Pause(!readiness_.has_started() || readiness_.doubts_records());
   health_.UpdateStanding();
 }
 
@@ -453,6 +458,7 @@ void Node::Core::BeginStop() {
 
 void Node::Core::Tick(Now now) {
   OpContext context = Context(now);
+  removals_.Tick(context);
   health_.Tick(context);
   receipts.Tick(now.monotonic);
   journal.Tick(now.monotonic, readiness_.is_stopping(), !hints.empty(), &effects);

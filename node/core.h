@@ -85,7 +85,7 @@ class Node::Core final : public Router {
   NodeCounters counters;
   Peers peers;
   Topology topology;
-  HintBook hints;
+  HintBook hints{topology.layout().partition_bits()};
   BackgroundBudget budget;
   HedgeBudget hedges;
   Staleness staleness;
@@ -207,6 +207,10 @@ class Node::Core final : public Router {
   void Handle(OpContext& context, PeerIndex from, const wire::FencePassed& passed) {
     tombstones_.Receive(context, from, passed);
   }
+  void Handle(OpContext& context, PeerIndex from, const wire::RemovalNotice& notice) {
+    removals_.Receive(context, from, notice);
+    FollowReadiness();
+  }
   // What is about a partition as a whole.
   template <class Message>
   void Handle(OpContext& context, PeerIndex from, Message message) {
@@ -244,16 +248,17 @@ class Node::Core final : public Router {
   DatabaseLogs logs_{services_, &background};
   LeaseKeeper leases_;
   CrashRecovery recovery_;
+  RemovalRounds removals_;
   Resender resender_{services_};
   Writes writes_{quorum_services_};
   Commands commands_{services_};
   Regions regions_{services_, &outbox, &background};
-  Readiness readiness_{services_, &leases_, &recovery_};
+  Readiness readiness_{services_, &leases_, &recovery_, &removals_};
   HealthKeeper health_;
   LayoutFollower layouts_{
       services_,
       {view_, topology, buckets, peers, health_, leases_, background, commands_, regions_}};
-  TombstoneWitness tombstones_{services_, &leases_, &background, &commands_, &regions_};
+  TombstoneWitness tombstones_{services_, &leases_, &removals_, &background, &commands_, &regions_};
   RequestRouter requests_{
       services_, {readiness_, writes_, resender_, leases_, commands_, regions_, background}};
 };

@@ -271,6 +271,7 @@ NodeReport Node::Describe() const {
           .fills = background.anti_entropy().fills(),
           .filled = background.anti_entropy().filled(),
           .partitions_to_hand_over = background.handover().left(),
+          .held_up_tombstone_bytes = background.reaper().held_up_bytes(),
           .score_order_bytes = core_->commands().executor().chunks().order_bytes(),
           .log_row_bytes = core_->logs().row_bytes(),
           .queue_databases = {queues.begin(), queues.end()},

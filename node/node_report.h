@@ -104,7 +104,8 @@ struct NodeReport {
   // gives it, and those of them that are made.
   size_t fills = 0;
   size_t filled = 0;
-  size_t partitions_to_hand_over = 0;  // still to be searched for records that others should hold
+  size_t partitions_to_hand_over = 0;    // still to be searched for records that others should hold
+  uint64_t held_up_tombstone_bytes = 0;  // see Reaper::held_up_bytes
 
   size_t score_order_bytes = 0;  // of the sorted sets that it leads
   size_t log_row_bytes = 0;      // the largest among the replicated logs that it leads

@@ -26,6 +26,7 @@
 #include "node/routing/placement.h"
 #include "node/routing/script_time.h"
 #include "node/routing/staleness.h"
+#include "storage/records/key.h"
 
 namespace eddy::node {
 
@@ -144,11 +145,11 @@ struct OpContext {
     effects.verbs.push_back(storage::StoreVerb{
         .id = kNobodyWaits, .key = std::move(key), .action = storage::CheckVerb{}});
   }
-  // Aims a verb at the hint row for this owner.
+  // Aims a verb, which has its key, at the hint row for this owner.
   void HintHere(PeerIndex owner, storage::StoreVerb* verb) {
     const NodeId id = peers.IdOf(owner);
     counters.Add(Count::kHintsKept);
-    hints.Note(id);
+    hints.Note(id, storage::TokenRangeOf(storage::TokenOfKey(verb->key)));
     verb->hint_owner = id;
   }
   // The owners of the key for whom there may be hints here: a stand-in's read joins them in. Not

@@ -6,6 +6,27 @@
 
 namespace eddy::node {
 
+namespace {
+
+// Whether the message carries records of its sender, or says something about them.
+bool RestsOnRecords(const wire::PeerMessage& message) {
+  if (const auto* read = std::get_if<wire::ReadReply>(&message)) return !read->error;
+  if (const auto* write = std::get_if<wire::WriteReply>(&message)) return !write->error;
+  if (const auto* page = std::get_if<wire::SegmentReply>(&message)) return !page->error;
+  if (const auto* forward = std::get_if<wire::ForwardReply>(&message)) {
+    return !forward->reply.error && !forward->redirected;
+  }
+  if (const auto* digests = std::get_if<wire::DigestReply>(&message)) {
+    return !digests->digests.empty();
+  }
+  return std::holds_alternative<wire::WriteRequest>(message) ||
+         std::holds_alternative<wire::Parcel>(message) ||
+         std::holds_alternative<wire::QuietRequest>(message) ||
+         std::holds_alternative<wire::QuietReply>(message);
+}
+
+}  // namespace
+
 bool Readiness::Ready(std::string_view* reason) const {
   if (!exclusion_.empty()) {
     *reason = exclusion_;
@@ -17,7 +38,17 @@ bool Readiness::Ready(std::string_view* reason) const {
   }
   if (!leases_.confirmed()) *reason = "waiting for the other members to confirm its lease";
   if (recovery_.active()) *reason = "asking the other replicas about its last writes";
-  return leases_.confirmed() && !recovery_.active();
+  if (rounds_.is_behind()) {
+    *reason = "discarding the records of an old disk, for which it must hear the other replicas";
+  }
+  return leases_.confirmed() && !doubts_records();
+}
+
+bool Readiness::RefusesForOldDisk(OpContext& context, PeerIndex from,
+                                  const wire::PeerMessage& message) const {
+  if (rounds_.IsBehind(from) && RestsOnRecords(message)) return true;
+  return rounds_.is_behind() && (std::holds_alternative<wire::Parcel>(message) ||
+                                 RefusesWhileRecovering(context, from, message));
 }
 
 bool Readiness::AsksForVote(const wire::PeerMessage& message) const {

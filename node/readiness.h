@@ -1,5 +1,5 @@
 // Whether a node may serve. It may not before it is a member and its lease is confirmed, nor while
-// a crash has left its stored records in doubt. Part of the node, on its thread.
+// a crash or an old disk has left its stored records in doubt. Part of the node, on its thread.
 #pragma once
 
 #include <string>
@@ -9,22 +9,32 @@
 #include "node/features/leaders/crash_recovery.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/services.h"
+#include "node/tombstones/removal_rounds.h"
 
 namespace eddy::node {
 
 class Readiness {
  public:
   // Borrows all arguments.
-  Readiness(const Services& services, const LeaseKeeper* leases, const CrashRecovery* recovery)
-      : view_(services.view), buckets_(services.buckets), leases_(*leases), recovery_(*recovery) {}
+  Readiness(const Services& services, const LeaseKeeper* leases, const CrashRecovery* recovery,
+            const RemovalRounds* rounds)
+      : view_(services.view),
+        buckets_(services.buckets),
+        leases_(*leases),
+        recovery_(*recovery),
+        rounds_(*rounds) {}
 
   // As Node::Ready and Node::Exclude.
   bool Ready(std::string_view* reason) const;
   void Exclude(std::string_view reason) { exclusion_ = reason; }
   bool is_member() const { return view_.member && exclusion_.empty(); }
 
+  bool doubts_records() const { return recovery_.active() || rounds_.is_behind(); }
+  bool has_outdated_copy() const { return rounds_.is_behind(); }
+
   // True: it is too early for this message, which has been refused or dropped.
   bool Refuses(OpContext& context, PeerIndex from, const wire::PeerMessage& message) const {
+    if (rounds_.is_alarmed() && RefusesForOldDisk(context, from, message)) return true;
     const bool is_early = recovery_.active() || (!leases_.MayVote() && AsksForVote(message));
     return is_early && RefusesWhileRecovering(context, from, message);
   }
@@ -38,6 +48,8 @@ class Readiness {
  private:
   // Whether the answer could count towards the majority of a linearizable key.
   bool AsksForVote(const wire::PeerMessage& message) const;
+  bool RefusesForOldDisk(OpContext& context, PeerIndex from,
+                         const wire::PeerMessage& message) const;
   static bool RefusesWhileRecovering(OpContext& context, PeerIndex from,
                                      const wire::PeerMessage& message);
 
@@ -45,6 +57,7 @@ class Readiness {
   const BucketTable& buckets_;
   const LeaseKeeper& leases_;
   const CrashRecovery& recovery_;
+  const RemovalRounds& rounds_;
   std::string exclusion_;  // empty: none
   bool has_started_ = false;
   bool is_stopping_ = false;

@@ -1,81 +1,113 @@
 #include "node/tombstone_witness.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 namespace eddy::node {
 
-std::optional<uint64_t> TombstoneWitness::QuietEpoch(const HintBook& hints) const {
-  if (!node_.view.member || !node_.topology.settled() || !hints.empty() ||
-      !background_.handover().done()) {
-    return std::nullopt;
+uint64_t TombstoneWitness::QuietEpoch(const HintBook& hints, uint32_t partition) const {
+  const Handover& handover = background_.handover();
+  if (partition >= node_.topology.newest().partition_count() || hints.MayHoldIn(partition) ||
+      !handover.IsDone(partition)) {
+    return 0;
   }
-  return hints.noted() + background_.handover().noted() + node_.topology.epoch();
+  return 1 + hints.NotedIn(partition) + handover.NotedIn(partition) + node_.topology.epoch();
 }
 
-void TombstoneWitness::AnswerQuiet(OpContext& context, PeerIndex to, uint64_t id) {
-  const auto epoch = QuietEpoch(context.hints);
-  if (to == kSelf) return background_.reaper().OnQuietReply(kSelf, id, epoch);
-  context.Send(to,
-               wire::QuietReply{.op = id, .quiet = epoch.has_value(), .epoch = epoch.value_or(0)});
+void TombstoneWitness::AnswerQuiet(OpContext& context, PeerIndex to,
+                                   const wire::QuietRequest& request) {
+  wire::QuietReply reply{.op = request.op, .removal_round = rounds_.marks().confirmed};
+  if (IsSettled() && node_.topology.newest().version() == request.version) {
+    const Handover& handover = background_.handover();
+    // Version 0.5 asks about all partitions together.
+    reply.quiet = context.hints.empty() && handover.done();
+    reply.epoch = context.hints.noted() + handover.noted() + node_.topology.epoch();
+    for (const uint32_t partition : request.partitions) {
+      reply.epochs.push_back(QuietEpoch(context.hints, partition));
+    }
+  }
+  to == kSelf ? Receive(context, kSelf, reply) : context.Send(to, std::move(reply));
 }
 
-void TombstoneWitness::PassFence(MonotonicTime now, PeerIndex asker, uint64_t id,
-                                 uint64_t version) {
+std::vector<uint64_t> TombstoneWitness::UnderWay() const {
   std::vector<uint64_t> under_way = node_.operations.table().Ids();
   for (const uint64_t run : commands_.Ids()) under_way.push_back(run);
-  const std::vector<uint64_t> carriers = background_.Carriers();
-  under_way.insert(under_way.end(), carriers.begin(), carriers.end());
+  for (const uint64_t errand : background_.Carriers()) under_way.push_back(errand);
   for (const uint64_t transfer : regions_.Carriers()) under_way.push_back(transfer);
-  node_.fences.Begin(now, asker, id, version, std::move(under_way));
+  return under_way;
+}
+
+bool TombstoneWitness::Lives(uint64_t op) const {
+  if (Background::IsMine(op)) return background_.Lives(op);
+  if (Regions::IsMine(op)) return regions_.Lives(op);
+  return node_.operations.Find(op) != nullptr || commands_.Has(op);
 }
 
 void TombstoneWitness::Receive(OpContext& context, PeerIndex from,
                                const wire::QuietRequest& request) {
   leases_.RaiseRoundFloor(context, request.round_floor);
-  const bool same =
-      node_.topology.settled() && node_.topology.newest().version() == request.version;
-  if (!same) {
-    context.Send(from, wire::QuietReply{.op = request.op, .quiet = false});
-  } else if (request.fence) {
-    PassFence(context.now.monotonic, from, request.op, request.version);
+  if (request.fence && IsSettled() && node_.topology.newest().version() == request.version) {
+    node_.fences.Begin(context.now.monotonic, from, request, UnderWay());
   } else {
-    AnswerQuiet(context, from, request.op);
+    AnswerQuiet(context, from, request);
   }
 }
 
 void TombstoneWitness::Receive(OpContext& /*context*/, PeerIndex from,
                                const wire::QuietReply& reply) {
-  background_.reaper().OnQuietReply(from, reply.op,
-                                    reply.quiet ? std::optional(reply.epoch) : std::nullopt);
+  background_.reaper().OnQuietReply(from, reply);
 }
 
 void TombstoneWitness::Receive(OpContext& context, PeerIndex from,
                                const wire::FencePassed& passed) {
-  const auto asker = context.peers.Find(passed.asker);
-  if (!asker || !(*asker == kSelf || node_.topology.IsMember(*asker))) {
-    return context.counters.Add(Count::kRefusedStranger);
+  const auto note = [&](uint64_t id, NodeId asker_id) {
+    const auto asker = context.peers.Find(asker_id);
+    if (!asker || !(*asker == kSelf || node_.topology.IsMember(*asker))) {
+      return context.counters.Add(Count::kRefusedStranger);
+    }
+    node_.fences.Passed(context.now.monotonic, *asker, id, from);
+  };
+  note(passed.op, passed.asker);
+  for (const wire::FencePassed::Fence& fence : passed.more) note(fence.op, fence.asker);
+}
+
+void TombstoneWitness::DiscardOutdatedCopy(OpContext& context) {
+  if (!outdated_) {
+    if (!background_.mender().catches_up()) context.counters.Add(Count::kOutdatedDisksFound);
+    outdated_.emplace(background_.setting(), &rounds_);
+    outdated_readers_ = UnderWay();
   }
-  node_.fences.Passed(context.now.monotonic, *asker, passed.op, from);
+  std::erase_if(outdated_readers_, [&](uint64_t op) { return !Lives(op); });
+  if (!outdated_readers_.empty()) return;
+  outdated_->Continue(context);
+  if (!outdated_->done()) return;
+  // Later writes must not claim to have seen the dots that are gone.
+  node_.lease.BeginHistory();
+  commands_.executor().chunks().NoteMissedWrites();
+  rounds_.NoteDiscarded();
 }
 
 void TombstoneWitness::Tick(OpContext& context) {
-  for (const std::string& key : background_.reaper().TakeExpired()) {
+  if (rounds_.is_behind()) {
+    DiscardOutdatedCopy(context);
+  } else {
+    outdated_.reset();
+    if (!background_.mender().any()) rounds_.NoteRefilled();
+  }
+  Reaper& reaper = background_.reaper();
+  for (const std::string& key : reaper.TakeExpired()) {
     commands_.unsettled().AskForRound(context, key, 0);
   }
-  const auto begun = background_.reaper().Tick(context, QuietEpoch(context.hints));
-  if (begun) {
-    leases_.RaiseRoundFloor(context, background_.reaper().round_floor());
-    PassFence(context.now.monotonic, kSelf, begun->id, begun->version);
+  const bool may_reap = IsSettled() && !rounds_.is_behind();
+  if (const auto asked = reaper.Tick(context, may_reap, node_.view.common_format)) {
+    Receive(context, kSelf, *asked);
   }
-  const auto lives = [&](uint64_t op) {
-    if (Background::IsMine(op)) return background_.Lives(op);
-    if (Regions::IsMine(op)) return regions_.Lives(op);
-    return node_.operations.Find(op) != nullptr || commands_.Has(op);
-  };
-  for (const Fences::Answer& answer : node_.fences.Tick(context, node_.topology, lives)) {
-    AnswerQuiet(context, answer.to, answer.id);
+  const auto lives = [&](uint64_t op) { return Lives(op); };
+  for (const Fences::Answer& answer : node_.fences.Tick(context, node_.topology, &rounds_, lives)) {
+    AnswerQuiet(context, answer.to, answer.request);
   }
+  rounds_.Store(context);
 }
 
 }  // namespace eddy::node

@@ -1,30 +1,36 @@
 // What every node does for the removal of tombstones (node/tombstones/reaper.h). It says whether it
 // still holds records for others, and passes a fence once all its earlier operations have ended,
-// those of the features included. Part of the node, on its thread.
+// those of the features included. If its disk turns out to be older than a removal, it discards its
+// copy. Part of the node, on its thread.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "node/background.h"
 #include "node/features/commands/commands.h"
 #include "node/features/regions/regions.h"
 #include "node/quorum/lease_keeper.h"
 #include "node/services.h"
+#include "node/tombstones/outdated_copy.h"
+#include "node/tombstones/removal_rounds.h"
 
 namespace eddy::node {
 
 class TombstoneWitness {
  public:
   // Borrows all arguments.
-  TombstoneWitness(const Services& services, LeaseKeeper* leases, Background* background,
-                   Commands* commands, Regions* regions)
+  TombstoneWitness(const Services& services, LeaseKeeper* leases, RemovalRounds* rounds,
+                   Background* background, Commands* commands, Regions* regions)
       : node_(services),
         leases_(*leases),
+        rounds_(*rounds),
         background_(*background),
         commands_(*commands),
         regions_(*regions) {}
 
+  // `from` may be kSelf.
   void Receive(OpContext& context, PeerIndex from, const wire::QuietRequest& request);
   void Receive(OpContext& context, PeerIndex from, const wire::QuietReply& reply);
   void Receive(OpContext& context, PeerIndex from, const wire::FencePassed& passed);
@@ -32,17 +38,25 @@ class TombstoneWitness {
   void Tick(OpContext& context);
 
  private:
-  // Set if nothing is kept here for others and there is one layout. The number changes if that was
-  // not so meanwhile.
-  std::optional<uint64_t> QuietEpoch(const HintBook& hints) const;
-  void AnswerQuiet(OpContext& context, PeerIndex to, uint64_t id);
-  void PassFence(MonotonicTime now, PeerIndex asker, uint64_t id, uint64_t version);
+  // Whether this is a member, and there is one layout.
+  bool IsSettled() const { return node_.view.member && node_.topology.settled(); }
+  // Not 0 if nothing of the partition is kept here for others. The number changes if that was not
+  // so meanwhile.
+  uint64_t QuietEpoch(const HintBook& hints, uint32_t partition) const;
+  void AnswerQuiet(OpContext& context, PeerIndex to, const wire::QuietRequest& request);
+  // The operations that may carry records, and whether one of them has not ended.
+  std::vector<uint64_t> UnderWay() const;
+  bool Lives(uint64_t op) const;
+  void DiscardOutdatedCopy(OpContext& context);
 
   const Services node_;
   LeaseKeeper& leases_;
+  RemovalRounds& rounds_;
   Background& background_;
   Commands& commands_;
   Regions& regions_;
+  std::optional<OutdatedCopy> outdated_;
+  std::vector<uint64_t> outdated_readers_;  // the operations that it waits for
 };
 
 }  // namespace eddy::node

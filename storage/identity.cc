@@ -32,6 +32,7 @@ constexpr std::string_view kLayoutLogRow = "layout-log";
 constexpr std::string_view kRowsFormatRow = "rows-format";
 constexpr std::string_view kCommonFormatRow = "common-format";
 constexpr std::string_view kRoundFloorRow = "round-floor";
+constexpr std::string_view kRemovalsRow = "removals";
 constexpr std::string_view kWitnessRows = "witness/";
 constexpr std::string_view kWitnessRowsEnd = "witness0";  // '0' follows '/'
 
@@ -162,6 +163,15 @@ Status ReadHints(Engine* engine, std::map<NodeId, HintUsage>* hints) {
   });
 }
 
+RemovalMarks DecodeRemovals(std::string_view row) {
+  ByteReader reader(row);
+  return {.member_since = reader.U64(),
+          .confirmed = reader.U64(),
+          .copied = reader.U64(),
+          .completed = reader.U64(),
+          .completed_layout = reader.U64()};
+}
+
 Status UnmaskIdentity(Engine* engine, std::string_view name, DirectoryIdentity* identity) {
   const Result<std::optional<std::string>> row = ReadRow(engine, name);
   if (!row.has_value()) return std::unexpected(row.error());
@@ -280,17 +290,19 @@ Result<Identity> OpenIdentity(Engine* engine, const Owner& owner, Random* random
       batch.push_back(Write{Space::kMeta, std::string(kSummariesRow), std::nullopt});
     }
     std::string round_floor;
+    std::string removals;
     for (const auto& [row, value] :
          {std::pair(kLayoutsRow, &identity.layouts), std::pair(kVotesRow, &identity.votes),
           std::pair(kSettingsRow, &identity.settings),
           std::pair(kLayoutLogRow, &identity.layout_log),
           std::pair(kCommonFormatRow, &identity.common_format),
-          std::pair(kRoundFloorRow, &round_floor)}) {
+          std::pair(kRoundFloorRow, &round_floor), std::pair(kRemovalsRow, &removals)}) {
       Result<std::optional<std::string>> stored = ReadRow(engine, row);
       if (!stored.has_value()) return std::unexpected(stored.error());
       *value = std::move(*stored).value_or("");
     }
     identity.round_floor = ByteReader(round_floor).U64();
+    identity.removals = DecodeRemovals(removals);
     const Result<std::optional<uint64_t>> read = ReadClean(engine);
     if (!read.has_value()) return std::unexpected(read.error());
     clean = *read;
@@ -424,6 +436,15 @@ std::string RoundFloorRowValue(uint64_t floor) {
   std::string value;
   AppendU64(&value, floor);
   return Sealed(kRoundFloorRow, std::move(value));
+}
+std::string RemovalsRowKey() { return std::string(kRemovalsRow); }
+std::string RemovalsRowValue(const RemovalMarks& marks) {
+  std::string value;
+  for (const uint64_t mark : {marks.member_since, marks.confirmed, marks.copied, marks.completed,
+                              marks.completed_layout}) {
+    AppendU64(&value, mark);
+  }
+  return Sealed(kRemovalsRow, std::move(value));
 }
 std::string LayoutLogRowKey() { return std::string(kLayoutLogRow); }
 std::string LayoutLogRowValue(std::string log) { return Sealed(kLayoutLogRow, std::move(log)); }

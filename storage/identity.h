@@ -17,6 +17,7 @@
 //   upgraded          written by version 0.2, and ignored
 //   common-format     the newest format that may be written (node/cluster/common_format.h)
 //   round-floor       u64: the greatest Paxos round of any removed key (node/quorum/actor_lease.h)
+//   removals          five u64 (model/record/removal_marks.h); may be missing
 //   witness/<actor>   a lease that another node announced (node/quorum/actor_lease.h)
 //   witness/<node>    the generation of a member's disk, or of this one
 //                     (node/quorum/disk_generation.h)
@@ -39,6 +40,7 @@
 #include "base/random.h"
 #include "base/status.h"
 #include "model/record/record.h"
+#include "model/record/removal_marks.h"
 #include "storage/damage.h"
 #include "storage/engine.h"
 #include "storage/features/outbox_rows.h"
@@ -123,6 +125,8 @@ inline constexpr uint32_t kFormatOfStoredOrders = 20;
 // More than four layouts may be live. This needs only members that read the format, because a dead
 // member keeps the common format from rising.
 inline constexpr uint32_t kFormatOfManyLayouts = 20;
+// Rounds of tombstone removal have numbers (node/tombstones/removal_rounds.h), and share fences.
+inline constexpr uint32_t kFormatOfRemovalRounds = 20;
 
 // Counters are leased in blocks of this size: one durable write per so many dots, and as many
 // numbers lost per crash.
@@ -160,6 +164,7 @@ struct Identity {
   std::vector<uint32_t> trees = {};
   ResendRows resend = {};
   OutboxRows outbox = {};
+  RemovalMarks removals = {};
 };
 
 // Whose a directory is to be.
@@ -218,6 +223,8 @@ std::string CommonFormatRowKey();
 std::string CommonFormatRowValue(std::string format);
 std::string RoundFloorRowKey();
 std::string RoundFloorRowValue(uint64_t floor);
+std::string RemovalsRowKey();
+std::string RemovalsRowValue(const RemovalMarks& marks);
 std::string FormatRowKey();
 std::string FormatRowValue(uint32_t format);
 std::string RowsFormatRowKey();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/prefetch.h"
+#include "storage/records/key.h"
 
 namespace eddy::storage {
 
@@ -16,7 +17,10 @@ PendingResults::Waiting& PendingResults::Add(uint64_t id, Durability durability)
 
 PendingResults::Waiting& PendingResults::AddWrite(const StoreVerb& verb) {
   Waiting& waiting = Add(verb.id, verb.durability);
-  waiting.hint_owner = verb.hint_owner;
+  if (verb.hint_owner) {
+    waiting.hint_owner = verb.hint_owner;
+    waiting.hint_range = TokenRangeOf(TokenOfKey(verb.key));
+  }
   if (verb.durability == Durability::kSync) {
     const uint64_t token = HashOfKey(verb.key);
     ++unsynced_tokens_[token];
@@ -70,7 +74,10 @@ void PendingResults::Finish(Waiting* waiting, const Status& status,
     result.stage = Stage::kApplied;
     result.record = *std::move(waiting->read);
   }
-  result.hint_owner = waiting->hint_owner;
+  if (waiting->hint_owner) {
+    result.hint_owner = waiting->hint_owner;
+    result.hint_range = waiting->hint_range;
+  }
   result.damage = waiting->damage;
   result.chunk_changed = waiting->chunk_changed.has_value();
   if (result.chunk_changed) result.reply = *std::move(waiting->chunk_changed);

@@ -28,6 +28,7 @@ class PendingResults {
     std::optional<std::string> read;  // what a reader that waits will be shown
     std::optional<std::string> left;  // what a removal left, or an overwrite found
     std::optional<NodeId> hint_owner;
+    TokenRange hint_range = 0;
     std::optional<FoundDamage> damage = {};
     uint64_t commit = 0;                            // set when committed
     std::optional<std::string> chunk_changed = {};  // its key

@@ -317,8 +317,10 @@ struct StoreResult {
   // Likewise: the record as a patch of what was stored (storage/records/record_patch.h); empty:
   // none.
   std::string patch = {};
-  // Of a hint that was written or removed: its owner. Scans from now on see it.
+  // Of a hint that was written or removed: its owner, and its key's hash slot. Scans from now on
+  // see it.
   std::optional<NodeId> hint_owner = {};
+  TokenRange hint_range = 0;
   // A bad row was met, whatever became of the verb. kCorruption with it is no sign that anything
   // else may be forgotten.
   std::optional<FoundDamage> damage = {};

@@ -241,6 +241,8 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromRegionBody(op, *message.body_as_LagRequest());
     case flat::PeerBody::LagReply:
       return FromRegionBody(op, *message.body_as_LagReply());
+    case flat::PeerBody::RemovalNotice:
+      return FromBody(op, *message.body_as_RemovalNotice());
     case flat::PeerBody::ReapRequest:
     case flat::PeerBody::NONE:
       break;

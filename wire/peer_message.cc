@@ -55,5 +55,6 @@ template PeerMessage::PeerMessage(Parcel&&);
 template PeerMessage::PeerMessage(ParcelReply&&);
 template PeerMessage::PeerMessage(LagRequest&&);
 template PeerMessage::PeerMessage(LagReply&&);
+template PeerMessage::PeerMessage(RemovalNotice&&);
 
 }  // namespace eddy::wire

@@ -17,6 +17,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "model/record/removal_marks.h"
 #include "model/record/round.h"
 #include "ring/member.h"
 #include "ring/region.h"
@@ -380,6 +381,11 @@ struct QuietRequest {
   bool fence = false;
   // Keys with Paxos rounds up to this number are about to be removed (node/quorum/actor_lease.h).
   uint64_t round_floor = 0;
+  // Those whose epochs are wanted. Version 0.5 ignores this and the rest.
+  std::vector<uint32_t> partitions = {};
+  // With `fence`: the number of its round (node/tombstones/removal_rounds.h); 0: it has none.
+  uint64_t removal_round = 0;
+  bool urgent = false;  // with `fence`: the sender has more to remove
 
   friend bool operator==(const QuietRequest&, const QuietRequest&) = default;
 };
@@ -388,16 +394,36 @@ struct QuietReply {
   uint64_t op = 0;
   bool quiet = false;
   uint64_t epoch = 0;  // another one if it was not quiet meanwhile
+  // Likewise for each partition of the request; 0: not quiet. Empty: the above holds for all.
+  std::vector<uint64_t> epochs = {};
+  uint64_t removal_round = 0;  // the last that the sender has confirmed
 
   friend bool operator==(const QuietReply&, const QuietReply&) = default;
 };
 
 // "What I had under way when `asker` asked for the fence `op` has ended."
 struct FencePassed {
+  struct Fence {
+    uint64_t op = 0;
+    NodeId asker;
+
+    friend bool operator==(const Fence&, const Fence&) = default;
+  };
+
   uint64_t op = 0;
   NodeId asker;
+  std::vector<Fence> more = {};  // of other askers; since disk format 20
 
   friend bool operator==(const FencePassed&, const FencePassed&) = default;
+};
+
+// Where the sender's disk stands (node/tombstones/removal_rounds.h). Since disk format 20.
+struct RemovalNotice {
+  uint64_t op = 0;
+  RemovalMarks marks = {};
+  bool wants_reply = false;
+
+  friend bool operator==(const RemovalNotice&, const RemovalNotice&) = default;
 };
 
 // The reaper's steps for many keys at once (node/tombstones/sweep.h): "Which of these records do
@@ -659,7 +685,7 @@ using PeerBodies =
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, Publication,
                  WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply, CountRequest,
                  CountReply, CacheNotice, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
-                 Parcel, ParcelReply, LagRequest, LagReply>;
+                 Parcel, ParcelReply, LagRequest, LagReply, RemovalNotice>;
 
 template <class Body, class Variant>
 inline constexpr bool kIsAlternative = false;

@@ -203,6 +203,7 @@ void Handover::Follow(const std::vector<ReplicaCount>& counts) {
 
 void Handover::NoteForeign(uint32_t partition) {
   ++notes_;
+  ++notes_in_[partition];
   todo_.insert(partition);
 }
 

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -105,8 +106,12 @@ class Handover final : public Activity {
   std::optional<storage::StoreVerb> NextScan(OpContext& context);
   void OnScanned(OpContext& context, storage::StoreResult result);
 
-  // How often something came that is not ours.
+  // How often something came that is not ours, in all and in one partition.
   uint64_t noted() const { return notes_; }
+  uint64_t NotedIn(uint32_t partition) const {
+    const auto found = notes_in_.find(partition);
+    return found == notes_in_.end() ? 0 : found->second;
+  }
 
   // Partitions that may hold something of that, still to be looked through.
   size_t left() const { return todo_.size() + (reading_ ? 1 : 0); }
@@ -114,6 +119,10 @@ class Handover final : public Activity {
   bool removing() const { return rows_ > 0; }
   // Nothing is held any more that others should hold.
   bool done() const { return todo_.empty() && !reading_ && rows_ == 0; }
+  // Likewise in one partition. Rows that an earlier topology has left under way may be of any.
+  bool IsDone(uint32_t partition) const {
+    return !todo_.contains(partition) && reading_ != partition && rows_ <= in_flight_;
+  }
   // The node stops, and all errands with it.
   void Stop() { rows_ = 0; }
 
@@ -163,6 +172,7 @@ class Handover final : public Activity {
   size_t in_flight_ = 0;
   MonotonicTime not_before_;
   uint64_t notes_ = 0;
+  std::map<uint32_t, uint64_t> notes_in_;  // by partition
 };
 
 }  // namespace eddy::node

@@ -50,6 +50,12 @@ class Peers {
   // Every index below this is a node that was met.
   size_t size() const { return peers_.size(); }
 
+  // By peer, a number that the members of one zone have in common. Empty if there is one zone.
+  void SetZones(std::vector<size_t> zones) { zones_ = std::move(zones); }
+  size_t ZoneOf(PeerIndex peer) const {
+    return peer.value < zones_.size() ? zones_[peer.value] : 0;
+  }
+
   // The transport has, or has lost, a connection.
   void Up(PeerIndex peer, MonotonicTime now = {}) {
     Peer& state = peers_[peer.value];
@@ -170,6 +176,7 @@ class Peers {
   };
 
   std::vector<Peer> peers_;
+  std::vector<size_t> zones_;
   std::unordered_map<NodeId, PeerIndex, IdHash> by_id_;  // lookup only
   PeerIndex last_met_ = kSelf;                           // messages come in runs from one peer
 };

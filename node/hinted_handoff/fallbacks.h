@@ -29,6 +29,17 @@ class Fallbacks {
   // keeps it. nullopt: the coordinator has a hint for the place already.
   std::optional<PeerIndex> Choose(size_t place, Nodes nodes, const Peers& peers);
 
+  // Takes the next node that `is_wanted`, and uses up those before it; nullopt: there is none.
+  template <class IsWanted>
+  std::optional<PeerIndex> TakeNext(Nodes nodes, IsWanted is_wanted) {
+    for (size_t at = next_; at < nodes.size(); ++at) {
+      if (nodes[at] == kSelf || !is_wanted(nodes[at])) continue;
+      next_ = at + 1;
+      return nodes[at];
+    }
+    return std::nullopt;
+  }
+
   // The node was asked to store the record for this place, and its answer counts towards W.
   void Await(size_t place, PeerIndex node) {
     asked_ |= PlaceBit(place);
@@ -36,6 +47,8 @@ class Fallbacks {
   }
   // The place for which this node's answer is awaited.
   std::optional<size_t> PlaceOf(PeerIndex node) const;
+  // Requires a place that is asked or acked.
+  PeerIndex NodeAt(size_t place) const { return nodes_[place]; }
   // Ends the wait at a place, and returns the node that was asked.
   PeerIndex Settle(size_t place, bool is_durable);
 

@@ -106,6 +106,12 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
 bool PutOp::Begin(OpContext& context, Payload&& payload) {
   storage::StoreVerb verb = Unpack(context, std::move(payload));
   if (!CanSuffice(context)) return NotDone(context, TooFewReachable(context));
+  if (placement().w_zones > 1 &&
+      !SecondZone::CanReach(context.peers, placement(), fallback_nodes())) {
+    return NotDone(context, {Code::kUnavailable,
+                             "the bucket has w_zones = 2, and only one zone can be reached; "
+                             "repair the link, start nodes in another zone, or set w_zones=1"});
+  }
   begun_at_ = context.now.monotonic;
   notes_.OpenJournal(context, write());
   StoreHere(context, std::move(verb));
@@ -433,6 +439,7 @@ bool PutOp::PeerSettled(OpContext& context, PeerIndex peer, bool acked) {
   if (place != placement().replicas.size()) {
     return (owners_.asked & PlaceBit(place)) != 0 && OwnerSettled(context, place, acked);
   }
+  if (second_zone_.Settle(peer, acked)) return Progress(context);
   const std::optional<size_t> held = fallbacks_.PlaceOf(peer);
   return held && StandInSettled(context, *held, acked);
 }
@@ -473,6 +480,7 @@ PlaceMask PutOp::CountedStandIns() const {
 
 bool PutOp::OnTick(OpContext& context) {
   if (busy_ != 0 && context.now.monotonic >= ask_again_at_) AskBusyAgain(context);
+  if (second_zone_.is_awaited() && Progress(context)) return true;
   const bool over = context.IsLate(coordination_);
   const bool tired = replicated_ && patient_ && outcome_ == Outcome::kOpen &&
                      context.now.monotonic >= context.FallbackAt(sent_at_, coordination_.deadline);
@@ -498,7 +506,10 @@ bool PutOp::OnTick(OpContext& context) {
         Error{Code::kUnknownOutcome,
               fmt::format("the deadline passed with {} of w = {} replicas durable{}; the write "
                           "may be stored: {}",
-                          answered(), needed(), placement().MachinesNote(), kReadOrRetry)});
+                          answered(), needed(),
+                          second_zone_.is_awaited() ? ", all in one zone (w_zones = 2)"
+                                                    : placement().MachinesNote(),
+                          kReadOrRetry)});
   }
   if (replicated_) TellStaleness(context);
   return replicated_;
@@ -516,12 +527,14 @@ bool PutOp::Progress(OpContext& context) {
       if (second) return WriteAgain(context, *std::move(second));
       if (rounds_.guesses()) return false;
     }
-    outcome_ = Outcome::kDone;
-    done_at_ = context.now.monotonic;
-    known_.owners = static_cast<uint8_t>(placement().replicas.size());
-    known_.have.fill(static_cast<uint8_t>(CountPlaces(owners_.acked)));
-    AnswerAll(context, std::nullopt);
-    TellOfLarge(context);
+    if (placement().w_zones == 0 || ReachSecondZone(context)) {
+      outcome_ = Outcome::kDone;
+      done_at_ = context.now.monotonic;
+      known_.owners = static_cast<uint8_t>(placement().replicas.size());
+      known_.have.fill(static_cast<uint8_t>(CountPlaces(owners_.acked)));
+      AnswerAll(context, std::nullopt);
+      TellOfLarge(context);
+    }
   } else if (outcome_ == Outcome::kOpen && replicated_ && has_failures &&
              !Suffices(owners_.acked | owners_.asked, fallbacks_.acked() | fallbacks_.asked())) {
     outcome_ = Outcome::kUnknown;
@@ -535,6 +548,25 @@ bool PutOp::Progress(OpContext& context) {
   if (outcome_ == Outcome::kOpen || (owners_.asked | fallbacks_.asked()) != 0) return false;
   TellStaleness(context);
   return true;
+}
+
+bool PutOp::ReachSecondZone(OpContext& context) {
+  using Step = SecondZone::Decision::Kind;
+  const SecondZone::Decision decision =
+      second_zone_.Decide(context, coordination_, {.asked = owners_.asked, .acked = owners_.acked},
+                          fallback_nodes(), &fallbacks_);
+  if (decision.kind == Step::kAsk) {
+    context.counters.Add(Count::kHintsSent);
+    Ask(context, std::span(&decision.node, 1), record_, coordination_.op,
+        context.peers.IdOf(placement().replicas[decision.place]));
+  } else if (decision.kind == Step::kFail) {
+    outcome_ = Outcome::kUnknown;
+    AnswerAll(context, Error{Code::kUnknownOutcome,
+                             fmt::format("the bucket has w_zones = 2, and no second zone has taken "
+                                         "the write; it may be stored: {}",
+                                         kReadOrRetry)});
+  }
+  return decision.kind == Step::kAcknowledge;
 }
 
 Overwrite PutOp::FirstRound() const {
@@ -566,6 +598,7 @@ bool PutOp::WriteAgain(OpContext& context, SecondRound round) {
       ((own_stands_in_ ? fallbacks_.asked() : owners_.asked) & PlaceBit(own_place_)) != 0;
   owners_ = {};
   fallbacks_ = {};
+  second_zone_ = {};
   busy_ = refused_ = 0;
   patient_ = true;
   if (round.raised_to) {

@@ -14,6 +14,8 @@
 // coordinator keeps the hint: that brings the owner up to date later and counts for nothing now,
 // since it is the same disk again.
 //
+// In a cluster with zones, the quorum must span two of them if it can (node/quorum/second_zone.h).
+//
 // An overwrite that has missed something at a replica goes to all of them a second time before it
 // is answered (node/quorum/overwrite.h).
 //
@@ -42,6 +44,7 @@
 #include "node/operation.h"
 #include "node/quorum/batch_write.h"
 #include "node/quorum/overwrite.h"
+#include "node/quorum/second_zone.h"
 #include "node/write_notes.h"
 #include "storage/store.h"
 
@@ -182,6 +185,8 @@ class PutOp {
   // The fallback nodes that count so far.
   PlaceMask CountedStandIns() const;
   bool Progress(OpContext& context);
+  // For a write that has its quorum. False: it waits for a second zone, or has failed without one.
+  bool ReachSecondZone(OpContext& context);
   Overwrite FirstRound() const;
   // Whether a second round that rests on a guess still waits for replies that would settle it.
   bool AwaitsOtherReplicas(const OpContext& context) const;
@@ -222,6 +227,7 @@ class PutOp {
   Staleness::Write known_;
   Places owners_;
   Fallbacks fallbacks_;
+  SecondZone second_zone_;
   PlaceMask patched_ = 0;  // were sent a patch, and get the record if they refuse it
   PlaceMask busy_ = 0;     // have refused it for now, and are asked again at `ask_again_at_`
   PlaceMask refused_ = 0;  // are reachable, and have refused it for good

@@ -92,7 +92,7 @@ ServedWrite::ServedWrite(OpContext& context, uint64_t op, PeerIndex from,
                            .uses_reserve = request.uses_reserve});
     if (request.hint_for.IsNone()) return;
     context.counters.Add(Count::kHintsKept);
-    context.hints.Note(request.hint_for);
+    context.hints.Note(request.hint_for, storage::TokenRangeOf(storage::TokenOfKey(verb.key)));
     verb.hint_owner = request.hint_for;
   };
   join(std::move(request.key), std::move(request.record));

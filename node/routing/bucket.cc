@@ -50,6 +50,7 @@ BucketProperties PropertiesOfTables(const BucketProperties& parent) {
           .regions = parent.regions,
           .regions_before = parent.regions_before,
           .w_regions = parent.w_regions,
+          .w_zones = parent.w_zones,
           .point_in_time = parent.point_in_time,
           .spread = parent.spread};
 }
@@ -158,6 +159,14 @@ Status BucketTable::Check(const BucketProperties& properties) {
     return Fail(Code::kInvalidArgument,
                 "a linearizable bucket has no home or w_regions, because a majority of all its "
                 "replicas decides: set regions alone, with the leader's region first");
+  }
+  if (properties.w_zones > 1 && properties.one_order()) {
+    return Fail(Code::kInvalidArgument,
+                "a linearizable bucket has no w_zones, because a majority of its replicas decides: "
+                "set w_zones=1. With three zones, every majority spans two");
+  }
+  if (properties.w_zones > properties.n) {
+    return RefuseFigure("w_zones", properties.w_zones, 1, "n", properties.n);
   }
   if (regions.empty()) return {};
   const std::string home = ring::StoredRegionName(properties.home);
@@ -298,6 +307,11 @@ Status BucketTable::ResolveLog(std::string_view bucket,
     return refuse(
         "the databases with a replicated log would inherit w_regions, which they cannot keep: set "
         "it on each database that needs it");
+  }
+  if (properties->log_databases && properties->w_zones > 1) {
+    return refuse(
+        "the databases with a replicated log would inherit w_zones, which they cannot keep: set it "
+        "on each database that needs it");
   }
   if (!is_given("log")) return {};
   if (!is_given("consistency")) {

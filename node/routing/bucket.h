@@ -98,6 +98,8 @@ struct BucketProperties {
   Failover failover = Failover::kAny;
   // A write is acknowledged when so many regions have it.
   uint8_t w_regions = 1;
+  // With 2, a write fails unless two zones have it. With 1, a zone that is cut off stays writable.
+  uint8_t w_zones = 1;
   // Replicas keep what its rows held before each change (storage/features/undo/undo_log.h).
   bool point_in_time = false;
   // Writes may have metadata (model/record/metadata.h), and reads show it.

@@ -67,6 +67,8 @@ struct Placement {
   ring::RegionMask other_regions = 0;
   bool votes_across_regions = false;  // of a linearizable key
   bool linearizable = false;
+  // The bucket's property (node/quorum/second_zone.h); 0: zones do not count.
+  uint8_t w_zones = 0;
   bool ranks_as_eventual = false;         // its leader is that of an eventually consistent key
   std::optional<uint16_t> log_slot = {};  // the hash slot of a logged database
   // One for each live layout, up to kLayoutsMax; the first is that of the readers.

@@ -27,7 +27,8 @@ BucketProperties QuorumPropertiesOf(const BucketProperties& bucket) {
           .w = bucket.w,
           .pr = bucket.pr,
           .pw = bucket.pw,
-          .sloppy = bucket.sloppy};
+          .sloppy = bucket.sloppy,
+          .w_zones = bucket.w_zones};
 }
 
 std::unexpected<Error> StoredNowhere(const BucketProperties& bucket) {
@@ -75,6 +76,7 @@ void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
   }
   CHECK(live_[reading_].layout.version() == reading);
   FindMachines();
+  FindZones();
   FindRegions();
   // Who was sent away may not know it yet.
   for (uint16_t i = 1; i < peers_->size(); ++i) {
@@ -117,6 +119,20 @@ void Topology::FindMachines() {
       machine_of_[live.peer_of[i].value] = numbers.emplace(machine, numbers.size()).first->second;
     }
   }
+}
+
+void Topology::FindZones() {
+  std::vector<size_t> zone_of(roles_.size());
+  std::map<std::string_view, size_t> numbers;
+  for (const Live& live : live_) {
+    for (size_t i = 0; i < live.peer_of.size(); ++i) {
+      const ring::Member& member = live.layout.members()[i];
+      if (member.weight == 0) continue;
+      zone_of[live.peer_of[i].value] = numbers.emplace(member.zone, numbers.size()).first->second;
+    }
+  }
+  has_zones_ = numbers.size() > 1;
+  peers_->SetZones(has_zones_ ? std::move(zone_of) : std::vector<size_t>());
 }
 
 bool Topology::IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const {
@@ -320,6 +336,9 @@ Result<Topology::Placed> Topology::PlaceBy(const Live& read, ring::Token token,
   Placed placed{.quorum = *quorum, .placement = {}};
   Placement& placement = placed.placement;
   placement.linearizable = bucket.one_order();
+  if ((has_zones_ || bucket.w_zones > 1) && !placement.linearizable) {
+    placement.w_zones = bucket.w_zones;
+  }
   // The future key leader takes over while the log still makes that safe.
   placement.ranks_as_eventual = bucket.log && bucket.gives_up_log;
   if (bucket.keeps_log()) placement.log_slot = ring::SlotOf(token);

@@ -128,6 +128,7 @@ class Topology {
   }
   void Add(const ring::Layout& layout, uint8_t role);
   void FindMachines();
+  void FindZones();
   bool IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const;
   bool CountsBefore(const Live& live) const {
     return live.layout.version() >= replicas_from_ && live.layout.version() < replicas_since_;
@@ -168,6 +169,7 @@ class Topology {
   // layout share a machine.
   std::vector<size_t> machine_of_;
 
+  bool has_zones_ = false;    // the members with data are in more than one
   bool has_regions_ = false;  // some live layout
   bool spans_regions_ = false;
   std::optional<ring::Layout> near_;       // see layout()

@@ -1,12 +1,14 @@
 #include "node/tombstones/reaper.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/check.h"
 #include "model/record/record.h"
 #include "node/tombstones/sweep.h"
 #include "storage/features/voted/voted.h"
+#include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -349,6 +351,14 @@ void Reaper::BeginLevelling(MonotonicTime now) {
   if (step_ != Step::kIdle || found_.empty() || !to_remove_.empty()) return;
   const bool is_full = found_.size() >= kRoundKeysMax || found_bytes_ >= kRoundKeyBytesMax;
   if (!is_full && !scan_.done() && now < found_at_ + std::chrono::seconds(1)) return;
+  // Every round asks every member, so a larger ring takes fewer and larger ones. The pause stays
+  // below the time after which a key would be found a second time.
+  const Duration pause =
+      std::min<Duration>(std::chrono::milliseconds(250) * std::ssize(setting_.topology.others()),
+                         std::min<Duration>(after_, kCacheAge) / 2);
+  if (!is_full && began_at_ && now < *began_at_ + pause) return;
+  began_at_ = now;
+  is_full_ = is_full;
   step_ = Step::kLevelling;
   std::ranges::stable_sort(found_, {}, &Found::owners);
   for (Found& found : std::exchange(found_, {})) {
@@ -390,74 +400,106 @@ void Reaper::DoubtClock(bool doubts) {
 }
 
 void Reaper::OnPeerDown(PeerIndex peer) {
-  if ((step_ == Step::kAsking || step_ == Step::kFencing) && epochs_.contains(peer)) GiveUp();
+  if ((step_ == Step::kAsking || step_ == Step::kFencing) && setting_.topology.IsMember(peer)) {
+    GiveUp();
+  }
 }
 
-void Reaper::OnQuietReply(PeerIndex from, uint64_t id, std::optional<uint64_t> epoch) {
-  if (id != round_ || (step_ != Step::kAsking && step_ != Step::kFencing)) return;
-  const auto asked = epochs_.find(from);
-  if (asked == epochs_.end()) return;
-  asked->second = epoch;
-  const bool changed = step_ == Step::kFencing && epoch && *epoch != epochs_before_[from];
-  refused_ |= !epoch || changed;
+uint32_t Reaper::PartitionOf(const Found& found) const {
+  return setting_.topology.layout().PartitionOf({storage::TokenOfKey(found.key)}).value;
 }
 
-void Reaper::BeginRound(OpContext& context, Step step) {
+void Reaper::OnQuietReply(PeerIndex from, const wire::QuietReply& reply) {
+  if (reply.op != round_ || (step_ != Step::kAsking && step_ != Step::kFencing)) return;
+  if (awaited_.erase(from) == 0) return;
+  std::vector<uint64_t> epochs = reply.epochs;
+  // Version 0.5 answers for all partitions together.
+  if (epochs.size() != partitions_.size()) {
+    epochs.assign(partitions_.size(), reply.quiet ? reply.epoch + 1 : 0);
+  }
+  const std::vector<uint64_t>& before = epochs_.try_emplace(from, epochs).first->second;
+  for (size_t i = 0; i < epochs.size(); ++i) {
+    if (epochs[i] == 0 || epochs[i] != before[i]) refused_.insert(partitions_[i]);
+  }
+  last_confirmed_ = std::max(last_confirmed_, reply.removal_round);
+}
+
+wire::QuietRequest Reaper::Ask(OpContext& context, Step step, uint64_t removal_round) {
   const Topology& topology = setting_.topology;
   step_ = step;
   const int64_t wall = context.now.wall.time_since_epoch().count();
   round_ = std::max(round_ + 1, static_cast<uint64_t>(std::max<int64_t>(wall, 1)));
   give_up_at_ = context.now.monotonic + kRoundMax;
-  refused_ = false;
-  epochs_.clear();
-  epochs_[kSelf];
+  const wire::QuietRequest request{.op = round_,
+                                   .version = topology.newest().version(),
+                                   .fence = step == Step::kFencing,
+                                   .round_floor = round_floor_,
+                                   .partitions = partitions_,
+                                   .removal_round = removal_round,
+                                   .urgent = is_full_};
+  awaited_ = {kSelf};
   for (const PeerIndex other : topology.others()) {
-    epochs_[other];
-    context.Send(other, wire::QuietRequest{.op = round_,
-                                           .version = topology.newest().version(),
-                                           .fence = step == Step::kFencing,
-                                           .round_floor = round_floor_});
+    awaited_.insert(other);
+    context.Send(other, request);
   }
+  return request;
 }
 
-std::optional<Reaper::Begun> Reaper::Tick(OpContext& context, std::optional<uint64_t> epoch) {
-  quiet_ = epoch.has_value();
+void Reaper::HoldUpRefused(MonotonicTime now) {
+  if (refused_.empty()) return;
+  for (const uint32_t partition : refused_) {
+    hold_ups_.try_emplace(partition, HoldUp{now, now}).first->second.retry_at = now + RetryPause();
+  }
+  for (Found& found : std::exchange(level_, {})) {
+    refused_.contains(PartitionOf(found)) ? FindAgain(found) : level_.push_back(std::move(found));
+  }
+  refused_.clear();
+}
+
+std::optional<wire::QuietRequest> Reaper::Tick(OpContext& context, bool may_reap,
+                                               uint32_t common_format) {
+  may_reap_ = may_reap;
   if (step_ == Step::kIdle) return std::nullopt;
-  if (!epoch || !AllAreHere(context) || clock_is_uncertain_) {
+  if (!may_reap || !AllAreHere(context) || clock_is_uncertain_) {
     GiveUp();
+    return std::nullopt;
+  }
+  if (step_ != Step::kLevelling) {
+    HoldUpRefused(context.now.monotonic);
+  } else if (!to_confirm_.empty() || !to_level_.empty() || batches_ + rows_ > 0) {
+    return std::nullopt;
+  }
+  if (level_.empty()) {
+    step_ = Step::kIdle;
     return std::nullopt;
   }
   if (step_ == Step::kLevelling) {
-    if (!to_confirm_.empty() || !to_level_.empty() || batches_ + rows_ > 0) return std::nullopt;
-    if (level_.empty()) {
-      step_ = Step::kIdle;
-      return std::nullopt;
-    }
-    BeginRound(context, Step::kAsking);
-    OnQuietReply(kSelf, round_, epoch);
-    return std::nullopt;
+    std::set<uint32_t> partitions;
+    for (const Found& found : level_) partitions.insert(PartitionOf(found));
+    partitions_.assign(partitions.begin(), partitions.end());
+    epochs_.clear();
+    refused_.clear();
+    return Ask(context, Step::kAsking, 0);
   }
-  if (refused_ || context.now.monotonic >= give_up_at_) {
+  if (context.now.monotonic >= give_up_at_) {
     GiveUp();
-    // Or all that is due would be found in vain while some member is not quiet.
-    scan_at_ = context.now.monotonic + std::min(kRoundMax, after_);
-    return std::nullopt;
-  }
-  const bool all =
-      std::ranges::all_of(epochs_, [](const auto& said) { return said.second.has_value(); });
-  if (!all) return std::nullopt;
-  if (step_ == Step::kFencing) {
+    // Or all that is due would be found in vain while some member does not answer.
+    scan_at_ = context.now.monotonic + RetryPause();
+  } else if (awaited_.empty() && step_ == Step::kFencing) {
     Remove(context);
-    return std::nullopt;
+  } else if (awaited_.empty()) {
+    // Every member has answered with the tombstones on its disk, so any older disk has less.
+    // The id of the question is the time, which tells that disk what was written after the round.
+    const uint64_t number = std::max(last_confirmed_ + 1, round_);
+    return Ask(context, Step::kFencing,
+               common_format >= storage::kFormatOfRemovalRounds ? number : 0);
   }
-  epochs_before_.clear();
-  for (const auto& [member, said] : epochs_) epochs_before_[member] = *said;
-  BeginRound(context, Step::kFencing);
-  return Begun{round_, setting_.topology.newest().version()};
+  return std::nullopt;
 }
 
 void Reaper::Remove(OpContext& context) {
   for (const Found& found : level_) {
+    hold_ups_.erase(PartitionOf(found));
     context.counters.Add(Count::kReaped);
     if (found.expired) context.counters.Add(Count::kKeysExpired);
   }
@@ -465,12 +507,14 @@ void Reaper::Remove(OpContext& context) {
   step_ = Step::kIdle;
 }
 
+// Rounds fail for passing reasons, so the key does not wait for its next regular visit.
+void Reaper::FindAgain(const Found& found) {
+  scan_.Note({storage::TokenOfKey(found.key), found.kind, WallTime()});
+}
+
 void Reaper::GiveUp() {
-  // A single hint anywhere ends a round, so its keys do not wait for their next regular visit.
   for (std::deque<Found>* keys : {&found_, &to_confirm_, &to_level_, &level_}) {
-    for (const Found& found : std::exchange(*keys, {})) {
-      scan_.Note({storage::TokenOfKey(found.key), found.kind, WallTime()});
-    }
+    for (const Found& found : std::exchange(*keys, {})) FindAgain(found);
   }
   found_bytes_ = 0;
   // What is under way adds to `level_`, which no round that has begun may see.

@@ -4,7 +4,8 @@
 // shows that: a member may have been away for a year. So it is found out:
 //
 //   level    every owner of the key joins the tombstone, durably, and then holds exactly that;
-//   ask      every member says that it keeps no hints and holds nothing that is not its own;
+//   ask      every member says that, in the partitions of these keys, it keeps no hints and holds
+//            nothing that is not its own;
 //   fence    every member lets end what was under way, and its messages arrive
 //            (node/tombstones/fences.h);
 //            and says that all the while no hint came, and nothing of others' either;
@@ -12,9 +13,9 @@
 //
 // Whatever began after all had been asked found only the tombstone with the owners, and no hints;
 // whatever had begun before has ended when the fence is passed. If any member does not answer,
-// nothing is removed, and all is tried again later. An owner that misses the last message keeps a
-// tombstone that means nothing, until the next time. docs/internals/decisions/tombstone-removal.md
-// argues it in full.
+// nothing is removed, and all is tried again later. A hint holds up only its partition. An owner
+// that misses the last message keeps a tombstone that means nothing, until the next time.
+// docs/internals/decisions/tombstone-removal.md argues it in full.
 //
 // A record whose values have all expired some time ago is as good as a tombstone, and goes the same
 // way, as it is: to take the expired one of two values away by itself could bring back in an lww
@@ -33,10 +34,12 @@
 // (node/tombstones/sweep.h). Part of the node, on its thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -69,21 +72,17 @@ class Reaper final : public Activity {
   // False while data moves, because no such pass runs then.
   bool releases_expired() const;
 
-  // What a member said to the question or fence `id`; nullopt: it keeps something for others, or
-  // goes by another layout.
-  void OnQuietReply(PeerIndex from, uint64_t id, std::optional<uint64_t> epoch);
+  // Of this node's tombstones, if some are overdue because a member is absent; otherwise 0.
+  uint64_t held_up_bytes() const { return held_up_bytes_; }
+
+  void OnQuietReply(PeerIndex from, const wire::QuietReply& reply);
   // Keys of linearizable buckets whose values or receipts have expired: a vote clears those.
   std::vector<std::string> TakeExpired() { return std::exchange(expired_, {}); }
-  // The greatest Paxos round of any key that it has found dead (ActorLease::round_floor).
-  uint64_t round_floor() const { return round_floor_; }
   // While this node's clock may be wrong, it takes nothing for dead.
   void DoubtClock(bool doubts);
-  // The rounds. `epoch`: of this node. Gives the fence that this node has to pass itself.
-  struct Begun {
-    uint64_t id = 0;
-    uint64_t version = 0;
-  };
-  std::optional<Begun> Tick(OpContext& context, std::optional<uint64_t> epoch);
+  // The rounds. `may_reap`: this node is a member with sound records, and there is one layout.
+  // Returns what the others were asked, which this node has to answer too.
+  std::optional<wire::QuietRequest> Tick(OpContext& context, bool may_reap, uint32_t common_format);
 
  private:
   class Batch;       // keys that the owners confirm, or remove, together
@@ -124,6 +123,12 @@ class Reaper final : public Activity {
     size_t charged() const { return key.size() + bytes; }
   };
 
+  // Some member keeps records of a partition for others.
+  struct HoldUp {
+    MonotonicTime since;
+    MonotonicTime retry_at;
+  };
+
   // --- Finding garbage (reaper_finding.cc).
 
   // Every other member can be reached: without one of them nothing comes of it.
@@ -137,6 +142,7 @@ class Reaper final : public Activity {
   bool HoldsLog(uint32_t partition) const;
   void Find(OpContext& context);
   void PlanPass(OpContext& context);
+  uint64_t CountOverdueBytes(WallTime now) const;
   size_t OnPage(OpContext& context, uint32_t partition, storage::StoreResult& page);
   // Whether the row was taken up. `next`: the key of the record that follows.
   bool Examine(OpContext& context, size_t rank, storage::ScannedRow* row, const std::string& next);
@@ -156,8 +162,14 @@ class Reaper final : public Activity {
   // Has the owners drop the values of a dead record that they all hold.
   void Empty(OpContext& context, Found found, std::string_view encoded);
   void BeginLevelling(MonotonicTime now);
-  void BeginRound(OpContext& context, Step step);
+  uint32_t PartitionOf(const Found& found) const;
+  // Until keys that a round could not remove are tried again.
+  Duration RetryPause() const { return std::min(kRoundMax, after_); }
+  wire::QuietRequest Ask(OpContext& context, Step step, uint64_t removal_round);
+  // Takes the keys of the refused partitions out of the round.
+  void HoldUpRefused(MonotonicTime now);
   void Remove(OpContext& context);
+  void FindAgain(const Found& found);
   void GiveUp();
 
   const Setting setting_;
@@ -168,8 +180,10 @@ class Reaper final : public Activity {
   Mode mode_ = Mode::kWaiting;  // of the pass
   bool release_wanted_ = false;
   bool clock_is_uncertain_ = false;
-  uint64_t round_floor_ = 0;
-  bool quiet_ = false;                       // this node keeps nothing for others
+  uint64_t round_floor_ = 0;  // the greatest Paxos round of a dead key (ActorLease::round_floor)
+  bool may_reap_ = false;     // as in Tick
+  uint64_t held_up_bytes_ = 0;
+  std::map<uint32_t, HoldUp> hold_ups_;      // by partition, until a round passes it
   std::optional<MonotonicTime> blocked_at_;  // since then nothing can be reaped
   uint64_t planned_survey_ = 0;
   MonotonicTime planned_at_;
@@ -196,9 +210,13 @@ class Reaper final : public Activity {
   Step step_ = Step::kIdle;
   uint64_t round_ = 0;  // greater than every one before, in earlier lives as well if clocks allow
   MonotonicTime give_up_at_;
-  std::map<PeerIndex, std::optional<uint64_t>> epochs_;  // of whom was asked
-  std::map<PeerIndex, uint64_t> epochs_before_;          // what they said in the round before
-  bool refused_ = false;
+  std::optional<MonotonicTime> began_at_;  // the last round
+  bool is_full_ = false;                   // so more keys wait behind it
+  std::vector<uint32_t> partitions_;       // of its keys, ascending
+  std::set<PeerIndex> awaited_;
+  std::map<PeerIndex, std::vector<uint64_t>> epochs_;  // of these partitions, before the fence
+  std::set<uint32_t> refused_;                         // partitions
+  uint64_t last_confirmed_ = 0;  // of any member (node/tombstones/removal_rounds.h)
 };
 
 }  // namespace eddy::node

@@ -160,10 +160,23 @@ void Reaper::Find(OpContext& context) {
   scan_.Continue(context);
 }
 
+uint64_t Reaper::CountOverdueBytes(WallTime now) const {
+  uint64_t bytes = 0;
+  bool is_overdue = false;
+  for (const storage::PartitionSurvey& survey : scrubber_.survey()) {
+    bytes += survey.tombstone_bytes;
+    for (const Garbage kind : {Garbage::kTombstone, Garbage::kCacheTombstone}) {
+      is_overdue |= survey.first_garbage[static_cast<size_t>(kind)] <= WallTimeBefore(now, after_);
+    }
+  }
+  return is_overdue && after_ != Duration{} ? bytes : 0;
+}
+
 void Reaper::PlanPass(OpContext& context) {
   planned_survey_ = scrubber_.surveys();
   planned_at_ = context.now.monotonic;
-  if (quiet_ && scrubber_.undated_until() && AllAreHere(context)) {
+  held_up_bytes_ = AllAreHere(context) ? 0 : CountOverdueBytes(context.now.wall);
+  if (may_reap_ && scrubber_.undated_until() && AllAreHere(context)) {
     blocked_at_.reset();
   } else if (!blocked_at_) {
     blocked_at_ = context.now.monotonic;
@@ -302,13 +315,25 @@ bool Reaper::Examine(OpContext& context, size_t rank, storage::ScannedRow* row,
     expired_.push_back(std::move(row->key));
     return true;
   }
-  if (mode_ != Mode::kReaping && !MayRelease(context, bucket)) return false;
+  bool releases = mode_ != Mode::kReaping;
+  const auto hold_up = hold_ups_.find(partition.value);
+  if (!releases && hold_up != hold_ups_.end() && context.now.monotonic < hold_up->second.retry_at) {
+    // The hints may wait for disk space, which the expired values take.
+    releases = expires && died_at <= now - kReleaseAfter &&
+               context.now.monotonic >= hold_up->second.since + kReleaseAfter &&
+               context.hints.MayHoldIn(partition.value);
+    if (!releases) {
+      scan_.Note({key->token, kind, WallTimeBefore(now, *wait - RetryPause())});
+      return false;
+    }
+  }
+  if (releases && !MayRelease(context, bucket)) return false;
   if (const auto voted = storage::DecodeVoted(*row->record)) {
     round_floor_ = std::max(round_floor_, voted->promised.number);
   }
   found.key = std::move(row->key);
   std::ranges::sort(found.owners);
-  if (mode_ != Mode::kReaping) {
+  if (releases) {
     to_release_.push_back(std::move(found));
     return true;
   }

@@ -118,6 +118,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"streams", insight::ToJson(streams)},
       {"ended_streams", insight::ToJson(ended_streams)},
       {"restores", insight::ToJson(restores)},
+      {"lost_zones", insight::ToJson(LostZonesOf(process.cluster.settings()))},
       {"founded_apart", std::move(apart)},
       {"second_copies", std::move(copies)},
       {"tunnels", std::move(tunnels)},

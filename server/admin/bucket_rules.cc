@@ -80,14 +80,15 @@ insight::BucketClass ClassOfBucket(const std::vector<ring::Layout>& layouts,
                              .has_home = node::BucketTable::HasHome(name, bucket),
                              .closed = bucket.closed,
                              .w_regions = bucket.w_regions,
+                             .w_zones = bucket.w_zones,
                              .partition = insight::OnlyPartitionOf(layouts.back(), name)};
   if (const ring::BucketLoss* const loss = table.LossOf(name)) rules.loss = *loss;
   rules.needs_vote = rules.has_home && bucket.failover == node::Failover::kVote &&
                      layouts.back().regions().size() > 1;
   rules.is_standard = bucket.n == insight::kReplicasDefault && bucket.regions.empty() &&
                       !bucket.r && !bucket.w && bucket.pr == 0 && bucket.pw == 0 &&
-                      bucket.w_regions == 1 && !rules.linearizable && !rules.closed &&
-                      !rules.needs_vote && rules.loss.empty();
+                      bucket.w_regions == 1 && bucket.w_zones == 1 && !rules.linearizable &&
+                      !rules.closed && !rules.needs_vote && rules.loss.empty();
   for (const ring::Layout& layout : layouts) {
     rules.groups.push_back(GroupsOfBucket(layout, table, bucket));
     const node::BucketProperties then = PropertiesIn(layout, table, bucket);

@@ -369,6 +369,12 @@ insight::LostBuckets LostBucketsOf(const cluster::Settings& settings) {
       .value_or(insight::LostBuckets());
 }
 
+std::vector<insight::LostZone> LostZonesOf(const cluster::Settings& settings) {
+  const auto* const value = settings.Find(insight::kLostZonesSetting);
+  if (value == nullptr) return {};
+  return insight::ReadLostZones(Json::parse(value->text, nullptr, false));
+}
+
 cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
                                             const insight::LostBuckets& lost) {
   const auto* const value = settings.Find(insight::LostBuckets::kSetting);

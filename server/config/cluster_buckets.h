@@ -28,6 +28,7 @@
 #include "server/config/config.h"
 #include "server/insight/keys/hidden_names.h"
 #include "server/insight/settings/lost_buckets.h"
+#include "server/insight/settings/lost_zones.h"
 #include "server/insight/settings/restores.h"
 
 namespace eddy::server {
@@ -74,6 +75,7 @@ std::set<std::string> DistinctBuckets(const node::BucketTable& table);
 
 insight::Restores RestoresOf(const cluster::Settings& settings);
 insight::LostBuckets LostBucketsOf(const cluster::Settings& settings);
+std::vector<insight::LostZone> LostZonesOf(const cluster::Settings& settings);
 cluster::SettingsChange ChangeOfLostBuckets(const cluster::Settings& settings,
                                             const insight::LostBuckets& lost);
 

@@ -258,6 +258,7 @@ std::vector<Field> BucketFields(node::BucketProperties* bucket) {
       NumberField("w", 1, ring::kWalkMax, &bucket->w),
       NumberField("pr", 0, ring::kWalkMax, &bucket->pr),
       NumberField("pw", 0, ring::kWalkMax, &bucket->pw),
+      NumberField("w_zones", 1, 2, &bucket->w_zones),
       SwitchField("sloppy", &bucket->sloppy),
       ChoiceField<node::Conflict>(
           "conflict",

@@ -198,6 +198,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {kBucketSection, "failover",
      "Which side of a cut between regions serves a bucket with a home: any side, or only the one "
      "that holds the vote."},
+    {kBucketSection, "w_zones",
+     "With 2, a write fails unless two zones have it. With 1, a zone that is cut off stays "
+     "writable."},
     {kBucketSection, "w_regions", "Regions that must have a write before it is acknowledged."},
     {kBucketSection, "point_in_time",
      "Keeps replaced and deleted values for the cluster-wide setting undo_hours, so that a later "

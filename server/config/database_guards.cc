@@ -41,7 +41,8 @@ bool AsksForSafety(const node::BucketProperties& is, const Json& own) {
   return (own.contains("r") && is.r > is.n / 2) || (own.contains("w") && is.w > is.n / 2) ||
          (own.contains("pr") && is.pr > 0) || (own.contains("pw") && is.pw > 0) ||
          (own.contains("sloppy") && !is.sloppy) || (own.contains("staleness") && !is.staleness) ||
-         own.value("durability", Json()) == "sync" || own.contains("w_regions");
+         own.value("durability", Json()) == "sync" || own.contains("w_regions") ||
+         own.contains("w_zones");
 }
 
 std::vector<std::string> LogsLostForSafety(const BucketValues& values) {

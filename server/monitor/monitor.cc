@@ -383,6 +383,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   }
   add("now_damaged_partitions", health.damaged_partitions);
   const node::TreeProgress trees = report.tree_progress;
+  add("now_held_up_tombstone_bytes", report.held_up_tombstone_bytes);
   add("now_trees_missing", report.trees_missing);
   add("now_trees_failing", trees.failing);
   add("now_tree_build_seconds",

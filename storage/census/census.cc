@@ -227,7 +227,8 @@ std::string Census::Survey() {
     PartitionSurvey survey{.counted = counts.has_value(),
                            .outdated = counts && counts->is_outdated(),
                            .rows = counts ? counts->rows() : 0,
-                           .bytes = counts ? counts->bytes() : 0};
+                           .bytes = counts ? counts->bytes() : 0,
+                           .tombstone_bytes = counts ? counts->tombstone_bytes() : 0};
     for (size_t kind = 0; kind < kGarbageKinds; ++kind) {
       survey.first_garbage[kind] = garbage_[kind].next_due(partition);
     }

@@ -23,6 +23,7 @@ void AppendSurvey(std::string* reply, const PartitionSurvey& partition) {
   AppendU8(reply, partition.outdated ? 1 : 0);
   AppendVarint(reply, partition.rows);
   AppendVarint(reply, partition.bytes);
+  AppendVarint(reply, partition.tombstone_bytes);
   for (const WallTime time : partition.first_garbage) AppendCensusTime(reply, time);
   AppendVarint(reply, partition.dropped.size());
   for (const std::string& bucket : partition.dropped) AppendBytes(reply, bucket);
@@ -36,6 +37,7 @@ std::vector<PartitionSurvey> DecodeSurvey(std::string_view reply) {
     partition.outdated = reader.U8() != 0;
     partition.rows = reader.Varint();
     partition.bytes = reader.Varint();
+    partition.tombstone_bytes = reader.Varint();
     for (WallTime& time : partition.first_garbage) time = ReadCensusTime(&reader);
     partition.dropped.resize(reader.Varint());
     for (std::string& bucket : partition.dropped) bucket = reader.Bytes();

@@ -53,6 +53,7 @@ struct PartitionSurvey {
   bool outdated = false;  // it was counted before some bucket in it got a size limit
   uint64_t rows = 0;
   uint64_t bytes = 0;                     // of their keys and records
+  uint64_t tombstone_bytes = 0;           // a part of those
   GarbageTimes first_garbage{};           // WallTime::max(): none of this kind
   std::vector<std::string> dropped = {};  // some buckets of deleted tables that still have rows
 };

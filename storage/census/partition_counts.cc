@@ -25,6 +25,10 @@ void PartitionCounts::Apply(const Change& change, size_t room_bytes) {
   if (change.before.bytes > 0 && rows_ > 0) --rows_;
   if (change.after.bytes > 0) ++rows_;
   bytes_ += change.after.bytes - std::min<uint64_t>(change.before.bytes, bytes_);
+  if (change.after.lifetime.garbage_at == Lifetime::kEnded) tombstone_bytes_ += change.after.bytes;
+  if (change.before.lifetime.garbage_at == Lifetime::kEnded) {
+    tombstone_bytes_ -= std::min<uint64_t>(change.before.bytes, tombstone_bytes_);
+  }
   directory_.Replace(change.key, change.before, change.after);
   if (!change.bucket) return;
   Tally* tally = Find(*change.bucket);

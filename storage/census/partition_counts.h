@@ -50,6 +50,7 @@ class PartitionCounts {
   const BucketDirectory& directory() const { return directory_; }
   uint64_t rows() const { return rows_; }
   uint64_t bytes() const { return bytes_; }
+  uint64_t tombstone_bytes() const { return tombstone_bytes_; }
   // An upper bound, which Expire makes exact.
   size_t list_bytes() const { return list_bytes_; }
   // Counting the partition again would complete a tally or a list.
@@ -59,9 +60,10 @@ class PartitionCounts {
   Tally& Insert(Tally tally);
   void DropList(Tally* tally);
 
-  uint64_t rows_ = 0;           // of all buckets
-  uint64_t bytes_ = 0;          // likewise
-  std::vector<Tally> tallies_;  // ascending by bucket
+  uint64_t rows_ = 0;             // of all buckets
+  uint64_t bytes_ = 0;            // likewise
+  uint64_t tombstone_bytes_ = 0;  // a part of those
+  std::vector<Tally> tallies_;    // ascending by bucket
   BucketDirectory directory_;
   size_t list_bytes_ = 0;
   bool is_outdated_ = false;

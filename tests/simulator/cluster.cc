@@ -78,7 +78,7 @@ Cluster::Cluster(const RunOptions& options)
     for (const auto& node : nodes_) copies += node->RottenCopies(keys_[key.value].encoded);
     return copies;
   });
-  if (!plan_.machine_of.empty()) {
+  if (!plan_.machine_of.empty() || plan_.zones > 1) {
     checker_.SetCopiesNow(
         [this](KeyIndex key, std::span<const lattice::Dot> dots) { return CopiesOf(key, dots); });
   }
@@ -455,6 +455,10 @@ void Cluster::TakeDown(NodeIndex node, Fault how) {
       checker_.DiskLost(node);
       ProcessGone(node, true);
       return target.Rebirth(true);
+    case Fault::kRollback:
+      checker_.DiskLost(node);
+      if (target.running()) TakeDown(node, Fault::kKill);
+      return;
     default:
       CHECK(false);
   }

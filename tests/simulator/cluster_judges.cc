@@ -132,7 +132,7 @@ void Cluster::CheckEdits() {
 
 bool Cluster::KeptAllDisks() const {
   const auto& faults = faults_->counts();
-  return std::ranges::none_of(std::to_array({Fault::kWipe, Fault::kRot}),
+  return std::ranges::none_of(std::to_array({Fault::kWipe, Fault::kRot, Fault::kRollback}),
                               [&](Fault fault) { return faults[static_cast<size_t>(fault)] > 0; });
 }
 

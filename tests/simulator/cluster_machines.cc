@@ -1,6 +1,7 @@
 // What must hold where several members run on one machine: copies and votes count once for each
 // machine. Who shares one is taken from the plan, not from the names that the nodes go by.
 #include <algorithm>
+#include <chrono>
 #include <set>
 
 #include <fmt/core.h>
@@ -26,12 +27,25 @@ Checker::Copies Cluster::CopiesOf(KeyIndex key, std::span<const lattice::Dot> do
   }
   const std::vector<NodeId> owners(ever_members.begin(), ever_members.end());
   std::set<uint32_t> holding;
+  std::set<uint32_t> zones;
+  std::set<uint32_t> zones_holding;
   for (uint32_t i = 0; i < plan_.nodes; ++i) {
     const lattice::Record kept = nodes_[i]->Kept(named.encoded, owners);
     const auto is_kept = [&](const lattice::Dot& dot) { return kept.context().Covers(dot); };
-    if (std::ranges::any_of(dots, is_kept)) holding.insert(plan_.MachineOf(i));
+    zones.insert(plan_.ZoneOf(i));
+    if (std::ranges::none_of(dots, is_kept)) continue;
+    holding.insert(plan_.MachineOf(i));
+    zones_holding.insert(plan_.ZoneOf(i));
   }
   copies.machines_holding = holding.size();
+  copies.zones_holding = zones_holding.size();
+  // The nodes have found each other by then. A small table of operations refuses writes.
+  constexpr std::chrono::seconds kStartMax{5};
+  copies.all_zones_answer =
+      zones.size() > 1 && !plan_.MembersChange() && plan_.network.ordered &&
+      plan_.node.operations_max == node::NodeOptions().operations_max &&
+      phase_ == Phase::kBreaking && world_.now > VirtualTime(kStartMax) &&
+      std::ranges::all_of(faults_->counts(), [](uint64_t n) { return n == 0; });
   return copies;
 }
 

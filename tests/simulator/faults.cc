@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "base/check.h"
 
@@ -178,6 +179,12 @@ bool Faults::Inject(Fault fault) {
           static_cast<int64_t>(random_.Below(static_cast<uint64_t>(2 * most_ms + 1))) - most_ms));
       return true;
     }
+    case Fault::kRollback:
+      // Always the same one, because nobody can help it if all replicas of a key go back in time.
+      active.node = NodeIndex{static_cast<uint8_t>(plan_.seed % plan_.nodes)};
+      if (!TakeSnapshot(active.node)) return false;
+      lasts = milliseconds(random_.Between(1'000, 6'000));
+      break;
     case Fault::kLostReplies:
       target_->LoseReplies(true);
       break;
@@ -239,8 +246,20 @@ bool Faults::TakeDownOne(Active* active) {
   return false;
 }
 
+bool Faults::TakeSnapshot(NodeIndex node) {
+  if (snapshot_ || !target_->node(node).running() || target_->node(node).stopping()) return false;
+  target_->TakeDown(node, Fault::kKill);
+  snapshot_ = target_->node(node).CopyDisk();
+  target_->BringUp(node);
+  return true;
+}
+
 void Faults::Undo(const Active& active) {
   switch (active.fault) {
+    case Fault::kRollback:
+      target_->TakeDown(active.node, Fault::kRollback);
+      target_->node(active.node).RestoreDisk(*std::exchange(snapshot_, std::nullopt));
+      return target_->BringUp(active.node);
     case Fault::kSplit:
     case Fault::kZone:
       return SetSplit(active, false);

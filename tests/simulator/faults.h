@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/random.h"
@@ -22,7 +23,8 @@ struct FaultTarget {
   virtual SimNode& node(NodeIndex index) = 0;
   // From now on clients lose some replies, or no longer do.
   virtual void LoseReplies(bool lose) = 0;
-  // Ends a running process in one of the ways of kPowerLoss, kKill, kCleanStop and kWipe.
+  // Ends a running process in one of the ways of kPowerLoss, kKill, kCleanStop and kWipe. With
+  // kRollback the process need not run, and the caller replaces its disk.
   virtual void TakeDown(NodeIndex node, Fault how) = 0;
   // Starts one where none runs.
   virtual void BringUp(NodeIndex node) = 0;
@@ -74,6 +76,8 @@ class Faults {
   // False: nothing to do it to.
   bool Inject(Fault fault);
   bool TakeDownOne(Active* active);
+  // Kills the node, copies its disk and starts it again. Undo puts the copy back.
+  bool TakeSnapshot(NodeIndex node);
   void Undo(const Active& active);
   // In a quarter of the runs with regions, a split puts the first region and one node of another
   // on one side. That node keeps its link to one neighbour, so it still hears most of its region.
@@ -92,6 +96,7 @@ class Faults {
   bool healed_ = false;
   std::map<uint64_t, Active> active_;
   uint64_t next_active_ = 1;
+  std::optional<storage::MemoryEngine> snapshot_;
   std::array<uint64_t, kFaults> counts_{};
 };
 

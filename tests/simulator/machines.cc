@@ -28,7 +28,7 @@ ring::Member MemberAt(const Plan& plan, uint8_t index, PlantedBug bug) {
   member.name = SimNode::MemberName(plan, index, bug);
   member.doors.host = fmt::format("n{}", index);
   member.doors.peer = 7401;
-  member.zone = fmt::format("z{}", plan.MachineOf(index) % plan.zones);
+  member.zone = fmt::format("z{}", bug == PlantedBug::kZonesIgnored ? 0 : plan.ZoneOf(index));
   if (plan.regions) {
     const uint32_t region = plan.regions->region_of[index];
     member.region = RegionName(region);

@@ -160,6 +160,48 @@ void DrawLostZones(Random random, Plan* plan) {
       DrawLength(&random, seconds(1), seconds(20));
 }
 
+// One machine returns to its snapshots again and again. The run has only plain keys and one layout,
+// because an old disk may also have forgotten votes on layouts and settings.
+void DrawRollbacks(Random random, Plan* plan) {
+  const bool is_plain = plan->network.ordered && plan->machine_of.empty() && !plan->redis &&
+                        plan->focus.empty() && plan->nodes >= 3;
+  if (!is_plain || !random.Chance(1, 4)) return;
+  auto& every = plan->faults.every;
+  every[static_cast<size_t>(Fault::kRollback)] = milliseconds(500);
+  for (const Fault fault :
+       {Fault::kWipe, Fault::kLeave, Fault::kReplace, Fault::kRot, Fault::kDrift}) {
+    every[static_cast<size_t>(fault)].reset();
+  }
+  // Tombstones are removed only while all members are up.
+  for (size_t kind = 0; kind < static_cast<size_t>(Fault::kRollback); ++kind) {
+    if (every[kind]) *every[kind] += seconds(10);
+  }
+  plan->founders = plan->nodes;
+  plan->found = false;
+  plan->joining = Plan::Joining::kFreely;
+  plan->node.reap_after = milliseconds(random.Between(100, 500));
+  // Clocks must differ by less than that, as they do with the real setting.
+  plan->clock_skew_max = {};
+  // A node that serves before it has heard any other member cannot know that its disk is old.
+  plan->node.lease_wait = seconds(30);
+  plan->settings_change = plan->replicas_change = false;
+  plan->edits = plan->registers = plan->claims = plan->transactions = plan->backups = false;
+  std::erase_if(plan->buckets, [](const BucketPlan& bucket) { return bucket.moves; });
+  for (BucketPlan& bucket : plan->buckets) {
+    bucket.properties.n = std::max<uint8_t>(bucket.properties.n, 2);
+  }
+}
+
+// In some runs with zones, the first bucket takes no write that only one zone has.
+void DrawZoneQuorum(Random random, Plan* plan) {
+  // The other zone may consist of the node that limps.
+  if (plan->zones == 2) plan->limp = Limp::kNone;
+  node::BucketProperties& first = plan->buckets.front().properties;
+  const bool fits = plan->zones > 1 && !plan->MembersChange() && plan->limp == Limp::kNone &&
+                    first.n > 1 && !first.one_order() && !plan->redis;
+  if (fits && random.Chance(1, 2)) first.w_zones = 2;
+}
+
 // Restarts one after the other, in some runs for the sake of another version.
 void DrawUpgrades(Random random, Plan* plan) {
   if (!random.Chance(1, 4)) return;
@@ -469,11 +511,14 @@ Plan DrawPlan(const PlanOptions& options) {
   plan.transactions = Random(options.seed ^ 0x74786e73).Chance(1, 3);
   plan.backups = plan.transactions && options.seed % 2 == 1;
   DrawRedis(Random(options.seed ^ 0x72657370), options, &plan);
+  if (!options.tables) DrawRollbacks(Random(options.seed ^ 0x736e6170), &plan);
+  DrawZoneQuorum(Random(options.seed ^ 0x777a6f6e), &plan);
   for (size_t kind = 0; kind < kFaults; ++kind) {
     if (options.without[kind]) plan.faults.every[kind].reset();
   }
   plan.sessions = plan.focus.empty() && Random(options.seed ^ 0x73657373).Chance(1, 2) &&
-                  SessionJudge::MayWatch(plan);
+                  SessionJudge::MayWatch(plan) &&
+                  !plan.faults.every[static_cast<size_t>(Fault::kRollback)];
   if (options.tables) AddTables(options, &plan);
   // Limits that only large databases reach.
   if (Random limits(options.seed ^ 0x6c696d69); limits.Chance(1, 2)) {

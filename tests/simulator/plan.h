@@ -42,13 +42,14 @@ enum class Fault : uint8_t {
   kRolling,      // one process after the other stops in order and comes back
   kDrift,        // all of a node's clocks run faster or slower
   kSlowNode,     // all that a node sends and is sent takes long
+  kRollback,     // a machine starts from a snapshot that was taken some seconds before
 };
-inline constexpr size_t kFaults = 22;
+inline constexpr size_t kFaults = 23;
 inline constexpr std::array<std::string_view, kFaults> kFaultNames = {
     "power-loss", "kill",    "clean-stop", "pause",    "wipe",       "split",           "one-way",
     "clog",       "reset",   "slow-disk",  "io-error", "clock-jump", "lost-replies",    "storm",
     "leave",      "replace", "disk-full",  "rot",      "zone",       "rolling-restart", "drift",
-    "slow-node"};
+    "slow-node",  "rollback"};
 
 struct Span {
   Duration least{};
@@ -327,6 +328,7 @@ struct Plan {
     return HandsOver() || focus == kFocusNone || focus == kFocusOverload || focus == "disk-full" ||
            focus == "slow-node" || focus == "slow-disk" || focus == kFocusWrongClock;
   }
+  uint32_t ZoneOf(uint32_t index) const { return MachineOf(index) % zones; }
   // Whether preference lists change in this run.
   bool MembersChange() const {
     return founders != nodes || faults.every[static_cast<size_t>(Fault::kLeave)] ||

@@ -123,6 +123,8 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<4>(hash_, {kind, body.op, body.quiet, body.epoch});
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.asker.low});
+        } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
+          hash_ = Chain<3>(hash_, {kind, body.marks.confirmed, body.marks.completed});
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.remove},
                            body.for_region ? std::string_view() : body.entries);
@@ -278,7 +280,11 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::QuietReply>) {
           return fmt::format("{} {}", body.quiet ? "quiet" : "not quiet", body.op);
         } else if constexpr (std::is_same_v<Body, wire::FencePassed>) {
-          return fmt::format("fence {} of n{} passed", body.op, body.asker.low - 1);
+          return fmt::format("fence {} of n{} passed, and {} more", body.op, body.asker.low - 1,
+                             body.more.size());
+        } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
+          return fmt::format("removal rounds: confirmed {}, copied {}, completed {}",
+                             body.marks.confirmed, body.marks.copied, body.marks.completed);
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
           std::string text = fmt::format("{} {:x}", body.remove ? "reap" : "confirm", body.op);
           if (body.for_region) return text + " in the region";

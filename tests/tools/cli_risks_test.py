@@ -36,7 +36,7 @@ PROPERTIES = {
     "asks before it is set to false": "point_in_time",
     "is refused while the bucket has keys": "consistency",
     "converts keys without changing them, and is otherwise refused while the bucket has keys": "log, log_databases",
-    "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, sloppy, siblings_max, closed",
+    "applies only to later writes": "ttl_ms, durability, w, pw, w_regions, w_zones, sloppy, siblings_max, closed",
     "harmless": "r, pr, staleness, home, failover, reap_minutes, metadata",
 }
 # An API cannot ask, so each dangerous call has a preview, which eddyctl shows. Calls that accept GET change nothing.

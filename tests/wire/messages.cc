@@ -336,11 +336,18 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return GossipState{op, random->Chance(1, 2), MakeBytes(random, 1, 3000),
                          WallTime(std::chrono::milliseconds(random->Below(uint64_t{1} << 48)))};
     case 19:
-      return QuietRequest{op, MakeNumber(random), random->Chance(1, 2)};
+      return QuietRequest{.op = op,
+                          .version = MakeNumber(random),
+                          .fence = random->Chance(1, 2),
+                          .partitions = std::vector<uint32_t>(op % 2, 300),
+                          .removal_round = op % 5,
+                          .urgent = op % 3 == 0};
     case 20:
-      return QuietReply{op, random->Chance(1, 2), MakeNumber(random)};
+      return QuietReply{op, random->Chance(1, 2), MakeNumber(random),
+                        std::vector<uint64_t>(op % 3, op), op % 5};
     case 21:
-      return FencePassed{op, random->NextId<NodeId>()};
+      return FencePassed{op, random->NextId<NodeId>(),
+                         std::vector<FencePassed::Fence>(op % 3, {op, NodeId{1, op}})};
     case 22:
       return Publication{op, MakeBytes(random, 0, 300), MakeBytes(random, 0, 3000),
                          random->Chance(1, 2), static_cast<Publication::Kind>(random->Below(3))};
@@ -408,6 +415,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return ParcelReply{op, MakeBytes(random, 0, 100)};
     case 37:
       return LagRequest{op, random->Chance(1, 2), std::vector<NodeId>(op % 3, NodeId{1, op})};
+    case 39:
+      return RemovalNotice{op, {op % 7, op % 11, op % 13, op % 17, op % 19}, op % 2 == 0};
     case 38: {
       LagReply reply{.op = op,
                      .life = random->Next(),

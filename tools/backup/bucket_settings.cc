@@ -36,6 +36,7 @@ BucketSettings::Values BuiltInProperties() {
           {"n", "3"},
           {"pr", "0"},
           {"pw", "0"},
+          {"w_zones", "1"},
           {"sloppy", "true"},
           {"conflict", R"("siblings")"},
           {"ttl_ms", "0"},

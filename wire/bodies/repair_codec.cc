@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
+
 namespace eddy::wire {
 
 Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& request) {
@@ -50,16 +52,35 @@ Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply
 }
 
 Offset<flat::QuietRequest> ToBody(FlatBufferBuilder* builder, const QuietRequest& request) {
-  return flat::CreateQuietRequest(*builder, request.version, request.fence, request.round_floor);
+  std::string bytes;
+  for (const uint32_t partition : request.partitions) AppendVarint(&bytes, partition);
+  const auto partitions = ToBytes(builder, bytes);
+  return flat::CreateQuietRequest(*builder, request.version, request.fence, request.round_floor,
+                                  partitions, request.removal_round, request.urgent);
 }
 
 Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& reply) {
-  return flat::CreateQuietReply(*builder, reply.quiet, reply.epoch);
+  std::string bytes;
+  for (const uint64_t epoch : reply.epochs) AppendVarint(&bytes, epoch);
+  const auto epochs = ToBytes(builder, bytes);
+  return flat::CreateQuietReply(*builder, reply.quiet, reply.epoch, epochs, reply.removal_round);
 }
 
 Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& passed) {
+  std::string bytes;
+  for (const FencePassed::Fence& fence : passed.more) {
+    for (const uint64_t word : {fence.op, fence.asker.high, fence.asker.low})
+      AppendU64(&bytes, word);
+  }
+  const auto more = ToBytes(builder, bytes);
   const flat::Id asker = ToId(passed.asker);
-  return flat::CreateFencePassed(*builder, &asker);
+  return flat::CreateFencePassed(*builder, &asker, more);
+}
+
+Offset<flat::RemovalNotice> ToBody(FlatBufferBuilder* builder, const RemovalNotice& notice) {
+  const RemovalMarks& marks = notice.marks;
+  return flat::CreateRemovalNotice(*builder, marks.member_since, marks.confirmed, marks.copied,
+                                   marks.completed, marks.completed_layout, notice.wants_reply);
 }
 
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
@@ -173,19 +194,51 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietRequest& flat) {
-  return QuietRequest{.op = op,
-                      .version = flat.version(),
-                      .fence = flat.fence(),
-                      .round_floor = flat.round_floor()};
+  QuietRequest request{.op = op,
+                       .version = flat.version(),
+                       .fence = flat.fence(),
+                       .round_floor = flat.round_floor(),
+                       .removal_round = flat.removal_round(),
+                       .urgent = flat.urgent()};
+  for (ByteReader reader(FromBytes(flat.partitions())); !reader.AtEnd();) {
+    const uint64_t partition = reader.Varint();
+    const bool ascends = request.partitions.empty() || partition > request.partitions.back();
+    if (!reader.ok() || !ascends || partition > UINT16_MAX) return Malformed("list of partitions");
+    request.partitions.push_back(static_cast<uint32_t>(partition));
+  }
+  return request;
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietReply& flat) {
-  return QuietReply{.op = op, .quiet = flat.quiet(), .epoch = flat.epoch()};
+  QuietReply reply{.op = op,
+                   .quiet = flat.quiet(),
+                   .epoch = flat.epoch(),
+                   .removal_round = flat.removal_round()};
+  for (ByteReader reader(FromBytes(flat.epochs())); !reader.AtEnd();) {
+    reply.epochs.push_back(reader.Varint());
+    if (!reader.ok() || reply.epochs.size() > UINT16_MAX) return Malformed("list of epochs");
+  }
+  return reply;
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::FencePassed& flat) {
   if (flat.asker() == nullptr) return Malformed("fence");
-  return FencePassed{.op = op, .asker = FromId<NodeId>(flat.asker())};
+  FencePassed passed{.op = op, .asker = FromId<NodeId>(flat.asker())};
+  for (ByteReader reader(FromBytes(flat.more())); !reader.AtEnd();) {
+    passed.more.push_back({.op = reader.U64(), .asker = {reader.U64(), reader.U64()}});
+    if (!reader.ok() || passed.more.size() > UINT16_MAX) return Malformed("fence");
+  }
+  return passed;
+}
+
+Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat) {
+  return RemovalNotice{.op = op,
+                       .marks = {.member_since = flat.member_since(),
+                                 .confirmed = flat.confirmed(),
+                                 .copied = flat.copied(),
+                                 .completed = flat.completed(),
+                                 .completed_layout = flat.completed_layout()},
+                       .wants_reply = flat.wants_reply()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepRequest& flat) {

@@ -17,6 +17,7 @@ Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply
 Offset<flat::QuietRequest> ToBody(FlatBufferBuilder* builder, const QuietRequest& request);
 Offset<flat::QuietReply> ToBody(FlatBufferBuilder* builder, const QuietReply& reply);
 Offset<flat::FencePassed> ToBody(FlatBufferBuilder* builder, const FencePassed& passed);
+Offset<flat::RemovalNotice> ToBody(FlatBufferBuilder* builder, const RemovalNotice& notice);
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request);
 Offset<flat::SweepReply> ToBody(FlatBufferBuilder* builder, const SweepReply& reply);
 Offset<flat::CountRequest> ToBody(FlatBufferBuilder* builder, const CountRequest& request);
@@ -29,6 +30,7 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietRequest& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::QuietReply& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::FencePassed& flat);
+Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepRequest& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepReply& flat);
 Result<PeerMessage> FromBody(uint64_t op, const flat::CountRequest& flat);

@@ -1,8 +1,10 @@
 #include "server/admin/changes/loss_marker.h"
 
+#include <algorithm>
 #include <chrono>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
@@ -18,16 +20,73 @@ constexpr Duration kLossOrderPause = std::chrono::seconds(1);
 
 }  // namespace
 
+void LossMarker::WatchMembers(Now now, const cluster::Cluster& cluster) {
+  if (now.monotonic < watch_at_) return;
+  watch_at_ = now.monotonic + std::chrono::seconds(1);
+  const ring::LayoutHistory& layouts = *cluster.layouts();
+  if (layouts.live().size() == 1) {
+    std::erase_if(seen_at_,
+                  [&](const auto& each) { return layouts.newest().Find(each.first) == nullptr; });
+  }
+  if (cluster.swim() == nullptr) return;
+  for (const ring::Member& member : layouts.newest().members()) {
+    if (!cluster.GoneFor(now.monotonic, member.id)) seen_at_[member.id] = now.wall;
+  }
+}
+
+std::optional<WallTime> LossMarker::LastContactWith(std::string_view zone,
+                                                    const ring::LayoutHistory& layouts) const {
+  // Gossip takes some time to declare a member dead.
+  constexpr std::chrono::minutes kDetectionMax{1};
+  std::optional<WallTime> first;
+  for (const ring::Member& member : layouts.oldest().members()) {
+    if (member.zone != zone || layouts.newest().Find(member.id) != nullptr) continue;
+    const auto seen = seen_at_.find(member.id);
+    if (seen == seen_at_.end()) return std::nullopt;
+    first = std::min(first.value_or(WallTime::max()), seen->second - kDetectionMax);
+  }
+  return first;
+}
+
+std::optional<cluster::SettingsChange> LossMarker::NoteOfZones(
+    WallTime now, const node::BucketTable& table, const cluster::Cluster& cluster) const {
+  const ring::LayoutHistory& layouts = *cluster.layouts();
+  std::vector<insight::LostZone> notes = LostZonesOf(cluster.settings());
+  bool has_news = false;
+  for (const auto& [name, version] : ZonesWithLostQuorum(layouts, table)) {
+    // Members that are given up one after the other share a note.
+    const auto noted = std::ranges::find_if(notes, [&](const insight::LostZone& note) {
+      return note.zone == name && note.layout > layouts.oldest().version();
+    });
+    if (noted != notes.end()) continue;
+    has_news = true;
+    if (notes.size() >= insight::kLostZonesMax) notes.erase(notes.begin());
+    notes.push_back({.zone = name,
+                     .layout = version,
+                     .since = LastContactWith(name, layouts),
+                     .noted_at = now});
+  }
+  if (!has_news) return std::nullopt;
+  const auto* const value = cluster.settings().Find(insight::kLostZonesSetting);
+  return cluster::SettingsChange{
+      .name = std::string(insight::kLostZonesSetting),
+      .value = insight::ToJson(notes).dump(-1, ' ', false,
+                                           nlohmann::ordered_json::error_handler_t::replace),
+      .seen = value == nullptr ? 0 : value->version};
+}
+
 bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& table,
                         LostRecords* records, cluster::Cluster* cluster, Random* random) {
   const ring::LayoutHistory* const layouts = cluster->layouts();
   if (layouts == nullptr) return true;
+  WatchMembers(now, *cluster);
   const cluster::Settings& settings = cluster->settings();
   const bool has_new_settings = checked_settings_ != settings.version();
   if (checked_layout_ != layouts->newest().version() || has_new_settings) {
     checked_layout_ = layouts->newest().version();
     checked_settings_ = settings.version();
-    missing_ = WithNewLosses(*layouts, table, LostBucketsOf(settings));
+    const auto lost = WithNewLosses(*layouts, table, LostBucketsOf(settings));
+    missing_ = lost ? ChangeOfLostBuckets(settings, *lost) : NoteOfZones(now.wall, table, *cluster);
   }
   if (missing_) {
     Propose(now, config, *missing_, cluster, random);
@@ -37,25 +96,27 @@ bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& 
       (!has_new_settings && now.monotonic < order_at_))
     return true;
   if (const auto lost = WithCorruption(records->buckets(), table, LostBucketsOf(settings))) {
-    Propose(now, config, *lost, cluster, random);
+    Propose(now, config, ChangeOfLostBuckets(settings, *lost), cluster, random);
   } else {
     records->Clear();
   }
   return true;
 }
 
-void LossMarker::Propose(Now now, const Config& config, const insight::LostBuckets& lost,
+void LossMarker::Propose(Now now, const Config& config, const cluster::SettingsChange& change,
                          cluster::Cluster* cluster, Random* random) {
   if (now.monotonic < order_at_) return;
   order_at_ = now.monotonic + kLossOrderPause;
   if (cluster->Waits(order_)) return;
   const cluster::Settings& settings = cluster->settings();
   order_ = fmt::format("{:016x}{:016x}", random->Next(), random->Next());
-  cluster::SettingsOrder order{
-      .id = order_,
-      .by = fmt::format("{}, after data was lost with its replicas", config.name),
-      .at = now.wall,
-      .changes = {ChangeOfLostBuckets(settings, lost)}};
+  cluster::SettingsOrder order{.id = order_,
+                               .by = fmt::format("{}, after {}", config.name,
+                                                 change.name == insight::kLostZonesSetting
+                                                     ? "nodes of one zone were given up"
+                                                     : "data was lost with its replicas"),
+                               .at = now.wall,
+                               .changes = {change}};
   if (settings.version() == 0) {
     for (auto& [name, text] : BucketSettingsOf(config)) {
       order.changes.push_back({.name = name, .value = std::move(text)});

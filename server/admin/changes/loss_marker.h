@@ -3,13 +3,16 @@
 // Members can be removed without a vote, so the mark cannot precede their removal. Instead, each
 // node stops reporting progress until the mark is decided. That keeps the old layout live, in which
 // the data has no reachable quorum, so there is no moment at which it is empty and open.
+// The note about a lost zone (server/insight/settings/lost_zones.h) is decided in the same way.
 // A loss to corruption holds nothing up, and waits in LostRecords until its mark is decided.
 // Loop thread only.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/random.h"
 #include "base/time.h"
@@ -29,12 +32,21 @@ class LossMarker {
                             LostRecords* records, cluster::Cluster* cluster, Random* random);
 
  private:
-  void Propose(Now now, const Config& config, const insight::LostBuckets& lost,
+  void WatchMembers(Now now, const cluster::Cluster& cluster);
+  // The change that notes the zones which are lost and not noted yet; nullopt: there are none.
+  std::optional<cluster::SettingsChange> NoteOfZones(WallTime now, const node::BucketTable& table,
+                                                     const cluster::Cluster& cluster) const;
+  // nullopt: this process has not seen all of the zone's removed members.
+  std::optional<WallTime> LastContactWith(std::string_view zone,
+                                          const ring::LayoutHistory& layouts) const;
+  void Propose(Now now, const Config& config, const cluster::SettingsChange& change,
                cluster::Cluster* cluster, Random* random);
 
   std::optional<uint64_t> checked_layout_;
   uint64_t checked_settings_ = 0;
-  std::optional<insight::LostBuckets> missing_;
+  std::optional<cluster::SettingsChange> missing_;
+  std::map<NodeId, WallTime> seen_at_;  // when gossip last had each member as not dead
+  MonotonicTime watch_at_;
   std::string order_;  // the id of the last one
   MonotonicTime order_at_;
 };

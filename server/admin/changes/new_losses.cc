@@ -59,28 +59,39 @@ uint64_t RemovedIn(const ring::LayoutHistory& layouts, NodeId id, uint64_t since
   return 0;
 }
 
-// The version since which the removed members can have been a write quorum of the partition by
-// themselves; 0 if they cannot. Every acknowledged write has a quorum in `layout`.
-uint64_t QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
-                      const insight::ReplicaGroup& group, bool sloppy,
-                      ring::PartitionId partition) {
+struct LostQuorum {
+  // The version since which the removed members can have been a write quorum by themselves; 0 if
+  // they cannot.
+  uint64_t version = 0;
+  // Set: only while this zone, which they are all in, reached no other (node/quorum/second_zone.h).
+  std::optional<std::string_view> zone = {};
+};
+
+// Every acknowledged write has a quorum in `layout`.
+LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
+                        const insight::BucketClass& buckets, const insight::ReplicaGroup& group,
+                        ring::PartitionId partition) {
   std::vector<ring::MemberIndex> writers = group.ReplicasOf(layout, partition);
   const size_t primaries = writers.size();
-  if (sloppy) {
+  if (buckets.sloppy) {
     const auto walk = layout.FindRegion(group.shares.front().region)->Walk(partition);
     writers.assign(walk.begin(), walk.end());
   }
   std::set<std::string_view> machines;  // of the primary replicas
   std::set<std::string_view> removed_machines;
+  std::set<std::string_view> zones;
+  std::set<std::string_view> removed_zones;
   size_t removed = 0;
   size_t removed_primaries = 0;
   uint64_t lost_in = 0;
   for (size_t i = 0; i < writers.size(); ++i) {
     const ring::Member& member = layout.member(writers[i]);
     if (i < primaries) machines.insert(ring::MachineOf(member.name));
+    zones.insert(member.zone);
     const uint64_t removed_in = RemovedIn(layouts, member.id, layout.version());
     if (removed_in == 0) continue;
     ++removed;
+    removed_zones.insert(member.zone);
     if (i < primaries) ++removed_primaries;
     removed_machines.insert(ring::MachineOf(member.name));
     lost_in = std::max(lost_in, removed_in);
@@ -89,7 +100,11 @@ uint64_t QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& la
   const size_t machines_needed = std::min(group.quorums[machines.size() - 1].w, machines.size());
   const bool is_quorum = removed >= quorum.w && removed_primaries >= quorum.pw &&
                          removed_machines.size() >= machines_needed;
-  return is_quorum ? lost_in : 0;
+  if (!is_quorum || removed_zones.size() < buckets.w_zones) return {};
+  const bool needs_cut =
+      !buckets.linearizable && quorum.w > 1 && zones.size() > 1 && removed_zones.size() == 1;
+  return {.version = lost_in,
+          .zone = needs_cut ? std::optional(*removed_zones.begin()) : std::nullopt};
 }
 
 struct GroupInLayout {
@@ -206,10 +221,11 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
   for (uint32_t i = 0; i < ring::PartitionCount(loss.partition_bits); ++i) {
     const ring::PartitionId partition = only.value_or(ring::PartitionId{i});
     const bool is_gone = replicas.LostIn(partition) > recorded.layout;
-    const bool is_new = is_gone || std::ranges::any_of(groups, [&](const auto& each) {
-                          return QuorumLostIn(layouts, *each.layout, *each.group,
-                                              buckets.sloppy, partition) > recorded.layout;
-                        });
+    const auto has_lost_quorum = [&](const GroupInLayout& each) {
+      const LostQuorum lost = QuorumLostIn(layouts, *each.layout, buckets, *each.group, partition);
+      return lost.version > recorded.layout && !lost.zone;
+    };
+    const bool is_new = is_gone || std::ranges::any_of(groups, has_lost_quorum);
     const bool was_marked = std::ranges::binary_search(before.partitions, i);
     if (!is_new && !was_marked) continue;
     has_news |= is_new;
@@ -243,6 +259,25 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   // The first table is created empty.
   if (lost.Contains("")) lost.losses.try_emplace(std::string(kBuiltInParent));
   return has_news ? std::optional(std::move(lost)) : std::nullopt;
+}
+
+std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& layouts,
+                                                    const node::BucketTable& table) {
+  std::map<std::string, uint64_t> zones;
+  if (!layouts.RemovesMembers()) return zones;
+  const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kHidden);
+  for (const insight::BucketClass& buckets : rules->classes) {
+    for (const auto& [layout, group] : GroupsAtStake(layouts, *rules, buckets)) {
+      for (uint32_t i = 0; i < layout->partition_count(); ++i) {
+        if (buckets.partition && buckets.partition->value != i) continue;
+        const LostQuorum lost = QuorumLostIn(layouts, *layout, buckets, *group, {i});
+        if (!lost.zone) continue;
+        uint64_t& version = zones[std::string(*lost.zone)];
+        version = std::max(version, lost.version);
+      }
+    }
+  }
+  return zones;
 }
 
 std::optional<insight::LostBuckets> WithCorruption(const std::set<std::string>& buckets,

@@ -1,6 +1,8 @@
 // Derives which data may have been lost with its replicas. Pure.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,10 +16,16 @@ namespace eddy::server {
 // `recorded` plus what the live layouts have lost since; nullopt if that is nothing. A partition is
 // lost when all members that held it, in all regions, are removed or replaced before another member
 // has copied it. A region is lost when that happens to all its members with data. A partition
-// is outdated when it happens to enough members to have acknowledged a write by themselves.
+// is outdated when it happens to enough members to have acknowledged a write by themselves, unless
+// they are all in one zone and could have done so only while that was cut off.
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
                                                   const insight::LostBuckets& recorded);
+
+// The zones to which that exception applies, each with the layout that removed the last of those
+// members.
+std::map<std::string, uint64_t> ZonesWithLostQuorum(const ring::LayoutHistory& layouts,
+                                                    const node::BucketTable& table);
 
 // `recorded` plus a loss to corruption for those of `buckets` that have no loss yet; nullopt if
 // that changes nothing. The names are those of DistinctBuckets.

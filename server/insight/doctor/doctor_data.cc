@@ -1,6 +1,7 @@
 #include "server/insight/doctor/doctor_data.h"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <set>
@@ -12,6 +13,7 @@
 
 #include "base/text/figures.h"
 #include "server/insight/doctor/doctor_regions.h"
+#include "server/insight/settings/lost_zones.h"
 #include "server/insight/settings/restores.h"
 #include "server/insight/stream_health.h"
 #include "server/insight/verdict/cluster_verdict.h"
@@ -46,6 +48,38 @@ void ExamineTombstoneTables(Diagnosis* diagnosis) {
                     table),
         "if the table is a queue, begin each query after the last item that was processed, with "
         "ExclusiveStartKey or a condition on the sort key");
+  }
+}
+
+void ExamineHeldUpTombstones(Diagnosis* diagnosis) {
+  uint64_t bytes = 0;
+  std::vector<std::string> absent;
+  for (const NodeView& view : AsMembersSeeThem(ViewsOf(diagnosis->nodes()))) {
+    bytes += CounterOf(view, "now_held_up_tombstone_bytes").value_or(0);
+    if (!view.status) absent.push_back(view.member.name);
+  }
+  if (bytes == 0) return;
+  diagnosis->Warning(
+      fmt::format("{} of tombstones cannot be removed without {}, because any member may hold a "
+                  "deleted value",
+                  FormatBytes(bytes), absent.empty() ? "a member that is cut off" : Listed(absent)),
+      "bring every member back, or replace or remove those that are lost; the space is then freed");
+}
+
+void ExamineLostZones(Diagnosis* diagnosis) {
+  constexpr std::chrono::hours kShownFor{24};
+  std::set<std::string> notes;
+  for (const NodeFacts& node : diagnosis->nodes()) {
+    if (!node.process || !node.process->contains("lost_zones")) continue;
+    const WallTime now(std::chrono::milliseconds(node.process->value("wall_ms", int64_t{0})));
+    for (const LostZone& zone : ReadLostZones(node.process->at("lost_zones"))) {
+      if (now < zone.noted_at + kShownFor) notes.insert(zone.Say());
+    }
+  }
+  for (const std::string& note : notes) {
+    diagnosis->Warning(note,
+                       "if they were simply down, nothing is lost. A bucket with w_zones=2 refuses "
+                       "such writes. This note ends after a day");
   }
 }
 
@@ -131,6 +165,8 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
   ExamineRestores(diagnosis);
   ExamineQueues(diagnosis);
   ExamineTombstoneTables(diagnosis);
+  ExamineHeldUpTombstones(diagnosis);
+  ExamineLostZones(diagnosis);
   ExamineStreams(diagnosis);
   const std::vector<BucketVerdict> verdicts = JudgeBuckets(rules, views);
   const auto answers = [](const NodeView& view) { return static_cast<bool>(view.status); };

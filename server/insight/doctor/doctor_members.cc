@@ -162,6 +162,14 @@ void ExamineCopiedDirectories(Diagnosis* diagnosis) {
                                      name),
                          "it catches up by itself once all other replicas are up: start them, or "
                          "replace those that are lost");
+    } else if (const auto discarded = CounterOf(node.view, "outdated_records_discarded");
+               discarded > 0U) {
+      diagnosis->Warning(
+          fmt::format("{} ran on an old snapshot or copy of its data directory, which could have "
+                      "brought deleted keys back. It has discarded its {} records, and has "
+                      "refilled from the other replicas",
+                      name, FormatCount(*discarded)),
+          "writes that only this node had are lost; its next restart clears this warning");
     } else if (CounterOf(node.view, "outdated_disks_found") > 0U) {
       diagnosis->Warning(
           fmt::format("{} ran on an old snapshot or copy of its data directory, and has caught up",

@@ -62,6 +62,7 @@ struct NumberedPeers {
         peer_of.back().push_back(peer->second);
         if (!is_new) continue;
         ids.push_back(member.id);
+        zones.push_back(member.zone);
         machine_of.push_back(
             machines.emplace(ring::MachineOf(member.name), machines.size()).first->second);
       }
@@ -73,6 +74,7 @@ struct NumberedPeers {
   }
 
   std::vector<NodeId> ids;
+  std::vector<std::string_view> zones;
   std::vector<size_t> machine_of;
   std::vector<std::vector<node::PeerIndex>> peer_of;  // by layout and member
 };
@@ -112,6 +114,7 @@ class ReplicaSet {
                           peers.peer_of[groups.front().layout]);
     }
     placement_.linearizable = buckets.linearizable;
+    placement_.w_zones = static_cast<uint8_t>(buckets.w_zones);
     machines_ = static_cast<size_t>(placement_.MachinesOf(readers()));
   }
 
@@ -130,7 +133,11 @@ class ReplicaSet {
   Service Writes(const Vantage& vantage) const {
     const auto pw = static_cast<uint8_t>(group_.quorums.back().pw);
     const node::PlaceMask owners = Owners(vantage.writable);
-    if (placement_.Suffices(owners, 0, pw)) return Service::kServed;
+    if (!SpansZones(vantage.writable, /*with_fallbacks=*/true)) return Service::kRefused;
+    if (placement_.Suffices(owners, 0, pw)) {
+      return SpansZones(vantage.writable, /*with_fallbacks=*/false) ? Service::kServed
+                                                                    : Service::kFallback;
+    }
     const size_t fallbacks = Fallbacks(vantage.writable);
     // A node with a full disk hands its clients' writes to a primary replica, but to no fallback.
     if (owners == 0 && (Owners(vantage.reached) != 0 || fallbacks < Fallbacks(vantage.reached))) {
@@ -148,6 +155,11 @@ class ReplicaSet {
     Tolerance tolerance = ToleranceOf(layout_, writers, up, NeededFor(&QuorumRule::w));
     tolerance.Lower(ToleranceOf(layout_, primaries_, up, NeededFor(&QuorumRule::r)));
     tolerance.Lower(ToleranceOf(layout_, primaries_, up, NeededFor(&QuorumRule::pw)));
+    if (placement_.w_zones > 1) {
+      // Each zone may hang on a single node.
+      const auto spare = static_cast<uint32_t>(std::max<size_t>(CountZones(up, true), 2) - 2);
+      tolerance.Lower({.nodes = spare, .zones = spare});
+    }
     return tolerance;
   }
 
@@ -171,6 +183,20 @@ class ReplicaSet {
         places |= node::PlaceBit(place);
     }
     return places;
+  }
+
+  size_t CountZones(const std::set<NodeId>& up, bool with_fallbacks) const {
+    std::set<std::string_view> zones;
+    const auto add = [&](node::PeerIndex peer) {
+      if (up.contains(peers_.ids[peer.value])) zones.insert(peers_.zones[peer.value]);
+    };
+    std::ranges::for_each(placement_.replicas, add);
+    if (with_fallbacks) std::ranges::for_each(placement_.stand_ins, add);
+    return zones.size();
+  }
+
+  bool SpansZones(const std::set<NodeId>& up, bool with_fallbacks) const {
+    return placement_.w_zones < 2 || CountZones(up, with_fallbacks) >= 2;
   }
 
   size_t Fallbacks(const std::set<NodeId>& up) const {

@@ -66,6 +66,7 @@ std::optional<BucketClass> ReadBucketClass(const Json& json,
                       .needs_vote = json.value("needs_vote", false),
                       .closed = json.at("closed").get<bool>(),
                       .w_regions = json.at("w_regions").get<size_t>(),
+                      .w_zones = json.value("w_zones", size_t{1}),
                       .leader = json.value("leader", "")};
   if (json.contains("partition")) {
     buckets.partition = ring::PartitionId{json.at("partition").get<uint32_t>()};
@@ -139,6 +140,7 @@ Json ToJson(const BucketClass& buckets) {
                {"lost_with", buckets.loss.region}, {"groups", std::move(by_layout)},
                {"needs_vote", buckets.needs_vote}, {"n", buckets.n},
                {"log", buckets.has_log},           {"names_regions", buckets.names_regions}};
+  if (buckets.w_zones > 1) json["w_zones"] = buckets.w_zones;
   if (buckets.partition) json["partition"] = buckets.partition->value;
   if (!buckets.leader.empty()) json["leader"] = buckets.leader;
   if (buckets.loss.empty()) return json;

@@ -62,6 +62,7 @@ struct BucketClass {
   bool needs_vote = false;  // and only on the side of a cut that holds the vote
   bool closed = false;
   size_t w_regions = 1;
+  size_t w_zones = 1;
   ring::BucketLoss loss = {};
   std::optional<ring::PartitionId> partition = {};  // as OnlyPartitionOf
   std::string leader = {};                          // of a database with a log; empty: unknown

@@ -185,6 +185,9 @@ std::string SayKept(const Safety& safety) {
   std::string text = safety.kept.nodes == 0 ? "losing one more disk could lose acknowledged writes"
                                             : SayTolerance(safety.kept, safety.zones, "") +
                                                   " may be permanently lost without losing data";
+  if (safety.kept.zones > 0 && safety.zones > 1) {
+    text += ", except what a zone writes while it is cut off (w_zones=2 refuses that)";
+  }
   if (safety.equal_seconds_ago && safety.kept_proven != safety.kept &&
       safety.kept_proven.nodes > 0) {
     text += fmt::format("; {} for data that is verified in sync",

@@ -25,6 +25,8 @@ constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {20, "settings and ACL rules that the previous release does not know"},
     {20, "content types and metadata of values"},
     {20, "waiting changes of members and buckets that survive restarts"},
+    {20, "the bucket property w_zones"},
+    {20, "protection from old disks that hold deleted keys, and cheaper removal of tombstones"},
 });
 
 std::vector<std::string_view> WaitingFeatures(const Upgrade& upgrade) {

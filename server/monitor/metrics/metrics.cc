@@ -111,6 +111,11 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"leases_refused",
      "Leases of write counters refused to other nodes: a sign of a copied data directory."},
     {"outdated_disks_found", "Times this node found that its data directory is an old copy."},
+    {"outdated_records_discarded",
+     "Records and hints that this node discarded because its data directory was older than a "
+     "removal of tombstones."},
+    {"writes_in_one_zone",
+     "Writes that were acknowledged from a single zone, because no other answered in time."},
     {"actors_taken",
      "Times this node took a new actor id because its write counters were already in use."},
     {"hints_sent", "Writes sent to a fallback node because a primary replica was unreachable."},
@@ -282,6 +287,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "1 while the certificate files are invalid and the node still uses the previous certificate."},
     {"now_damaged_partitions",
      "Partitions with corrupt data on this node that are not repaired yet."},
+    {"now_held_up_tombstone_bytes",
+     "Size of this node's tombstones, if some are overdue for removal because a member is absent."},
     {"now_trees_missing",
      "Partitions that anti-entropy cannot repair on this node until it has built their Merkle "
      "trees."},

@@ -40,6 +40,38 @@ class MachinesTest(unittest.TestCase):
             self.assertEqual(replaced.returncode, OK, replaced)
             harness.wait_until(lambda: set(self.members(n1)) == {"n1", "n2", "n4", "n4.core2"}, "n3's cores to be gone", 90)
 
+    def test_a_zone_alone_writes_without_w_zones_and_its_loss_is_only_noted(self):
+        with harness.Cluster(3, environment={"EDDY_PARTITIONS": "16"}) as cluster:
+            n1, n2, n3 = cluster.nodes
+            twins = [harness.Node(cluster, k) for k in (4, 5)]
+            for twin, zone in zip(twins, ("z1", "z2")):
+                twin.flags = ("--host", twin.address, "--zone", zone)
+                twin.restart()
+            n4, n5 = twins
+            self.assertEqual(n1.ctl("cluster", "wait").returncode, OK)
+            self.assertEqual(n1.ctl("bucket", "create", "orders", "w_zones=2").returncode, OK)
+            for node in (n1, n4):
+                harness.wait_until(lambda: b"orders" in node.ctl("bucket", "list").stdout, "the new bucket")
+
+            for node in (n2, n3, n5):
+                node.stop()
+            with n1.resp() as client:
+                client.ask("EDDY.PUT", "default", "k", "v")
+                self.assertRaisesRegex(harness.RespError, "w_zones = 2", client.ask, "EDDY.PUT", "orders", "k", "v")
+            for node in (n2, n3, n5):
+                node.restart()
+            self.assertEqual(n2.ctl("wait", "--safe-to-stop", "n1", seconds=120).returncode, OK)
+
+            for node in (n1, n4):
+                node.kill()
+            harness.wait_until(lambda: n2.ctl("members").stdout.count(b"DEAD") == 2, "the zone to be missed")
+            self.assertEqual(n2.ctl("cluster", "remove", "n1", "--yes").returncode, OK)
+            removed = n2.ctl("cluster", "remove", "n4", "--yes", "--wait", seconds=180)
+            self.assertEqual(removed.returncode, OK, removed)
+            self.assertEqual(n2.counter("now_lost_buckets"), 0)
+            self.assertIn(b"nodes of zone 'z1' were given up at", b" ".join(n2.ctl("doctor").stdout.split()))
+            n2.assert_holds({"k": "v"})
+
     def test_a_node_is_safe_to_stop_once_the_others_have_caught_up(self):
         with harness.Cluster(4) as cluster:
             n1, n2 = cluster.nodes[:2]

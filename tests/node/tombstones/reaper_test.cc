@@ -131,7 +131,17 @@ class ReaperTest : public ::testing::Test {
           Bench::Peer(peer),
           wire::QuietReply{.op = asked[0].op, .quiet = true, .epoch = peer == 3 ? epoch_of_3 : 4});
     }
-    for (int i = 0; i < 3; ++i) bench_.Advance(std::chrono::milliseconds(5));
+    Step();
+  }
+  // Far enough for the syncs of a fence.
+  void Step() {
+    for (int i = 0; i < 4; ++i) {
+      bench_.Advance(std::chrono::milliseconds(5));
+      bench_.Sync();
+    }
+  }
+  uint32_t PartitionOf(const std::string& key) {
+    return bench_.layout().PartitionOf({storage::TokenOfKey(key)}).value;
   }
   void PassFence(uint64_t peer, uint64_t id) {
     bench_.Receive(Bench::Peer(peer), wire::FencePassed{.op = id, .asker = Bench::Self()});
@@ -326,6 +336,39 @@ TEST_F(ReaperTest, WhoKeepsSomethingForOthersHoldsItBack) {
   bench_.Advance(std::chrono::milliseconds(5));
   EXPECT_THAT(Asked(2), IsEmpty()) << "no fence";
   ExpectKept();
+}
+
+TEST_F(ReaperTest, AHintElsewhereHoldsBackOnlyItsPartition) {
+  const std::string other = KeyLedHere("other");
+  ASSERT_NE(PartitionOf(other), PartitionOf(key_));
+  Hold(other, Tombstone());
+  UntilLevelling();
+  Confirm(true);
+  Step();
+  for (const bool fence : {false, true}) {
+    for (const uint64_t peer : {2, 3}) {
+      const wire::QuietRequest asked = Asked(peer).at(0);
+      ASSERT_THAT(asked.partitions, SizeIs(2));
+      wire::QuietReply reply{.op = asked.op};
+      for (const uint32_t partition : asked.partitions) {
+        reply.epochs.push_back(peer == 3 && partition == PartitionOf(key_) ? 0 : 7);
+      }
+      if (fence) PassFence(peer, asked.op);
+      bench_.Receive(Bench::Peer(peer), reply);
+    }
+    Step();
+  }
+  EXPECT_TRUE(bench_.Stored(other).empty());
+  EXPECT_TRUE(Holds());
+}
+
+TEST_F(ReaperTest, AnAbsentMemberHoldsUpTheSpaceOfOverdueTombstones) {
+  bench_.PeerDown(Bench::Peer(3));
+  Pass(kAfter / 2);
+  EXPECT_EQ(bench_.node().Describe().held_up_tombstone_bytes, 0U);
+  Pass(kAfter);
+  EXPECT_EQ(bench_.node().Describe().held_up_tombstone_bytes,
+            key_.size() + storage::EncodeRecord(Tombstone()).size());
 }
 
 TEST_F(ReaperTest, WhoWasNotQuietMeanwhileHoldsItBack) {
@@ -540,6 +583,60 @@ TEST_F(ReaperTest, PassesAFenceWhenWhatWasUnderWayHasEnded) {
   const auto replies = bench_.Sent<wire::QuietReply>(Bench::Peer(3));
   ASSERT_THAT(replies, SizeIs(1));
   EXPECT_TRUE(replies[0].quiet);
+}
+
+TEST_F(ReaperTest, AskersShareOneMessageOnceTheirRoundIsOnDisk) {
+  const auto ask = [&](uint64_t peer, uint64_t id) {
+    bench_.Receive(Bench::Peer(peer),
+                   wire::QuietRequest{.op = id, .version = 1, .fence = true, .removal_round = 5});
+  };
+  ask(2, 70);
+  bench_.Advance(std::chrono::milliseconds(5));
+  EXPECT_THAT(bench_.Sent<wire::FencePassed>(Bench::Peer(2)), IsEmpty()) << "not synced";
+  Step();
+  EXPECT_THAT(bench_.Sent<wire::FencePassed>(Bench::Peer(2)), SizeIs(1));
+  for (const uint64_t peer : {2, 3}) {
+    ask(peer, 77);
+    Step();
+  }
+  Pass(seconds(1));
+  const auto passed = bench_.Sent<wire::FencePassed>(Bench::Peer(2));
+  ASSERT_THAT(passed, SizeIs(1));
+  EXPECT_THAT(passed[0].more, SizeIs(1));
+}
+
+TEST_F(ReaperTest, AHintChangesTheEpochOfItsPartitionAlone) {
+  const std::vector<uint32_t> partitions = {PartitionOf(key_), PartitionOf(key_) ^ 1};
+  const auto epochs = [&] {
+    bench_.Receive(Bench::Peer(3), wire::QuietRequest{.version = 1, .partitions = partitions});
+    return bench_.Sent<wire::QuietReply>(Bench::Peer(3)).at(0).epochs;
+  };
+  const std::vector<uint64_t> before = epochs();
+  ASSERT_THAT(before, testing::ElementsAre(testing::Gt(0U), testing::Gt(0U)));
+  Hold(key_, RecordOf(6, 1, "v"), Bench::Peer(2));
+  EXPECT_THAT(epochs(), testing::ElementsAre(0U, before[1]));
+  Step();
+  const auto sent = bench_.Sent<wire::WriteRequest>(Bench::Peer(2));
+  bench_.Receive(Bench::Peer(2), wire::WriteReply{.op = sent.at(0).op});
+  Step();
+  EXPECT_THAT(epochs(), testing::ElementsAre(testing::Gt(before[0]), before[1]));
+}
+
+TEST_F(ReaperTest, NoRecordIsTakenFromAMemberWithAnOldDisk) {
+  const auto tell = [&](uint64_t peer, RemovalMarks marks) {
+    bench_.Receive(Bench::Peer(peer), wire::RemovalNotice{.marks = marks});
+  };
+  bench_.Receive(Bench::Peer(2),
+                 wire::QuietRequest{.op = 70, .version = 1, .fence = true, .removal_round = 5});
+  Step();
+  tell(2, {.member_since = 1, .confirmed = 5, .completed = 5, .completed_layout = 1});
+  const std::string key = KeyLedHere("deleted");
+  tell(3, {.member_since = 1, .confirmed = 4});
+  Hold(key, RecordOf(6, 1, "v"));
+  EXPECT_TRUE(bench_.Stored(key).empty());
+  tell(3, {.member_since = 1, .confirmed = 5});
+  Hold(key, RecordOf(6, 1, "v"));
+  EXPECT_FALSE(bench_.Stored(key).empty());
 }
 
 TEST_F(ReaperTest, WithAHintOrAnotherLayoutItIsNotQuiet) {

@@ -75,6 +75,7 @@ node::BucketProperties DrawProperties(const ring::Layout& layout, Random* random
   bucket.sloppy = !sometimes();
   if (sometimes()) bucket.home = layout.regions()[up_to(layout.regions().size()) - 1U].name();
   if (sometimes()) bucket.w_regions = up_to(layout.regions().size());
+  if (sometimes()) bucket.w_zones = 2;
   return bucket;
 }
 

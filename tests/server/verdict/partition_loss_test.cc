@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <set>
@@ -126,6 +127,34 @@ TEST(PartitionLoss, MarksThePartitionsThatHaveLostAWriteQuorum) {
   EXPECT_EQ(cluster.recorded().Of("locks").outdated, expected);
   EXPECT_EQ(cluster.recorded().Of("carts").outdated.size(), layout.partition_count())
       << "the two may have been fallback nodes";
+}
+
+TEST(PartitionLoss, OneZoneGetsANoteAndTwoGetAMark) {
+  std::vector<ring::Member> members;
+  for (uint64_t k = 0; k < 6; ++k) {
+    members.push_back(
+        {.id = {1, k + 1}, .name = "n" + std::to_string(k), .zone = "z" + std::to_string(k / 2)});
+  }
+  const ring::Layout first = ring::PlanLayout({.members = members, .partition_bits = 4})->layout;
+  const auto without_first = [&](ptrdiff_t count) {
+    ring::LayoutHistory history(first);
+    EXPECT_TRUE(history.Add(ring::PlanLayout({.members = {members.begin() + count, members.end()},
+                                              .partition_bits = 4,
+                                              .previous = &first})
+                                ->layout));
+    return history;
+  };
+  node::BucketTable table;
+  EXPECT_THAT(ZonesWithLostQuorum(without_first(1), table), testing::IsEmpty());
+  EXPECT_FALSE(WithNewLosses(without_first(2), table, {}));
+  EXPECT_THAT(ZonesWithLostQuorum(without_first(2), table),
+              testing::ElementsAre(testing::Pair("z0", 2)));
+  EXPECT_TRUE(WithNewLosses(without_first(3), table, {}).value().Contains("carts"));
+
+  ASSERT_TRUE(table.Set("quick", {.w = 1}));
+  ASSERT_TRUE(table.Set("spread", {.w = 1, .w_zones = 2}));
+  EXPECT_EQ(WithNewLosses(without_first(2), table, {}).value().Names(),
+            std::vector<std::string>{"quick"});
 }
 
 TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {

@@ -131,6 +131,8 @@ enum class PlantedBug : uint16_t {
   kExpiryIsValue,      // a change of the expiry writes the value again
   kTokensRounded,      // several Paxos rounds give the same fencing token
   kGenerationUnchecked,   // a member accepts a node that has started from an old snapshot
+  kRemovalsUntold,        // nobody tells an old disk that tombstones were removed since
+  kZonesIgnored,          // a write is acknowledged from one zone, although another answers
   kRoundFloorLost,        // a node does not remember the rounds of removed keys
   kOwnClockTrusted,       // a node goes by its own clock, whatever the others' say
   kReconnectionTrusted,   // a replica leads for a node that has not yet reconnected to the leader
@@ -410,6 +412,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "expiry-is-value",
                         "tokens-rounded",
                         "generation-unchecked",
+                        "removals-untold",
+                        "zones-ignored",
                         "round-floor-lost",
                         "own-clock-trusted",
                         "reconnection-trusted",
@@ -593,6 +597,7 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
+    PlantedBug::kRemovalsUntold,      PlantedBug::kZonesIgnored,
     PlantedBug::kHeldUntold,          PlantedBug::kSubtreeSameAlways,
     PlantedBug::kForgetHistory,       PlantedBug::kHintUnacked,
     PlantedBug::kHintAsOwn,           PlantedBug::kDamageForgotten,

@@ -87,7 +87,9 @@ void RegionBugs::PlantInSend(NodeId to, wire::PeerMessage* message) {
     });
   }
   if (auto* reply = std::get_if<wire::QuietReply>(message)) {
-    if (bug_ == PlantedBug::kOutboxIsHints) reply->epoch += writes_noted_;
+    for (uint64_t& epoch : reply->epochs) {
+      if (bug_ == PlantedBug::kOutboxIsHints && epoch != 0) epoch += writes_noted_;
+    }
   }
   if (auto* reply = std::get_if<wire::TreeReply>(message)) {
     if (bug_ == PlantedBug::kOverflowForgotten && IsFar(to)) reply->same = reply->known = true;

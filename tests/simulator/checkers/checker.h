@@ -48,6 +48,9 @@
 //   Done means done.             A write acknowledged was applied, by as many as asked for.
 //   Copies count by machine.     A put is acknowledged when it is on w machines, or on a majority
 //                                of those that its key's owners run on.
+//   Zones count.                 A put with w_zones = 2 is acknowledged when it is in two zones. So
+//                                is any other with w > 1, as long as nothing keeps a zone from
+//                                answering.
 //   One request, one dot.        Unless its attempts went to different processes.
 //
 // Besides, no node keeps more of anything than its bound says (tests/simulator/node/sim_node.cc).
@@ -132,6 +135,8 @@ class Checker {
   struct Copies {
     size_t machines_holding = 0;
     size_t machines_listed = 0;
+    size_t zones_holding = 0;
+    bool all_zones_answer = false;  // there are several, and no fault has happened yet
   };
   using CopiesNow = std::function<Copies(KeyIndex key, std::span<const lattice::Dot> dots)>;
   void SetCopiesNow(CopiesNow copies_now) { copies_now_ = std::move(copies_now); }

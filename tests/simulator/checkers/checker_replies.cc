@@ -107,7 +107,14 @@ void Checker::CheckCopies(uint64_t number, const Operation& operation) {
   for (const uint32_t index : operation.writes) dots.push_back(key.writes[index].dot);
   const Copies copies = copies_now_(operation.key, dots);
   const size_t needed = std::min<size_t>(operation.quorum.w, copies.machines_listed / 2 + 1);
-  if (copies.machines_holding >= needed) return;
+  const Duration patience = std::min(plan_.node.stand_in_after, plan_.workload.deadline.least / 2);
+  const bool has_not_waited = operation.attempts == 1 && world_->now - operation.time < patience;
+  const bool needs_zones = BucketOf(operation.key).w_zones > 1 ||
+                           (operation.quorum.w > 1 && copies.all_zones_answer && has_not_waited);
+  if (needs_zones && copies.zones_holding < 2) {
+    Fail(fmt::format("{}: acknowledged when it was in one zone", Name(number)));
+  }
+  if (plan_.machine_of.empty() || copies.machines_holding >= needed) return;
   Fail(fmt::format("{}: acknowledged when it was on {} machines, where {} are needed", Name(number),
                    copies.machines_holding, needed));
 }

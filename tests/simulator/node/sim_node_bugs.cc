@@ -347,6 +347,10 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (setting_.bug == PlantedBug::kGenerationUnchecked) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->granted = true;
   }
+  if (setting_.bug == PlantedBug::kRemovalsUntold &&
+      std::holds_alternative<wire::RemovalNotice>(*message)) {
+    return false;
+  }
   if (setting_.bug == PlantedBug::kRoundFloorLost) {
     if (auto* answer = std::get_if<wire::LeaseAnswer>(message)) answer->round_floor = 0;
   }
@@ -371,6 +375,7 @@ bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
     if (auto* reply = std::get_if<wire::QuietReply>(message)) {
       reply->quiet = true;
       reply->epoch = 1;
+      reply->epochs.clear();
     }
   }
   if (setting_.bug == PlantedBug::kNoSync && std::holds_alternative<wire::TreeRequest>(*message)) {

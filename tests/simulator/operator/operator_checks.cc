@@ -61,6 +61,12 @@ void OperatorChecks::NoteLayout(const ring::Layout& before, const ring::Layout& 
 void OperatorChecks::NoteSettings(const cluster::Settings& settings) {
   for (auto& [id, each] : accepted_)
     each.is_done |= each.order.buckets && settings.HasMade(each.order.buckets->order.id);
+  if (const auto zones = server::LostZonesOf(settings);
+      !zones.empty() && zones.back().layout > noted_layout_) {
+    noted_layout_ = zones.back().layout;
+    if (forced_removals_ == 0) cluster_.Wrong("marks: a zone is noted, and no member was given up");
+    for (Written& write : written_) write.is_excused |= write.is_in_one_zone;
+  }
   const insight::LostBuckets lost = server::LostBucketsOf(settings);
   if (lost.layout == std::exchange(marked_layout_, lost.layout)) return;
   if (forced_removals_ == 0)
@@ -130,7 +136,14 @@ std::vector<wire::ClientReply> OperatorChecks::Send(
   const size_t first = written_.size();
   for (const auto& [node, request] : requests) written_.push_back({request.bucket, request.key});
   std::vector<wire::ClientReply> replies = cluster_.Ask(requests);
+  const auto writes_alone = [](const SimNode* member) {
+    return std::ranges::any_of(member->Counters(), [](const wire::Counter& counter) {
+      return counter.name == "writes_in_one_zone" && counter.value > 0;
+    });
+  };
+  const bool is_in_one_zone = std::ranges::any_of(cluster_.Members(), writes_alone);
   for (size_t i = 0; i < replies.size(); ++i) {
+    written_[first + i].is_in_one_zone = is_in_one_zone;
     written_[first + i].is_excused |= replies[i].error || !requests[i].second.IsWrite();
   }
   std::erase_if(written_, [](const Written& write) { return write.is_excused; });

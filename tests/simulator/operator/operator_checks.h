@@ -50,6 +50,7 @@ class OperatorChecks {
     std::string bucket;
     std::string key;
     bool is_excused = false;
+    bool is_in_one_zone = false;  // perhaps: some node has acknowledged such a write
   };
 
   struct Accepted {
@@ -70,6 +71,7 @@ class OperatorChecks {
   uint64_t keys_ = 0;
   uint64_t forced_removals_ = 0;
   uint64_t marked_layout_ = 0;
+  uint64_t noted_layout_ = 0;  // of the last lost zone
 };
 
 }  // namespace eddy::sim

@@ -28,7 +28,7 @@ async function lookAtSettings() {
 // ---- A change of a bucket: first shown as what it would be, then ordered
 
 const kBucketSettings = ['ttl_ms', 'conflict', 'r', 'w', 'pr', 'pw', 'sloppy', 'durability', 'reap_minutes', 'siblings_max', 'bytes_max', 'eviction', 'staleness',
-  'metadata', 'home', 'failover', 'w_regions'];
+  'metadata', 'home', 'failover', 'w_regions', 'w_zones'];
 
 // One sentence for each bucket that loses values, including the Redis databases that inherit from the bucket redis.
 async function sayLosses(bucket, setting, value) {

@@ -186,6 +186,13 @@ TEST(Doctor, NamesAnOutdatedDiskAndASecondCopy) {
   EXPECT_EQ(worst, Weight::kProblem);
 }
 
+TEST(Doctor, SaysThatAnOldCopyWasDiscarded) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  nodes[1].view.status->counters = {{"outdated_disks_found", 1},
+                                    {"outdated_records_discarded", 600}};
+  EXPECT_THAT(Complaints(nodes, "nodes"), HasSubstr("It has discarded its 600 records"));
+}
+
 TEST(Doctor, ReportsFailingTreeBuildsAndACostlySearchForGarbage) {
   std::vector<NodeFacts> nodes = GoodNodes();
   nodes[1].view.status->equal_seconds_ago.reset();

@@ -1,0 +1,83 @@
+#include "node/quorum/second_zone.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+namespace eddy::node {
+
+namespace {
+
+// Whether the primary replica or the fallback node of one of these places satisfies the predicate.
+template <class Predicate>
+bool AnyNodeAt(const Placement& placement, PlaceMask replicas, const Fallbacks& fallbacks,
+               PlaceMask fallback_places, Predicate predicate) {
+  for (size_t place = 0; place < placement.replicas.size(); ++place) {
+    if ((replicas & PlaceBit(place)) != 0 && predicate(placement.replicas[place])) return true;
+    if ((fallback_places & PlaceBit(place)) != 0 && predicate(fallbacks.NodeAt(place))) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+bool SecondZone::CanReach(const Peers& peers, const Placement& placement, Fallbacks::Nodes nodes) {
+  const auto is_elsewhere = [&](PeerIndex peer) {
+    return peers.Reachable(peer) && peers.ZoneOf(peer) != peers.ZoneOf(kSelf);
+  };
+  return std::ranges::any_of(placement.replicas, is_elsewhere) ||
+         std::ranges::any_of(nodes, is_elsewhere);
+}
+
+SecondZone::Decision SecondZone::Decide(OpContext& context, const Coordination& write,
+                                        Replicas replicas, Fallbacks::Nodes nodes,
+                                        Fallbacks* fallbacks) {
+  using enum Decision::Kind;
+  const Placement& placement = write.placement;
+  const Peers& peers = context.peers;
+  const bool is_needed = placement.w_zones > 1;
+  const auto first = static_cast<size_t>(
+      std::countr_zero(replicas.acked != 0 ? replicas.acked : fallbacks->acked()));
+  const size_t zone =
+      peers.ZoneOf(replicas.acked != 0 ? placement.replicas[first] : fallbacks->NodeAt(first));
+  const auto is_elsewhere = [&](PeerIndex peer) { return peers.ZoneOf(peer) != zone; };
+  const bool was_awaited = std::exchange(is_awaited_, false);
+  if (has_hint_ || (write.quorum.w < 2 && !is_needed) ||
+      AnyNodeAt(placement, replicas.acked, *fallbacks, fallbacks->acked(), is_elsewhere)) {
+    return {.kind = kAcknowledge};
+  }
+
+  const MonotonicTime now = context.now.monotonic;
+  if (!was_awaited) awaited_since_ = now;
+  const Duration patience = context.FallbackAt(awaited_since_, write.deadline) - awaited_since_;
+  const auto may_answer = [&](PeerIndex peer) {
+    return is_elsewhere(peer) && peers.Reachable(peer) && (is_needed || !peers.Silent(peer));
+  };
+  if (is_needed || now < awaited_since_ + patience) {
+    is_awaited_ = true;
+    if (asked_ != kSelf && may_answer(asked_)) return {.kind = kWait};
+    const bool has_asked =
+        AnyNodeAt(placement, replicas.asked, *fallbacks, fallbacks->asked(), may_answer);
+    const bool is_slow = now >= awaited_since_ + std::min(context.options.hedge_max, patience / 2);
+    if (const auto node =
+            !has_asked || is_slow ? fallbacks->TakeNext(nodes, may_answer) : std::nullopt) {
+      asked_ = *node;
+      const auto lacking = static_cast<size_t>(std::countr_one(replicas.acked));
+      return {.kind = kAsk, .node = *node, .place = lacking % placement.replicas.size()};
+    }
+    if (has_asked) return {.kind = kWait};
+    is_awaited_ = false;
+  }
+  if (is_needed) return {.kind = kFail};
+  context.counters.Add(Count::kWritesInOneZone);
+  return {.kind = kAcknowledge};
+}
+
+bool SecondZone::Settle(PeerIndex peer, bool is_durable) {
+  if (peer != asked_) return false;
+  asked_ = kSelf;
+  has_hint_ = is_durable;
+  return true;
+}
+
+}  // namespace eddy::node

@@ -1,0 +1,54 @@
+// Makes a write that has its quorum wait until two zones have it, because a replica and a fallback
+// node of one zone could otherwise acknowledge it together, and be lost together.
+//
+// The write waits for a replica or fallback node in another zone that it has asked. If there is
+// none, or it is slow, one more fallback node gets a hint. If no other zone answers in time, the
+// write is acknowledged anyway, because a Dynamo stays writable, unless its bucket has w_zones = 2.
+// A write with w = 1 has asked for one copy, and waits only in such a bucket.
+//
+// A plain value, part of one PutOp.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "node/hinted_handoff/fallbacks.h"
+#include "node/operation.h"
+
+namespace eddy::node {
+
+class SecondZone {
+ public:
+  // The places of the primary replicas that have not answered, and of those that have the record.
+  struct Replicas {
+    PlaceMask asked = 0;
+    PlaceMask acked = 0;
+  };
+  struct Decision {
+    enum class Kind : uint8_t { kAcknowledge, kWait, kAsk, kFail };
+    Kind kind = Kind::kWait;
+    // With kAsk: this node is to get the record, with a hint for the replica at this place.
+    PeerIndex node = kSelf;
+    size_t place = 0;
+  };
+
+  // Whether the replicas and these fallback nodes can be reached in two zones.
+  static bool CanReach(const Peers& peers, const Placement& placement, Fallbacks::Nodes nodes);
+
+  // Requires that the write has its quorum, and a placement in which zones count.
+  Decision Decide(OpContext& context, const Coordination& write, Replicas replicas,
+                  Fallbacks::Nodes nodes, Fallbacks* fallbacks);
+  // Whether Decide has made the write wait, so that time alone may change its decision.
+  bool is_awaited() const { return is_awaited_; }
+  // False: this peer is not the node that Decide has named.
+  bool Settle(PeerIndex peer, bool is_durable);
+
+ private:
+  bool is_awaited_ = false;
+  bool has_hint_ = false;    // a node in another zone has stored it
+  PeerIndex asked_ = kSelf;  // kSelf: no answer is awaited
+  MonotonicTime awaited_since_;
+};
+
+}  // namespace eddy::node

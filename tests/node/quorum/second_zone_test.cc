@@ -1,0 +1,150 @@
+// When a write that has its quorum waits for a second zone (node/quorum/second_zone.h).
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+
+#include "tests/node/bench.h"
+
+namespace eddy::node {
+namespace {
+
+using std::chrono::milliseconds;
+
+// Nine members in three zones. The bench's node is the first replica of the key.
+class SecondZoneTest : public ::testing::Test {
+ protected:
+  explicit SecondZoneTest(uint8_t w_zones = 1) : bench_(ThreeZones(), {}, WithZones(w_zones)) {
+    bench_.GrantLeases();
+    bench_.Sync();
+    const ring::Layout& layout = bench_.layout();
+    for (int i = 0; walk_.empty() || walk_.front() != Bench::Self(); ++i) {
+      key_ = "k" + std::to_string(i);
+      walk_.clear();
+      for (const auto member : layout.Walk(layout.PartitionOf(ring::TokenOf("b", key_)))) {
+        walk_.push_back(layout.member(member).id);
+      }
+    }
+  }
+
+  static ring::Layout ThreeZones() {
+    ring::PlanRequest request;
+    for (uint64_t k = 1; k <= 9; ++k) {
+      request.members.push_back({.id = Bench::Peer(k),
+                                 .name = "n" + std::to_string(k),
+                                 .zone = "z" + std::to_string(k % 3),
+                                 .doors = {.host = {}, .peer = 0}});
+    }
+    return ring::PlanLayout(request)->layout;
+  }
+  static BucketTable WithZones(uint8_t w_zones) {
+    BucketTable buckets;
+    EXPECT_TRUE(buckets.Set("b", {.w_zones = w_zones}));
+    return buckets;
+  }
+  static bool IsElsewhere(NodeId node) { return node.low % 3 != Bench::Self().low % 3; }
+
+  // The last node of the walk that is in another zone.
+  NodeId Farthest() const {
+    NodeId farthest;
+    for (const NodeId node : walk_) farthest = IsElsewhere(node) ? node : farthest;
+    return farthest;
+  }
+  void CutOffAllBut(NodeId spared) {
+    for (const NodeId node : walk_) {
+      if (IsElsewhere(node) && node != spared) bench_.PeerDown(node);
+    }
+  }
+  // Those of this node's zone store what they are sent.
+  uint64_t PutAtHome(wire::QuorumOptions quorum = {}) {
+    wire::ClientRequest put = PutOf(key_, "v");
+    put.quorum = quorum;
+    const uint64_t ticket = bench_.Submit(put);
+    bench_.Sync();
+    for (const NodeId node : walk_) {
+      if (!IsElsewhere(node)) Store(node);
+    }
+    return ticket;
+  }
+  size_t Store(NodeId node) {
+    const auto writes = bench_.Sent<wire::WriteRequest>(node);
+    for (const wire::WriteRequest& write : writes) {
+      bench_.Receive(node, wire::WriteReply{.op = write.op});
+    }
+    return writes.size();
+  }
+  void Pass(milliseconds time) {
+    for (; time.count() > 0; time -= milliseconds(50)) bench_.Advance(milliseconds(50));
+  }
+  bool IsDone(uint64_t ticket) const {
+    return bench_.Reply(ticket) != nullptr && !bench_.Reply(ticket)->error;
+  }
+
+  Bench bench_;
+  std::string key_;
+  std::vector<NodeId> walk_;
+};
+
+TEST_F(SecondZoneTest, AWriteLooksAlongTheWholeWalkForAnotherZone) {
+  CutOffAllBut(Farthest());
+  const uint64_t ticket = PutAtHome();
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  EXPECT_EQ(Store(Farthest()), 1U);
+  EXPECT_TRUE(IsDone(ticket));
+}
+
+TEST_F(SecondZoneTest, AZoneThatIsCutOffStaysWritable) {
+  CutOffAllBut({});
+  EXPECT_TRUE(IsDone(PutAtHome()));
+}
+
+TEST_F(SecondZoneTest, ASilentZoneDoesNotFailAWrite) {
+  CutOffAllBut(Farthest());
+  const uint64_t ticket = PutAtHome();
+  Pass(milliseconds(1'000));
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  Pass(milliseconds(500));
+  EXPECT_TRUE(IsDone(ticket));
+}
+
+TEST_F(SecondZoneTest, OneCopyIsEnoughForWOne) { EXPECT_TRUE(IsDone(PutAtHome({.w = 1}))); }
+
+class TwoZonesTest : public SecondZoneTest {
+ protected:
+  TwoZonesTest() : SecondZoneTest(2) {}
+};
+
+TEST_F(TwoZonesTest, AZoneThatIsCutOffWritesNothing) {
+  CutOffAllBut({});
+  const wire::ClientReply* const reply = bench_.Reply(PutAtHome());
+  ASSERT_TRUE(reply != nullptr && reply->error);
+  EXPECT_EQ(reply->error->code, Code::kUnavailable);
+  EXPECT_THAT(reply->error->text, testing::HasSubstr("w_zones = 2"));
+}
+
+TEST_F(TwoZonesTest, AWriteThatStaysInOneZoneHasAnUnknownOutcome) {
+  CutOffAllBut(Farthest());
+  const uint64_t silent = PutAtHome();
+  Pass(milliseconds(2'100));
+  const uint64_t cut = PutAtHome();
+  bench_.PeerDown(Farthest());
+  for (const uint64_t ticket : {silent, cut}) {
+    const wire::ClientReply* const reply = bench_.Reply(ticket);
+    ASSERT_TRUE(reply != nullptr && reply->error);
+    EXPECT_EQ(reply->error->code, Code::kUnknownOutcome);
+    EXPECT_THAT(reply->error->text, testing::HasSubstr("w_zones = 2"));
+  }
+}
+
+TEST_F(TwoZonesTest, EvenWOneWaitsForTheSecondZone) {
+  const uint64_t ticket = PutAtHome({.w = 1});
+  EXPECT_EQ(bench_.Reply(ticket), nullptr);
+  Store(walk_[1]);
+  EXPECT_TRUE(IsDone(ticket));
+}
+
+}  // namespace
+}  // namespace eddy::node
