@@ -147,12 +147,20 @@ groups:
           description: "Free disk space and make a backup. Then enlarge the disk, or lower undo_hours."
 
       - alert: EddyBackupOverdue
-        expr: min(eddy_backup_age_seconds and eddy_backup_overdue > 0) and min(eddy_backup_overdue and eddy_backup_timestamp_seconds > 0) > 0
+        expr: min(eddy_backup_age_seconds and eddy_backup_overdue > 0) and min(eddy_backup_overdue and eddy_backup_timestamp_seconds > 0) > 0 unless on () eddy_backup_bucket_age_seconds
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "The last good backup is {{ $value | humanizeDuration }} old"
           description: "Losing all nodes would cost the writes of that time. Run eddyctl doctor, and check that eddyctl backup run is running."
+
+      - alert: EddyBackupLacksBucket
+        expr: min by (bucket) (eddy_backup_bucket_age_seconds)
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Bucket {{ $labels.bucket }} has no good backup{{ if $value }} of the last {{ $value | humanizeDuration }}{{ end }}"
+          description: "Too many of its replicas are down, so backups cover only other buckets. Run eddyctl doctor."
 
       - alert: EddyBackupFails
         expr: min(avg_over_time(eddy_backup_failing[10m])) > 0.5

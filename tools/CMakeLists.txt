@@ -25,6 +25,8 @@ eddy_library(eddy_tools
           backup/create/backup_cut.cc backup/typed_time.cc backup/work_folder.cc backup/restore/restore_settings.cc
           backup/backup_history.cc backup/create/backup_pause.cc backup/covered_times.cc backup/history_summary.cc
           backup/restore/rewound_nodes.cc
+          backup/catalog/backup_marks.cc backup/catalog/backup_notes.cc backup/catalog/bucket_sources.cc
+          backup/catalog/cluster_lineage.cc
           backup/export/shown_values.cc backup/export/text_decoder.cc
           chaos/chaos_cluster.cc chaos/chaos_docker.cc chaos/chaos_judge.cc chaos/chaos_machines.cc chaos/chaos_plan.cc
           chaos/chaos_processes.cc chaos/chaos_report.cc chaos/chaos_run.cc chaos/chaos_workload.cc
@@ -74,7 +76,7 @@ eddy_library(eddy_commands
           ctl/backup/restored_losses.cc ctl/cluster/accept_loss.cc ctl/data/bucket_drop.cc ctl/data/database_changes.cc
           ctl/data/log_removal.cc
           ctl/backup/restore_pass.cc ctl/backup/restore_plan.cc ctl/backup/restore_report.cc ctl/backup/restore_source.cc
-          ctl/backup/restore_time.cc
+          ctl/backup/restore_time.cc ctl/backup/restore_choice.cc ctl/backup/pin_commands.cc
           ctl/backup/held_keys.cc ctl/backup/live_keys.cc ctl/backup/restore_recorder.cc ctl/backup/restore_records.cc
           ctl/cluster/wait_command.cc
           ctl/cluster/cluster_commands.cc ctl/cluster/config_command.cc ctl/diagnose/debug_command.cc ctl/diagnose/doctor_command.cc

@@ -8,6 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "server/monitor/metrics/metrics.h"
 #include "server/store/inspector.h"
 #include "storage/rocks/durable_file.h"
 
@@ -57,6 +58,24 @@ std::vector<wire::Counter> LastBackup::Gauges(WallTime now) const {
           {"now_backup_overdue", view.IsOverdue() ? 1U : 0U},
           {"now_backup_damaged", view.IsDamaged() ? 1U : 0U},
           {"now_backup_failing", view.IsFailing() ? 1U : 0U}};
+}
+
+std::string LastBackup::BucketMetrics(WallTime now) const {
+  MetricsPage page;
+  page.Family("eddy_backup_bucket_age_seconds", "gauge",
+              "Age of the last good backup of a bucket that the current backups do not cover; 0 if "
+              "it has none. Label: bucket, which is (defaults) for those without properties.");
+  const insight::BackupView view = View(now);
+  // Then no bucket is backed up, which another metric says.
+  if (!record_.latest() || view.HasStopped()) return page.text();
+  const uint64_t age = view.AgeSeconds(*record_.latest());
+  for (const insight::BackupGap& gap : record_.latest()->gaps) {
+    for (const std::string& bucket : gap.buckets) {
+      page.Sample({{"bucket", bucket.empty() ? "(defaults)" : bucket}},
+                  gap.behind_seconds ? *gap.behind_seconds + age : 0);
+    }
+  }
+  return page.text();
 }
 
 }  // namespace eddy::server

@@ -411,6 +411,9 @@ std::vector<wire::Counter> Monitor::Counters() const {
   return counters;
 }
 
-std::string Monitor::Metrics() const { return NodeMetrics(context_, parts_, Status()); }
+std::string Monitor::Metrics() const {
+  return NodeMetrics(context_, parts_, Status()) +
+         last_backup_.BucketMetrics(context_.clock.Read().wall);
+}
 
 }  // namespace eddy::server

@@ -163,8 +163,13 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
 }
 
 Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& path) {
+  // Without the advice of CannotOpen, because this may be a backup, which no node can replace.
+  const auto cannot_read = [&](const Error& cause) {
+    if (cause.code != Code::kCorruption) return CannotOpen(path, cause);
+    return Fail(cause.code, fmt::format("cannot open the data directory {}: {}", path, cause.text));
+  };
   if (const Status readable = CheckTableFormats(path); !readable.has_value()) {
-    return CannotOpen(path, readable.error());
+    return cannot_read(readable.error());
   }
   std::error_code error;
   if (!fs::exists(fs::path(path) / "CURRENT", error)) {
@@ -180,7 +185,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::OpenToRead(const std::string& 
   // Or RocksDB would begin a log of its own there.
   rocks.database.info_log = std::make_shared<SilentLogger>();
   Result<std::unique_ptr<Families>> families = Families::Open(path, rocks, Families::Access::kRead);
-  if (!families.has_value()) return CannotOpen(path, families.error());
+  if (!families.has_value()) return cannot_read(families.error());
   return std::unique_ptr<RocksEngine>(
       new RocksEngine(*std::move(families), rocks.data_memtables, std::make_shared<Watch>(),
                       std::make_shared<RocksRecovery>(), nullptr, {}));

@@ -373,6 +373,27 @@ tests:
                       exp_annotations: {summary: "No backup of the last week was verified",
                                         description: "Run eddyctl backup verify, or use eddyctl backup run, which verifies daily."}}]
 
+  - name: backups cover all buckets but two
+    interval: 5m
+    input_series:
+      - {series: 'eddy_backup_age_seconds{instance="n1"}', values: "1800x10"}
+      - {series: 'eddy_backup_overdue{instance="n1"}', values: "1x10"}
+      - {series: 'eddy_backup_timestamp_seconds{instance="n1"}', values: "1000000x10"}
+      - {series: 'eddy_backup_bucket_age_seconds{instance="n1",bucket="pages"}', values: "1800x10"}
+      - {series: 'eddy_backup_bucket_age_seconds{instance="n1",bucket="new"}', values: "0x10"}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: EddyBackupOverdue
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: EddyBackupLacksBucket
+        exp_alerts: [{exp_labels: {severity: critical, bucket: "pages"},
+                      exp_annotations: {summary: "Bucket pages has no good backup of the last 30m 0s",
+                                        description: "Too many of its replicas are down, so backups cover only other buckets. Run eddyctl doctor."}},
+                     {exp_labels: {severity: critical, bucket: "new"},
+                      exp_annotations: {summary: "Bucket new has no good backup",
+                                        description: "Too many of its replicas are down, so backups cover only other buckets. Run eddyctl doctor."}}]
+
   - name: n2 is cut off, and has missed the last backups
     interval: 5m
     input_series:

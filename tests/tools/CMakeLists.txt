@@ -1,5 +1,6 @@
 eddy_test(tools_test IN tools_test
   SOURCES backup/store/backup_encryption_test.cc backup/create/backup_fetch_test.cc backup/backup_manifest_test.cc
+          backup/catalog/backup_catalog_test.cc
           backup/backup_place_test.cc backup/backup_reader_test.cc
           load/bench_report_test.cc ctl/data/bucket_losses_test.cc backup/bucket_settings_test.cc ctl/diagnose/bundle_test.cc
           chaos/chaos_judge_test.cc chaos/chaos_order_test.cc chaos/chaos_plan_test.cc

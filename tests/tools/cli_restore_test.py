@@ -77,6 +77,7 @@ class LiveKeysTest(CliTest):
                 self.select(number)
                 self.fill(self.redis, 1)
                 kept = self.run_ctl(*self.words)
+                self.assertEqual(kept.returncode, PARTIAL)
                 self.assert_filled(1)
                 self.assertIn(b"no keys restored, 11 kept because they are newer", kept.stdout)
                 self.assertIn(b"' in bucket 'redis:%d'; and 6 more" % number, kept.stderr)

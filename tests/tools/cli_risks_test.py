@@ -19,7 +19,7 @@ COMMANDS = {
     "is staged until cluster commit asks, unless it has --yes": "cluster join, cluster leave, cluster replace, cluster set-weight, "
                                                                 "cluster set-zone",
     "changes only the keys, users or files that it names": "put, del, txn, user drop, cert rotate, debug bundle, user key add, "
-                                                           "user key remove, table import, table export",
+                                                           "user key remove, table import, table export, backup pin, backup unpin",
     "runs unattended, and removes only the backups that its retention flags leave out": "backup run",
     "writes only its own test keys": "bench",
     "needs a node that was started for tests, or starts its own": "faults set, chaos, demo",

@@ -56,7 +56,10 @@ FoundBackup Look(const std::string& path) {
             .manifest =
                 Fail(manifest.error().code, fmt::format("{}: {}", path, manifest.error().text))};
   }
-  return {.path = path, .manifest = std::move(manifest)};
+  const auto notes = ReadWholeFile(path + "/" + kNotesFileName, kManifestBytesMax);
+  return {.path = path,
+          .manifest = std::move(manifest),
+          .notes = BackupNotes::Decode(notes.value_or(""))};
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 //   DIR/ID/backup.json   the manifest (tools/backup/backup_manifest.h)
 //   DIR/ID/NODE/...      the files of one node's checkpoint: a RocksDB directory
 //   DIR/ID.partial/...   a backup that is being made, or whose making was interrupted
+//   DIR/marks/...        tools/backup/catalog/backup_marks.h
 //   DIR/.lock            held by whoever makes one
 //
 // Each backup is whole in itself: what two have in common are hard links, so any of them may be
@@ -19,6 +20,7 @@
 #include "base/hash.h"
 #include "base/status.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/catalog/backup_notes.h"
 
 namespace eddy::tools {
 
@@ -31,6 +33,7 @@ struct FoundBackup {
   std::string path;
   Result<BackupManifest> manifest;
   std::string cluster_id = {};  // see IdentifyClusters; empty without a manifest
+  BackupNotes notes = {};
 };
 
 struct BackupList {

@@ -1,29 +1,26 @@
 #include "tools/backup/backup_place.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <ctime>
 #include <filesystem>
 #include <map>
 #include <ranges>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/covered_times.h"
 #include "tools/ctl/data/lost_bucket_calls.h"
 
 namespace eddy::tools {
 
 namespace {
-
-std::string IdInPath(const std::string& path) {
-  std::string name = std::filesystem::path(path).filename();
-  if (name.ends_with(kPartialSuffix)) name.erase(name.rfind('.'));
-  return name;
-}
 
 // An unreadable or incomplete backup may still hold the only copy of some keys.
 std::string AdviceToSetAside(const FoundBackup& backup) {
@@ -32,12 +29,23 @@ std::string AdviceToSetAside(const FoundBackup& backup) {
       backup.path);
 }
 
+int64_t HourOfBackup(WallTime time) { return time.time_since_epoch() / std::chrono::hours(1); }
+int64_t DayOfBackup(WallTime time) { return time.time_since_epoch() / std::chrono::days(1); }
+// 1970 began on a Thursday.
+int64_t WeekOfBackup(WallTime time) { return (DayOfBackup(time) + 3) / 7; }
+
+int64_t MonthOfBackup(WallTime time) {
+  const std::chrono::year_month_day date{
+      std::chrono::sys_days(std::chrono::days(DayOfBackup(time)))};
+  return int64_t{12} * static_cast<int>(date.year()) + static_cast<unsigned>(date.month());
+}
+
 // `backups` are oldest first.
 void KeepOneOfEachPeriod(const std::vector<const BackupManifest*>& backups,
-                         std::chrono::hours length, size_t count, std::set<std::string>* ids) {
+                         int64_t (*period_of)(WallTime), size_t count, std::set<std::string>* ids) {
   std::map<int64_t, const BackupManifest*> chosen;
   for (const BackupManifest* const backup : backups) {
-    const BackupManifest*& first = chosen[backup->created_at.time_since_epoch() / length];
+    const BackupManifest*& first = chosen[period_of(backup->created_at)];
     if (first == nullptr || (backup->complete() && !first->complete())) first = backup;
   }
   for (auto period = chosen.rbegin(); period != chosen.rend() && count > 0; ++period, --count)
@@ -48,25 +56,87 @@ void KeepOneOfEachPeriod(const std::vector<const BackupManifest*>& backups,
 std::set<std::string> IdsOfOlderKept(const std::vector<FoundBackup>& backups,
                                      const PruneOptions& options) {
   std::set<std::string> ids;
-  std::string own_cluster;
   if (options.thinning) {
     ids.insert(options.thinning->pinned_ids.begin(), options.thinning->pinned_ids.end());
     ids.insert(options.thinning->newest_id);
-    for (const FoundBackup& backup : backups) {
-      if (IdInPath(backup.path) == options.thinning->newest_id) own_cluster = backup.cluster_id;
-    }
   }
   std::vector<const BackupManifest*> candidates;
   for (const FoundBackup& backup : backups) {
-    if (!backup.manifest || backup.cluster_id == options.forget) continue;
-    if (options.thinning && backup.cluster_id != own_cluster) {
-      ids.insert(backup.manifest->id);
-    } else {
+    if (backup.manifest && backup.cluster_id != options.forget)
       candidates.push_back(&*backup.manifest);
+  }
+  KeepOneOfEachPeriod(candidates, HourOfBackup, options.periods.hours, &ids);
+  KeepOneOfEachPeriod(candidates, DayOfBackup, options.periods.days, &ids);
+  KeepOneOfEachPeriod(candidates, WeekOfBackup, options.periods.weeks, &ids);
+  KeepOneOfEachPeriod(candidates, MonthOfBackup, options.periods.months, &ids);
+  return ids;
+}
+
+// The backups of each cluster that a restore would choose by itself, or advise.
+std::set<std::string> IdsOfLastGood(const std::vector<FoundBackup>& backups) {
+  using Quality = bool (*)(const BackupManifest&);
+  const std::array<Quality, 4> qualities = {
+      [](const BackupManifest&) { return true; },
+      [](const BackupManifest& each) { return each.complete(); },
+      [](const BackupManifest& each) { return !FollowsLoss(each); },
+      [](const BackupManifest& each) { return !IsWithinRestore(each); }};
+  std::set<std::string> ids;
+  for (const Quality has_quality : qualities) {
+    std::set<std::string> seen;
+    for (const FoundBackup& backup : std::views::reverse(backups)) {
+      if (!backup.manifest || !has_quality(*backup.manifest) ||
+          !seen.insert(backup.cluster_id).second)
+        continue;
+      ids.insert(backup.manifest->id);
+      for (const FoundBackup* needed : BackupsNeededBy(backups, backup))
+        ids.insert(needed->manifest->id);
     }
   }
-  KeepOneOfEachPeriod(candidates, std::chrono::hours(1), options.periods.hours, &ids);
-  KeepOneOfEachPeriod(candidates, std::chrono::days(1), options.periods.days, &ids);
+  return ids;
+}
+
+// A manifest that is newer, archived or on a failing mount may be intact and in use.
+Status CheckManifestsAreKnown(const std::vector<FoundBackup>& backups) {
+  for (const FoundBackup& backup : backups) {
+    if (backup.manifest) continue;
+    const Error& error = backup.manifest.error();
+    if (error.code == Code::kWrongCluster || error.code == Code::kConflict ||
+        error.code == Code::kIo) {
+      return Fail(error.code, "nothing was removed: " + error.text);
+    }
+  }
+  return {};
+}
+
+// Keeps those that the service has not made, and leaves only the others in `backups`.
+void KeepBackupsOfOthers(const Thinning& thinning, const BackupMarks& marks,
+                         std::vector<FoundBackup>* backups, PrunePlan* plan) {
+  std::string own_cluster;
+  for (const FoundBackup& backup : *backups) {
+    if (BackupIdIn(backup.path) == thinning.newest_id) own_cluster = backup.cluster_id;
+  }
+  for (FoundBackup& backup : std::exchange(*backups, {})) {
+    const bool is_foreign = backup.manifest && backup.cluster_id != own_cluster;
+    if (!is_foreign &&
+        (thinning.adopts || marks.Has(BackupIdIn(backup.path), BackupMark::kService))) {
+      backups->push_back(std::move(backup));
+    } else if (backup.manifest) {
+      plan->kept.backups.push_back(std::move(backup));
+    }
+  }
+}
+
+std::vector<std::string> IdsOfUnmarked(const std::vector<FoundBackup>& kept,
+                                       const Thinning& thinning, const BackupMarks& marks) {
+  const auto newest = std::ranges::find(kept, thinning.newest_id,
+                                        [](const FoundBackup& each) { return each.manifest->id; });
+  std::vector<std::string> ids;
+  for (const FoundBackup& backup : kept) {
+    const std::string id = BackupIdIn(backup.path);
+    if (newest != kept.end() && backup.cluster_id == newest->cluster_id &&
+        !marks.Has(id, BackupMark::kService) && !marks.Has(id, BackupMark::kPin))
+      ids.push_back(id);
+  }
   return ids;
 }
 
@@ -80,6 +150,17 @@ void KeepSoleCoverage(uint64_t covered_from, PrunePlan* plan) {
 
 }  // namespace
 
+Status RetryWhilePlaceIsBusy(const std::function<Status()>& attempt) {
+  constexpr std::chrono::seconds kPatience{20};
+  constexpr std::chrono::milliseconds kPause{200};
+  for (const auto end = std::chrono::steady_clock::now() + kPatience;;
+       std::this_thread::sleep_for(kPause)) {
+    Status done = attempt();
+    if (done || done.error().code != Code::kConflict || std::chrono::steady_clock::now() > end)
+      return done;
+  }
+}
+
 WallTime WallTimeNow() {
   return WallTime(std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch()));
@@ -89,6 +170,12 @@ std::string BackupIdAt(WallTime time) {
   const auto ms = time.time_since_epoch().count();
   return fmt::format("{:%Y%m%dT%H%M%S}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(ms / 1000)),
                      ms % 1000);
+}
+
+std::string BackupIdIn(const std::string& path) {
+  std::string name = std::filesystem::path(path).filename();
+  if (name.ends_with(kPartialSuffix)) name.erase(name.rfind('.'));
+  return name;
 }
 
 bool IsBackupId(std::string_view name) {
@@ -109,6 +196,8 @@ PruneReport PrunePlan::Report() const {
   PruneReport report;
   for (const FoundBackup& backup : kept.backups) report.kept.push_back(backup.path);
   report.spared = spared;
+  report.claimed = claimed;
+  report.unmarked_ids = unmarked_ids;
   report.uncovered = DescribeLostCoverage(removed, kept.backups);
   report.removed = removed.partials;
   for (const FoundBackup& backup : removed.backups) report.removed.push_back(backup.path);
@@ -116,63 +205,45 @@ PruneReport PrunePlan::Report() const {
   return report;
 }
 
-std::vector<FoundBackup> LastBackupsOfOtherClusters(const BackupList& list,
-                                                    const std::string& cluster_id) {
-  std::set<std::string> seen = {cluster_id};
-  std::vector<FoundBackup> last;
-  for (const FoundBackup& backup : std::views::reverse(list.backups)) {
-    if (backup.manifest && seen.insert(backup.cluster_id).second) last.push_back(backup);
-  }
-  return last;
-}
-
-Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options) {
+Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options,
+                            const BackupClaims& claims) {
   std::vector<FoundBackup> backups = list.backups;
-  std::erase_if(backups, [](const FoundBackup& each) { return !IsBackupId(IdInPath(each.path)); });
-  const std::set<std::string> older_kept = IdsOfOlderKept(backups, options);
+  std::erase_if(backups,
+                [](const FoundBackup& each) { return !IsBackupId(BackupIdIn(each.path)); });
+  if (Status known = CheckManifestsAreKnown(backups); !known) return std::unexpected(known.error());
+  const std::string newest = backups.empty() ? "" : BackupIdIn(backups.back().path);
+  const std::set<std::string> last_good = IdsOfLastGood(backups);
   PrunePlan plan;
-  std::set<std::string> seen;
-  std::set<std::string> seen_complete;
-  std::set<std::string> seen_before_loss;
-  std::set<std::string> seen_outside_restore;
+  if (options.thinning) KeepBackupsOfOthers(*options.thinning, claims.marks, &backups, &plan);
+  const std::set<std::string> older_kept = IdsOfOlderKept(backups, options);
   size_t newer = 0;
   for (const FoundBackup& backup : std::views::reverse(backups)) {
-    if (backup.manifest && backup.cluster_id == options.forget) {
-      plan.removed.backups.push_back(backup);
-      continue;
-    }
-    const bool is_recent = newer++ < options.keep;
+    const std::string id = BackupIdIn(backup.path);
+    const bool is_claimed = claims.marks.Has(id, BackupMark::kPin) || claims.held_ids.contains(id);
+    const bool is_forgotten = backup.manifest && backup.cluster_id == options.forget;
+    const bool is_recent = !is_forgotten && newer++ < options.keep;
     if (!backup.manifest) {
-      const Error& error = backup.manifest.error();
-      // A manifest that is newer, archived or on a failing mount may be intact and in use.
-      if (error.code == Code::kWrongCluster || error.code == Code::kConflict ||
-          error.code == Code::kIo) {
-        return Fail(error.code, "nothing was removed: " + error.text);
-      }
       if (is_recent) {
         return Fail(Code::kCorruption,
                     fmt::format("nothing was removed, because a backup that would stay is "
                                 "unreadable ({}): {}",
-                                error.text, AdviceToSetAside(backup)));
+                                backup.manifest.error().text, AdviceToSetAside(backup)));
       }
-      plan.removed.backups.push_back(backup);
+      if (!is_claimed) plan.removed.backups.push_back(backup);
       continue;
     }
-    const std::string& cluster = backup.cluster_id;
-    bool is_last = seen.insert(cluster).second;
-    if (backup.manifest->complete() && seen_complete.insert(cluster).second) is_last = true;
-    if (!FollowsLoss(*backup.manifest) && seen_before_loss.insert(cluster).second) is_last = true;
-    if (!IsWithinRestore(*backup.manifest) && seen_outside_restore.insert(cluster).second)
-      is_last = true;
     const bool is_wanted = is_recent || older_kept.contains(backup.manifest->id);
-    (is_wanted || is_last ? plan.kept : plan.removed).backups.push_back(backup);
+    const bool is_last = !is_forgotten && last_good.contains(backup.manifest->id);
+    (is_wanted || is_last || is_claimed ? plan.kept : plan.removed).backups.push_back(backup);
     if (is_last && !is_wanted) plan.spared.push_back(backup);
+    if (is_claimed && !is_last && !is_wanted) plan.claimed.push_back(backup.path);
   }
   if (options.thinning) KeepSoleCoverage(options.thinning->covered_from, &plan);
   std::ranges::sort(plan.kept.backups, {}, &FoundBackup::path);
-  const std::string newest = backups.empty() ? "" : IdInPath(backups.back().path);
+  if (options.thinning)
+    plan.unmarked_ids = IdsOfUnmarked(plan.kept.backups, *options.thinning, claims.marks);
   for (const std::string& partial : list.partials) {
-    const std::string id = IdInPath(partial);
+    const std::string id = BackupIdIn(partial);
     const bool is_reused = id > newest && !options.thinning;
     if (IsBackupId(id)) (is_reused ? plan.kept : plan.removed).partials.push_back(partial);
   }

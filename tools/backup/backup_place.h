@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,7 @@
 #include "base/time.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/catalog/backup_marks.h"
 #include "tools/backup/create/backup_check.h"
 #include "tools/backup/create/backup_fetch.h"
 
@@ -72,15 +74,18 @@ class LocalBackup {
 struct KeptPeriods {
   size_t hours = 0;
   size_t days = 0;
+  size_t weeks = 0;  // from Monday on
+  size_t months = 0;
 };
 
-// What `backup run` adds to the rules of pruning.
+// What `backup run` adds to the rules of pruning. It removes only backups with the service's mark.
 struct Thinning {
   // The cluster's newest backup. Those of other clusters all stay, and only this one must be
   // whole.
   std::string newest_id;
   std::vector<std::string> pinned_ids = {};
   uint64_t covered_from = UINT64_MAX;  // no point in time after this Unix second is given up
+  bool adopts = false;                 // the cluster's unmarked backups are thinned out too
 };
 
 struct PruneOptions {
@@ -98,10 +103,18 @@ struct PruneOptions {
   }
 };
 
+// What a place knows of its backups beside their documents.
+struct BackupClaims {
+  BackupMarks marks = {};
+  std::set<std::string> held_ids = {};  // that a restore is reading
+};
+
 struct PruneReport {
-  std::vector<std::string> kept;     // paths, oldest first
-  std::vector<std::string> removed;  // likewise, interrupted backups included
-  std::vector<FoundBackup> spared;   // kept only because they are the last of their cluster
+  std::vector<std::string> kept;          // paths, oldest first
+  std::vector<std::string> removed;       // likewise, interrupted backups included
+  std::vector<FoundBackup> spared;        // kept only as the last good one of a cluster or bucket
+  std::vector<std::string> claimed;       // paths; kept only for a pin or a restore
+  std::vector<std::string> unmarked_ids;  // with thinning: the cluster's that stay without a mark
   uint64_t freed_bytes = 0;
   std::vector<std::string> warnings;
   std::vector<std::string> uncovered;  // times that can no longer be restored, in sentences
@@ -131,14 +144,23 @@ class BackupPlace {
   // (kConflict), or if a backup that would stay has a damaged manifest or lacks a file
   // (kCorruption). If it is interrupted, every backup that is still listed is whole.
   [[nodiscard]] virtual Result<PruneReport> Prune(const PruneOptions& options) = 0;
-  // Keeps thinning away from the backup for as long as this object lives, if the place allows that.
-  virtual void Hold(const FoundBackup& backup) = 0;
+  // Keeps Prune away from the backup for as long as this object lives. An error means that the
+  // backup is not protected, for example because the credentials cannot write.
+  [[nodiscard]] virtual Status Hold(const FoundBackup& backup) = 0;
+  // For tools/backup/catalog/backup_marks.h. Only LockForCreate keeps a running Prune
+  // from missing a new pin.
+  virtual ObjectStore* store_of_marks() = 0;
 };
+
+// Repeats `attempt` while it fails with kConflict, for about as long as a round of thinning takes.
+[[nodiscard]] Status RetryWhilePlaceIsBusy(const std::function<Status()>& attempt);
 
 WallTime WallTimeNow();
 // 20260131T120000.000Z: sorts by time, and is a valid name in every file system.
 std::string BackupIdAt(WallTime time);
-// Whether `name` has that form.
+// Of a backup or an interrupted one.
+std::string BackupIdIn(const std::string& path);
+// Whether `name` is such an id.
 bool IsBackupId(std::string_view name);
 // Whether the cluster lacked the keys of lost replicas when it was backed up.
 bool FollowsLoss(const BackupManifest& backup);
@@ -149,20 +171,22 @@ bool IsWithinRestore(const BackupManifest& backup);
 struct PrunePlan {
   BackupList kept;
   BackupList removed;
-  std::vector<FoundBackup> spared;  // as in PruneReport
+  // As in PruneReport.
+  std::vector<FoundBackup> spared;
+  std::vector<std::string> claimed;
+  std::vector<std::string> unmarked_ids;
 
   PruneReport Report() const;
 };
 // Keeps the newest `keep` backups, the first complete one (or else the first) of each kept period,
 // and of each cluster the newest backup, the newest complete one, the newest before a loss and the
-// newest outside a restore.
+// newest outside a restore. With those it keeps the last good backup of each bucket that they do
+// not cover. Pinned and held backups always stay.
 // Except when thinning, it keeps interrupted backups that are newer than all others, because the
 // next `create` reuses their files. Backups that were renamed are in neither part. kCorruption if
 // one of the newest has an unreadable manifest, and kWrongCluster if any has a newer format.
-[[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options);
-// The newest readable backup of each cluster but this one, newest first.
-std::vector<FoundBackup> LastBackupsOfOtherClusters(const BackupList& list,
-                                                    const std::string& cluster_id);
+[[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options,
+                                          const BackupClaims& claims);
 // Why nothing is pruned when a backup that would stay lacks this file.
 std::unexpected<Error> KeptBackupIsDamaged(const FoundBackup& backup, const std::string& file);
 

@@ -53,7 +53,7 @@ void BackupReader::TakeDatabaseLogs(const std::string& from) {
   for (int number = 0; number < kDatabases; ++number) {
     const std::string database = fmt::format("{}{}", ring::kTogetherPrefix, number);
     const auto [bucket, key] = storage::NameOfLog(database);
-    const std::string encoded = ReadOwnRecord(bucket, key, "the log of " + database);
+    const std::string encoded = ReadOwnRecord(bucket, key, database, "the log of " + database);
     const auto row = storage::DecodeLogRow(encoded);
     const auto changes = row ? storage::JoinChanges(*row) : std::unexpected(row.error());
     const auto clearings =
@@ -110,6 +110,7 @@ void BackupReader::Fill(Source* source) {
     }
     for (storage::ScannedRow& row : page.rows) {
       ++rows_;
+      if (directory.supplies && !directory.supplies(storage::BucketIn(row.key))) continue;
       if (row.record) {
         source->rows.push_back(std::move(row));
         continue;
@@ -128,6 +129,7 @@ Result<bool> BackupReader::Holds(const std::string& key) {
   std::string joined;
   for (const Source& source : sources_) {
     const Directory& directory = directories_[source.directory];
+    if (!directory.Supplies(storage::BucketIn(key))) continue;
     const std::string row_key =
         source.hint_owner ? storage::EncodeHintKey(*source.hint_owner, key) : key;
     std::string row;
@@ -142,7 +144,7 @@ Result<bool> BackupReader::Holds(const std::string& key) {
     JoinRow(source.directory, std::move(row), &joined);
   }
   const storage::Voted row = *storage::DecodeVoted(joined);
-  const bool committed = !row.holder.empty() && IsCommitted(row.holder);
+  const bool committed = !row.holder.empty() && IsCommitted(row.holder, storage::BucketIn(key));
   const auto record = storage::DecodeOutline(committed ? row.held : row.record);
   if (!record) return std::unexpected(record.error());
   return !record->empty();
@@ -180,7 +182,7 @@ std::optional<BackupRecord> BackupReader::Read() {
       open->second.Apply(key, &joined);
     }
     const storage::Voted row = *storage::DecodeVoted(joined);
-    const bool committed = !row.holder.empty() && IsCommitted(row.holder);
+    const bool committed = !row.holder.empty() && IsCommitted(row.holder, storage::BucketIn(key));
     auto record = storage::DecodeRecord(committed ? row.held : row.record);
     if (Status ok = record ? TakeLog(key, &*record) : Status(); !ok)
       record = std::unexpected(ok.error());
@@ -219,10 +221,11 @@ void BackupReader::JoinRow(size_t directory, std::string row, std::string* joine
 }
 
 std::string BackupReader::ReadOwnRecord(std::string_view bucket, std::string_view name,
-                                        const std::string& what) {
+                                        std::string_view subject, const std::string& what) {
   const std::string key = storage::EncodeKey({ring::TokenOf(bucket, name).value, bucket, name});
   std::string joined;
   for (size_t i = 0; i < directories_.size(); ++i) {
+    if (!directories_[i].Supplies(subject)) continue;
     std::string row;
     const auto found =
         directories_[i].engine->Get(storage::Space::kData, key, storage::Tier::kDisk, &row);
@@ -236,12 +239,13 @@ std::string BackupReader::ReadOwnRecord(std::string_view bucket, std::string_vie
   return joined;
 }
 
-bool BackupReader::IsCommitted(std::string_view transaction) {
+bool BackupReader::IsCommitted(std::string_view transaction, std::string_view bucket) {
   if (const auto known = verdicts_.find(transaction); known != verdicts_.end()) {
     return known->second;
   }
-  const bool committed = storage::SaysCommitted(ReadOwnRecord(
-      storage::BucketOfTransaction(transaction), transaction, "the record of a transaction"));
+  const bool committed =
+      storage::SaysCommitted(ReadOwnRecord(storage::BucketOfTransaction(transaction), transaction,
+                                           bucket, "the record of a transaction"));
   if (verdicts_.size() == kVerdictsMax) verdicts_.clear();
   verdicts_.emplace(transaction, committed);
   return committed;

@@ -44,6 +44,11 @@ class BackupReader {
   struct Directory {
     std::string name;  // of the node
     std::unique_ptr<storage::Engine> engine;
+    // The buckets that are read from it, if the directories are of several backups; null: all. It
+    // must say the same of buckets that can share a transaction.
+    std::function<bool(std::string_view bucket)> supplies = {};
+
+    bool Supplies(std::string_view bucket) const { return !supplies || supplies(bucket); }
   };
 
   // `from`: the key to begin at (storage/records/key.h). An error where a directory cannot be
@@ -87,10 +92,11 @@ class BackupReader {
   // Joins one directory's row into `*joined`; both are encoded.
   void JoinRow(size_t directory, std::string row, std::string* joined);
   void TakeDatabaseLogs(const std::string& from);
-  // A record of Eddy's own, joined over all directories. `what` names it in a flaw.
+  // A record of Eddy's own, joined over the directories that supply the bucket `subject`. `what`
+  // names it in a flaw.
   std::string ReadOwnRecord(std::string_view bucket, std::string_view name,
-                            const std::string& what);
-  bool IsCommitted(std::string_view transaction);
+                            std::string_view subject, const std::string& what);
+  bool IsCommitted(std::string_view transaction, std::string_view bucket);
   void Flaw(std::string where, std::string what);
 
   std::vector<Directory> directories_;

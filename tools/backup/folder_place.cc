@@ -18,6 +18,7 @@
 #include <fmt/format.h>
 
 #include "storage/rocks/durable_file.h"
+#include "tools/backup/store/directory_store.h"
 #include "tools/descriptor.h"
 
 namespace eddy::tools {
@@ -188,7 +189,8 @@ class BackupInFolder final : public LocalBackup {
 
 class FolderPlace final : public BackupPlace {
  public:
-  explicit FolderPlace(std::string directory) : directory_(std::move(directory)) {}
+  explicit FolderPlace(std::string directory)
+      : directory_(std::move(directory)), marks_(OpenDirectoryStore(directory_)) {}
 
   Result<BackupList> List() override {
     auto list = ListBackups(directory_);
@@ -227,7 +229,9 @@ class FolderPlace final : public BackupPlace {
     if (!lock) return std::unexpected(lock.error());
     const auto list = List();
     if (!list) return std::unexpected(list.error());
-    const auto plan = PlanPrune(*list, WithHolds(options, *list));
+    const auto claims = ListClaims(*list);
+    if (!claims) return std::unexpected(claims.error());
+    const auto plan = PlanPrune(*list, options, *claims);
     if (!plan) return std::unexpected(plan.error());
     for (const FoundBackup& backup : plan->kept.backups) {
       if (!options.NeedsWhole(*backup.manifest)) continue;
@@ -242,28 +246,33 @@ class FolderPlace final : public BackupPlace {
         return Fail(Code::kUnavailable, "interrupted");
       }
       if (Status removed = Remove(path); !removed) return std::unexpected(removed.error());
+      claims->marks.Forget(marks_.get(), BackupIdIn(path));
     }
     return report;
   }
 
-  void Hold(const FoundBackup& backup) override {
-    (void)::flock(holds_.emplace_back(OpenForHold(backup)).get(), LOCK_SH);
+  Status Hold(const FoundBackup& backup) override {
+    if (::flock(holds_.emplace_back(OpenForHold(backup)).get(), LOCK_SH) == 0) return {};
+    return SystemError("lock", backup.path);
   }
+
+  ObjectStore* store_of_marks() override { return marks_.get(); }
 
  private:
   static int OpenForHold(const FoundBackup& backup) {
     return ::open(backup.path.c_str(), O_RDONLY | O_CLOEXEC);
   }
 
-  static PruneOptions WithHolds(PruneOptions options, const BackupList& list) {
-    if (!options.thinning) return options;
+  Result<BackupClaims> ListClaims(const BackupList& list) const {
+    auto marks = BackupMarks::List(marks_.get());
+    if (!marks) return std::unexpected(marks.error());
+    BackupClaims claims{.marks = *std::move(marks)};
     for (const FoundBackup& backup : list.backups) {
       const Descriptor directory(OpenForHold(backup));
-      if (backup.manifest && ::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 &&
-          errno == EWOULDBLOCK)
-        options.thinning->pinned_ids.push_back(backup.manifest->id);
+      if (::flock(directory.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+        claims.held_ids.insert(BackupIdIn(backup.path));
     }
-    return options;
+    return claims;
   }
 
   static Status HasAllFiles(const FoundBackup& backup) {
@@ -286,6 +295,7 @@ class FolderPlace final : public BackupPlace {
   }
 
   const std::string directory_;
+  const std::unique_ptr<ObjectStore> marks_;
   std::optional<FolderLock> lock_;
   std::list<Descriptor> holds_;
 };

@@ -248,11 +248,12 @@ class RepositoryPlace final : public BackupPlace {
     if (!manifests) return std::unexpected(manifests.error());
     auto list = ListOf(*manifests);
     if (!list) return std::unexpected(list.error());
-    auto with_holds = WithHolds(options);
-    if (!with_holds) return std::unexpected(with_holds.error());
+    const auto claims = ListClaims();
+    if (!claims) return std::unexpected(claims.error());
+    PruneOptions rules = options;
     std::optional<ArchivedBackups> archived;
-    if (with_holds->thinning) archived.emplace(*manifests, &*list, &*with_holds->thinning);
-    const auto plan = PlanPrune(*list, *with_holds);
+    if (rules.thinning) archived.emplace(*manifests, &*list, &*rules.thinning);
+    const auto plan = PlanPrune(*list, rules, *claims);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
     auto garbage = FindGarbage(plan->kept, *manifests, options);
@@ -270,33 +271,45 @@ class RepositoryPlace final : public BackupPlace {
     Status done = RemoveAll(names, options, &lease);
     if (done) done = lease.Keep();
     if (!done) return std::unexpected(done.error());
+    for (const std::string& path : report.removed)
+      claims->marks.Forget(&repository_.store(), BackupIdIn(path));
     if (Status swept = repository_.store().RemoveUnfinished(kObjectsFolder); !swept) {
       report.warnings.push_back("unfinished uploads were not removed: " + swept.error().text);
     }
     return report;
   }
 
-  void Hold(const FoundBackup& backup) override {
+  Status Hold(const FoundBackup& backup) override {
     std::string name = fmt::format("{}{}-{}", kHoldPrefix, backup.manifest->id, RandomHex(4));
     const auto writer = repository_.store().Write(name, 0);
-    if (writer && (*writer)->Commit()) holds_.push_back(std::move(name));
+    if (!writer) return std::unexpected(writer.error());
+    if (Status written = (*writer)->Commit(); !written) return written;
+    holds_.push_back(std::move(name));
+    // A prune that is running may have looked for holds already.
+    return RetryWhilePlaceIsBusy([this] {
+      return StoreLease(&repository_.store(), LeaseKind::kCreate, options_.now).Acquire();
+    });
   }
 
+  ObjectStore* store_of_marks() override { return &repository_.store(); }
+
  private:
-  Result<PruneOptions> WithHolds(PruneOptions options) {
+  Result<BackupClaims> ListClaims() {
     // Long enough to need no renewal: the hold of a killed restore only keeps one backup more.
     constexpr std::chrono::days kHoldExpiresAfter{2};
-    if (!options.thinning) return options;
+    auto marks = BackupMarks::List(&repository_.store());
+    if (!marks) return std::unexpected(marks.error());
+    BackupClaims claims{.marks = *std::move(marks)};
     const auto leases = repository_.store().List("leases/");
     if (!leases) return std::unexpected(leases.error());
     for (const StoredObject& lease : *leases) {
       if (!lease.name.starts_with(kHoldPrefix)) continue;
       const std::string rest = lease.name.substr(kHoldPrefix.size());
-      options.thinning->pinned_ids.push_back(rest.substr(0, rest.rfind('-')));
+      claims.held_ids.insert(rest.substr(0, rest.rfind('-')));
       if (lease.modified + kHoldExpiresAfter < options_.now())
         repository_.store().TryRemove(lease.name);
     }
-    return options;
+    return claims;
   }
 
   Status RequireWholeRepository() const {
@@ -320,6 +333,8 @@ class RepositoryPlace final : public BackupPlace {
       auto manifest = ManifestIn(*documents);
       if (!manifest) manifest.error().text = fmt::format("{}: {}", path, manifest.error().text);
       list.backups.push_back({.path = std::move(path), .manifest = std::move(manifest)});
+      if (*documents && (*documents)->contains(kNotesFileName))
+        list.backups.back().notes = BackupNotes::Decode((*documents)->at(kNotesFileName));
     }
     if (Status fits = CheckKey(list, objects); !fits) return std::unexpected(fits.error());
     IdentifyClusters(&list);

@@ -10,13 +10,50 @@ namespace eddy::insight {
 
 namespace {
 
+std::optional<BackupView> BackupViewOf(const Diagnosis& diagnosis) {
+  std::vector<nlohmann::ordered_json> processes;
+  for (const NodeFacts& node : diagnosis.nodes()) {
+    if (node.process) processes.push_back(*node.process);
+  }
+  return BackupView::OfProcesses(processes);
+}
+
+// `rest` is quoted already.
+Command CommandForDestination(std::string_view verb, const BackupEvent& event,
+                              const std::string& rest = "") {
+  std::string line = fmt::format("eddyctl backup {} {}", verb, ShellQuoted(event.destination));
+  for (const auto& [option, value] : event.options) {
+    // It writes nothing.
+    if (verb == "verify" && option.starts_with("--s3-sse")) continue;
+    line += fmt::format(" {} {}", ShellQuoted(option), ShellQuoted(value));
+  }
+  return Command::Whole(line + rest);
+}
+
+void ExamineLatestBackup(Diagnosis* diagnosis, const BackupView& view) {
+  const BackupEvent& latest = *view.record.latest();
+  if (view.HasStopped()) {
+    diagnosis->Warning(
+        view.Say(),
+        {"read the log of the service that backs up to {}, or start it again", latest.destination});
+  } else if (!latest.gaps.empty()) {
+    diagnosis->Warning(view.Say(), {"bring back or replace {}, or give such buckets more replicas",
+                                    Listed(latest.without)});
+  }
+  for (const std::string& rival : latest.rivals) {
+    diagnosis->Warning(
+        fmt::format("another cluster (id {}) also backs up to {}, so a restore from there needs "
+                    "--cluster",
+                    rival, latest.destination),
+        {"give each cluster a destination of its own; to delete the other one's backups here, run "
+         "'{}'",
+         CommandForDestination("prune", latest, " --keep 1000000 --forget " + ShellQuoted(rival))});
+  }
+}
+
 void ExamineBackupRecord(Diagnosis* diagnosis, const BackupView& view) {
   const BackupRecord& record = view.record;
-  if (record.made && view.IsOverdue()) {
-    diagnosis->Warning(view.Say(),
-                       {"read the log of the service that backs up to {}, or start it again",
-                        record.made->destination});
-  }
+  if (record.latest()) ExamineLatestBackup(diagnosis, view);
   if (record.failed && view.IsFailing()) {
     diagnosis->Warning(
         fmt::format("a round of backups to {} failed {} ago: {}", record.failed->destination,
@@ -24,12 +61,15 @@ void ExamineBackupRecord(Diagnosis* diagnosis, const BackupView& view) {
         "remove the cause; the next round starts by itself");
   }
   if (record.verified && view.IsDamaged()) {
-    const std::string& place = record.verified->destination;
-    diagnosis->Warning(fmt::format("backup {} in {} is damaged: {}", record.verified->id, place,
-                                   record.verified->error),
+    BackupEvent damaged = *record.verified;
+    // A verification does not know the options that uploads need.
+    if (const auto& latest = record.latest(); latest && latest->destination == damaged.destination)
+      damaged.options.insert(latest->options.begin(), latest->options.end());
+    diagnosis->Warning(fmt::format("backup {} in {} is damaged: {}", damaged.id,
+                                   damaged.destination, damaged.error),
                        {"check that storage and that node's disk, then run '{}' and '{}'",
-                        Command("eddyctl backup create {} --full", place),
-                        Command("eddyctl backup verify {}", place)});
+                        CommandForDestination("create", damaged, " --full"),
+                        CommandForDestination("verify", damaged)});
   }
 }
 
@@ -59,22 +99,27 @@ void ExamineDepartedHistory(Diagnosis* diagnosis, const BackupRecord& record,
 }  // namespace
 
 void ExamineBackups(Diagnosis* diagnosis, const nlohmann::ordered_json& recovery) {
-  std::vector<nlohmann::ordered_json> processes;
-  for (const NodeFacts& node : diagnosis->nodes()) {
-    if (node.process) processes.push_back(*node.process);
-  }
-  const std::optional<BackupView> known = BackupView::OfProcesses(processes);
+  const std::optional<BackupView> known = BackupViewOf(*diagnosis);
   if (!known) return;
   const BackupView& view = *known;
   // A cache or a test cluster needs no backup, so the lack of one is no warning.
   const std::string good =
-      view.record.made
+      view.record.latest()
           ? view.Say()
           : fmt::format("note: {}. The command 'backup run' makes backups", view.Say());
   diagnosis->Subject("backups", good, [&](std::string& text) {
     ExamineBackupRecord(diagnosis, view);
     ExamineDepartedHistory(diagnosis, view.record, recovery, &text);
   });
+}
+
+// Backups that follow a loss are not reported.
+Command CommandToRestoreLoss(const Diagnosis& diagnosis) {
+  const BackupView view = BackupViewOf(diagnosis).value_or(BackupView());
+  const std::optional<BackupEvent>& last = view.record.latest();
+  if (!last || last->destination.empty()) return Command("eddyctl backup restore LOCATION");
+  return CommandForDestination(
+      "restore", *last, (last->gaps.empty() ? " --backup " : " --up-to ") + ShellQuoted(last->id));
 }
 
 }  // namespace eddy::insight

@@ -12,6 +12,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/figures.h"
+#include "server/insight/doctor/doctor_backups.h"
 #include "server/insight/doctor/doctor_regions.h"
 #include "server/insight/settings/lost_zones.h"
 #include "server/insight/settings/restores.h"
@@ -185,7 +186,7 @@ void ExamineBuckets(Diagnosis* diagnosis, const BucketRules& rules, std::string&
   for (const BucketTrouble& trouble : TroublesOf(without_space, true)) {
     diagnosis->Problem(trouble.text, "free disk space on the full nodes, or enlarge their disks");
   }
-  for (const BucketTrouble& trouble : TroublesOf(others, true)) {
+  for (const BucketTrouble& trouble : TroublesOf(others, true, CommandToRestoreLoss(*diagnosis))) {
     if (trouble.is_closed) {
       good = trouble.text;
     } else {

@@ -4,6 +4,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,6 +15,16 @@
 
 namespace eddy::insight {
 
+// Buckets of which a backup may lack acknowledged writes.
+struct BackupGap {
+  std::vector<std::string> buckets = {};  // as for SayBuckets; only the first of very many
+  uint64_t count = 0;
+  // How much older their last good backup is; nullopt: they have none.
+  std::optional<uint64_t> behind_seconds = {};
+
+  friend auto operator<=>(const BackupGap&, const BackupGap&) = default;
+};
+
 struct BackupEvent {
   WallTime at = {};
   std::string id = {};
@@ -21,6 +32,11 @@ struct BackupEvent {
   std::vector<std::string> without = {};  // the members that the backup lacks
   uint64_t every_seconds = 0;             // of `backup run`; 0: no schedule is known
   std::string error = {};
+  std::map<std::string, std::string> options = {};  // of eddyctl, that open the destination
+  std::vector<BackupGap> gaps = {};
+  std::vector<std::string> rivals = {};  // the ids of other clusters that use the destination
+  // As in tools/backup/catalog/backup_notes.h.
+  std::map<std::string, std::string> ancestors = {};
 
   friend auto operator<=>(const BackupEvent&, const BackupEvent&) = default;
 };
@@ -30,7 +46,11 @@ struct BackupRecord {
   std::optional<BackupEvent> made = {};
   std::optional<BackupEvent> verified = {};  // with an error if the backup was damaged
   std::optional<BackupEvent> failed = {};    // of `backup run`
+  std::optional<BackupEvent> partial = {};   // like `made`, but with gaps
+  std::optional<BackupEvent> restored = {};  // from another cluster's backup; has the ancestors
 
+  // The later one of `made` and `partial`.
+  const std::optional<BackupEvent>& latest() const { return partial > made ? partial : made; }
   // Keeps the later event of each kind.
   void Join(const BackupRecord& other);
   // Forgets events that a wrong clock has dated ahead, because they would hide all true ones.
@@ -53,15 +73,21 @@ struct BackupView {
 
   // With the same ages, by another clock.
   BackupRecord RecordAt(WallTime other_now) const;
-  // Removes destinations and the texts of errors, for callers who have not logged in.
+  // Removes destinations, bucket names and errors, for callers who have not logged in.
   void HideDetails();
 
   uint64_t AgeSeconds(const BackupEvent& event) const;
-  bool IsOverdue() const;
+  // The last backup of all buckets is too old.
+  bool IsOverdue() const { return record.made && IsLate(*record.made); }
+  // So is the last one of any bucket.
+  bool HasStopped() const { return record.latest() && IsLate(*record.latest()); }
+  bool IsLate(const BackupEvent& backup) const;
   bool IsDamaged() const { return record.verified && !record.verified->error.empty(); }
   bool IsFailing() const;
   // The last backup, its verification, and what the loss of all nodes would cost.
   std::string Say() const;
+  // The buckets that the last backup does not cover, with their ages. Empty if there are none.
+  std::string SayGaps() const;
 };
 
 }  // namespace eddy::insight

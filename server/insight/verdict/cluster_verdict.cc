@@ -62,10 +62,10 @@ std::string SayLoss(const ring::BucketLoss& loss, const BucketNames& buckets) {
                                   : "their keys read as absent");
 }
 
-BucketTrouble DescribeLoss(const BucketSymptom& symptom, const BucketNames& buckets) {
+BucketTrouble DescribeLoss(const BucketSymptom& symptom, const BucketNames& buckets,
+                           const Command& restore) {
   const std::string text = SayLoss(symptom.loss, buckets);
   const std::string scope = symptom.loss.region.empty() ? "cluster" : "region";
-  const Command restore("eddyctl backup restore LOCATION");
   const Command accept = buckets.Argument() == "NAME"
                              ? Command("eddyctl {} accept-loss --all", scope)
                              : Command("eddyctl {} accept-loss {}", scope, buckets.Argument());
@@ -80,8 +80,9 @@ BucketTrouble DescribeLoss(const BucketSymptom& symptom, const BucketNames& buck
            Command("eddyctl bucket set {} regions=REGION", buckets.Argument()), restore, accept}};
 }
 
-BucketTrouble DescribeSymptom(const BucketSymptom& symptom, const BucketNames& buckets) {
-  if (!symptom.loss.empty()) return DescribeLoss(symptom, buckets);
+BucketTrouble DescribeSymptom(const BucketSymptom& symptom, const BucketNames& buckets,
+                              const Command& restore) {
+  if (!symptom.loss.empty()) return DescribeLoss(symptom, buckets, restore);
   const std::string_view refuse = buckets.is_one() ? "refuses" : "refuse";
   if (!symptom.is_stored) {
     return {fmt::format("{} {} all requests, because no region in {} property 'regions' holds data",
@@ -300,6 +301,11 @@ std::string_view ServiceName(Service service) {
 
 std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
                                       bool with_standard) {
+  return TroublesOf(verdicts, with_standard, Command("eddyctl backup restore LOCATION"));
+}
+
+std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
+                                      bool with_standard, const Command& restore) {
   std::map<BucketSymptom, BucketNames, std::greater<>> by_symptom;
   BucketNames closed;
   for (const BucketVerdict& verdict : verdicts) {
@@ -318,7 +324,7 @@ std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts
   std::vector<BucketTrouble> troubles;
   troubles.reserve(by_symptom.size() + 1);
   for (const auto& [symptom, buckets] : by_symptom) {
-    troubles.push_back(DescribeSymptom(symptom, buckets));
+    troubles.push_back(DescribeSymptom(symptom, buckets, restore));
   }
   if (closed.count == 0) return troubles;
   troubles.push_back({.text = fmt::format("{} {} closed to writes other than deletes", closed.Say(),

@@ -43,6 +43,9 @@ struct BucketTrouble {
 // Leaves out the standard buckets unless `with_standard`.
 std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
                                       bool with_standard);
+// `restore` is the command that the advice names for lost buckets.
+std::vector<BucketTrouble> TroublesOf(const std::vector<BucketVerdict>& verdicts,
+                                      bool with_standard, const Command& restore);
 
 // Of the bucket, by its listed name. Null if the user may not see the names.
 const BucketVerdict* FindVerdict(const std::vector<BucketVerdict>& verdicts,

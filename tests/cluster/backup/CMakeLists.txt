@@ -1,3 +1,4 @@
+eddy_python_test(backup_choice_test SCRIPT backup_choice_test.py COST 25)
 eddy_python_test(backup_clusters_test SCRIPT backup_clusters_test.py)
 eddy_python_test(backup_run_test SCRIPT backup_run_test.py COST 30)
 eddy_python_test(backup_s3_test SCRIPT backup_s3_test.py COST 20)

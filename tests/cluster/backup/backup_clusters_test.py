@@ -41,7 +41,7 @@ class BackupClustersTest(unittest.TestCase):
         self.assertIn(b"last complete backup", self.backup(node, "prune", "--keep", "1").stderr)
         self.assertEqual(len(json.loads(self.backup(node, "list", "--json").stdout)["backups"]), 2)
 
-        advice = re.search(r": eddyctl (.*)$", self.backup(node, "restore", code=REFUSED).stderr.decode())[1]
+        advice = re.search(f": eddyctl (.* --cluster {old['cluster_id']})", self.backup(node, "restore", code=REFUSED).stderr.decode())[1]
         self.ctl(node, *shlex.split(advice))
         self.assertEqual(node.get("order"), "paid")
 

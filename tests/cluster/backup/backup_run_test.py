@@ -124,11 +124,27 @@ class ServiceTest(RunCase):
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             restore = pool.submit(self.backup, node, "restore", "--yes")
             self.assertTrue(reading.wait(90))
-            service = self.serve(node, "--keep", "1", "--keep-hourly", "0", "--keep-daily", "0")
+            service = self.serve(node, "--keep", "1", "--keep-hourly", "0", "--keep-daily", "0", "--adopt")
             self.assertIn(first["path"], service.wait_for("pruned")["kept"])
             thinned.set()
             restore.result()
         service.wait_for("pruned", lambda event: first["path"] in event["removed"], since=0)
+
+    def test_a_restore_holds_its_backup_under_a_policy_or_says_that_it_cannot(self):
+        (node,) = self.enterContext(Cluster(1)).nodes
+        s3, written = self.use_s3(), []
+
+        def demand_encryption(request):
+            if request.method == "PUT" and "x-amz-server-side-encryption" not in request.headers:
+                return s3_mock.error(403, "AccessDenied")
+            written.extend([request.key] if request.method == "PUT" else [])
+
+        s3.fault = demand_encryption
+        self.backup(node, "create", "--s3-sse", "AES256")
+        for flags in ((), ("--s3-sse", "AES256")):
+            ended = subprocess.run([harness.EDDYCTL, "backup", "restore", self.place, "--node", node.address, *flags],
+                                   env={"TMPDIR": self.folder, **self.variables}, capture_output=True, timeout=120, check=True)
+            self.assertEqual((b"cannot protect" in ended.stderr, "/leases/restore." in str(written)), (not flags, bool(flags)))
 
     def test_thinning_continues_beside_an_archived_backup_and_leaves_it_whole(self):
         (node,) = self.enterContext(Cluster(1)).nodes
@@ -138,7 +154,7 @@ class ServiceTest(RunCase):
             done(node.ctl("compact"))
             self.backup(node, "create")
         s3.classes[min(name for name in s3.objects if "/manifests/" in name)] = "GLACIER"
-        service = self.serve(node, "--keep", "1", "--keep-hourly", "0", "--keep-daily", "0")
+        service = self.serve(node, "--keep", "1", "--keep-hourly", "0", "--keep-daily", "0", "--adopt")
         service.wait_for("pruned")
         self.assertEqual(service.stop(), OK)
         self.assertIn("is archived", service.log.read_text(encoding="utf-8"))
@@ -148,13 +164,14 @@ class ServiceTest(RunCase):
     def test_a_write_to_the_new_cluster_does_not_hide_the_backup_of_the_lost_one(self):
         with Cluster(1) as lost:
             lost.nodes[0].put_new({"key": "value"})
-            last = self.backup(lost.nodes[0], "create")["id"]
+            self.backup(lost.nodes[0], "create")
+            last = self.backup(lost.nodes[0], "list")["backups"][0]["cluster_id"]
         (node,) = self.enterContext(Cluster(1)).nodes
         node.put_new({"session": "new"})
         self.backup(node, "create")
         refused = node.ctl("backup", "restore", self.place, "--yes")
         self.assertNotEqual(refused.returncode, OK)
-        self.assertIn(f"--backup {last}", refused.stderr.decode())
+        self.assertIn(f"--cluster {last}", refused.stderr.decode())
 
     def test_the_user_of_the_manual_may_do_everything_that_it_needs(self):
         (node,) = self.enterContext(Cluster(1)).nodes

@@ -103,11 +103,11 @@ class WholeClusterTest(RestoreCase):
             self.restore(node, source=self.backups)
             self.assert_all(node)
 
-    def test_a_cluster_in_use_keeps_its_users_and_bucket_properties(self):
+    def test_a_cluster_in_use_keeps_its_settings_and_gets_those_that_it_lacks(self):
         with Cluster(1) as cluster:
             node = cluster.nodes[0]
             done(node.ctl("put", "ann", "here", "--bucket", "bank"))
-            done(node.ctl("user", "set", "admin", "on", "allkeys", "+get", ">another"))
+            done(node.ctl("user", "set", "admin", "on", "allkeys", "allcommands", ">another"))
             refused = self.restore(node, source=self.backups, code=REFUSED)
             self.assertIn("bucket 'bank' is linearizable in the backup", refused["error"]["text"])
             self.assertIsNone(node.get("text", "--bucket", "redis"))
@@ -116,19 +116,13 @@ class WholeClusterTest(RestoreCase):
             done(node.ctl("put", "bob", "here", "--bucket", "sessions"))
             restored = self.restore(node, source=self.backups)
             self.assertEqual(restored["back"], self.KEYS)
-            for line in ("user 'admin' differs", "user 'default' is only", "library 'shop' is only", "[bucket.sessions]", "WARNING"):
-                self.assertIn(line, restored["said"])
-            buckets = self.buckets(node.ctl("bucket", "list", "--json"))
-            self.assertEqual((buckets["bank"], buckets.get("sessions")), ({"consistency": "linearizable"}, None))
-            self.assertEqual(node.get("ann", "--bucket", "bank"), "96")
-            with node.resp() as redis, self.assertRaisesRegex(RespError, "WRONGPASS"):
-                redis.ask("AUTH", *data.ADMIN)
-
-            done(node.ctl("user", "drop", "admin"))
-            self.restore(node, "--add-settings", source=self.backups)
+            self.assertEqual(restored["settings_differ"], ["user 'admin' differs from the backup's"])
             with node.resp() as redis:
-                redis.ask("AUTH", *data.ADMIN)
+                self.assertRaisesRegex(RespError, "NOAUTH", redis.ask, "GET", "text")
+                self.assertRaisesRegex(RespError, "WRONGPASS", redis.ask, "AUTH", *data.ADMIN)
+                redis.ask("AUTH", "admin", "another")
                 self.assertEqual(redis.ask("FCALL", "one", 1, "text"), 1)
+                self.assertEqual([redis.ask("EDDY.GET", *key)[1] for key in (("bank", "ann"), ("sessions", "bob"))], [[b"96"], [b"here"]])
 
     def test_too_few_copies_are_not_complete(self):
         with Cluster(1) as cluster:

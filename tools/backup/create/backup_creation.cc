@@ -13,6 +13,8 @@
 #include "ring/machine.h"
 #include "server/insight/settings/restores.h"
 #include "server/insight/verdict/liveness.h"
+#include "tools/backup/catalog/bucket_sources.h"
+#include "tools/backup/catalog/cluster_lineage.h"
 #include "tools/backup/create/backup_cut.h"
 #include "tools/backup/create/backup_pause.h"
 #include "tools/backup/create/backup_reports.h"
@@ -38,6 +40,25 @@ bool IsFaultOfNode(const Error& error) {
          error.code != Code::kInvalidArgument;
 }
 
+std::vector<insight::BackupGap> GapsOfBackup(const BackupList& list, const FoundBackup& backup) {
+  // The nodes store and exchange the names, and each becomes a metric.
+  size_t names_left = 128;
+  std::vector<insight::BackupGap> gaps;
+  const auto add = [&](std::vector<std::string> names, std::optional<uint64_t> behind_seconds) {
+    const size_t count = names.size();
+    names.resize(std::min(count, names_left));
+    names_left -= names.size();
+    gaps.push_back({.buckets = std::move(names), .count = count, .behind_seconds = behind_seconds});
+  };
+  const BucketSources sources = ChooseBucketSources(list.backups, backup);
+  if (!sources.uncovered.empty()) add(sources.uncovered, std::nullopt);
+  for (const BucketSources::Earlier& source : sources.earlier) {
+    const auto behind = backup.manifest->created_at - source.backup->manifest->created_at;
+    add(source.buckets, static_cast<uint64_t>(behind / std::chrono::seconds(1)));
+  }
+  return gaps;
+}
+
 }  // namespace
 
 Status BackupCreation::AskCluster() {
@@ -57,6 +78,7 @@ Status BackupCreation::AskCluster() {
   manifest_.identity = AskClusterIdentity(global_, *status);
   manifest_.layout_version = status->layout_version;
   manifest_.partitions = status->partitions;
+  notes_.ancestors = AskAncestors(global_, *status);
   return ChooseMembers(*status);
 }
 
@@ -109,7 +131,7 @@ Status BackupCreation::LeaveOut(const std::string& name, const Error& why) {
   if (!members_->LeaveOut(name)) return std::unexpected(why);
   absences_.push_back(why.text);
   const Status covered = members_->CheckCoverage();
-  if (covered) return {};
+  if (covered || (options_.every_seconds > 0 && members_->CoversAnyBucket())) return {};
   if (why.text.contains("free some disk space")) {
     return Fail(
         why.code,
@@ -300,23 +322,58 @@ Status BackupCreation::ReadRows() {
 Status BackupCreation::Finish() {
   for (const wire::MemberStatus& member : members_->left_out())
     manifest_.without.push_back(member.name);
-  Status committed = writer_->Commit(manifest_, {{kBucketsFileName, buckets_.Encode()}});
+  notes_.buckets = members_->Coverage();
+  Status committed = writer_->Commit(
+      manifest_, {{kBucketsFileName, buckets_.Encode()}, {kNotesFileName, notes_.Encode()}});
   if (!committed) return committed;
+  if (options_.every_seconds > 0) {
+    const Status marked =
+        SetBackupMark(place_->store_of_marks(), manifest_.id, BackupMark::kService);
+    if (!marked)
+      global_.output.Aside("WARNING: this backup will not be thinned out: " + marked.error().text);
+  }
   if (!writer_->warning().empty()) global_.output.Aside("WARNING: " + writer_->warning());
   if (Status removed = place_->RemovePartials(earlier_.partials); !removed) {
     global_.output.Note(removed.error().text);
   }
+  earlier_.backups.push_back({.path = path_, .manifest = manifest_, .notes = notes_});
+  IdentifyClusters(&earlier_);
+  event_ = DescribeBackup();
   WarnOfGaps();
   WarnOfEarlierCluster();
-  if (!HasAllWrites()) return {};
-  insight::BackupRecord news{.made = insight::BackupEvent{.at = manifest_.created_at,
-                                                          .id = manifest_.id,
-                                                          .destination = options_.location.path,
-                                                          .without = manifest_.without,
-                                                          .every_seconds = options_.every_seconds}};
+  if (!Counts()) return {};
+  insight::BackupRecord news;
+  (HasAllWrites() ? news.made : news.partial) = event_;
   if (manifest_.rows()) news.verified = VerificationOf(options_.location, manifest_, flaws_);
   ReportToCluster(global_, news, &manifest_);
   return {};
+}
+
+insight::BackupEvent BackupCreation::DescribeBackup() const {
+  const FoundBackup& made = earlier_.backups.back();
+  insight::BackupEvent event = EventAt(manifest_.created_at, options_.location);
+  event.id = manifest_.id;
+  event.without = manifest_.without;
+  event.every_seconds = options_.every_seconds;
+  event.gaps = GapsOfBackup(earlier_, made);
+  event.rivals = ClusterLineage(earlier_).RivalsOf(made.cluster_id, manifest_.created_at);
+  return event;
+}
+
+std::vector<std::string> BackupCreation::Warnings() const {
+  std::vector<std::string> warnings;
+  if (Counts() && !event_.gaps.empty()) {
+    const insight::BackupView view{.record = {.partial = event_}, .now = WallTimeNow()};
+    warnings.push_back(fmt::format("without {}, this backup covers only some buckets: {}",
+                                   Listed(manifest_.without), view.SayGaps()));
+  }
+  for (const std::string& rival : event_.rivals) {
+    warnings.push_back(
+        fmt::format("another cluster (id {}) also backs up to {}, so a restore from there needs "
+                    "--cluster. Give each cluster a destination of its own",
+                    rival, options_.location.path));
+  }
+  return warnings;
 }
 
 bool BackupCreation::LacksWantedHistory() const {
@@ -330,9 +387,12 @@ bool BackupCreation::LacksWantedHistory() const {
 }
 
 void BackupCreation::WarnOfGaps() const {
-  for (const std::string& absence : absences_)
-    global_.output.Aside("WARNING: the other replicas suffice, but this backup lacks " + absence);
-  if (const Status covered = members_->CheckCoverage(); !covered) {
+  const Status covered = members_->CheckCoverage();
+  for (const std::string& absence : absences_) {
+    global_.output.Aside(fmt::format("WARNING: {}this backup lacks {}",
+                                     covered ? "the other replicas suffice, but " : "", absence));
+  }
+  if (!covered && !Counts()) {
     global_.output.Aside(fmt::format(
         "WARNING: {}, so this one does not count as the last good backup.", covered.error().text));
   } else if (members_->left_out().size() > 1) {
@@ -363,13 +423,16 @@ void BackupCreation::WarnOfGaps() const {
 }
 
 void BackupCreation::WarnOfEarlierCluster() const {
-  if (earlier_.backups.empty()) return;
-  const FoundBackup& last = earlier_.backups.back();
-  if (!last.manifest || last.manifest->IsOfSameCluster(manifest_)) return;
+  if (earlier_.backups.size() < 2) return;
+  const FoundBackup& last = *(earlier_.backups.end() - 2);
+  if (!last.manifest || last.manifest->IsOfSameCluster(manifest_) ||
+      notes_.ancestors.contains(last.cluster_id) ||
+      std::ranges::count(event_.rivals, last.cluster_id) > 0)
+    return;
   global_.output.Aside(fmt::format(
       "WARNING: the previous backup is of another cluster named {} (id {}). "
-      "If this cluster has lost that data, restore it: eddyctl backup restore {} --backup {}",
-      manifest_.cluster, last.cluster_id, options_.location.Words(), last.manifest->id));
+      "If this cluster has lost that data, restore it: eddyctl backup restore {} --cluster {}",
+      manifest_.cluster, last.cluster_id, options_.location.Words(), last.cluster_id));
 }
 
 }  // namespace eddy::tools

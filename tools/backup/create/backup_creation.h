@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "server/insight/settings/backup_record.h"
 #include "tools/backup/backup_location.h"
 #include "tools/backup/bucket_settings.h"
 #include "tools/backup/create/backup_members.h"
@@ -25,7 +26,8 @@ struct CreationOptions {
   bool unverified = false;
   bool full = false;
   bool shows_progress = false;
-  // Not 0 in a round of `backup run`, which leaves the reading of stored files to its verification.
+  // Not 0 in a round of `backup run`. That leaves the reading of stored files to its verification,
+  // and makes a backup as long as it covers any bucket.
   uint64_t every_seconds = 0;
   std::vector<BackupFlaw> damaged;  // these files are fetched again
 };
@@ -38,7 +40,7 @@ class BackupCreation {
 
   // Chooses the members, and changes nothing.
   [[nodiscard]] Status AskCluster();
-  // Requires AskCluster. Prints warnings, and reports a good backup to the cluster.
+  // Requires AskCluster. Prints warnings, and reports a backup that counts to the cluster.
   [[nodiscard]] Status Make();
 
   // Whether the error of Make is about a node, rather than the place.
@@ -50,10 +52,14 @@ class BackupCreation {
   // In the rows that were read.
   const std::vector<BackupFlaw>& flaws() const { return flaws_; }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
-  bool HasAllWrites() const {
+  // Whether it is the last good backup of at least one bucket.
+  bool Counts() const {
     return !FollowsLoss(manifest_) && !IsWithinRestore(manifest_) &&
-           members_->CheckCoverage().has_value();
+           (members_->CheckCoverage() || members_->CoversAnyBucket());
   }
+  bool HasAllWrites() const { return Counts() && members_->CheckCoverage().has_value(); }
+  // About uncovered buckets and other clusters, in sentences. Make does not print them.
+  std::vector<std::string> Warnings() const;
 
  private:
   Status ChooseMembers(const wire::NodeStatus& status);
@@ -68,6 +74,7 @@ class BackupCreation {
   Status Fetch();
   Status ReadRows();
   Status Finish();
+  insight::BackupEvent DescribeBackup() const;
   bool LacksWantedHistory() const;
   void WarnOfGaps() const;
   // On the first backup of a cluster that has replaced another.
@@ -79,13 +86,15 @@ class BackupCreation {
   std::unique_ptr<BackupMembers> members_;
   std::vector<std::string> absences_;  // why members were left out
   BucketSettings buckets_;
+  BackupNotes notes_;
+  insight::BackupEvent event_;  // of the finished backup
   bool is_rebalancing_ = false;
   uint64_t fetched_bytes_ = 0;
 
   // Of the last attempt.
   std::unique_ptr<BackupWriter> writer_;
   BackupManifest manifest_;
-  BackupList earlier_;
+  BackupList earlier_;  // Finish adds the new backup
   std::string path_;
   std::vector<BackupSource> sources_;
   std::vector<BackupFlaw> flaws_;

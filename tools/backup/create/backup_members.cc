@@ -67,6 +67,27 @@ Status BackupMembers::CheckCoverage() const {
                                                                           unmet->buckets->count)));
 }
 
+CoverageByBucket BackupMembers::Coverage() const {
+  const auto is_present = [this](const ring::Member& member) { return whole_.contains(member.id); };
+  CoverageByBucket coverage;
+  for (const Need& need : needs_) {
+    const insight::BucketClass& buckets = *need.buckets;
+    if (buckets.names.size() != buckets.count) return {};
+    const bool is_met = left_out_.empty() || need.coverage.IsCoveredBy(is_present);
+    for (const std::string& name : buckets.names) {
+      const BucketCoverage first{.is_covered = true,
+                                 .shares_transactions = buckets.linearizable && !buckets.has_log};
+      coverage.emplace(name, first).first->second.is_covered &= is_met;
+    }
+  }
+  return coverage;
+}
+
+bool BackupMembers::CoversAnyBucket() const {
+  return !included_.empty() &&
+         std::ranges::any_of(Coverage(), [](const auto& each) { return each.second.is_covered; });
+}
+
 bool BackupMembers::CanSpareAnyOne() const {
   return rules_ && std::ranges::all_of(included_, [this](const wire::MemberStatus& member) {
            return UnmetNeed(member.id) == nullptr;

@@ -11,6 +11,7 @@
 #include "ring/coverage.h"
 #include "server/insight/verdict/bucket_rules.h"
 #include "server/insight/verdict/health.h"
+#include "tools/backup/catalog/backup_notes.h"
 
 namespace eddy::tools {
 
@@ -26,6 +27,9 @@ class BackupMembers {
   bool LeaveOut(const std::string& name);
   // kUnavailable names the buckets of which the included members may lack writes.
   [[nodiscard]] Status CheckCoverage() const;
+  // Empty if the nodes do not tell this user their buckets.
+  CoverageByBucket Coverage() const;
+  bool CoversAnyBucket() const;
   bool CanSpareAnyOne() const;
 
   const std::vector<wire::MemberStatus>& included() const { return included_; }

@@ -177,12 +177,12 @@ class BackupService {
     for (const wire::MemberStatus& member : status.members) own.nodes.emplace_back().id = member.id;
     if (!newest.IsOfSameCluster(own)) {
       last_id_.clear();
-      // A restore takes the newest backup, which must remain that of the lost cluster.
+      // Otherwise a restore would have to ask which of the two clusters is meant.
       if (CountRestores(status).value_or(0) == 0 && !IsEmpty(status)) return std::nullopt;
       Log("waiting",
-          fmt::format("waiting until this new cluster has data. To restore the "
-                      "earlier one: eddyctl backup restore {} --backup {}",
-                      location().Words(), newest.id),
+          fmt::format("waiting until this new cluster has data. To restore an "
+                      "earlier one: eddyctl backup restore {}",
+                      location().Words()),
           {{"id", newest.id}});
       return std::min(options_.every, kRetryMax);
     }
@@ -221,7 +221,9 @@ class BackupService {
          {"has_all_writes", creation.HasAllWrites()},
          {"elapsed_ms", ms}});
     ReportVerification();
-    if (!creation.HasAllWrites()) {
+    for (const std::string& warning : creation.Warnings())
+      Log("warning", warning, {{"id", manifest.id}});
+    if (!creation.Counts()) {
       NoteFailure("the new backup does not count as a good one",
                   {Code::kUnavailable, fmt::format("without {}, it may lack acknowledged writes",
                                                    Listed(manifest.without))});
@@ -240,22 +242,41 @@ class BackupService {
         {.keep = options_.keep,
          .progress = [](uint64_t /*done*/, uint64_t /*total*/) { return !Interrupted(); },
          .periods = options_.periods,
-         .thinning =
-             Thinning{.newest_id = newest.id,
-                      .pinned_ids = std::move(pinned),
-                      .covered_from = UnixSecondOf(WallTimeNow() - window + kExpirySlack)}});
+         .thinning = Thinning{.newest_id = newest.id,
+                              .pinned_ids = std::move(pinned),
+                              .covered_from = UnixSecondOf(WallTimeNow() - window + kExpirySlack),
+                              .adopts = options_.adopts}});
     if (!report) {
       NoteFailure("old backups were not removed", report.error());
       return;
     }
     for (const std::string& warning : report->warnings) given_.output.Aside(warning);
-    if (report->removed.empty()) return;
+    if (options_.adopts) Adopt(place, report->unmarked_ids);
+    const std::vector<std::string> unmarked =
+        options_.adopts ? std::vector<std::string>() : report->unmarked_ids;
+    if (report->removed.empty() && unmarked.empty()) return;
+    const std::string left_alone =
+        unmarked.empty() ? ""
+                         : fmt::format(
+                               "; {} of the kept ones lack the mark of a service, and stay "
+                               "until --adopt is passed",
+                               FormatCount(unmarked.size()));
     Log("pruned",
-        fmt::format("thinned out the backups: {} removed, {} kept, {} freed",
-                    report->removed.size(), report->kept.size(), FormatBytes(report->freed_bytes)),
+        fmt::format("thinned out the backups: {} removed, {} kept, {} freed{}",
+                    report->removed.size(), report->kept.size(), FormatBytes(report->freed_bytes),
+                    left_alone),
         {{"removed", report->removed},
          {"kept", report->kept},
+         {"unmarked", unmarked},
          {"freed_bytes", report->freed_bytes}});
+  }
+
+  // So that a service without the flag goes on thinning them out.
+  void Adopt(BackupPlace* place, const std::vector<std::string>& ids) const {
+    for (const std::string& id : ids) {
+      const Status marked = SetBackupMark(place->store_of_marks(), id, BackupMark::kService);
+      if (!marked) return NoteFailure("old backups were not adopted", marked.error());
+    }
   }
 
   void WaitUntil(Steady::time_point end) {
@@ -326,6 +347,8 @@ class BackupService {
       output.Line(line.dump(-1, ' ', false, Fields::error_handler_t::replace));
     } else if (event == "failed" || event == "damaged") {
       output.Aside(fmt::format("{} ERROR: {}", time, text));
+    } else if (event == "warning") {
+      output.Aside(fmt::format("{} WARNING: {}", time, text));
     } else if (!output.quiet()) {
       output.Advice(fmt::format("{} {}", time, text));
     }

@@ -16,6 +16,7 @@ struct BackupServiceOptions {
   std::chrono::milliseconds verify_every = std::chrono::hours(24);
   size_t keep = 12;
   KeptPeriods periods{.hours = 24, .days = 7};
+  bool adopts = false;  // as in Thinning
 };
 
 // Runs until SIGINT or SIGTERM. It fails only if its first round shows a mistake of the operator.

@@ -121,6 +121,8 @@ void RestoreComparer::Look(const KeyWorkPointer& work) {
                            work->rules.is_item ? KeyOutcome::kUnchecked : KeyOutcome::kRestored);
     }
     work->may_lack_data = MayLackData(*work, *found);
+    work->is_unrelated =
+        !HasSeenValueOf(found->record ? found->record->context() : found->context, work->record);
     if (found->record && options_.imported_tables.contains(work->bucket))
       return CompareItem(work, *found->record);
     const bool is_large = work->large || found->is_large;
@@ -174,6 +176,8 @@ void RestoreComparer::Compare(const KeyWorkPointer& work, const lattice::Record&
   RestoreDecision decision = DecideRestore(work->record, there, work->rules, now);
   if (decision.outcome == KeyOutcome::kDeleted && options_.over_deletes) return rewrite();
   if (!decision.record) return writer_.Skip(work, decision.outcome);
+  work->may_be_hidden = options_.is_other_cluster && TypeShown(there, now) != types::Type::kNone &&
+                        JoinHidesElements(work->record, there, now);
   work->record = *std::move(decision.record);
   writer_.Write(work, decision.outcome);
 }
@@ -228,6 +232,8 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
     if (ours == types::Type::kNone ? theirs == types::Type::kString : theirs != ours) {
       return writer_.Skip(work, KeyOutcome::kNewer);
     }
+    // Its chunks are not compared one by one.
+    work->may_be_hidden = theirs == types::Type::kHash || theirs == types::Type::kSortedSet;
     if (undelete == 0) return writer_.Write(work, outcome);
     // That may have been interrupted.
     work->outcome = outcome;

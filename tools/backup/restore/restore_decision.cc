@@ -1,6 +1,9 @@
 #include "tools/backup/restore/restore_decision.h"
 
 #include <algorithm>
+#include <set>
+#include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -75,9 +78,29 @@ bool HasSeenAllOf(const lattice::CausalContext& context, const Record& record) {
                              [&](const Sibling& sibling) { return context.Covers(sibling.dot); });
 }
 
+bool HasSeenValueOf(const lattice::CausalContext& context, const Record& record) {
+  return record.siblings().empty() ? context.Covers(record.context())
+                                   : HasSeenAllOf(context, record);
+}
+
 bool HasSeenAnyOf(const lattice::CausalContext& context, const Record& record) {
   return std::ranges::any_of(record.siblings(),
                              [&](const Sibling& sibling) { return context.Covers(sibling.dot); });
+}
+
+bool JoinHidesElements(const Record& saved, const Record& there, WallTime now) {
+  const Type type = TypeShown(saved, now);
+  if (type != Type::kHash && type != Type::kSortedSet) return false;
+  const auto elements_of = [&](const Record& record) {
+    std::set<std::tuple<std::string, std::string, double>> elements;
+    const types::Collection collection = types::CollectionOf(types::Elements(record, now));
+    for (const auto& each : collection.elements)
+      elements.emplace(each.name, each.value, each.score);
+    return elements;
+  };
+  Record joined = there;
+  joined.Join(saved);
+  return !std::ranges::includes(elements_of(joined), elements_of(saved));
 }
 
 bool ShowSameValue(const Record& saved, const Record& there, const KeyRules& rules, WallTime now) {

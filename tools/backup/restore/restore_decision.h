@@ -36,6 +36,10 @@ struct RestoreDecision {
 RestoreDecision DecideRestore(const lattice::Record& saved, const lattice::Record& there,
                               const KeyRules& rules, WallTime now);
 
+// Whether the join of the two would show another value than `saved` for a field of a hash or a
+// member of a sorted set. The other collections merge without a loss.
+bool JoinHidesElements(const lattice::Record& saved, const lattice::Record& there, WallTime now);
+
 bool ShowSameValue(const lattice::Record& saved, const lattice::Record& there,
                    const KeyRules& rules, WallTime now);
 
@@ -50,6 +54,8 @@ lattice::Record WithLaterExpiries(const lattice::Record& record, std::chrono::mi
 
 types::Type TypeShown(const lattice::Record& record, WallTime now);
 bool HasSeenAllOf(const lattice::CausalContext& context, const lattice::Record& record);
+// Also for the own record of a large collection, which may have no siblings.
+bool HasSeenValueOf(const lattice::CausalContext& context, const lattice::Record& record);
 bool HasSeenAnyOf(const lattice::CausalContext& context, const lattice::Record& record);
 
 }  // namespace eddy::tools

@@ -90,6 +90,23 @@ BucketSettings::Values PropertiesToAdd(const std::string& bucket, const BucketSe
   return added;
 }
 
+// Leaves only the properties that a bucket with keys can get at once.
+void KeepPropertiesForKeys(const std::string& bucket, const BucketSettings::Own& own,
+                           BucketSettings::Values* added) {
+  // The others may be invalid without these.
+  if (added->contains("consistency") || added->contains("log")) added->clear();
+  if (added->contains("n") || added->contains("regions")) {
+    for (const char* name : {"n", "regions", "r", "w", "pr", "pw", "staleness", "w_regions"})
+      added->erase(name);
+  }
+  for (const char* name : {"log_databases", "home", "failover", kHoldsTables, kGivesUpLog})
+    added->erase(name);
+  const BucketSettings before(own);
+  const auto has_log = [&](const std::string& each) { return before.HasLog(each); };
+  if (std::ranges::none_of(WithHeirs(bucket), has_log)) return;
+  for (const std::string_view name : kPropertiesWithoutLog) added->erase(std::string(name));
+}
+
 using RegionShare = BucketSettings::RegionShare;
 
 // The backup's properties, with each placement reduced to what these regions can meet.
@@ -160,14 +177,16 @@ void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
     const auto in_backup = named.find(bucket);
     const bool is_named = in_backup != named.end();
     const bool is_meant = is_named || !scope.bucket.empty();
-    if (scope.keep || !is_meant || std::ranges::any_of(reached, is_occupied)) continue;
+    const bool has_keys = std::ranges::any_of(reached, is_occupied);
+    if (scope.keep || !is_meant || (has_keys && !target.is_unrelated)) continue;
     // If it were created, the next restore would take that for the operator's decision.
     if (names_regions && escapes(bucket, wanted)) continue;
-    const BucketSettings::Values added =
+    BucketSettings::Values added =
         PropertiesToAdd(bucket, wanted, is_named ? &in_backup->second : nullptr, own);
-    const bool creates = is_named && !bucket.empty() && !own.contains(bucket);
+    if (has_keys) KeepPropertiesForKeys(bucket, own, &added);
+    const bool creates = is_named && !has_keys && !bucket.empty() && !own.contains(bucket);
     if (added.empty() && !creates) continue;
-    plan->unused.insert(reached.begin(), reached.end());
+    if (!has_keys) plan->unused.insert(reached.begin(), reached.end());
     BucketSettings::Values& properties = own[bucket];
     properties.insert(added.begin(), added.end());
     BucketSettings::Values open = properties;
@@ -199,7 +218,7 @@ void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
 
 void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
                 const SettingsScope& scope, SettingsPlan* plan) {
-  const bool adds = !scope.keep && (target.is_new || scope.add);
+  const bool adds = !scope.keep && (target.is_new || target.is_unrelated || scope.add);
   for (const auto& [name, value] : backup) {
     if (IsBucketSetting(name) || name == cluster::Settings::kReplicasBeforeName ||
         name == cluster::Settings::kReplicasFromName)
@@ -210,6 +229,14 @@ void PlanOthers(const SettingValues& backup, const RestoreTarget& target,
     const auto there = target.settings.find(name);
     if (there != target.settings.end()) {
       if (SameSetting(name, value, there->second)) continue;
+      const bool collides = target.is_other && !scope.keep && name.starts_with(kLibrarySettings);
+      if (collides && scope.replaces_functions) {
+        plan->before_keys.emplace(name, value);
+        plan->added.push_back(SettingInWords(name));
+        plan->replaced_functions.push_back(SettingInWords(name));
+        continue;
+      }
+      if (collides) plan->kept_functions.push_back(SettingInWords(name));
       plan->differences.push_back(SettingInWords(name) + " differs from the backup's");
     } else if (adds) {
       const bool last = name == kDefaultUserSetting && scope.needs_default;

@@ -1,10 +1,13 @@
 // Which of a backup's cluster-wide settings (bucket properties, users, functions) a restore
-// gives to a cluster. It only ever adds: a value that is set in the cluster stays. Pure.
+// gives to a cluster. A value that is set in the cluster stays, except for functions on request.
+// Pure.
 //
 //   a bucket property      is added if the bucket has no keys
 //   a default property     is added if the cluster is new
+//   either                 is also added to an unrelated cluster, unless it would move stored keys
+//                          or change their consistency
 //   a table                is not added here (tools/tables/table_restore.h)
-//   any other setting      is added if the cluster is new, or on request
+//   any other setting      is added if the cluster is new or unrelated, or on request
 //
 // `regions`, `home` and `w_regions` are reduced to what the cluster's regions can meet. The keys of
 // a bucket that was restricted to some regions are withheld if they would reach another named
@@ -56,14 +59,18 @@ struct RestoreTarget {
   std::set<std::string> occupied = {};  // buckets that have keys
   // By region, the members that hold data. Empty: every placement is taken to be possible.
   std::map<std::string, size_t> regions = {};
+  bool is_other = false;  // than the cluster that was backed up
+  // It was never restored from that one either, so it cannot have dropped its settings on purpose.
+  bool is_unrelated = false;
 };
 
 struct SettingsScope {
-  std::string bucket = {};    // not empty: only the properties of this one
-  bool keep = false;          // nothing is added
-  bool none = false;          // nothing is added, and nothing is compared
-  bool add = false;           // users and functions are added to a cluster in use, too
-  bool needs_default = true;  // the restore runs as the user `default`
+  std::string bucket = {};          // not empty: only the properties of this one
+  bool keep = false;                // nothing is added
+  bool none = false;                // nothing is added, and nothing is compared
+  bool add = false;                 // users and functions are added to a cluster in use, too
+  bool needs_default = true;        // the restore runs as the user `default`
+  bool replaces_functions = false;  // of another cluster
 };
 
 struct SettingsPlan {
@@ -78,8 +85,11 @@ struct SettingsPlan {
   std::vector<std::string> differences = {};  // that remain
   // Buckets that were linearizable and will not be; the empty name stands for the defaults.
   std::vector<std::string> weakened = {};
-  // Users that SettingsScope::add brings back to a cluster that requires a login.
+  // Users that are added to a cluster in use that requires a login.
   std::vector<std::string> readmitted = {};
+  // Function libraries of which another cluster has its own version.
+  std::vector<std::string> kept_functions = {};
+  std::vector<std::string> replaced_functions = {};
   bool can_add = false;     // SettingsScope::add would add more
   bool stays_open = false;  // the backup needed a login, and the cluster will not
   // Buckets that lose their restriction to regions, because the cluster names no region.

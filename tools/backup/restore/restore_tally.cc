@@ -29,8 +29,8 @@ void RestoreTally::NoteFailing(const KeyWork& work) {
 }
 
 std::optional<uint64_t> RestoreTally::FirstUnfinishedToken() const {
-  std::optional<uint64_t> first;
-  if (!open_tokens_.empty()) first = *open_tokens_.begin();
+  std::optional<uint64_t> first = first_displaced_;
+  if (!open_tokens_.empty()) first = std::min(first.value_or(UINT64_MAX), *open_tokens_.begin());
   if (first_failed_)
     first = std::min(first.value_or(UINT64_MAX), storage::TokenOfKey(*first_failed_));
   return first;
@@ -72,6 +72,13 @@ void RestoreTally::Count(const KeyWork& work) {
   if (is_equal && options_.dry_run) equal_collections_.insert(work.key);
   const KeyOutcome outcome = is_equal ? KeyOutcome::kEqual : *work.outcome;
   account_.Add(outcome, name);
+  const bool gives_way =
+      outcome == KeyOutcome::kNewer || (outcome == KeyOutcome::kRestored && work.may_be_hidden);
+  if (gives_way && work.is_unrelated && options_.is_other_cluster) {
+    displaced_.Add(KeyOutcome::kNewer, name);
+    first_displaced_ =
+        std::min(first_displaced_.value_or(UINT64_MAX), storage::TokenOfKey(work.key));
+  }
   const bool is_refilled = work.large && work.chunks == ChunkDecision::kSent;
   // A collection that has lost all its chunks reads as deleted.
   const bool differs =

@@ -49,13 +49,17 @@ class RestoreTally {
   // Once for each key that has begun, when it is done. Also tells the holder of keys.
   void Count(const KeyWork& work);
 
-  // The least token of the keys that were taken, and have failed or are not done.
+  // The least token of the keys that were taken, and have failed or are not done. Displaced keys
+  // count too, so that a restore that continues reports them again.
   std::optional<uint64_t> FirstUnfinishedToken() const;
   // The cluster does not answer, and no more records are taken.
   bool gave_up() const { return failures_in_row_ >= options_.failures_in_row_max; }
   const RestoreCounts& counts() const { return counts_; }
   const KeyAccount& account() const { return account_; }
   const UnfilledKeys& unfilled() const { return unfilled_; }
+  // The keys whose values give way, wholly or in part, to what the clients of another cluster have
+  // written without having seen them. All are counted as newer.
+  const KeyAccount& displaced() const { return displaced_; }
   // The keys that `exact` has deleted, or would delete after a dry run, all counted as newer.
   const KeyAccount& later() const { return later_; }
   // Of a dry run, by encoded key.
@@ -72,6 +76,8 @@ class RestoreTally {
   std::set<std::string> equal_collections_;
   UnfilledKeys unfilled_;
   KeyAccount later_;
+  KeyAccount displaced_;
+  std::optional<uint64_t> first_displaced_;  // a token
   std::multiset<uint64_t> open_tokens_;
   uint64_t failures_in_row_ = 0;
   std::optional<std::string> first_failed_;

@@ -17,6 +17,7 @@
 
 #include "base/text/figures.h"
 #include "base/text/table.h"
+#include "server/insight/verdict/bucket_names.h"
 #include "storage/rocks/durable_file.h"
 #include "tools/backup/backup_folder.h"
 #include "tools/backup/backup_location.h"
@@ -30,6 +31,7 @@
 #include "tools/backup/create/backup_transfer.h"
 #include "tools/backup/create/backup_verification.h"
 #include "tools/backup/store/encryption.h"
+#include "tools/ctl/backup/pin_commands.h"
 #include "tools/ctl/command.h"
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/interrupt.h"
@@ -73,6 +75,7 @@ ExitCode ReportCreation(const Output& output, const BackupCreation& creation,
   const auto ms =
       std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - began).count();
   const uint64_t fetched = creation.fetched_bytes();
+  for (const std::string& warning : creation.Warnings()) output.Aside("WARNING: " + warning);
   if (output.json()) {
     Json nodes = Json::array();
     for (size_t i = 0; i < sources.size(); ++i) {
@@ -153,7 +156,27 @@ void AddCreationOptions(Verb verb, const std::string& about, CreationOptions* op
 
 // ---- list
 
-Json ListObject(const BackupList& list) {
+std::vector<std::string> BucketsNotCoveredBy(const FoundBackup& backup) {
+  std::vector<std::string> names;
+  for (const auto& [name, coverage] : backup.notes.buckets) {
+    if (!coverage.is_covered) names.push_back(name);
+  }
+  return names;
+}
+
+std::string RemarksOnBackup(const FoundBackup& backup, const BackupMarks& marks) {
+  const BackupManifest& manifest = *backup.manifest;
+  std::vector<std::string> remarks;
+  if (marks.Has(manifest.id, BackupMark::kPin)) remarks.emplace_back("pinned");
+  if (marks.Has(manifest.id, BackupMark::kService)) remarks.emplace_back("by backup run");
+  if (!manifest.without.empty())
+    remarks.push_back(fmt::format("without {}", fmt::join(manifest.without, ", ")));
+  if (const auto lacking = BucketsNotCoveredBy(backup); !lacking.empty())
+    remarks.push_back("does not cover " + insight::SayBuckets(lacking, lacking.size()));
+  return fmt::format("{}", fmt::join(remarks, "; "));
+}
+
+Json ListObject(const BackupList& list, const BackupMarks& marks) {
   Json backups = Json::array();
   for (const FoundBackup& backup : list.backups) {
     if (!backup.manifest) {
@@ -178,6 +201,10 @@ Json ListObject(const BackupList& list) {
                        {"bytes", manifest.bytes()},
                        {"nodes", std::move(nodes)},
                        {"without", manifest.without},
+                       {"uncovered_buckets", BucketsNotCoveredBy(backup)},
+                       {"ancestors", backup.notes.ancestors},
+                       {"pinned", marks.Has(manifest.id, BackupMark::kPin)},
+                       {"by_service", marks.Has(manifest.id, BackupMark::kService)},
                        {"history", CoverageObject(manifest)}});
   }
   return {{"backups", std::move(backups)}, {"partial", list.partials}};
@@ -189,10 +216,12 @@ ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
   if (!place) return output.Fail(place.error());
   const auto list = (*place)->List();
   if (!list) return output.FailOutsideCluster(list.error());
+  const auto marks = BackupMarks::List((*place)->store_of_marks());
+  if (!marks) return output.FailOutsideCluster(marks.error());
   const bool bad = std::ranges::any_of(
       list->backups, [](const FoundBackup& backup) { return !backup.manifest.has_value(); });
   if (output.json()) {
-    output.Json(ListObject(*list));
+    output.Json(ListObject(*list, *marks));
   } else {
     std::vector<std::vector<std::string>> rows = {
         {"backup", "cluster", "nodes", "rows", "size", "cluster id", ""}};
@@ -203,9 +232,7 @@ ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
       rows.push_back({manifest.id, manifest.cluster, FormatCount(manifest.nodes.size()),
                       counted ? FormatCount(counted->records + counted->hints) : "not read",
                       FormatBytes(manifest.bytes()), backup.cluster_id,
-                      manifest.without.empty()
-                          ? ""
-                          : fmt::format("without {}", fmt::join(manifest.without, ", "))});
+                      RemarksOnBackup(backup, *marks)});
     }
     if (rows.size() > 1) {
       for (const std::string& line : FormatTable(rows)) output.Line(line);
@@ -310,21 +337,24 @@ std::optional<ExitCode> ConfirmForgetting(const Output& output, BackupPlace* pla
                                           const PruneRun& run) {
   const auto list = place->List();
   if (!list) return output.FailOutsideCluster(list.error());
+  const auto marks = BackupMarks::List(place->store_of_marks());
+  if (!marks) return output.FailOutsideCluster(marks.error());
   std::vector<std::string> losses;
   for (const FoundBackup& backup : list->backups) {
     if (!backup.manifest || backup.cluster_id != run.forget) continue;
+    if (marks->Has(backup.manifest->id, BackupMark::kPin)) continue;
     const auto rows = backup.manifest->rows();
     losses.push_back(fmt::format("This removes {}, with {}{}.", backup.path,
                                  rows ? Plural(rows->records, "row") + " in " : "",
                                  FormatBytes(backup.manifest->bytes())));
   }
-  if (losses.empty()) {
+  if (std::ranges::count(list->backups, run.forget, &FoundBackup::cluster_id) == 0) {
     return output.Fail({Code::kInvalidArgument,
                         fmt::format("no backup has the cluster id {}; to see the ids: eddyctl "
                                     "backup list {}",
                                     Quoted(run.forget), run.location.Words())});
   }
-  if (run.dry_run) return std::nullopt;
+  if (run.dry_run || losses.empty()) return std::nullopt;
   return ConfirmLosses(output, run.yes, losses, "--dry-run to preview");
 }
 
@@ -352,9 +382,12 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   }
   for (const FoundBackup& backup : report->spared) {
     output.Note(fmt::format(
-        "{} is kept, because it is the last {}backup of the cluster with id {}.", backup.path,
-        backup.manifest->complete() ? "complete " : "", backup.cluster_id));
+        "{} is kept, because it is the last {} the cluster with id {}.", backup.path,
+        backup.manifest->complete() ? "complete backup of" : "good backup of some data of",
+        backup.cluster_id));
   }
+  for (const std::string& path : report->claimed)
+    output.Note(fmt::format("{} is kept, because it is pinned or a restore is reading it.", path));
   const bool found_none = report->kept.empty() && report->removed.empty();
   for (const std::string& warning : report->warnings) output.Aside(warning);
   if (output.json()) {
@@ -385,6 +418,9 @@ void AddKeptPeriodOptions(Verb verb, KeptPeriods* periods) {
   verb.Take("--keep-daily", &periods->days,
             fmt::format("Likewise for days, in UTC [{}]", periods->days))
       .Value("COUNT");
+  verb.Take("--keep-weekly", &periods->weeks, "Likewise for weeks, which begin on Monday [0]")
+      .Value("COUNT");
+  verb.Take("--keep-monthly", &periods->months, "Likewise for months [0]").Value("COUNT");
 }
 
 void AddPruneCommand(Verb backup) {
@@ -426,6 +462,8 @@ void AddBackupRunCommand(Verb backup) {
       .Within(1, 1'000'000)
       .Value("COUNT");
   AddKeptPeriodOptions(run, &options->periods);
+  run.Flag("--adopt", &options->adopts,
+           "Also thin out this cluster's backups from backup create and from older versions");
   run.Does([options](const GlobalOptions& global) { return RunBackupService(global, *options); });
 }
 
@@ -503,6 +541,7 @@ void AddBackupCommands(Verb app) {
   verify.Does([verified](const GlobalOptions& global) { return RunVerify(global, *verified); });
   AddRestoreCommand(backup);
   AddPruneCommand(backup);
+  AddPinCommands(backup);
   AddKeygenCommand(backup);
 }
 

@@ -70,8 +70,10 @@ Result<bool> ClusterRestore::IsNew() const {
   return occupied->empty();
 }
 
-Status ClusterRestore::Plan(const SettingValues& backup, const SettingsScope& scope,
-                            bool is_origin) {
+Status ClusterRestore::Plan(const SettingValues& backup, const SettingsScope& scope, bool is_origin,
+                            bool is_descendant) {
+  target_.is_other = !is_origin;
+  target_.is_unrelated = !is_origin && !is_descendant;
   // Looking for keys takes time, so first see whether anything depends on them.
   target_.is_new = !is_origin;
   plan_ = PlanSettings(backup, target_, scope);

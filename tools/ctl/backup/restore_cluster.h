@@ -31,9 +31,10 @@ class ClusterRestore {
 
   void SetMembers(const wire::NodeStatus& status);
 
-  // `is_origin`: the backup was made of this very cluster.
-  [[nodiscard]] Status Plan(const SettingValues& backup, const SettingsScope& scope,
-                            bool is_origin);
+  // `is_origin`: the backup was made of this very cluster. `is_descendant`: the cluster was
+  // restored from that one before.
+  [[nodiscard]] Status Plan(const SettingValues& backup, const SettingsScope& scope, bool is_origin,
+                            bool is_descendant);
   const SettingsPlan& plan() const { return plan_; }
 
   // Each returns when every member that answers uses the new settings. If the nodes refuse the

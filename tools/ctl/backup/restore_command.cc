@@ -15,8 +15,10 @@
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "storage/identity.h"
+#include "tools/backup/create/backup_reports.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/admin_json.h"
+#include "tools/ctl/backup/restore_choice.h"
 #include "tools/ctl/backup/restore_flags.h"
 #include "tools/ctl/backup/restore_pass.h"
 #include "tools/ctl/backup/restore_plan.h"
@@ -79,12 +81,8 @@ Routing AvoidUnfitMembers(GlobalOptions* global) {
 }
 
 // The last second that the chosen backup covers.
-Result<uint64_t> LatestCoveredTime(const RestoreFlags& flags) {
-  const auto place = OpenBackupPlace(flags.location);
-  if (!place) return std::unexpected(place.error());
-  const auto list = (*place)->List();
-  if (!list) return std::unexpected(list.error());
-  const auto found = ChooseBackup(flags.location, *list, flags.id);
+Result<uint64_t> LatestCoveredTime(const RestoreFlags& flags, const BackupList& list) {
+  const auto found = ChooseBackup(flags.location, list, flags.id);
   if (!found) return std::unexpected(found.error());
   if (found->manifest->history) return found->manifest->history->until();
   return Fail(
@@ -143,23 +141,18 @@ class RestoreWork {
       if (!token) return output_.FailOutsideCluster(token.error());
       from_ = *token;
     }
-    if (flags_.at_latest) {
-      const auto latest = LatestCoveredTime(flags_);
-      if (!latest) return output_.FailOutsideCluster(latest.error());
-      flags_.at = *latest;
-    }
-    if (Status found = source_.Find(); !found) return output_.FailOutsideCluster(found.error());
+    if (const auto ended = FindSource()) return ended;
     const auto status = ReachCluster();
     if (!status) return output_.Fail(status.error());
     status_ = *status;
     if (Status possible = CompleteOptions(); !possible) return output_.Fail(possible.error());
     CatchInterrupt();
     if (const auto ended = source_.Verify()) return ended;
-    Status opened = source_.Open(global_, status_);
+    Status opened = source_.Open();
     while (!opened && opened.error().code == Code::kConflict &&
            source_.FindAnother("it lacks the history of that time")) {
       if (const auto ended = source_.Verify()) return ended;
-      opened = source_.Open(global_, status_);
+      opened = source_.Open();
     }
     if (Interrupted()) return FailInterruptedRestore(output_);
     if (!opened) return output_.Fail(opened.error());
@@ -169,6 +162,22 @@ class RestoreWork {
     if (!planned) return output_.Fail(planned.error());
     from_ = plan_->first_token();
     return std::nullopt;
+  }
+
+  std::optional<ExitCode> FindSource() {
+    auto list = source_.List();
+    if (!list) return output_.FailOutsideCluster(list.error());
+    if (!flags_.cluster.empty() && !NamesClusterOfBackups(flags_, *list))
+      global_.cluster = flags_.cluster;
+    auto candidates = NarrowBackups(global_, flags_, *std::move(list));
+    if (!candidates) return candidates.error();
+    if (flags_.at_latest) {
+      const auto latest = LatestCoveredTime(flags_, *candidates);
+      if (!latest) return output_.FailOutsideCluster(latest.error());
+      flags_.at = *latest;
+    }
+    const Status found = source_.Find(*std::move(candidates));
+    return found ? std::nullopt : std::optional(output_.FailOutsideCluster(found.error()));
   }
 
   Status CompleteOptions() {
@@ -302,6 +311,7 @@ class RestoreWork {
     options.now = [clock = terms->clock] { return clock.Now(); };
     options.buckets_now = terms->buckets;
     options.command = source_.Again().Text();
+    options.is_other_cluster = !plan_->is_origin() && !options.is_copy;
     return RestorePass(output_, flags_, *plan_, &source_, scope)
         .Run(client_.get(), std::move(options));
   }
@@ -310,6 +320,8 @@ class RestoreWork {
   Result<std::vector<std::string>> FindOverwritten() {
     std::vector<std::string> losses;
     if (!flags_.options.overwrite) return losses;
+    if (const auto& functions = plan_->settings().replaced_functions; !functions.empty())
+      losses.push_back(fmt::format("This replaces {}.", Listed(functions)));
     if (const auto moment = flags_.options.moment; moment && !flags_.at && flags_.id.empty()) {
       const uint64_t made = UnixSecondOf(*moment);
       output_.Note(
@@ -392,8 +404,22 @@ class RestoreWork {
     if (is_over && flags_.options.exact && completion_.regions)
       completion_.regions = recorder_->AwaitRegions();
     keys.elapsed += std::chrono::steady_clock::now() - began;
+    if (is_over && flags_.restores_all() && !plan_->is_origin() &&
+        !LeavesChoiceOpen(flags_, *plan_, keys))
+      RecordAncestors();
     ApplyLastSettings(is_over);
     return RestoreReport(flags_, source_, *plan_, keys, completion_).Print(output_);
+  }
+
+  // Later backups carry them, so that the next restore knows which cluster is the successor.
+  void RecordAncestors() const {
+    insight::BackupEvent event{.at = WallTimeNow(), .ancestors = source_.Ancestors()};
+    if (event.ancestors.empty()) return;
+    JoinAncestors(AskAncestors(global_, status_), &event.ancestors);
+    if (ReportToCluster(global_, {.restored = event}, nullptr)) return;
+    output_.Note(
+        "The cluster has not noted its ancestor, which needs the admin call backup.record. If both "
+        "use one destination, a later restore will ask for --cluster.");
   }
 
   void ApplyLastSettings(bool is_over) {
@@ -442,6 +468,15 @@ class RestoreWork {
 void AddMomentOptions(Verb restore, RestoreFlags* flags) {
   restore.Take("--backup", &flags->id, "Backup to use [the newest, or the first that covers --at]")
       .Value("ID");
+  restore
+      .Take("--up-to", &flags->up_to,
+            "Like --backup, but take the buckets that it does not cover from earlier backups")
+      .Value("ID");
+  restore
+      .Take("--cluster", &flags->cluster,
+            "Use the backups of the cluster with this id, which backup list shows. A name has its "
+            "usual meaning")
+      .Value("ID");
   const auto read_time = [flags](const std::string& text) -> Status {
     flags->at_latest = LowerCase(text) == "latest";
     if (flags->at_latest) return {};
@@ -463,8 +498,9 @@ void AddMomentOptions(Verb restore, RestoreFlags* flags) {
 void AddRestoreCommand(Verb backup) {
   const Verb restore = backup.Add(
       "restore",
-      "Merge a backup into a running cluster of any size. An empty cluster also gets the "
-      "bucket properties, users and functions; missing tables are created; existing settings stay, "
+      "Merge a backup into a running cluster of any size. Another cluster also gets the "
+      "bucket properties, users and functions that it lacks; missing tables are created; existing "
+      "settings stay, "
       "and so does newer data unless you pass --overwrite or --exact. A key deleted since the "
       "backup stays "
       "deleted while its "
@@ -475,6 +511,7 @@ void AddRestoreCommand(Verb backup) {
                      "nodes' data directories",
                      &run->location);
   AddDeletedObjectsOption(restore, &run->location);
+  AddUploadOptions(restore, &run->location);
   AddWorkDirectoryOption(restore, &run->location);
   AddMomentOptions(restore, run.get());
   const Option bucket =
@@ -493,13 +530,20 @@ void AddRestoreCommand(Verb backup) {
       });
   restore.Flag("--over-deletes", &run->options.over_deletes,
                "Also restore keys and items that were deleted after the backup");
-  restore.Flag("--overwrite", &run->options.overwrite,
-               "Also replace values that have changed since the backup; includes --over-deletes, "
-               "and asks first");
+  const Option overwrite = restore.Flag(
+      "--overwrite", &run->options.overwrite,
+      "Also replace values that have changed since the backup, and another cluster's own "
+      "versions of functions; includes --over-deletes, and asks first");
   const Option exact =
       restore.Flag("--exact", &run->options.exact,
                    "Make the data equal to the backup's: includes --overwrite, and also deletes "
                    "keys that were created later. Clients are refused until it is complete");
+  restore
+      .Flag("--keep-newer", &run->keep_newer,
+            "Exit with 0, not 7, if keys or functions that another cluster's clients wrote first "
+            "take the place of the backup's")
+      .Excludes(overwrite)
+      .Excludes(exact);
   restore.Flag("--shift-expiry", &run->options.shift_expiry,
                "Give each restored key the time to live that it had at the backup's moment, even "
                "if it has expired since");
@@ -509,8 +553,9 @@ void AddRestoreCommand(Verb backup) {
   const Option keep = restore.Flag("--keep-settings", &run->keep_settings,
                                    "Restore only keys: no bucket properties, users or functions");
   restore
-      .Flag("--add-settings", &run->add_settings,
-            "Add the backup's missing users and functions to a cluster that is in use")
+      .Flag(
+          "--add-settings", &run->add_settings,
+          "Add the backup's missing users and functions although they may have been dropped since")
       .Excludes(keep);
   restore.Flag(
       "--yes", &run->yes,

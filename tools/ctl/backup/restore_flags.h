@@ -19,6 +19,8 @@ inline constexpr uint64_t kRestoreShownMax = 100;
 struct RestoreFlags {
   BackupLocation location;
   std::string id;
+  std::string up_to;           // the id of the last backup that may be used
+  std::string cluster;         // see tools/ctl/backup/restore_choice.h
   std::optional<uint64_t> at;  // in Unix seconds
   bool at_latest = false;      // `at` has yet to be looked up
   std::string bucket;          // empty: all
@@ -31,11 +33,13 @@ struct RestoreFlags {
   bool unverified = false;
   bool keep_settings = false;
   bool add_settings = false;
+  bool keep_newer = false;
   bool plan = false;
   bool yes = false;
   RestoreOptions options;
   Verb verb;
 
+  bool restores_all() const { return !at && bucket.empty() && table.empty() && !keep_settings; }
   bool rewinds_all() const { return at && bucket.empty() && table.empty(); }
   // Whether --at leaves out what has no history, because the flags do not name it.
   bool rewinds_some() const { return rewinds_all() || (at && bucket == kBuiltInParent); }

@@ -80,6 +80,7 @@ RestoredKeys RestorePass::Run(client::Client* client, RestoreOptions options) &&
   progress_.Hide();
   keys_.counts = restore.tally().counts();
   keys_.account = restore.tally().account();
+  keys_.displaced = restore.tally().displaced();
   keys_.unfilled = restore.tally().unfilled();
   keys_.equal_collections = restore.tally().equal_collections();
   if (restore.tally().first_failed() || !keys_.complete)

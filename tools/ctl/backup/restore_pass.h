@@ -27,6 +27,7 @@ struct RestoredKeys {
   RestoreCounts counts;
   KeyAccount account;
   UnfilledKeys unfilled;
+  KeyAccount displaced;        // as RestoreTally::displaced
   KeyAccount later;            // as RestoreTally::later
   Status listed;               // whether all of those were found
   uint64_t withheld = 0;       // because of their regions

@@ -15,6 +15,8 @@
 #include "base/text/text.h"
 #include "base/text/words.h"
 #include "ring/machine.h"
+#include "server/insight/verdict/bucket_names.h"
+#include "tools/backup/create/backup_reports.h"
 #include "tools/backup/typed_time.h"
 #include "tools/ctl/backup/restore_records.h"
 #include "tools/ctl/cluster/settings_calls.h"
@@ -71,7 +73,8 @@ Status RestorePlan::Make(const wire::NodeStatus& status, uint64_t from, WallTime
   SettingsScope scope{.bucket = flags_.bucket,
                       .keep = flags_.keep_settings,
                       .add = flags_.add_settings,
-                      .needs_default = global_.user.empty() || global_.user == "default"};
+                      .needs_default = global_.user.empty() || global_.user == "default",
+                      .replaces_functions = flags_.options.overwrite};
   Status read = cluster_.Read();
   if (!read) {
     const auto terms = AskTerms(global_);
@@ -111,8 +114,11 @@ Status RestorePlan::Make(const wire::NodeStatus& status, uint64_t from, WallTime
   }
   // Settings are named in JSON, so a bucket with any other name has the defaults.
   scope.keep = scope.keep || !IsUtf8(scope.bucket);
-  const bool is_origin = source_.IsOf(global_, status);
-  if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin); !planned) return planned;
+  is_origin_ = source_.IsOf(global_, status);
+  const bool is_descendant =
+      !is_origin_ && AskAncestors(global_, status).contains(source_.cluster_id());
+  if (Status planned = cluster_.Plan(backup_settings_, scope, is_origin_, is_descendant); !planned)
+    return planned;
   if (!read) tables_->RefuseAll("this user may not change the cluster's settings");
   tables_->Plan(cluster_.current(), cluster_.plan());
   if (Status planned = PlanRecord(status, from, now); !planned) return planned;
@@ -162,6 +168,13 @@ Status RestorePlan::CheckExact() const {
       std::ranges::any_of(tables_->tables(), [&](const auto& named) {
         return lost.Contains(ListedParent(named.second.parent));
       });
+  if (const auto& uncovered = source_.uncovered(); !uncovered.empty()) {
+    return Fail(Code::kConflict,
+                fmt::format("nothing was restored: this backup may lack keys of {}, which --exact "
+                            "would delete. Restore the other buckets with --bucket, or use another "
+                            "backup or --overwrite",
+                            insight::SayBuckets(uncovered, uncovered.size())));
+  }
   if (was_lost || source_.LacksMachines(buckets_then_) || source_.is_damaged()) {
     return Fail(Code::kConflict,
                 "nothing was restored: this backup may lack keys, which --exact would delete. Use "
@@ -222,6 +235,12 @@ void RestorePlan::SayLimits() const {
         "The bucket 'redis' is only database 0 of the Redis Cluster port. The other databases are "
         "the buckets redis:0 to redis:15: name one of those, or leave out --bucket to restore "
         "all.");
+  }
+  if (const auto& uncovered = source_.uncovered(); !uncovered.empty()) {
+    output_.Aside(
+        fmt::format("WARNING: {} {}, so only what the remaining replicas held is restored.",
+                    flags_.id.empty() ? "no backup covers" : "this backup does not cover",
+                    insight::SayBuckets(uncovered, uncovered.size())));
   }
   const insight::RestoreTargets saved = SavedTargets();
   for (const insight::RestoreRecord& earlier : RestoresIn(backup_settings_)) {
@@ -367,7 +386,7 @@ std::optional<ExitCode> RestorePlan::Explain() const {
 std::optional<ExitCode> RestorePlan::AskConsent(const std::vector<std::string>& losses) const {
   const SettingsPlan& plan = cluster_.plan();
   if (flags_.plan) return ShowPlan(losses);
-  if (flags_.add_settings && !plan.readmitted.empty()) {
+  if (!plan.readmitted.empty()) {
     const std::string loss = fmt::format(
         "This gives access to {}, with the passwords of the backup, although that access may "
         "have been revoked on purpose.",
@@ -508,6 +527,9 @@ ExitCode RestorePlan::ShowPlan(const std::vector<std::string>& losses) const {
                                      {"warnings", tables_->warnings()},
                                      {"overwrites", losses}};
     for (const std::string& loss : copy_losses_) object["warnings"].push_back(loss);
+    object["uncovered_buckets"] = source_.uncovered();
+    for (const RestoreSource::Earlier& each : source_.earlier())
+      object["earlier_backups"].push_back({{"path", each.backup.path}, {"buckets", each.buckets}});
     if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
     if (flags_.at) object["left_out"] = source_.time().left_out();
     output_.Json(object);

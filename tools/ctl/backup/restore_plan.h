@@ -52,6 +52,8 @@ class RestorePlan {
   uint64_t first_token() const { return first_token_; }
   // The unfinished restores whose place it takes.
   const insight::Restores& replaced() const { return replaced_; }
+  // Whether the backup was made of this very cluster.
+  bool is_origin() const { return is_origin_; }
   // Whether a restore had locked some of the chosen data at the backup's moment.
   bool is_half_restored() const { return is_half_restored_; }
   // For reads that must not rely on one replica, which may have missed the mistake.
@@ -96,6 +98,7 @@ class RestorePlan {
   insight::RestoreRecord record_;
   uint64_t first_token_ = 0;
   insight::Restores replaced_;
+  bool is_origin_ = false;
   bool is_half_restored_ = false;
   BucketSettings buckets_now_;
   std::map<std::string, std::set<std::string>> machines_;  // that hold data, by region

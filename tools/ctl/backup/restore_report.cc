@@ -19,6 +19,12 @@
 
 namespace eddy::tools {
 
+bool LeavesChoiceOpen(const RestoreFlags& flags, const RestorePlan& plan,
+                      const RestoredKeys& keys) {
+  return !flags.keep_newer &&
+         (keys.displaced.count(KeyOutcome::kNewer) > 0 || !plan.settings().kept_functions.empty());
+}
+
 RestoreReport::RestoreReport(const RestoreFlags& flags, const RestoreSource& source,
                              const RestorePlan& plan, const RestoredKeys& keys,
                              const RestoreCompletion& completion)
@@ -37,10 +43,31 @@ RestoreReport::RestoreReport(const RestoreFlags& flags, const RestoreSource& sou
 }
 
 CommandAgain RestoreReport::OverwriteCommand() const {
-  CommandAgain overwrite = source_.Again().Without("--continue-from").With("--overwrite");
+  CommandAgain overwrite =
+      source_.Again().Without("--continue-from").Without("--keep-newer").With("--overwrite");
   // Without a terminal nobody could answer its question.
   if (isatty(STDIN_FILENO) == 0) overwrite.With("--yes");
   return overwrite;
+}
+
+CommandAgain RestoreReport::KeepNewerCommand() const {
+  return source_.Again().Without("--overwrite").With("--keep-newer");
+}
+
+void RestoreReport::PrintChoice(const Output& output) const {
+  if (!NeedsChoice()) return;
+  std::vector<std::string> names = plan_.settings().kept_functions;
+  if (const uint64_t keys = keys_.displaced.count(KeyOutcome::kNewer); keys > 0) {
+    names.push_back(fmt::format("{} key{} ({})", FormatCount(keys), keys == 1 ? "" : "s",
+                                keys_.displaced.Examples(KeyOutcome::kNewer)));
+  }
+  output.Aside(fmt::format(
+      "Incomplete: clients of this cluster wrote {} first, and that hides the backup's data.",
+      Listed(names)));
+  output.Aside(
+      "Pass --overwrite to get the backup's data, or --keep-newer to accept this cluster's.");
+  // Otherwise the advice on newer keys has that command.
+  if (keys_.counts.newer == 0) output.Aside("To overwrite: " + OverwriteCommand().Text());
 }
 
 ExitCode RestoreReport::Print(const Output& output) const {
@@ -54,7 +81,7 @@ ExitCode RestoreReport::Print(const Output& output) const {
 ExitCode RestoreReport::ChooseExitCode() const {
   if (Interrupted()) return ExitCode::kInterrupted;
   if (!keys_.complete || keys_.counts.failed > 0 || !completion_.settings ||
-      source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 ||
+      source_.LacksMachines(plan_.buckets_then()) || keys_.withheld > 0 || NeedsChoice() ||
       !completion_.losses.still_lost.empty() || !source_.time().left_out().empty() ||
       (flags_.options.over_deletes && account_.count(KeyOutcome::kUnchecked) > 0) ||
       plan_.is_half_restored() || !completion_.record || !completion_.regions ||
@@ -94,6 +121,16 @@ void RestoreReport::PrintJson(const Output& output, ExitCode code, uint64_t ms) 
   }
   if (flags_.at) object["at"] = FormatUnixSecond(*flags_.at);
   if (flags_.at) object["left_out"] = source_.time().left_out();
+  object["uncovered_buckets"] = source_.uncovered();
+  object["earlier_backups"] = nlohmann::ordered_json::array();
+  for (const RestoreSource::Earlier& each : source_.earlier())
+    object["earlier_backups"].push_back({{"path", each.backup.path}, {"buckets", each.buckets}});
+  if (NeedsChoice()) {
+    object["displaced"] = keys_.displaced.ToJson().at("newer");
+    object["displaced"]["functions"] = plan_.settings().kept_functions;
+    object["displaced"]["to_replace"] = OverwriteCommand().Text();
+    object["displaced"]["to_keep"] = KeepNewerCommand().Text();
+  }
   object["expired_since"] = keys_.counts.expired_since;
   if (flags_.options.overwrite && keys_.listed)
     object[flags_.options.exact ? "removed" : "later"] = keys_.later.count(KeyOutcome::kNewer);
@@ -142,6 +179,7 @@ void RestoreReport::PrintText(const Output& output, uint64_t ms) const {
   if (!completion_.indexes) output.Aside("Incomplete: " + completion_.indexes.error().text);
   PrintLeftovers(output);
   for (const std::string& line : account_.Advice()) output.Aside(line);
+  PrintChoice(output);
   if (token_) {
     output.Aside(
         fmt::format("To continue: {}", source_.Again().With("--continue-from", *token_).Text()));
@@ -211,12 +249,9 @@ void RestoreReport::PrintLosses(const Output& output) const {
     }
     output.Aside("To keep them as they are: eddyctl cluster accept-loss " + ShellQuoted(bucket));
   }
-  if (!source_.last_before_loss().empty()) {
+  if (!source_.command_before_loss().empty()) {
     output.Aside("To restore the last backup from before the loss: " +
-                 CommandAgain(flags_.verb)
-                     .Without("--at")
-                     .With("--backup", source_.last_before_loss())
-                     .Text());
+                 source_.command_before_loss());
   }
   output.Aside("'eddyctl doctor' says how to continue without the lost keys.");
 }

@@ -25,6 +25,9 @@ struct RestoreCompletion {
   std::optional<insight::RestoreView> unfinished;  // the record that stays
 };
 
+// Whether keys or functions have given way to another cluster's without the operator's consent.
+bool LeavesChoiceOpen(const RestoreFlags& flags, const RestorePlan& plan, const RestoredKeys& keys);
+
 class RestoreReport {
  public:
   // Borrows its arguments.
@@ -38,6 +41,9 @@ class RestoreReport {
   void PrintJson(const Output& output, ExitCode code, uint64_t ms) const;
   void PrintText(const Output& output, uint64_t ms) const;
   void PrintLeftovers(const Output& output) const;
+  bool NeedsChoice() const { return LeavesChoiceOpen(flags_, plan_, keys_); }
+  CommandAgain KeepNewerCommand() const;
+  void PrintChoice(const Output& output) const;
   void PrintLosses(const Output& output) const;
   CommandAgain OverwriteCommand() const;
   std::string SayCounts() const;

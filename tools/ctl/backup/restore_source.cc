@@ -3,22 +3,27 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <ranges>
 #include <set>
+#include <span>
 #include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/bucket_choice.h"
 #include "base/ordered_bucket.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
 #include "ring/machine.h"
+#include "server/insight/verdict/bucket_names.h"
 #include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/wal/rocks_log_check.h"
 #include "tools/backup/backup_folder.h"
+#include "tools/backup/catalog/bucket_sources.h"
 #include "tools/backup/create/backup_check.h"
 #include "tools/backup/create/backup_coverage.h"
 #include "tools/backup/typed_time.h"
@@ -26,6 +31,7 @@
 #include "tools/ctl/data/lost_bucket_calls.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
+#include "tools/tables/table_settings.h"
 
 namespace eddy::tools {
 
@@ -38,29 +44,81 @@ bool IsBucketOfEveryCluster(const std::string& bucket) {
   return is_database || bucket == "redis" || bucket == "default";
 }
 
-// The id of the cluster's last backup before `id` that does not have the flaw; empty if none.
-std::string EarlierBackupWithout(bool (*has_flaw)(const BackupManifest&), const BackupList& list,
-                                 const std::string& cluster_id, const std::string& id) {
-  std::string last;
-  for (const FoundBackup& other : list.backups) {
-    if (other.manifest && other.cluster_id == cluster_id && other.manifest->id < id &&
-        !has_flaw(*other.manifest)) {
-      last = other.manifest->id;
+// The option and value that choose the cluster's last backup before `chosen` without the flaw.
+std::optional<std::pair<std::string, std::string>> OptionForBackupWithout(
+    bool (*has_flaw)(const BackupManifest&), const BackupList& list, const FoundBackup& chosen) {
+  for (const FoundBackup& other : std::views::reverse(list.backups)) {
+    if (other.manifest && other.cluster_id == chosen.cluster_id &&
+        other.manifest->id < chosen.manifest->id && !has_flaw(*other.manifest)) {
+      return std::pair(BackupsNeededBy(list.backups, other).empty() ? "--backup" : "--up-to",
+                       other.manifest->id);
     }
   }
-  return last;
+  return std::nullopt;
+}
+
+std::vector<CopiedDirectory> DirectoriesOfBackup(const BackupManifest& manifest,
+                                                 const LocalBackup& local) {
+  std::vector<CopiedDirectory> directories;
+  for (const BackupNode& node : manifest.nodes) {
+    directories.push_back(
+        {.path = local.directory() + "/" + node.name, .name = node.name, .node = node.id});
+  }
+  return directories;
+}
+
+Error BackupIsDamaged(const std::string& path, const BackupFlaw& flaw) {
+  return {Code::kCorruption,
+          fmt::format("nothing was restored: {} is damaged ({}: {}). Use another backup, or pass "
+                      "--despite-damage to restore the readable copies of each key",
+                      path, flaw.where, flaw.what)};
 }
 
 }  // namespace
 
-Status RestoreSource::Find() {
+Result<BackupList> RestoreSource::List() {
   auto place = OpenBackupPlace(flags_.location);
   if (!place) return std::unexpected(place.error());
   place_ = std::move(*place);
-  const auto list = place_->List();
-  if (!list) return std::unexpected(list.error());
-  candidates_ = *list;
+  auto list = place_->List();
+  if (!list) return list;
+  for (const FoundBackup& backup : list->backups) {
+    if (backup.manifest) newest_ids_[backup.cluster_id] = backup.manifest->id;
+  }
+  return list;
+}
+
+Status RestoreSource::Find(BackupList candidates) {
+  candidates_ = std::move(candidates);
   return TakeChosen();
+}
+
+void RestoreSource::Hold(const FoundBackup& backup) {
+  if (is_unprotected_) return;
+  const Status held = place_->Hold(backup);
+  if (held) return;
+  is_unprotected_ = true;
+  output_.Aside(fmt::format(
+      "WARNING: this restore cannot protect {} from being removed while it reads it: {}. If "
+      "'backup "
+      "run' uses this place, pin the backup, or restore with that service's credentials and its "
+      "--s3-sse options.",
+      backup.path, held.error().text));
+}
+
+void RestoreSource::SayEarlier(const FoundBackup& newest, const FoundBackup& earlier,
+                               const std::vector<std::string>& buckets) const {
+  const auto behind = newest.manifest->created_at - earlier.manifest->created_at;
+  const auto is_covered = [&](const std::string& name) {
+    const auto found = newest.notes.buckets.find(name);
+    return found != newest.notes.buckets.end() && found->second.is_covered;
+  };
+  output_.Aside(fmt::format(
+      "This takes {} from backup {}, which is {} older, because later backups lack too many "
+      "replicas{}.",
+      insight::SayBuckets(buckets, buckets.size()), earlier.manifest->id,
+      FormatSeconds(static_cast<uint64_t>(behind / std::chrono::seconds(1))),
+      std::ranges::any_of(buckets, is_covered) ? " of some, and they can share transactions" : ""));
 }
 
 bool RestoreSource::FindAnother(const std::string& why) {
@@ -96,30 +154,43 @@ Status RestoreSource::TakeChosen() {
     const bool none = copies.error().code == Code::kInvalidArgument;
     return std::unexpected(none ? found.error() : copies.error());
   }
-  place_->Hold(*found);
+  const bool may_use_earlier = flags_.id.empty() && !flags_.at;
+  if (may_use_earlier && !flags_.bucket.empty()) {
+    // The newest backup would be downloaded for nothing.
+    const BucketSources sources = ChooseBucketSources(list->backups, *found, flags_.bucket);
+    if (!sources.earlier.empty()) {
+      SayEarlier(*found, *sources.earlier.front().backup, {flags_.bucket});
+      found = time_.Choose({.backups = {*sources.earlier.front().backup}, .partials = {}});
+    }
+  } else if (may_use_earlier) {
+    for (const FoundBackup* needed : BackupsNeededBy(list->backups, *found)) Hold(*needed);
+  }
+  Hold(*found);
   auto local = place_->Open(*found);
   if (!local) return std::unexpected(local.error());
   local_ = std::move(*local);
   path_ = found->path;
-  manifest_ = std::move(*found->manifest);
+  manifest_ = *found->manifest;
+  notes_ = found->notes;
   cluster_ = manifest_->cluster;
-  if (flags_.id.empty() && !flags_.at)
-    others_ = LastBackupsOfOtherClusters(*list, found->cluster_id);
+  cluster_id_ = found->cluster_id;
   missing_ = manifest_->without;
   if (std::erase(missing_, kRestOfRestore) > 0 && !flags_.at) {
-    const std::string whole =
-        EarlierBackupWithout(IsWithinRestore, *list, found->cluster_id, manifest_->id);
+    const auto whole = OptionForBackupWithout(IsWithinRestore, *list, *found);
     output_.Aside("WARNING: this backup was made during an unfinished restore." +
-                  (whole.empty() ? "" : " For the last one before that, pass --backup " + whole));
+                  (whole ? fmt::format(" For the last one before that, pass {} {}", whole->first,
+                                       whole->second)
+                         : ""));
   }
   if (std::erase(missing_, kLostReplicas) > 0) {
-    last_before_loss_ = EarlierBackupWithout(FollowsLoss, *list, found->cluster_id, manifest_->id);
+    if (const auto before = OptionForBackupWithout(FollowsLoss, *list, *found)) {
+      CommandAgain again(flags_.verb);
+      again.Without("--at").Without("--backup").Without("--up-to");
+      command_before_loss_ = again.With(before->first, before->second).Text();
+    }
     output_.Aside("WARNING: this backup was made after a loss of replicas, and lacks their keys.");
   }
-  for (const BackupNode& node : manifest_->nodes) {
-    directories_.push_back(
-        {.path = local_->directory() + "/" + node.name, .name = node.name, .node = node.id});
-  }
+  directories_ = DirectoriesOfBackup(*manifest_, *local_);
   std::error_code ignored;
   const std::string buckets = local_->directory() + "/" + kBucketsFileName;
   if (!std::filesystem::exists(buckets, ignored)) return {};
@@ -162,36 +233,39 @@ Status RestoreSource::TakeCopies(const CopiedCluster& copies) {
   return {};
 }
 
-std::optional<ExitCode> RestoreSource::Verify() {
-  if (!local_ || (flags_.unverified && !local_->is_copy())) return std::nullopt;
+Result<std::optional<BackupFlaw>> RestoreSource::Load(const BackupManifest& manifest,
+                                                      LocalBackup* local) const {
+  if (flags_.unverified && !local->is_copy()) return std::nullopt;
   Progress progress("MiB checked", RestoreShowsProgress(output_));
   uint64_t done = 0;
-  const auto loaded = local_->Load(manifest_->nodes, [&](uint64_t bytes) {
+  const auto flaws = local->Load(manifest.nodes, [&](uint64_t bytes) {
     done += bytes;
-    progress.Update(done, manifest_->bytes(), done / kRestoreMiB);
+    progress.Update(done, manifest.bytes(), done / kRestoreMiB);
     return !Interrupted();
   });
   progress.Hide();
-  if (Interrupted()) return FailInterruptedRestore(output_);
-  if (!loaded && loaded.error().code == Code::kConflict && FindAnother(loaded.error().text))
-    return Verify();
-  if (!loaded) return output_.FailOutsideCluster(loaded.error());
-  const std::vector<BackupFlaw>& flaws = *loaded;
-  if (flaws.empty()) return std::nullopt;
-  for (const BackupFlaw& flaw : flaws) {
+  if (Interrupted()) return Fail(Code::kUnavailable, "interrupted");
+  if (!flaws) return std::unexpected(flaws.error());
+  for (const BackupFlaw& flaw : *flaws) {
     output_.Aside(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
   }
-  if (flags_.despite_damage) return std::nullopt;
-  if (FindAnother("it is damaged")) return Verify();
-  return output_.Fail(
-      {Code::kCorruption,
-       fmt::format("nothing was restored: {} is damaged ({}: {}). Use another backup, or pass "
-                   "--despite-damage to restore the readable copies of each key",
-                   path_, flaws.front().where, flaws.front().what)},
-      ExitCode::kUnhealthy);
+  return flaws->empty() ? std::nullopt : std::optional(flaws->front());
 }
 
-Status RestoreSource::ReadSettings(const std::string& name, storage::Engine* engine) {
+std::optional<ExitCode> RestoreSource::Verify() {
+  if (!local_) return std::nullopt;
+  const auto flaw = Load(*manifest_, local_.get());
+  if (Interrupted()) return FailInterruptedRestore(output_);
+  if (!flaw && flaw.error().code == Code::kConflict && FindAnother(flaw.error().text))
+    return Verify();
+  if (!flaw) return output_.FailOutsideCluster(flaw.error());
+  if (!*flaw || flags_.despite_damage) return std::nullopt;
+  if (FindAnother("it is damaged")) return Verify();
+  return output_.Fail(BackupIsDamaged(path_, **flaw), ExitCode::kUnhealthy);
+}
+
+Status RestoreSource::ReadSettings(const std::string& name, storage::Engine* engine,
+                                   StoredSettings* newest) {
   const auto identity = storage::PeekIdentity(engine);
   auto stored = identity ? DecodeSettingsRow(identity->settings)
                          : Result<StoredSettings>(std::unexpected(identity.error()));
@@ -199,7 +273,7 @@ Status RestoreSource::ReadSettings(const std::string& name, storage::Engine* eng
     auto layouts = ring::LayoutHistory::Decode(identity->layouts);
     if (layouts && (!layouts_ || layouts->newest().version() > layouts_->newest().version()))
       layouts_ = *std::move(layouts);
-    if (stored->version > stored_.version) stored_ = *std::move(stored);
+    if (stored->version > newest->version) *newest = *std::move(stored);
     return {};
   }
   if (!flags_.despite_damage) {
@@ -213,10 +287,12 @@ Status RestoreSource::ReadSettings(const std::string& name, storage::Engine* eng
   return {};
 }
 
-Result<std::vector<BackupReader::Directory>> RestoreSource::OpenAtBackup() {
+Result<std::vector<BackupReader::Directory>> RestoreSource::OpenAtBackup(
+    const std::vector<CopiedDirectory>& nodes, const BackupManifest& backup,
+    StoredSettings* settings) {
   std::vector<BackupReader::Directory> directories;
-  for (const CopiedDirectory& node : directories_) {
-    auto engine = time_.OpenAtBackup(node.path);
+  for (const CopiedDirectory& node : nodes) {
+    auto engine = time_.OpenAtBackup(node.path, backup);
     if (!engine) {
       if (!flags_.despite_damage || Interrupted()) {
         return Fail(engine.error().code, "nothing was restored: " + engine.error().text);
@@ -228,7 +304,7 @@ Result<std::vector<BackupReader::Directory>> RestoreSource::OpenAtBackup() {
       if (!later) continue;
       engine = std::unique_ptr<storage::Engine>(std::move(*later));
     }
-    const Status read = ReadSettings(node.name, engine->get());
+    const Status read = ReadSettings(node.name, engine->get(), settings);
     if (!read) return std::unexpected(read.error());
     directories.push_back({.name = node.name, .engine = std::move(*engine)});
   }
@@ -243,41 +319,92 @@ Result<std::vector<BackupReader::Directory>> RestoreSource::OpenPast() {
   return std::move(past->directories);
 }
 
-Status RestoreSource::Open(const GlobalOptions& global, const wire::NodeStatus& target) {
-  auto directories = flags_.at ? OpenPast() : OpenAtBackup();
+Result<std::vector<BackupReader::Directory>> RestoreSource::OpenEarlier(Earlier* earlier) {
+  const BackupManifest& manifest = *earlier->backup.manifest;
+  auto local = place_->Open(earlier->backup);
+  if (!local) return std::unexpected(local.error());
+  earlier->local = std::move(*local);
+  const auto flaw = Load(manifest, earlier->local.get());
+  if (!flaw) return std::unexpected(flaw.error());
+  if (*flaw && !flags_.despite_damage)
+    return std::unexpected(BackupIsDamaged(earlier->backup.path, **flaw));
+  StoredSettings then;
+  auto directories = OpenAtBackup(DirectoriesOfBackup(manifest, *earlier->local), manifest, &then);
+  // Tables may have been deleted or created since, and their items come from here.
+  const auto is_supplied = [&](const insight::Table& table) {
+    return std::ranges::count(earlier->buckets, notes_.ListedNameOf(table.Bucket())) > 0;
+  };
+  const std::string prefix(insight::kTableSettingPrefix);
+  for (const auto& [name, table] : TablesIn(stored_.values)) {
+    if (is_supplied(table)) stored_.values.erase(prefix + name);
+  }
+  for (const auto& [name, table] : TablesIn(then.values)) {
+    if (is_supplied(table)) stored_.values.emplace(prefix + name, then.values.at(prefix + name));
+  }
+  return directories;
+}
+
+Status RestoreSource::AddEarlierBackups(std::vector<BackupReader::Directory>* directories) {
+  std::optional<std::string> only;
+  if (!flags_.bucket.empty()) only = flags_.bucket;
+  if (!flags_.table.empty()) {
+    const TablesByName tables = TablesIn(stored_.values);
+    if (!tables.contains(flags_.table)) return {};
+    only = tables.at(flags_.table).Bucket();
+  }
+  const FoundBackup& chosen = *std::ranges::find(candidates_.backups, path_, &FoundBackup::path);
+  const BucketSources sources = ChooseBucketSources(
+      flags_.id.empty() ? candidates_.backups : std::span<const FoundBackup>(), chosen, only);
+  uncovered_ = sources.uncovered;
+  if (sources.earlier.empty()) return {};
+  const auto supplies = [this](BucketChoice choice) {
+    return [this, listed = std::move(choice)](std::string_view bucket) {
+      return listed.Contains(notes_.ListedNameOf(bucket));
+    };
+  };
+  BucketChoice rest{.is_inverted = true};
+  for (const BucketSources::Earlier& source : sources.earlier)
+    rest.names.insert(source.buckets.begin(), source.buckets.end());
+  for (BackupReader::Directory& directory : *directories) directory.supplies = supplies(rest);
+  for (const auto& [backup, buckets] : sources.earlier) {
+    SayEarlier(chosen, *backup, buckets);
+    earlier_.push_back({.backup = *backup, .buckets = buckets, .local = nullptr});
+    auto opened = OpenEarlier(&earlier_.back());
+    if (!opened) return std::unexpected(opened.error());
+    for (BackupReader::Directory& directory : *opened) {
+      directory.name += " of backup " + backup->manifest->id;
+      directory.supplies = supplies({.names = {buckets.begin(), buckets.end()}});
+      directories->push_back(std::move(directory));
+    }
+  }
+  return {};
+}
+
+Status RestoreSource::Open() {
+  auto directories =
+      flags_.at ? OpenPast()
+                : OpenAtBackup(directories_, manifest_.value_or(BackupManifest()), &stored_);
   if (!directories) return std::unexpected(directories.error());
+  if (manifest_ && !flags_.at) {
+    if (Status added = AddEarlierBackups(&*directories); !added) return added;
+  }
   auto reader = BackupReader::Open(std::move(*directories), storage::FirstKeyOf(0));
   if (!reader) return std::unexpected(reader.error());
   reader_.emplace(std::move(*reader));
-  return CheckOtherClusters(global, target);
+  return {};
 }
 
-// A cluster that has come back empty goes on making backups, so the newest is not always meant.
-Status RestoreSource::CheckOtherClusters(const GlobalOptions& global,
-                                         const wire::NodeStatus& target) {
-  if (others_.empty()) return {};
-  const BackupManifest& other = *others_.front().manifest;
-  const std::string advice =
-      fmt::format("the last backup of an earlier cluster (id {}) is {}. To restore that one: {}",
-                  others_.front().cluster_id, other.id,
-                  CommandAgain(flags_.verb).With("--backup", other.id).Text());
-  const bool is_empty = !flags_.continue_from && !reader_->Next();
-  if (is_empty) {
-    return Fail(Code::kConflict,
-                fmt::format("nothing was restored: the newest backup, {}, has no keys, and {}",
-                            manifest_->id, advice));
-  }
-  // Applications write to a new cluster before anybody restores it.
-  const bool may_be_new = manifest_->created_at - other.created_at < std::chrono::days(1) ||
-                          manifest_->bytes() < other.bytes() / 2;
-  if (may_be_new && !flags_.continue_from && IsOf(global, target)) {
-    return Fail(Code::kConflict,
-                fmt::format("nothing was restored: the newest backup is of this new cluster itself "
-                            "(to restore it, pass --backup {}), and {}",
-                            manifest_->id, advice));
-  }
-  output_.Aside(fmt::format("This restores the newest backup, {}, but {}", manifest_->id, advice));
-  return {};
+ClusterAncestors RestoreSource::Ancestors() const {
+  if (!manifest_) return {};
+  ClusterAncestors ancestors = notes_.ancestors;
+  ancestors[cluster_id_] = newest_ids_.at(cluster_id_);
+  return ancestors;
+}
+
+std::string RestoreSource::id() const {
+  std::string ids = manifest_ ? manifest_->id : directories_.front().node.ToHex();
+  for (const Earlier& each : earlier_) ids += "+" + each.backup.manifest->id;
+  return ids;
 }
 
 BackupReader& RestoreSource::ReadFrom(uint64_t token) {
@@ -352,6 +479,7 @@ bool RestoreSource::IsOf(const GlobalOptions& global, const wire::NodeStatus& st
 bool RestoreSource::LacksMachines(const BucketSettings& buckets) const {
   // Open has refused a time for which too many are.
   if (flags_.at) return false;
+  if (!notes_.buckets.empty()) return !uncovered_.empty();
   if (layouts_ && !missing_.empty()) {
     std::set<NodeId> present;
     for (const CopiedDirectory& node : directories_) present.insert(node.node);
@@ -368,13 +496,14 @@ bool RestoreSource::LacksMachines(const BucketSettings& buckets) const {
 
 CommandAgain RestoreSource::Again() const {
   CommandAgain again(flags_.verb);
-  if (manifest_) again.With("--backup", manifest_->id);
+  if (manifest_)
+    again.Without("--up-to").With(earlier_.empty() ? "--backup" : "--up-to", manifest_->id);
   if (flags_.at) again.With("--at", FormatUnixSecond(*flags_.at));
   return again;
 }
 
 std::optional<uint64_t> RestoreSource::RowCount() const {
-  const auto rows = manifest_ ? manifest_->rows() : std::nullopt;
+  const auto rows = manifest_ && earlier_.empty() ? manifest_->rows() : std::nullopt;
   return rows ? std::optional(rows->records + rows->hints) : std::nullopt;
 }
 

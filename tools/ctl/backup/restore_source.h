@@ -1,8 +1,11 @@
 // What a restore reads: a backup, or copies of the nodes' data directories where there is none.
-// Call Find, Verify and Open in this order. One thread.
+// Buckets that the backup does not cover come from earlier ones
+// (tools/backup/catalog/bucket_sources.h). Call List, Find, Verify and Open in this order.
+// One thread.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,10 +31,12 @@ class RestoreSource {
   RestoreSource(const Output& output, const RestoreFlags& flags)
       : output_(output), flags_(flags), time_(output, flags) {}
 
-  [[nodiscard]] Status Find();
+  [[nodiscard]] Result<BackupList> List();
+  // Chooses among these backups of the list.
+  [[nodiscard]] Status Find(BackupList candidates);
   // Fetches and checks the files. Returns an exit code if the restore must end.
   std::optional<ExitCode> Verify();
-  [[nodiscard]] Status Open(const GlobalOptions& global, const wire::NodeStatus& target);
+  [[nodiscard]] Status Open();
   // With --at alone: after `why` has ruled out the chosen backup, finds the next one that covers
   // the time. Verify and Open must then be repeated.
   bool FindAnother(const std::string& why);
@@ -47,30 +52,55 @@ class RestoreSource {
 
   // Whether this is the cluster that was backed up.
   bool IsOf(const GlobalOptions& global, const wire::NodeStatus& status) const;
-  // Whether so many machines are missing that all copies of an acknowledged write may be.
+  // Whether so many machines are missing that all copies of an acknowledged write of the chosen
+  // buckets may be.
   bool LacksMachines(const BucketSettings& buckets) const;
   // The command line for the same backup and time, even when it is typed later.
   CommandAgain Again() const;
   std::optional<uint64_t> RowCount() const;
   const RestoreTime& time() const { return time_; }
 
-  std::string id() const { return manifest_ ? manifest_->id : directories_.front().node.ToHex(); }
+  // A backup from before the chosen one, and the buckets that it supplies.
+  struct Earlier {
+    FoundBackup backup;
+    std::vector<std::string> buckets;
+    std::unique_ptr<LocalBackup> local;
+  };
+  const std::vector<Earlier>& earlier() const { return earlier_; }
+  // The chosen buckets that no backup covers, if the backup's notes tell.
+  const std::vector<std::string>& uncovered() const { return uncovered_; }
+  // What a cluster that is restored from it descends from. Empty for copied directories.
+  ClusterAncestors Ancestors() const;
+  const std::string& cluster_id() const { return cluster_id_; }
+
+  // Differs between any two sources.
+  std::string id() const;
   const std::string& path() const { return path_; }
   const std::string& cluster() const { return cluster_; }
   // Members of which there is no directory.
   const std::vector<std::string>& missing() const { return missing_; }
-  // The id of an earlier backup, if this one was made after a loss.
-  const std::string& last_before_loss() const { return last_before_loss_; }
+  // The command line for an earlier backup, if this one was made after a loss.
+  const std::string& command_before_loss() const { return command_before_loss_; }
   bool is_damaged() const { return reader_->flaw_count() > 0 || damaged_parts_ > 0; }
 
  private:
   Status TakeChosen();
   Status TakeCopies(const CopiedCluster& copies);
-  // Keeps the newest.
-  Status ReadSettings(const std::string& name, storage::Engine* engine);
-  Result<std::vector<BackupReader::Directory>> OpenAtBackup();
+  // Says so if the backup cannot be protected.
+  void Hold(const FoundBackup& backup);
+  // Prints the flaws, and returns the first.
+  Result<std::optional<BackupFlaw>> Load(const BackupManifest& manifest, LocalBackup* local) const;
+  // Keeps the newest in `*newest`.
+  Status ReadSettings(const std::string& name, storage::Engine* engine, StoredSettings* newest);
+  Result<std::vector<BackupReader::Directory>> OpenAtBackup(
+      const std::vector<CopiedDirectory>& nodes, const BackupManifest& backup,
+      StoredSettings* settings);
+  // Adds the directories of the earlier backups, and divides the buckets among all.
+  Status AddEarlierBackups(std::vector<BackupReader::Directory>* directories);
+  Result<std::vector<BackupReader::Directory>> OpenEarlier(Earlier* earlier);
+  void SayEarlier(const FoundBackup& newest, const FoundBackup& earlier,
+                  const std::vector<std::string>& buckets) const;
   Result<std::vector<BackupReader::Directory>> OpenPast();
-  Status CheckOtherClusters(const GlobalOptions& global, const wire::NodeStatus& target);
 
   const Output& output_;
   const RestoreFlags& flags_;
@@ -83,12 +113,17 @@ class RestoreSource {
   std::vector<CopiedDirectory> directories_;
   BucketSettings buckets_;  // unknown for an old backup
   std::vector<std::string> missing_;
-  std::vector<FoundBackup> others_;  // the last of each other cluster, unless --backup chose
+  std::string cluster_id_;
+  BackupNotes notes_;
+  std::map<std::string, std::string> newest_ids_;  // in the place, by cluster
+  std::vector<Earlier> earlier_;
+  std::vector<std::string> uncovered_;
+  bool is_unprotected_ = false;
   StoredSettings stored_;
   std::optional<ring::LayoutHistory> layouts_;  // the newest that a node has stored
   BackupList candidates_;                       // those that have not been ruled out
   size_t ruled_out_ = 0;
-  std::string last_before_loss_;
+  std::string command_before_loss_;
   uint64_t damaged_parts_ = 0;  // logs and directories
   std::optional<BackupReader> reader_;
 };

@@ -68,12 +68,13 @@ Result<FoundBackup> RestoreTime::Choose(const BackupList& list) {
   std::erase_if(foreign,
                 [&](const FoundBackup& each) { return each.cluster_id == found->cluster_id; });
   if (const FoundBackup* const rival = ChooseBackupAt(foreign, target(), at_)) {
-    return Fail(Code::kConflict,
-                fmt::format("nothing was restored: backups of different clusters cover that time. "
-                            "Choose {} (cluster id {}) or {} (cluster id {}) with --backup. To see "
-                            "them: eddyctl backup list {}",
-                            found->manifest->id, found->cluster_id, rival->manifest->id,
-                            rival->cluster_id, flags_.location.Words()));
+    return Fail(
+        Code::kConflict,
+        fmt::format("nothing was restored: backups of different clusters cover that time. "
+                    "Choose {} (cluster id {}) or {} (cluster id {}) with --cluster. To see "
+                    "them: eddyctl backup list {}",
+                    found->manifest->id, found->cluster_id, rival->manifest->id, rival->cluster_id,
+                    flags_.location.Words()));
   }
   chosen_ = *found->manifest;
   history_ = chosen_.history.value_or(BackupHistory());
@@ -174,12 +175,13 @@ std::vector<std::string> RestoreTime::BucketsWithHistory() const {
   return buckets;
 }
 
-Result<std::unique_ptr<storage::Engine>> RestoreTime::OpenAtBackup(const std::string& path) {
+Result<std::unique_ptr<storage::Engine>> RestoreTime::OpenAtBackup(const std::string& path,
+                                                                   const BackupManifest& backup) {
   auto engine = storage::RocksEngine::OpenToRead(path);
   if (!engine) return std::unexpected(engine.error());
-  if (!chosen_.history) return std::unique_ptr<storage::Engine>(std::move(*engine));
+  if (!backup.history) return std::unique_ptr<storage::Engine>(std::move(*engine));
   Progress progress("MiB of history read", RestoreShowsProgress(output_));
-  return storage::Rewind(std::move(*engine), OptionsFor(chosen_.history->tick, &progress));
+  return storage::Rewind(std::move(*engine), OptionsFor(backup.history->tick, &progress));
 }
 
 bool RestoreTime::LeavesOut(std::string_view bucket) const {

@@ -28,8 +28,9 @@ class RestoreTime {
   // With --at, kConflict if no backup covers the time, or those of several clusters do.
   [[nodiscard]] Result<FoundBackup> Choose(const BackupList& list);
 
-  // Opens a node's directory at the chosen backup's own tick, if it has one.
-  [[nodiscard]] Result<std::unique_ptr<storage::Engine>> OpenAtBackup(const std::string& path);
+  // Opens a node's directory at its backup's own tick, if that has a history.
+  [[nodiscard]] Result<std::unique_ptr<storage::Engine>> OpenAtBackup(const std::string& path,
+                                                                      const BackupManifest& backup);
 
   struct Past {
     std::vector<BackupReader::Directory> directories;

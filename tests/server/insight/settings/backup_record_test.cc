@@ -81,6 +81,45 @@ TEST(BackupRecord, TheDoctorWarnsOfDepartedHistoryUnlessABackupIsRecent) {
   EXPECT_THAT(FindingFor(MadeAt(90), 91, recovery).text, HasSubstr("only backups from before"));
 }
 
+TEST(BackupRecord, BucketsThatTheLastBackupLacksAreNamedWithTheirAge) {
+  BackupRecord record = MadeAt(0);
+  record.partial = MadeAt(60).made;
+  record.partial->without = {"n3"};
+  record.partial->gaps = {{.buckets = {"pages"}, .count = 1, .behind_seconds = 3600},
+                          {.buckets = {"fresh"}, .count = 1}};
+  const std::string text = FindingFor(record, 62).text;
+  EXPECT_THAT(text, HasSubstr("of bucket 'pages' is 1 h 2 min old; there is no good backup of"));
+  EXPECT_FALSE(text.contains("OVERDUE"));
+  EXPECT_THAT(FindingFor(record, 90).text, HasSubstr("OVERDUE"));
+  BackupView view{record, Minute(62)};
+  view.HideDetails();
+  EXPECT_FALSE(view.ToJson().dump().contains("pages"));
+  record.Join(MadeAt(61));
+  EXPECT_EQ(FindingFor(record, 62).weight, Weight::kGood);
+}
+
+TEST(BackupRecord, AdviceOpensTheDestinationAsItsServiceDoes) {
+  BackupRecord record = MadeAt(1);
+  record.made->id = "ID";
+  record.made->options = {{"--key-file", "/my key"}, {"--s3-sse", "AES256"}};
+  record.verified = BackupEvent{.at = Minute(2), .destination = "/vault", .error = "the cause"};
+  EXPECT_THAT(FindingFor(record, 3).commands,
+              ::testing::ElementsAre(
+                  "eddyctl backup create /vault --key-file '/my key' --s3-sse AES256 --full",
+                  "eddyctl backup verify /vault --key-file '/my key'"));
+  std::vector<NodeFacts> nodes(1);
+  nodes.front().process = ProcessWith(record, 3);
+  EXPECT_EQ(CommandToRestoreLoss(Diagnosis(nodes)).text(),
+            "eddyctl backup restore /vault --key-file '/my key' --s3-sse AES256 --backup ID");
+}
+
+TEST(BackupRecord, TheRecordOfThePreviousReleaseIsRead) {
+  const auto view = BackupView::FromJson(nlohmann::ordered_json::parse(
+      R"({"now_ms":0,"verified":null,"failed":null,"made":{"at_ms":60000,"id":"",
+          "destination":"/vault","without":[],"every_seconds":300,"error":""}})"));
+  EXPECT_TRUE(view && view->record == MadeAt(1));
+}
+
 TEST(BackupRecord, ADamagedBackupIsNotCalledGood) {
   BackupView view{MadeAt(1), Minute(3)};
   view.record.verified = BackupEvent{.at = Minute(2), .id = "ID", .error = "the cause"};

@@ -45,6 +45,25 @@ TEST_F(RestoreSettingsTest, ANewClusterGetsAllAndWhatWouldStopTheRestoreComesLas
   EXPECT_FALSE(plan.stays_open);
 }
 
+TEST_F(RestoreSettingsTest, AnUnrelatedClusterInUseGetsWhatItLacksAndKeepsWhatItHas) {
+  SettingValues backup = backup_;
+  backup["bucket/carts"] = R"({"n":5,"w":4,"ttl_ms":1000})";
+  const RestoreTarget target{.settings = {{"redis/library/shop", R"({"code":"y"})"}},
+                             .occupied = {"carts", "bank"},
+                             .is_other = true,
+                             .is_unrelated = true};
+  const SettingsPlan plan = PlanSettings(backup, target, {});
+  EXPECT_EQ(plan.before_keys.at("bucket/carts"), R"({"ttl_ms":1000})");
+  EXPECT_TRUE(plan.before_keys.contains("user/app"));
+  EXPECT_FALSE(plan.before_keys.contains("redis/library/shop"));
+  EXPECT_THAT(plan.unused, ::testing::ElementsAre("old"));
+  EXPECT_THAT(plan.weakened, ::testing::ElementsAre("bank"));
+  EXPECT_THAT(plan.kept_functions, ::testing::SizeIs(1));
+  EXPECT_EQ(PlanSettings(backup, target, {.replaces_functions = true})
+                .before_keys.at("redis/library/shop"),
+            backup.at("redis/library/shop"));
+}
+
 TEST_F(RestoreSettingsTest, ACopyIsOpenAndKeepsItsOriginalsConsistencyAndRegions) {
   SettingValues backup = {{"bucket/redis", R"({"log_databases":true})"},
                           {"bucket/patients", R"({"closed":true,"regions":"eu"})"}};

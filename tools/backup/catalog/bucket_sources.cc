@@ -1,0 +1,84 @@
+#include "tools/backup/catalog/bucket_sources.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "tools/backup/backup_place.h"
+
+namespace eddy::tools {
+
+namespace {
+
+// Buckets that must come from one backup.
+struct BucketGroup {
+  std::vector<std::string> buckets = {};
+  std::vector<std::string> lacking = {};  // in the chosen backup
+};
+
+std::vector<BucketGroup> GroupsToRestore(const BackupNotes& notes,
+                                         const std::optional<std::string>& only) {
+  std::vector<BucketGroup> groups(1);
+  for (const auto& [name, coverage] : notes.buckets) {
+    if (only && name != notes.ListedNameOf(*only)) continue;
+    BucketGroup& group = coverage.shares_transactions ? groups.front() : groups.emplace_back();
+    group.buckets.push_back(name);
+    if (!coverage.is_covered) group.lacking.push_back(name);
+  }
+  std::erase_if(groups, [](const BucketGroup& group) { return group.lacking.empty(); });
+  return groups;
+}
+
+bool CoversGroup(const FoundBackup& backup, const BucketGroup& group) {
+  if (FollowsLoss(*backup.manifest) || IsWithinRestore(*backup.manifest)) return false;
+  const CoverageByBucket& known = backup.notes.buckets;
+  if (known.empty()) return backup.manifest->without.empty();
+  // A backup from before a bucket was created would hide that the bucket's data is missing.
+  const auto is_known = [&](const std::string& name) { return known.contains(name); };
+  const auto is_lacking = [&](const std::string& name) {
+    return is_known(name) && !known.at(name).is_covered;
+  };
+  return std::ranges::all_of(group.lacking, is_known) &&
+         std::ranges::none_of(group.buckets, is_lacking);
+}
+
+const FoundBackup* LastBackupOfGroup(std::span<const FoundBackup> backups,
+                                     const FoundBackup& chosen, const BucketGroup& group) {
+  for (const FoundBackup& backup : std::views::reverse(backups)) {
+    if (backup.manifest && backup.cluster_id == chosen.cluster_id &&
+        backup.manifest->id < chosen.manifest->id && CoversGroup(backup, group))
+      return &backup;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+BucketSources ChooseBucketSources(std::span<const FoundBackup> backups, const FoundBackup& chosen,
+                                  const std::optional<std::string>& only) {
+  BucketSources sources;
+  for (const BucketGroup& group : GroupsToRestore(chosen.notes, only)) {
+    const FoundBackup* const last = LastBackupOfGroup(backups, chosen, group);
+    if (last == nullptr) {
+      sources.uncovered.insert(sources.uncovered.end(), group.lacking.begin(), group.lacking.end());
+      continue;
+    }
+    auto source = std::ranges::find(sources.earlier, last, &BucketSources::Earlier::backup);
+    if (source == sources.earlier.end()) source = sources.earlier.insert(source, {.backup = last});
+    source->buckets.insert(source->buckets.end(), group.buckets.begin(), group.buckets.end());
+  }
+  return sources;
+}
+
+std::set<const FoundBackup*> BackupsNeededBy(std::span<const FoundBackup> backups,
+                                             const FoundBackup& chosen) {
+  std::set<const FoundBackup*> needed;
+  for (const BucketGroup& group : GroupsToRestore(chosen.notes, std::nullopt)) {
+    needed.insert(LastBackupOfGroup(backups, chosen, group));
+    for (const std::string& name : group.lacking)
+      needed.insert(LastBackupOfGroup(backups, chosen, {.buckets = {name}, .lacking = {name}}));
+  }
+  needed.erase(nullptr);
+  return needed;
+}
+
+}  // namespace eddy::tools
