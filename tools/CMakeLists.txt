@@ -56,6 +56,8 @@ eddy_library(eddy_tools
           backup/store/s3_store.cc backup/store/store_lease.cc backup/store/s3_object_lock.cc
           backup/export/key_claims.cc backup/restore/key_account.cc backup/restore/restore_decision.cc backup/restore/restore_lease.cc
           backup/restore/value_summary.cc
+          backup/place_memory.cc backup/store/connection_pool.cc backup/store/object_store.cc backup/store/transfer_pool.cc
+          backup/transfer/file_download.cc backup/transfer/kept_download.cc backup/transfer/object_reuse.cc
           backup/restore/record_queue.cc backup/restore/restored_item.cc
   LINKS eddy_backup_reader eddy_rdb eddy_client eddy_insight eddy_items eddy_rocks_engine eddy_storage eddy_types eddy_wire eddy_ring eddy_base CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::EDIT Threads::Threads)
 target_link_libraries(eddy_tools PRIVATE simdjson::simdjson ZLIB::ZLIB)

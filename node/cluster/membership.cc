@@ -162,7 +162,9 @@ Status Membership::Force(Context& context, std::span<const LayoutChange> changes
   voting_.Stop();
   context.counters.Add(Count::kLayoutsForced);
   // What waited was meant for the cluster as it was.
-  const auto is_left = [&](const AcceptedOrder& each) { return each.change && !IsCarriedOut(each); };
+  const auto is_left = [&](const AcceptedOrder& each) {
+    return each.change && !IsCarriedOut(each);
+  };
   for (const OrderId& id : OpenOrders(is_left)) {
     EndOrder(id, orderer, "members were removed without a vote", End::kFailed);
   }

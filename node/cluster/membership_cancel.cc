@@ -131,7 +131,8 @@ Membership::Ending Membership::CancelledChangeEnding() const {
   const bool keeps_first = std::max(reached_.reading, history_->ReadBySome()) <= first.version() &&
                            !layouts_due_ && layouts_writing_.empty();
   if (!has_former_n || !keeps_first) return Ending::kImpossible;
-  if (history_->RemovesMembers() || !ring::HaveSameReplicas(first, last)) return Ending::kImpossible;
+  if (history_->RemovesMembers() || !ring::HaveSameReplicas(first, last))
+    return Ending::kImpossible;
   const bool is_unread = reached_.synced <= first.version() || history_->live().size() == 2;
   return is_unread ? Ending::kSafe : Ending::kUnconfirmed;
 }

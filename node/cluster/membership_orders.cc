@@ -54,9 +54,9 @@ Status Membership::Accept(Context& context, std::span<const ring::LayoutChange> 
       book_.Close(same->first);
     }
     EnterInBook({.orderer = orderer,
-                          .taker = {},
-                          .text = Describe(history_->newest(), change),
-                          .change = change});
+                 .taker = {},
+                 .text = Describe(history_->newest(), change),
+                 .change = change});
   }
   PublishBook(context);
   return {};

@@ -76,7 +76,8 @@ class PlacementBuilder {
     if (std::ranges::any_of(sets, implies_list)) return;
     if (sets.size() < Placement::kLayoutsMax) return AddList(owners, peer_of, set, quorum_of);
     const auto shared = [&](const auto& each) { return CountPlaces(each.places & list.places); };
-    Placement::WriteSet& nearest = *std::ranges::max_element(std::span(sets).subspan(2), {}, shared);
+    Placement::WriteSet& nearest =
+        *std::ranges::max_element(std::span(sets).subspan(2), {}, shared);
     nearest = Common(nearest, list);
   }
 

@@ -412,9 +412,11 @@ Result<Topology::Placed> Topology::PlaceIn(ring::RegionId region, ring::Token to
     }
   }
   if (read == nullptr) return StoredNowhere(bucket);
-  std::array<List, 2> voters;  // by the layout that reads use, and by the one that was asked for last
+  std::array<List, 2>
+      voters;  // by the layout that reads use, and by the one that was asked for last
   const auto walk_of = [&](const Live& live) -> std::span<const ring::MemberIndex> {
-    if (bucket.one_order()) return voters[&live == read ? 0 : 1] = ListOf(live, region, partition, n);
+    if (bucket.one_order())
+      return voters[&live == read ? 0 : 1] = ListOf(live, region, partition, n);
     if (&live != read && !ring::HasRegion(RegionsIn(live, n), region)) return {};
     return live.layout.FindRegion(region)->Walk(partition);
   };

@@ -1,4 +1,3 @@
-#include "server/admin/crowded_slot.h"
 #include "server/admin/admin_keys.h"
 
 #include <optional>
@@ -10,6 +9,7 @@
 #include "base/limits.h"
 #include "base/text/base64.h"
 #include "ring/token.h"
+#include "server/admin/crowded_slot.h"
 #include "server/config/cluster_buckets.h"
 #include "server/monitor/metrics/full_keys.h"
 #include "server/monitor/metrics/key_samples.h"
@@ -96,9 +96,9 @@ AdminAnswer ShowKeyLoads(const ProcessSubject& process, const Json& arguments) {
     NameItem(names, load.bucket, load.key, &keys.back());
   }
   Json answer = {{"seconds", std::chrono::duration<double>(loads.over).count()},
-              {"requests", loads.requests},
-              {"keys", std::move(keys)},
-              {"full_keys", FullKeysJson(process)}};
+                 {"requests", loads.requests},
+                 {"keys", std::move(keys)},
+                 {"full_keys", FullKeysJson(process)}};
   if (arguments.value("crowded", Json()) == true) {
     answer["crowded"] = ShowCrowdedSlot(process.node, &process.engine);
   }

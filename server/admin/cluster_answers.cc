@@ -171,7 +171,8 @@ AdminAnswer RecoveryIn(const ClusterSubject& subject, const Json& arguments,
 Questions DoctorQuestions(const ClusterSubject&, const Json& arguments) {
   auto questions = WithoutArguments({kStatusQuestion, "process.show", "config.show", "cluster.show",
                                      "undo.show", "cluster.history"});
-  if (arguments.value("hot_keys", Json()) != false) questions.push_back({.call = "keys.top", .arguments = R"({"crowded":true})"});
+  if (arguments.value("hot_keys", Json()) != false)
+    questions.push_back({.call = "keys.top", .arguments = R"({"crowded":true})"});
   return questions;
 }
 

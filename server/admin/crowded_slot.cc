@@ -49,7 +49,8 @@ SlotCause CauseOfSlot(const storage::RecordKey& key) {
   const size_t open = key.key.find('{');
   const size_t close = key.key.find('}', open);
   if (close != std::string_view::npos && close > open + 1) {
-    return {"hash_tag", std::string(key.key.substr(open, close - open + 1).substr(0, kNameBytesMax))};
+    return {"hash_tag",
+            std::string(key.key.substr(open, close - open + 1).substr(0, kNameBytesMax))};
   }
   return {key.IsChunk() ? "collection" : "key_name", std::string(key.key.substr(0, kNameBytesMax))};
 }
@@ -94,8 +95,9 @@ SlotSample SampleNextSlot(storage::Engine* engine, uint64_t first_token, uint64_
 Json ShowPartitionSizes(const node::Node& node) {
   const auto sizes = MeasurePartitions(node);
   if (!sizes) return nullptr;
-  return {
-      {"bytes", sizes->bytes}, {"largest", sizes->largest}, {"largest_bytes", sizes->largest_bytes}};
+  return {{"bytes", sizes->bytes},
+          {"largest", sizes->largest},
+          {"largest_bytes", sizes->largest_bytes}};
 }
 
 Json ShowCrowdedSlot(const node::Node& node, storage::Engine* engine) {

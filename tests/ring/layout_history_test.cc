@@ -141,7 +141,8 @@ TEST(LayoutHistory, OnlyTheSizeOfTheLiveLayoutsIsLimited) {
 TEST(LayoutHistory, ARemovalDropsNoLayoutUntilAllHaveAckedIt) {
   LayoutHistory history(First(3));
   ASSERT_TRUE(history.Add(After(history.newest(), Join(4))));
-  for (uint64_t k = 1; k <= 3; ++k) history.Advance({1, k}, {.acked = 2, .synced = 2, .reading = 2});
+  for (uint64_t k = 1; k <= 3; ++k)
+    history.Advance({1, k}, {.acked = 2, .synced = 2, .reading = 2});
   ASSERT_TRUE(history.Add(After(history.newest(), Remove(4))));
   EXPECT_EQ(history.oldest().version(), 1U);
   AdvanceAll(&history, {.acked = 3});

@@ -12,7 +12,7 @@ eddy_test(tools_test IN tools_test
           load/load_schedule_test.cc load/load_tally_test.cc migrate/redis_cluster_test.cc migrate/riak_answer_test.cc migrate/url_test.cc
           load/permutation_test.cc ctl/progress_test.cc load/rates_test.cc rdb/file_test.cc rdb/value_test.cc rdb/writer.cc
           backup/restore/restore_settings_test.cc backup/restore/restore_test.cc backup/round_trip_test.cc run_program_test.cc
-          backup/store/s3_config_test.cc ctl/shell_test.cc
+          backup/store/s3_config_test.cc backup/transfer/object_reuse_test.cc ctl/shell_test.cc
           backup/restore/backup_rewind_test.cc tables/json_parts_test.cc migrate/http_client_test.cc ctl/terminal_text_test.cc
           ctl/wrap_test.cc load/zipfian_test.cc
   LINKS eddy_tools eddy_rdb)

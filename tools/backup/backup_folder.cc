@@ -10,6 +10,7 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -17,6 +18,7 @@
 
 #include "base/stream_hash.h"
 #include "storage/rocks/durable_file.h"
+#include "tools/backup/place_memory.h"
 #include "tools/descriptor.h"
 
 namespace eddy::tools {
@@ -62,6 +64,24 @@ FoundBackup Look(const std::string& path) {
           .notes = BackupNotes::Decode(notes.value_or(""))};
 }
 
+std::vector<FoundBackup> LookAtAll(const std::vector<std::string>& paths, PlaceMemory* memory) {
+  std::vector<FoundBackup> backups;
+  std::set<std::string> versions;
+  for (const std::string& path : paths) {
+    struct stat file = {};
+    (void)::stat((path + "/" + kManifestName).c_str(), &file);
+    const std::string version =
+        fmt::format("{} {} {}.{}", path, file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
+    versions.insert(version);
+    auto known = memory->FindManifest(version);
+    backups.push_back(known ? FoundBackup{.path = path, .manifest = std::move(*known)}
+                            : Look(path));
+    if (!known && backups.back().manifest) memory->AddManifest(version, *backups.back().manifest);
+  }
+  memory->KeepOnlyManifests(versions);
+  return backups;
+}
+
 }  // namespace
 
 void IdentifyClusters(BackupList* list) {
@@ -79,7 +99,7 @@ void IdentifyClusters(BackupList* list) {
   }
 }
 
-Result<BackupList> ListBackups(const std::string& directory) {
+Result<BackupList> ListBackups(const std::string& directory, PlaceMemory* memory) {
   std::error_code error;
   if (!fs::is_directory(directory, error)) {
     return Fail(Code::kInvalidArgument,
@@ -107,7 +127,8 @@ Result<BackupList> ListBackups(const std::string& directory) {
   }
   std::ranges::sort(paths);
   std::ranges::sort(list.partials);
-  for (const std::string& path : paths) list.backups.push_back(Look(path));
+  PlaceMemory none;
+  list.backups = LookAtAll(paths, memory != nullptr ? memory : &none);
   return list;
 }
 
@@ -143,6 +164,12 @@ Result<PrivateFile> PrivateFile::Create(std::string path) {
   return PrivateFile(fd, std::move(path));
 }
 
+Result<PrivateFile> PrivateFile::Open(std::string path) {
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd < 0) return SystemError("write", path);
+  return PrivateFile(fd, std::move(path));
+}
+
 PrivateFile::PrivateFile(PrivateFile&& other) noexcept
     : fd_(std::exchange(other.fd_, -1)), path_(std::move(other.path_)) {}
 
@@ -156,6 +183,17 @@ Status PrivateFile::Append(std::string_view bytes) {
     if (put < 0 && errno == EINTR) continue;
     if (put < 0) return SystemError("write", path_);
     bytes.remove_prefix(static_cast<size_t>(put));
+  }
+  return {};
+}
+
+Status PrivateFile::WriteAt(uint64_t offset, std::string_view bytes) {
+  for (size_t done = 0; done < bytes.size();) {
+    const ssize_t put =
+        ::pwrite(fd_, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
+    if (put < 0 && errno == EINTR) continue;
+    if (put < 0) return SystemError("write", path_);
+    done += static_cast<size_t>(put);
   }
   return {};
 }

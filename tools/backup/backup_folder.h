@@ -24,6 +24,8 @@
 
 namespace eddy::tools {
 
+class PlaceMemory;
+
 inline constexpr const char* kPartialSuffix = ".partial";
 
 // What errno says of the last call: "cannot open PATH: no such file".
@@ -39,6 +41,7 @@ struct FoundBackup {
 struct BackupList {
   std::vector<FoundBackup> backups;   // oldest first, that is by the names of their directories
   std::vector<std::string> partials;  // paths, likewise
+  std::string hint = {};              // for a message, why a place that is not empty has no backup
 };
 
 // Gives the backups of each cluster one `cluster_id`: eight digits of the identity in the oldest of
@@ -46,7 +49,9 @@ struct BackupList {
 void IdentifyClusters(BackupList* list);
 
 // kInvalidArgument when there is no such directory. `directory` may also be a backup itself.
-[[nodiscard]] Result<BackupList> ListBackups(const std::string& directory);
+// Manifests that `memory` has are not read again.
+[[nodiscard]] Result<BackupList> ListBackups(const std::string& directory,
+                                             PlaceMemory* memory = nullptr);
 
 // Held while a backup is made.
 class FolderLock {
@@ -68,12 +73,16 @@ class PrivateFile {
  public:
   // Replaces the contents of an existing file.
   [[nodiscard]] static Result<PrivateFile> Create(std::string path);
+  // Keeps them.
+  [[nodiscard]] static Result<PrivateFile> Open(std::string path);
   PrivateFile(PrivateFile&& other) noexcept;
   PrivateFile& operator=(PrivateFile&&) = delete;
   ~PrivateFile();
 
   const std::string& path() const { return path_; }
   [[nodiscard]] Status Append(std::string_view bytes);
+  // Any thread.
+  [[nodiscard]] Status WriteAt(uint64_t offset, std::string_view bytes);
   // Makes the contents durable, but not the name in the directory.
   [[nodiscard]] Status Sync();
 

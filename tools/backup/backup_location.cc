@@ -75,6 +75,7 @@ Result<std::unique_ptr<BackupPlace>> OpenS3Place(const BackupLocation& location,
   }
   auto config = MakeS3Config(url, location.s3_endpoint, VariableOrEmpty, location.s3_profile);
   if (!config) return std::unexpected(config.error());
+  if (location.memory->ShouldWarn()) config->PrintWarnings();
   config->stall_timeout = location.s3_timeout;
   config->reads_deleted = location.s3_deleted || location.s3_as_of;
   if (location.s3_as_of) config->as_of = WallTime(std::chrono::seconds(*location.s3_as_of));
@@ -96,7 +97,7 @@ Result<std::unique_ptr<BackupPlace>> OpenLocalPlace(const std::string& directory
                                                     RepositoryOptions options) {
   const auto manifests = Repository(OpenDirectoryStore(directory), std::nullopt).ListManifests();
   const bool is_repository = manifests && !manifests->empty();
-  if (!is_repository && !options.key) return OpenFolderPlace(directory);
+  if (!is_repository && !options.key) return OpenFolderPlace(directory, options.memory);
   const auto plain = ListBackups(directory);
   if (!is_repository && plain && !(plain->backups.empty() && plain->partials.empty())) {
     return Fail(Code::kInvalidArgument,
@@ -191,7 +192,9 @@ Result<std::unique_ptr<BackupPlace>> OpenBackupPlace(const BackupLocation& locat
   RepositoryOptions options{.key = std::nullopt,
                             .work_directory = location.WorkDirectory(),
                             .now = WallTimeNow,
-                            .lease_holder = location.lease_holder};
+                            .lease_holder = location.lease_holder,
+                            .memory = location.memory,
+                            .download = location.download};
   if (!location.key_file.empty()) {
     auto key = ReadBackupKey(location.key_file);
     if (!key) return std::unexpected(key.error());
@@ -219,6 +222,10 @@ Result<FoundBackup> ChooseBackup(const BackupLocation& location, const BackupLis
                     location.path, list.partials.empty() ? "" : " except an interrupted one",
                     location.Words()));
   };
+  if (!list.hint.empty()) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("there is no backup in {}: {}", location.path, list.hint));
+  }
   if (list.backups.empty()) return none("backup");
   auto found = std::prev(list.backups.end());
   if (!id.empty()) {

@@ -8,6 +8,8 @@
 
 #include "base/status.h"
 #include "tools/backup/backup_place.h"
+#include "tools/backup/place_memory.h"
+#include "tools/backup/transfer/kept_download.h"
 #include "tools/ctl/verb.h"
 
 namespace eddy::tools {
@@ -24,6 +26,9 @@ struct BackupLocation {
   std::optional<uint64_t> s3_as_of;  // a Unix second
   std::string lease_holder;          // as for StoreLease
   std::string work_directory;        // empty: $TMPDIR or /var/tmp
+  // Shared by all copies of this location, and the places that they open.
+  std::shared_ptr<PlaceMemory> memory = std::make_shared<PlaceMemory>();
+  std::shared_ptr<KeptDownload> download;  // not null in a restore
 
   // The words that name the same place in another command, quoted for a shell.
   std::string Words() const;

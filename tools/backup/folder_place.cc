@@ -189,11 +189,13 @@ class BackupInFolder final : public LocalBackup {
 
 class FolderPlace final : public BackupPlace {
  public:
-  explicit FolderPlace(std::string directory)
-      : directory_(std::move(directory)), marks_(OpenDirectoryStore(directory_)) {}
+  FolderPlace(std::string directory, std::shared_ptr<PlaceMemory> memory)
+      : directory_(std::move(directory)),
+        marks_(OpenDirectoryStore(directory_)),
+        memory_(std::move(memory)) {}
 
   Result<BackupList> List() override {
-    auto list = ListBackups(directory_);
+    auto list = ListBackups(directory_, memory_.get());
     if (list) IdentifyClusters(&*list);
     return list;
   }
@@ -296,14 +298,16 @@ class FolderPlace final : public BackupPlace {
 
   const std::string directory_;
   const std::unique_ptr<ObjectStore> marks_;
+  const std::shared_ptr<PlaceMemory> memory_;
   std::optional<FolderLock> lock_;
   std::list<Descriptor> holds_;
 };
 
 }  // namespace
 
-std::unique_ptr<BackupPlace> OpenFolderPlace(std::string directory) {
-  return std::make_unique<FolderPlace>(std::move(directory));
+std::unique_ptr<BackupPlace> OpenFolderPlace(std::string directory,
+                                             std::shared_ptr<PlaceMemory> memory) {
+  return std::make_unique<FolderPlace>(std::move(directory), std::move(memory));
 }
 
 std::unique_ptr<BackupSink> MakeFolderSink(std::string directory,

@@ -10,7 +10,8 @@
 
 namespace eddy::tools {
 
-std::unique_ptr<BackupPlace> OpenFolderPlace(std::string directory);
+std::unique_ptr<BackupPlace> OpenFolderPlace(std::string directory,
+                                             std::shared_ptr<PlaceMemory> memory);
 
 // Writes one node's files into `directory`, which exists and is empty. A table that one of the
 // `earlier` directories (best first) has with the same name, size and checksum is linked instead.

@@ -13,8 +13,6 @@ namespace eddy::tools {
 
 namespace {
 
-constexpr uint64_t kObjectReadBytes = uint64_t{8} << 20;
-
 bool IsManifestObject(std::string_view name) {
   name.remove_prefix(std::string_view(kManifestsFolder).size());
   if (name.ends_with(kPartialSuffix)) name = name.substr(0, name.rfind('.'));
@@ -27,30 +25,6 @@ bool IsFileObject(std::string_view name) {
   uint64_t low = 0;
   return std::ranges::count(name, '/') == 2 &&
          IdFromHex(name.substr(name.rfind('.') + 1), &high, &low);
-}
-
-class EncryptingWriter final : public ObjectWriter {
- public:
-  EncryptingWriter(std::unique_ptr<ObjectWriter> writer, Encryptor encryptor)
-      : writer_(std::move(writer)), encryptor_(std::move(encryptor)) {}
-
-  Status Append(std::string_view bytes) override { return writer_->Append(encryptor_.Add(bytes)); }
-
-  Status Commit() override {
-    const Status appended = writer_->Append(encryptor_.Finish());
-    return appended ? writer_->Commit() : appended;
-  }
-
- private:
-  const std::unique_ptr<ObjectWriter> writer_;
-  Encryptor encryptor_;
-};
-
-Result<std::string> DecryptWhole(Decryptor decryptor, std::string_view stored) {
-  auto text = decryptor.Add(stored);
-  if (!text) return text;
-  auto rest = decryptor.Finish();
-  return rest ? *text + *rest : rest;
 }
 
 }  // namespace
@@ -69,15 +43,17 @@ Result<Result<BackupDocuments>> Repository::ReadDocuments(const StoredObject& ob
     return Result<Documents>(std::in_place, Fail(Code::kCorruption, "its manifest is too large"));
   }
   std::string stored;
-  const Status read = ReadStored(object.name, object.bytes, [&](std::string_view bytes) {
-    stored += bytes;
-    return Status();
-  });
-  if (read)
-    return Result<Documents>(std::in_place, DecodeDocuments(object.name, std::move(stored)));
-  if (read.error().code != Code::kCorruption && read.error().code != Code::kConflict)
-    return std::unexpected(read.error());
-  return Result<Documents>(std::in_place, std::unexpected(read.error()));
+  while (stored.size() < object.bytes) {
+    const auto piece = store_->Read(object.name, stored.size(),
+                                    std::min(kObjectReadBytes, object.bytes - stored.size()));
+    if (!piece) {
+      if (piece.error().code != Code::kCorruption && piece.error().code != Code::kConflict)
+        return std::unexpected(piece.error());
+      return Result<Documents>(std::in_place, std::unexpected(piece.error()));
+    }
+    stored += *piece;
+  }
+  return Result<Documents>(std::in_place, DecodeDocuments(object.name, std::move(stored)));
 }
 
 Result<BackupDocuments> Repository::DecodeDocuments(const std::string& name,
@@ -90,7 +66,7 @@ Result<BackupDocuments> Repository::DecodeDocuments(const std::string& name,
     return Fail(Code::kInvalidArgument,
                 "it is not encrypted: omit --key-file, or keep encrypted backups in another place");
   }
-  const auto text = key_ ? DecryptWhole(Decryptor(*key_, name), stored) : std::move(stored);
+  const auto text = key_ ? DecryptWhole(*key_, name, stored) : std::move(stored);
   if (!text) return std::unexpected(text.error());
   const auto damaged = [] { return Fail(Code::kCorruption, "its manifest is damaged"); };
   const auto object = ParseJsonInput(*text, DocumentJsonLimits(kManifestBytesMax));
@@ -116,7 +92,7 @@ Status Repository::WriteDocuments(const std::string& name, const BackupDocuments
                                          {"documents", documents}};
   const std::string text =
       object.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
-  const auto writer = Write(name, text.size());
+  const auto writer = store_->Write(name, text.size(), {.key = key_ ? &*key_ : nullptr});
   if (!writer) return std::unexpected(writer.error());
   const Status appended = (*writer)->Append(text);
   return appended ? (*writer)->Commit() : appended;
@@ -144,58 +120,47 @@ bool Repository::Has(const ObjectIndex& index, const std::string& node,
   return found != index.end() && found->second.bytes == StoredBytes(file.bytes);
 }
 
-Result<bool> Repository::IsArchived(const StoredObject& object) {
-  if (object.tier != StoredObject::Tier::kUnknown || object.bytes == 0)
-    return object.tier == StoredObject::Tier::kArchived;
-  const auto byte = store_->Read(object.name, 0, 1);
-  if (!byte && byte.error().code != Code::kConflict) return std::unexpected(byte.error());
-  return !byte.has_value();
-}
-
 Result<std::unique_ptr<ObjectWriter>> Repository::WriteFile(const std::string& node,
-                                                            const BackupFile& file) {
-  return Write(NameOf(node, file), file.bytes);
+                                                            const BackupFile& file,
+                                                            TransferPool* pool) {
+  return store_->Write(NameOf(node, file), file.bytes,
+                       {.key = key_ ? &*key_ : nullptr, .pool = pool});
 }
 
-Status Repository::ReadFile(const std::string& node, const BackupFile& file,
-                            const std::function<Status(std::string_view)>& take) {
-  const std::string name = NameOf(node, file);
+bool Repository::IsSound(const std::string& node, const BackupFile& file) {
+  RepositoryFile reader(this, node, file);
   StreamHash hash;
-  const auto pass = [&](std::string_view bytes) {
-    hash.Add(bytes);
-    return take(bytes);
-  };
+  for (uint64_t offset = 0; offset == 0 || offset < file.bytes; offset += kObjectReadBytes) {
+    const auto piece = reader.Read(offset, std::min(kObjectReadBytes, file.bytes - offset));
+    if (!piece) return false;
+    hash.Add(*piece);
+  }
+  return hash.digest() == file.xxh3;
+}
+
+Result<std::string> RepositoryFile::Read(uint64_t offset, uint64_t bytes) {
+  ObjectStore& store = repository_.store();
+  if (!repository_.key()) return bytes == 0 ? std::string() : store.Read(name_, offset, bytes);
+  const uint64_t begin = EncryptedOffset(offset);
+  auto sealed = store.Read(name_, begin, EncryptedBytes(offset + bytes) - begin);
+  if (!sealed) return sealed;
+  const auto decryptor = OpenDecryptor(offset == 0 ? *sealed : std::string_view());
+  if (!decryptor) return std::unexpected(decryptor.error());
+  return decryptor->Unseal(offset, *sealed, offset + bytes == bytes_);
+}
+
+Result<Decryptor> RepositoryFile::OpenDecryptor(std::string_view start) {
+  const std::lock_guard lock(mutex_);
+  if (start.empty() && decryptor_) return *decryptor_;
+  const Result<std::string> header = start.empty()
+                                         ? repository_.store().Read(name_, 0, kEncryptedHeaderBytes)
+                                         : std::string(start.substr(0, kEncryptedHeaderBytes));
+  if (!header) return std::unexpected(header.error());
+  auto opened = Decryptor::Open(*repository_.key(), name_, *header);
   // The manifest has opened with this key, so an object that names another key is damaged.
-  const auto pass_decrypted = [&](const Result<std::string>& plaintext) -> Status {
-    return plaintext ? pass(*plaintext) : Fail(Code::kCorruption, plaintext.error().text);
-  };
-  Status read;
-  if (key_) {
-    Decryptor decryptor(*key_, name);
-    read = ReadStored(name, StoredBytes(file.bytes),
-                      [&](std::string_view bytes) { return pass_decrypted(decryptor.Add(bytes)); });
-    if (read) read = pass_decrypted(decryptor.Finish());
-  } else {
-    read = ReadStored(name, file.bytes, pass);
-  }
-  if (read && hash.digest() != file.xxh3) return Fail(Code::kCorruption, "its checksum is wrong");
-  return read;
-}
-
-Result<std::unique_ptr<ObjectWriter>> Repository::Write(const std::string& name, uint64_t bytes) {
-  auto writer = store_->Write(name, StoredBytes(bytes));
-  if (!writer || !key_) return writer;
-  return std::make_unique<EncryptingWriter>(std::move(*writer), Encryptor(*key_, name));
-}
-
-Status Repository::ReadStored(const std::string& name, uint64_t bytes,
-                              const std::function<Status(std::string_view)>& take) {
-  for (uint64_t offset = 0; offset < bytes; offset += kObjectReadBytes) {
-    const auto piece = store_->Read(name, offset, std::min(kObjectReadBytes, bytes - offset));
-    if (!piece) return std::unexpected(piece.error());
-    if (Status taken = take(*piece); !taken) return taken;
-  }
-  return {};
+  if (!opened) return Fail(Code::kCorruption, opened.error().text);
+  decryptor_ = *opened;
+  return opened;
 }
 
 }  // namespace eddy::tools

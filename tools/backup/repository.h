@@ -5,13 +5,13 @@
 //   objects/NODE/FILE.TAG    one file of a checkpoint
 //
 // TAG follows from the file's content, so backups that contain the same file share its object.
-// Objects with other names are somebody else's, and are ignored. One thread.
+// Objects with other names are somebody else's, and are ignored. Any thread.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +20,7 @@
 
 #include "base/status.h"
 #include "tools/backup/backup_place.h"
+#include "tools/backup/place_memory.h"
 #include "tools/backup/store/encryption.h"
 #include "tools/backup/store/object_store.h"
 
@@ -28,8 +29,7 @@ namespace eddy::tools {
 inline constexpr const char* kManifestsFolder = "manifests/";
 inline constexpr const char* kObjectsFolder = "objects/";
 inline constexpr uint64_t kRepositoryFormat = 1;
-
-using ObjectIndex = std::map<std::string, StoredObject>;  // by name
+inline constexpr uint64_t kObjectReadBytes = uint64_t{8} << 20;  // at most, in one request
 
 class Repository {
  public:
@@ -38,6 +38,8 @@ class Repository {
 
   ObjectStore& store() { return *store_; }
   const ObjectStore& store() const { return *store_; }
+
+  const std::optional<BackupKey>& key() const { return key_; }
 
   // Manifests and the marks of interrupted backups, oldest first.
   [[nodiscard]] Result<std::vector<StoredObject>> ListManifests();
@@ -51,26 +53,41 @@ class Repository {
   std::string NameOf(const std::string& node, const BackupFile& file) const;
   // Whether the file's object is there with the right size.
   bool Has(const ObjectIndex& index, const std::string& node, const BackupFile& file) const;
-  // Reads a byte of the object if its listing does not tell.
-  [[nodiscard]] Result<bool> IsArchived(const StoredObject& object);
+  // `pool` as in ObjectWriteOptions.
   [[nodiscard]] Result<std::unique_ptr<ObjectWriter>> WriteFile(const std::string& node,
-                                                                const BackupFile& file);
-  // Passes the file to `take` piece by piece. kCorruption if the pieces were not all of the file.
-  // Requires Has.
-  [[nodiscard]] Status ReadFile(const std::string& node, const BackupFile& file,
-                                const std::function<Status(std::string_view)>& take);
+                                                                const BackupFile& file,
+                                                                TransferPool* pool);
+  // Whether the file can be read, and has its checksum. Requires Has.
+  bool IsSound(const std::string& node, const BackupFile& file);
 
  private:
   uint64_t StoredBytes(uint64_t bytes) const { return key_ ? EncryptedBytes(bytes) : bytes; }
-  [[nodiscard]] Result<std::unique_ptr<ObjectWriter>> Write(const std::string& name,
-                                                            uint64_t bytes);
-  [[nodiscard]] Status ReadStored(const std::string& name, uint64_t bytes,
-                                  const std::function<Status(std::string_view)>& take);
   [[nodiscard]] Result<BackupDocuments> DecodeDocuments(const std::string& name,
                                                         std::string stored) const;
 
   const std::unique_ptr<ObjectStore> store_;
   const std::optional<BackupKey> key_;
+};
+
+// Reads one file of a repository, in any order and on any thread. Requires Repository::Has.
+class RepositoryFile {
+ public:
+  RepositoryFile(Repository* repository, const std::string& node, const BackupFile& file)
+      : repository_(*repository), name_(repository->NameOf(node, file)), bytes_(file.bytes) {}
+
+  // Whole segments, or up to the end of the file. kCorruption if they are missing or fail
+  // authentication; the caller checks the file's checksum.
+  [[nodiscard]] Result<std::string> Read(uint64_t offset, uint64_t bytes);
+
+ private:
+  // `start` is the start of the object, or empty if the caller has not read that.
+  Result<Decryptor> OpenDecryptor(std::string_view start);
+
+  Repository& repository_;
+  const std::string name_;
+  const uint64_t bytes_;
+  std::mutex mutex_;
+  std::optional<Decryptor> decryptor_;
 };
 
 }  // namespace eddy::tools

@@ -1,7 +1,9 @@
 #include "tools/backup/repository_copy.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <optional>
+#include <set>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -10,6 +12,7 @@
 
 #include "base/text/figures.h"
 #include "storage/rocks/durable_file.h"
+#include "tools/backup/transfer/file_download.h"
 #include "tools/backup/work_folder.h"
 
 namespace eddy::tools {
@@ -18,30 +21,50 @@ namespace {
 
 class RepositoryCopy final : public LocalBackup {
  public:
-  RepositoryCopy(Repository* repository, std::unique_ptr<WorkFolder> folder)
-      : repository_(*repository), folder_(std::move(folder)), directory_(folder_->path()) {}
+  RepositoryCopy(Repository* repository, std::unique_ptr<WorkFolder> folder, KeptDownload* kept)
+      : repository_(*repository),
+        kept_(kept),
+        folder_(std::move(folder)),
+        directory_(folder_->path()) {}
 
   const std::string& directory() const override { return directory_; }
   bool is_copy() const override { return true; }
 
   Result<std::vector<BackupFlaw>> Load(const std::vector<BackupNode>& nodes,
                                        const CheckProgress& progress) override {
-    if (Status fits = CheckSpace(nodes); !fits) return std::unexpected(fits.error());
     if (!index_) {
       auto index = repository_.ListFiles();
       if (!index) return std::unexpected(index.error());
       index_ = std::move(*index);
     }
-    std::vector<BackupFlaw> flaws;
+    if (kept_ != nullptr) {
+      const Status opened = kept_->Open(repository_.store().PathOf(""));
+      if (!opened) return std::unexpected(opened.error());
+    }
+    std::vector<BackupFlaw> missing;
+    std::vector<WantedFile> wanted;
     for (const BackupNode& node : nodes) {
+      Unload(node);
       const Status made = MakePrivateDirectories(directory_ + "/" + node.name);
       if (!made) return std::unexpected(made.error());
       for (const BackupFile& file : node.files) {
-        const Status copied = Copy(node.name, file, progress);
-        if (copied) continue;
-        if (copied.error().code != Code::kCorruption) return std::unexpected(copied.error());
-        flaws.push_back({node.name + "/" + file.name, copied.error().text});
+        if (!repository_.Has(*index_, node.name, file)) {
+          missing.push_back(FlawOfMissing(node.name, file));
+          continue;
+        }
+        wanted.push_back(
+            {node.name, file,
+             kept_ != nullptr ? kept_->Want(node.name, file) : PathOf(node.name, file)});
       }
+    }
+    if (Status fits = MakeSpace(wanted); !fits) return std::unexpected(fits.error());
+    auto flaws = DownloadFiles(&repository_, wanted, progress);
+    if (!flaws) return flaws;
+    flaws->insert(flaws->begin(), missing.begin(), missing.end());
+    if (kept_ == nullptr) return flaws;
+    for (const WantedFile& each : wanted) {
+      const Status linked = LinkFile(each.path, PathOf(each.node, each.file));
+      if (!linked) return std::unexpected(linked.error());
     }
     return flaws;
   }
@@ -52,10 +75,20 @@ class RepositoryCopy final : public LocalBackup {
   }
 
  private:
-  Status CheckSpace(const std::vector<BackupNode>& nodes) const {
+  std::string PathOf(const std::string& node, const BackupFile& file) const {
+    return fmt::format("{}/{}/{}", directory_, node, file.name);
+  }
+
+  Status MakeSpace(const std::vector<WantedFile>& wanted) const {
     uint64_t bytes = 0;
-    for (const BackupNode& node : nodes) bytes += node.bytes();
+    std::set<std::string> paths;
+    for (const WantedFile& each : wanted) {
+      bytes += each.file.bytes - std::min(each.file.bytes, DownloadedBytesAt(each.path));
+      paths.insert(each.path);
+    }
     std::error_code error;
+    if (kept_ != nullptr && bytes > std::filesystem::space(directory_, error).available)
+      kept_->RemoveAllBut(paths);
     const uint64_t available = std::filesystem::space(directory_, error).available;
     if (error || bytes <= available) return {};
     return Fail(Code::kIo,
@@ -64,22 +97,15 @@ class RepositoryCopy final : public LocalBackup {
                             FormatBytes(bytes), folder_->work_directory(), FormatBytes(available)));
   }
 
-  Status Copy(const std::string& node, const BackupFile& file, const CheckProgress& progress) {
-    if (!repository_.Has(*index_, node, file)) {
-      const std::string name = repository_.NameOf(node, file);
-      return Fail(Code::kCorruption,
-                  fmt::format("{} {}", repository_.store().PathOf(name),
-                              index_->contains(name) ? "has the wrong size" : "is missing"));
-    }
-    auto copy = PrivateFile::Create(fmt::format("{}/{}/{}", directory_, node, file.name));
-    if (!copy) return std::unexpected(copy.error());
-    return repository_.ReadFile(node, file, [&](std::string_view bytes) -> Status {
-      if (!progress(bytes.size())) return Fail(Code::kUnavailable, "interrupted");
-      return copy->Append(bytes);
-    });
+  BackupFlaw FlawOfMissing(const std::string& node, const BackupFile& file) const {
+    const std::string name = repository_.NameOf(node, file);
+    return {node + "/" + file.name,
+            fmt::format("{} {}", repository_.store().PathOf(name),
+                        index_->contains(name) ? "has the wrong size" : "is missing")};
   }
 
   Repository& repository_;
+  KeptDownload* const kept_;
   const std::unique_ptr<WorkFolder> folder_;
   const std::string directory_;
   std::optional<ObjectIndex> index_;
@@ -89,10 +115,11 @@ class RepositoryCopy final : public LocalBackup {
 
 Result<std::unique_ptr<LocalBackup>> MakeRepositoryCopy(Repository* repository,
                                                         const BackupDocuments& documents,
-                                                        const std::string& work_directory) {
+                                                        const std::string& work_directory,
+                                                        KeptDownload* kept) {
   auto folder = WorkFolder::Create(work_directory);
   if (!folder) return std::unexpected(folder.error());
-  auto copy = std::make_unique<RepositoryCopy>(repository, std::move(*folder));
+  auto copy = std::make_unique<RepositoryCopy>(repository, std::move(*folder), kept);
   Status done;
   for (const auto& [name, text] : documents) {
     if (done) done = storage::WriteFileDurably(copy->directory() + "/" + name, text);

@@ -9,11 +9,14 @@
 #include "base/status.h"
 #include "tools/backup/backup_place.h"
 #include "tools/backup/repository.h"
+#include "tools/backup/transfer/kept_download.h"
 
 namespace eddy::tools {
 
-// `repository` must outlive the copy.
+// `repository` and `kept` must outlive the copy. Unless `kept` is null, the files are downloaded
+// there, and the copy has hard links to them.
 [[nodiscard]] Result<std::unique_ptr<LocalBackup>> MakeRepositoryCopy(
-    Repository* repository, const BackupDocuments& documents, const std::string& work_directory);
+    Repository* repository, const BackupDocuments& documents, const std::string& work_directory,
+    KeptDownload* kept);
 
 }  // namespace eddy::tools

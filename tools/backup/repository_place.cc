@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -13,6 +14,8 @@
 #include "tools/backup/repository_copy.h"
 #include "tools/backup/store/encryption.h"
 #include "tools/backup/store/store_lease.h"
+#include "tools/backup/store/transfer_pool.h"
+#include "tools/backup/transfer/object_reuse.h"
 
 namespace eddy::tools {
 
@@ -39,6 +42,32 @@ std::optional<std::string> FirstMissingObject(const Repository& repository,
     }
   }
   return std::nullopt;
+}
+
+// Calls `ask` on several threads for the objects of the backup that `index` has, until one fails.
+Status ForEachObject(const Repository& repository, const ObjectIndex& index,
+                     const BackupManifest& manifest,
+                     const std::function<Status(const StoredObject&)>& ask) {
+  TransferPool pool;
+  for (const BackupNode& node : manifest.nodes) {
+    for (const BackupFile& file : node.files) {
+      const auto found = index.find(repository.NameOf(node.name, file));
+      if (found == index.end()) continue;
+      if (Status started = pool.Start([&ask, found] { return ask(found->second); }); !started)
+        return started;
+    }
+  }
+  return pool.Wait();
+}
+
+// An explanation for a store without manifests, or nothing.
+std::string HintAtFolderLayout(ObjectStore* store) {
+  const auto is_of_folder = [](const std::string& name) {
+    return IsBackupId(name.substr(0, name.find('/'))) || name == kManifestName;
+  };
+  if (std::ranges::none_of(store->FirstNames(), is_of_folder)) return {};
+  return "it holds a copy of a backup directory, whose layout differs from that of backups on S3. "
+         "Copy it to a local directory, as with 'aws s3 sync', and name that";
 }
 
 // Lets thinning continue beside archived manifests, whose lists of files cannot be read.
@@ -90,11 +119,12 @@ class ArchivedBackups {
 class RepositorySink final : public BackupSink {
  public:
   RepositorySink(Repository* repository, const ObjectIndex* reusable, std::string node,
-                 std::string* warning, bool trusts)
+                 ObjectReuse* reuse, TransferPool* uploads, bool trusts)
       : repository_(*repository),
         reusable_(*reusable),
         node_(std::move(node)),
-        warning_(*warning),
+        reuse_(*reuse),
+        uploads_(*uploads),
         trusts_(trusts) {}
 
   // The checksum is a part of the object's name.
@@ -102,67 +132,74 @@ class RepositorySink final : public BackupSink {
 
   Result<bool> Reuse(const BackupFile& file) override {
     if (!repository_.Has(reusable_, node_, file)) return false;
-    const auto is_archived = repository_.IsArchived(reusable_.at(repository_.NameOf(node_, file)));
-    if (!is_archived) return std::unexpected(is_archived.error());
-    if (*is_archived) {
-      warning_ =
-          "files were uploaded again, because the store has archived them. Earlier backups that "
-          "need archived objects cannot be read: exclude this prefix from the lifecycle rule";
-      return false;
-    }
-    const auto renewal = repository_.store().RenewRetention(repository_.NameOf(node_, file));
-    if (!renewal) return std::unexpected(renewal.error());
-    if (warning_.empty()) warning_ = renewal->warning;
-    if (renewal->needs_upload) return false;
-    if (trusts_ || !repository_.store().local()) return true;
-    return repository_.ReadFile(node_, file, [](std::string_view) { return Status(); }).has_value();
+    auto may = reuse_.MayReuse(reusable_.at(repository_.NameOf(node_, file)), trusts_);
+    if (!may || !*may) return may;
+    return trusts_ || !repository_.store().local() || repository_.IsSound(node_, file);
   }
 
   Result<std::unique_ptr<ObjectWriter>> Write(const BackupFile& file) override {
-    return repository_.WriteFile(node_, file);
+    return repository_.WriteFile(node_, file, &uploads_);
   }
 
  private:
   Repository& repository_;
   const ObjectIndex& reusable_;
   const std::string node_;
-  std::string& warning_;
+  ObjectReuse& reuse_;
+  TransferPool& uploads_;
   const bool trusts_;
 };
 
 class RepositoryWriter final : public BackupWriter {
  public:
-  RepositoryWriter(Repository* repository, StoreLease* lease, ObjectIndex reusable)
-      : repository_(*repository), lease_(*lease), reusable_(std::move(reusable)) {}
+  RepositoryWriter(Repository* repository, StoreLease* lease, const RepositoryOptions& options,
+                   ObjectIndex reusable)
+      : repository_(*repository),
+        lease_(*lease),
+        memory_(*options.memory),
+        reusable_(std::move(reusable)),
+        reuse_(&repository->store(), &memory_, options.now) {}
+
+  // Most files of the last backup will be reused. Asking for all of them at once lets the sinks,
+  // which take one file at a time, find the answers in the memory.
+  Status PrepareReuse(const BackupManifest& last) {
+    if (repository_.store().local()) return {};
+    const Status asked =
+        ForEachObject(repository_, reusable_, last, [this](const StoredObject& object) -> Status {
+          const auto may = reuse_.MayReuse(object, /*is_round=*/false);
+          if (!may) return std::unexpected(may.error());
+          if (!*may) return Fail(Code::kConflict, "the others will probably be refused too");
+          return {};
+        });
+    return !asked && asked.error().code == Code::kUnavailable ? asked : Status();
+  }
 
   Result<std::unique_ptr<BackupSink>> SinkFor(const std::string& node) override {
-    return std::make_unique<RepositorySink>(&repository_, &reusable_, node, &warning_, trusts_);
+    return std::make_unique<RepositorySink>(&repository_, &reusable_, node, &reuse_, &uploads_,
+                                            trusts_);
   }
 
   void TrustStoredFiles() override { trusts_ = true; }
 
-  std::string warning() const override { return warning_; }
+  std::string warning() const override { return reuse_.warning(); }
 
   std::optional<std::string> DirectoryOf(const std::string&) const override { return std::nullopt; }
 
   // A lease that has lapsed does no harm yet, because Commit looks for every object again.
   Status KeepAlive() override {
+    if (Status sent = uploads_.Check(); !sent) return sent;
     Status kept = lease_.Keep();
     return !kept && kept.error().code == Code::kConflict ? lease_.Acquire() : kept;
   }
 
   Status Commit(const BackupManifest& manifest, BackupDocuments documents) override {
+    if (Status sent = uploads_.Wait(); !sent) return sent;
     if (Status held = lease_.Acquire(); !held) return held;
     auto index = repository_.ListFiles();
     if (!index) return std::unexpected(index.error());
-    std::erase_if(
-        *index, [](const auto& each) { return each.second.tier == StoredObject::Tier::kArchived; });
-    if (const auto missing = FirstMissingObject(repository_, *index, manifest)) {
-      return Fail(
-          Code::kConflict,
-          fmt::format("{} was deleted or archived while the backup was running: run it again",
-                      repository_.store().PathOf(*missing)));
-    }
+    if (Status whole = RequireReadable(manifest, *index); !whole) return whole;
+    memory_.KeepOnlyObjects(*index);
+    memory_.SetListing(manifest.id, *std::move(index));
     documents[kManifestName] = EncodeManifest(manifest);
     const std::string name = kManifestsFolder + manifest.id;
     Status done = lease_.Keep();
@@ -172,10 +209,28 @@ class RepositoryWriter final : public BackupWriter {
   }
 
  private:
+  Status RequireReadable(const BackupManifest& manifest, const ObjectIndex& index) {
+    const auto lost = [this](const std::string& name) {
+      return Fail(
+          Code::kConflict,
+          fmt::format("{} was deleted or archived while the backup was running: run it again",
+                      repository_.store().PathOf(name)));
+    };
+    if (const auto missing = FirstMissingObject(repository_, index, manifest))
+      return lost(*missing);
+    return ForEachObject(repository_, index, manifest, [&](const StoredObject& object) -> Status {
+      const auto is_archived = reuse_.IsArchived(object);
+      if (!is_archived) return std::unexpected(is_archived.error());
+      return *is_archived ? lost(object.name) : Status();
+    });
+  }
+
   Repository& repository_;
   StoreLease& lease_;
+  PlaceMemory& memory_;
   const ObjectIndex reusable_;
-  std::string warning_;
+  ObjectReuse reuse_;
+  TransferPool uploads_;
   bool trusts_ = false;
 };
 
@@ -192,7 +247,9 @@ class RepositoryPlace final : public BackupPlace {
   Result<BackupList> List() override {
     const auto objects = repository_.ListManifests();
     if (!objects) return std::unexpected(objects.error());
-    return ListOf(*objects);
+    auto list = ListOf(*objects);
+    if (list && objects->empty()) list->hint = HintAtFolderLayout(&repository_.store());
+    return list;
   }
 
   std::string PathOf(const std::string& id) const override {
@@ -207,8 +264,14 @@ class RepositoryPlace final : public BackupPlace {
     if (object == objects->end()) return Fail(Code::kConflict, backup.path + " was just removed");
     const auto documents = repository_.ReadDocuments(*object);
     if (!documents) return std::unexpected(documents.error());
-    if (!*documents) return std::unexpected(documents->error());
-    return MakeRepositoryCopy(&repository_, **documents, options_.work_directory);
+    if (const auto manifest = ManifestIn(*documents); !manifest) {
+      // It has become damaged since it was listed, which the next listing must show.
+      options_.memory->KeepOnlyManifests({});
+      return std::unexpected(manifest.error());
+    }
+    // Reading a local store again costs too little to leave decrypted files behind.
+    KeptDownload* const kept = repository_.store().local() ? nullptr : options_.download.get();
+    return MakeRepositoryCopy(&repository_, **documents, options_.work_directory, kept);
   }
 
   Status LockForCreate() override {
@@ -224,7 +287,13 @@ class RepositoryPlace final : public BackupPlace {
     if (!marked) return std::unexpected(marked.error());
     auto reusable = earlier ? repository_.ListFiles() : ObjectIndex();
     if (!reusable) return std::unexpected(reusable.error());
-    return std::make_unique<RepositoryWriter>(&repository_, &*lease_, std::move(*reusable));
+    auto writer =
+        std::make_unique<RepositoryWriter>(&repository_, &*lease_, options_, std::move(*reusable));
+    if (earlier && !earlier->backups.empty() && earlier->backups.back().manifest) {
+      const Status prepared = writer->PrepareReuse(*earlier->backups.back().manifest);
+      if (!prepared) return std::unexpected(prepared.error());
+    }
+    return writer;
   }
 
   Status RemovePartials(const std::vector<std::string>& partials) override {
@@ -321,6 +390,7 @@ class RepositoryPlace final : public BackupPlace {
 
   Result<BackupList> ListOf(const std::vector<StoredObject>& objects) {
     BackupList list;
+    std::set<std::string> versions;
     for (const StoredObject& object : objects) {
       std::string path = repository_.store().PathOf(object.name);
       if (!options_.only_id.empty() && path != PathOf(options_.only_id)) continue;
@@ -328,17 +398,32 @@ class RepositoryPlace final : public BackupPlace {
         list.partials.push_back(std::move(path));
         continue;
       }
+      const std::string& version = *versions.insert(VersionOf(object)).first;
+      if (auto known = options_.memory->FindManifest(version)) {
+        list.backups.push_back({.path = std::move(path), .manifest = *std::move(known)});
+        continue;
+      }
       const auto documents = repository_.ReadDocuments(object);
       if (!documents) return std::unexpected(documents.error());
       auto manifest = ManifestIn(*documents);
+      if (manifest) options_.memory->AddManifest(version, *manifest);
       if (!manifest) manifest.error().text = fmt::format("{}: {}", path, manifest.error().text);
       list.backups.push_back({.path = std::move(path), .manifest = std::move(manifest)});
       if (*documents && (*documents)->contains(kNotesFileName))
         list.backups.back().notes = BackupNotes::Decode((*documents)->at(kNotesFileName));
     }
+    options_.memory->KeepOnlyManifests(versions);
     if (Status fits = CheckKey(list, objects); !fits) return std::unexpected(fits.error());
     IdentifyClusters(&list);
     return list;
+  }
+
+  // It includes the key, so that a manifest in the memory does not hide a wrong one.
+  std::string VersionOf(const StoredObject& manifest) const {
+    return fmt::format("{} {} {} {} {}", repository_.store().PathOf(manifest.name), manifest.bytes,
+                       manifest.modified.time_since_epoch().count(),
+                       static_cast<int>(manifest.tier),
+                       options_.key ? options_.key->NameTag("") : "");
   }
 
   static Result<BackupManifest> ManifestIn(const Result<BackupDocuments>& documents) {
@@ -367,7 +452,10 @@ class RepositoryPlace final : public BackupPlace {
   Result<ObjectIndex> FindGarbage(const BackupList& kept,
                                   const std::vector<StoredObject>& manifests,
                                   const PruneOptions& options) {
-    auto garbage = repository_.ListFiles();
+    // An older listing only leaves some garbage for the next round.
+    auto listed =
+        options.thinning ? options_.memory->TakeListing(options.thinning->newest_id) : std::nullopt;
+    auto garbage = listed ? Result<ObjectIndex>(*std::move(listed)) : repository_.ListFiles();
     if (!garbage) return garbage;
     for (const FoundBackup& backup : kept.backups) {
       if (!options.NeedsWhole(*backup.manifest)) continue;

@@ -10,8 +10,10 @@
 
 #include "base/time.h"
 #include "tools/backup/backup_place.h"
+#include "tools/backup/place_memory.h"
 #include "tools/backup/store/encryption.h"
 #include "tools/backup/store/object_store.h"
+#include "tools/backup/transfer/kept_download.h"
 
 namespace eddy::tools {
 
@@ -22,6 +24,8 @@ struct RepositoryOptions {
   // Not empty if the operator has named one backup instead of the repository.
   std::string only_id = {};
   std::string lease_holder = {};  // as for StoreLease
+  std::shared_ptr<PlaceMemory> memory = std::make_shared<PlaceMemory>();
+  std::shared_ptr<KeptDownload> download = {};  // null: each copy downloads everything
 };
 
 std::unique_ptr<BackupPlace> OpenRepositoryPlace(std::unique_ptr<ObjectStore> store,

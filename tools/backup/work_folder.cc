@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -16,21 +17,39 @@ namespace eddy::tools {
 namespace {
 
 constexpr std::string_view kCopyPrefix = "eddyctl-backup-copy-";
+constexpr std::string_view kResumablePrefix = "eddyctl-backup-download-";
 // Inside the locked directory, and created after the lock is held.
 constexpr const char* kCopyFolder = "backup";
 
-void RemoveAbandonedCopies(const std::string& work_directory) {
+// Other users may have put anything into a shared directory.
+std::vector<std::string> OwnWorkFolders(const std::string& work_directory,
+                                        std::string_view prefix) {
+  std::vector<std::string> roots;
   std::error_code error;
   std::filesystem::directory_iterator entry(work_directory, error);
   for (; !error && entry != std::filesystem::end(entry); entry.increment(error)) {
     const std::filesystem::path& path = entry->path();
     struct stat status = {};
     std::error_code ignored;
-    const bool is_ours = path.filename().string().starts_with(kCopyPrefix) &&
+    const bool is_ours = path.filename().string().starts_with(prefix) &&
                          ::lstat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode) &&
                          status.st_uid == ::geteuid() &&
                          std::filesystem::exists(path / kCopyFolder, ignored);
-    if (is_ours && FolderLock::Take(path)) std::filesystem::remove_all(path, ignored);
+    if (is_ours) roots.push_back(path);
+  }
+  return roots;
+}
+
+void RemoveAbandonedCopies(const std::string& work_directory) {
+  std::error_code ignored;
+  std::vector<std::string> roots = OwnWorkFolders(work_directory, kResumablePrefix);
+  std::erase_if(roots, [&](const std::string& root) {
+    const auto used = std::filesystem::last_write_time(root + "/" + kCopyFolder, ignored);
+    return used > std::filesystem::file_time_type::clock::now() - WorkFolder::kKeptFor;
+  });
+  for (const std::string& root : OwnWorkFolders(work_directory, kCopyPrefix)) roots.push_back(root);
+  for (const std::string& root : roots) {
+    if (const auto lock = FolderLock::Take(root)) std::filesystem::remove_all(root, ignored);
   }
 }
 
@@ -38,7 +57,20 @@ void RemoveAbandonedCopies(const std::string& work_directory) {
 
 Result<std::unique_ptr<WorkFolder>> WorkFolder::Create(const std::string& work_directory) {
   RemoveAbandonedCopies(work_directory);
-  std::string root = fmt::format("{}/{}{}", work_directory, kCopyPrefix, RandomHex(16));
+  return Take(fmt::format("{}/{}{}", work_directory, kCopyPrefix, RandomHex(16)));
+}
+
+Result<std::unique_ptr<WorkFolder>> WorkFolder::Resume(const std::string& work_directory,
+                                                       const std::string& tag) {
+  RemoveAbandonedCopies(work_directory);
+  const std::string prefix = fmt::format("{}{}-", kResumablePrefix, tag);
+  for (const std::string& root : OwnWorkFolders(work_directory, prefix)) {
+    if (auto folder = Take(root)) return folder;
+  }
+  return Take(fmt::format("{}/{}{}", work_directory, prefix, RandomHex(8)));
+}
+
+Result<std::unique_ptr<WorkFolder>> WorkFolder::Take(std::string root) {
   auto lock = FolderLock::Take(root);
   if (!lock) {
     return Fail(Code::kIo, lock.error().text + "; choose another directory with --work-dir");
@@ -55,7 +87,14 @@ WorkFolder::WorkFolder(std::string root, FolderLock lock)
 
 WorkFolder::~WorkFolder() {
   std::error_code ignored;
-  std::filesystem::remove_all(root_, ignored);
+  if (!is_kept_) std::filesystem::remove_all(root_, ignored);
+}
+
+const std::string& WorkFolder::Keep() {
+  is_kept_ = true;
+  std::error_code ignored;
+  std::filesystem::last_write_time(path_, std::filesystem::file_time_type::clock::now(), ignored);
+  return root_;
 }
 
 std::string WorkFolder::work_directory() const {

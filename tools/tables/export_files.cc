@@ -153,6 +153,7 @@ Result<std::unique_ptr<ObjectStore>> OpenExportStore(const ExportLocation& locat
     return std::string(value == nullptr ? "" : value);
   });
   if (!config) return std::unexpected(config.error());
+  config->PrintWarnings();
   if (prefix != nullptr) *prefix = config->prefix;
   return OpenS3Store(*std::move(config), Interrupted);
 }

@@ -100,7 +100,8 @@ std::vector<cluster::OrderId> MovesEndedBy(const cluster::OrderBook& book,
   std::vector<cluster::OrderId> ended;
   for (const auto& [id, order] : book.orders()) {
     if (!order.buckets || !order.failure.empty()) continue;
-    if (!RebaseMove(*order.buckets, after) && RebaseMove(*order.buckets, before)) ended.push_back(id);
+    if (!RebaseMove(*order.buckets, after) && RebaseMove(*order.buckets, before))
+      ended.push_back(id);
   }
   return ended;
 }

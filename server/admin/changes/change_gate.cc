@@ -48,8 +48,8 @@ ChangeGate::Facts ChangeGate::FactsOf(const cluster::Cluster& cluster, const nod
 }
 
 void ChangeGate::JudgeOrders(Now now, const node::Node& node, cluster::Cluster* cluster) {
-  const bool has_work = !cluster->orders().empty() || !cluster->HeldBucketOrders().empty() ||
-                        cluster->IsCancelling();
+  const bool has_work =
+      !cluster->orders().empty() || !cluster->HeldBucketOrders().empty() || cluster->IsCancelling();
   if (!has_work || cluster->layouts()->newest().Find(cluster->id()) == nullptr) {
     judged_.reset();
     permission_ = {};

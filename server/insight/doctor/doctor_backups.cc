@@ -73,6 +73,19 @@ void ExamineBackupRecord(Diagnosis* diagnosis, const BackupView& view) {
   }
 }
 
+// A backup has the writes from before its round began, and is the newest until the next has ended.
+void ExamineRound(Diagnosis* diagnosis, const BackupView& view) {
+  if (!view.IsSlow()) return;
+  const BackupEvent& round = *view.record.round;
+  diagnosis->Warning(
+      fmt::format("the last round of backups to {} took {}, which is longer than --every ({}), so "
+                  "losing all nodes can cost the writes of {}",
+                  round.destination, FormatSeconds(round.took_seconds),
+                  FormatSeconds(round.every_seconds), FormatSeconds(2 * round.took_seconds)),
+      "unless that was the first round, raise --rate or give the service more bandwidth, or accept "
+      "that loss and raise --every");
+}
+
 void ExamineDepartedHistory(Diagnosis* diagnosis, const BackupRecord& record,
                             const nlohmann::ordered_json& recovery, std::string* good) {
   // A backup of this age has nearly all the history that has left.
@@ -109,6 +122,7 @@ void ExamineBackups(Diagnosis* diagnosis, const nlohmann::ordered_json& recovery
           : fmt::format("note: {}. The command 'backup run' makes backups", view.Say());
   diagnosis->Subject("backups", good, [&](std::string& text) {
     ExamineBackupRecord(diagnosis, view);
+    ExamineRound(diagnosis, view);
     ExamineDepartedHistory(diagnosis, view.record, recovery, &text);
   });
 }

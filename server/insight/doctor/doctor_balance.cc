@@ -172,9 +172,9 @@ void ExamineReplicaSkew(Diagnosis* diagnosis, const RegionMembers& members) {
                     skew->worst->keys->at("crowded").value("partition", 0U), cause.text),
         cause.advice);
   }
-  diagnosis->Warning(text + ", because the busiest keys share few hash slots",
-                     {"more nodes do not help; to list those keys, run: {}",
-                      Command("eddyctl top --keys")});
+  diagnosis->Warning(
+      text + ", because the busiest keys share few hash slots",
+      {"more nodes do not help; to list those keys, run: {}", Command("eddyctl top --keys")});
 }
 
 }  // namespace

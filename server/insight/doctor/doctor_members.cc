@@ -64,7 +64,8 @@ void ExaminePendingChanges(Diagnosis* diagnosis) {
       const auto explains = [&](const std::string& text) {
         return text.starts_with(order.get<std::string>());
       };
-      if (std::ranges::any_of(waiting, explains) || !pending.insert(order.get<std::string>()).second)
+      if (std::ranges::any_of(waiting, explains) ||
+          !pending.insert(order.get<std::string>()).second)
         continue;
       diagnosis->Warning(fmt::format("{} has a pending membership change: {}",
                                      node.view.member.name, order.get<std::string>()),

@@ -21,6 +21,7 @@ using Json = nlohmann::ordered_json;
 constexpr auto kBackupEventKinds =
     std::to_array<std::pair<const char*, std::optional<BackupEvent> BackupRecord::*>>(
         {{"made", &BackupRecord::made},
+         {"round", &BackupRecord::round},
          {"verified", &BackupRecord::verified},
          {"failed", &BackupRecord::failed},
          {"partial", &BackupRecord::partial},
@@ -75,7 +76,9 @@ BackupEvent BackupEventIn(const Json& json) {
           .options = json.value("options", Texts()),
           .gaps = BackupGapsIn(json),
           .rivals = json.value("rivals", std::vector<std::string>()),
-          .ancestors = json.value("ancestors", Texts())};
+          .ancestors = json.value("ancestors", Texts()),
+          .took_seconds = static_cast<uint64_t>(
+              json.contains("took_seconds") ? BackupNumberIn(json, "took_seconds") : 0)};
 }
 
 }  // namespace
@@ -124,11 +127,9 @@ std::optional<BackupView> BackupView::OfProcesses(const std::vector<Json>& proce
 }
 
 Json BackupView::ToJson() const {
-  Json json = {{"text", Say()},
-               {"overdue", IsOverdue()},
-               {"damaged", IsDamaged()},
-               {"failing", IsFailing()},
-               {"now_ms", now.time_since_epoch().count()}};
+  Json json = {{"text", Say()},          {"overdue", IsOverdue()},
+               {"damaged", IsDamaged()}, {"failing", IsFailing()},
+               {"slow", IsSlow()},       {"now_ms", now.time_since_epoch().count()}};
   for (const auto& [name, kind] : kBackupEventKinds) {
     const std::optional<BackupEvent>& event = record.*kind;
     json[name] = nullptr;
@@ -138,6 +139,7 @@ Json BackupView::ToJson() const {
                   {"id", event->id},
                   {"destination", event->destination},
                   {"without", event->without},
+                  {"took_seconds", event->took_seconds},
                   {"every_seconds", event->every_seconds},
                   {"error", event->error},
                   {"options", event->options},
@@ -176,6 +178,13 @@ bool BackupView::IsLate(const BackupEvent& backup) const {
   constexpr uint64_t kLateSecondsMax = 7200;
   const uint64_t every = backup.every_seconds > 0 ? backup.every_seconds : kBackupDaySeconds;
   return AgeSeconds(backup) > every + std::clamp(2 * every, kLateSecondsMin, kLateSecondsMax);
+}
+
+bool BackupView::IsSlow() const {
+  constexpr uint64_t kPatienceSeconds = 60;
+  const std::optional<BackupEvent>& round = record.round;
+  return round && round->took_seconds > round->every_seconds &&
+         AgeSeconds(*round) < 3 * round->took_seconds + kPatienceSeconds;
 }
 
 bool BackupView::IsFailing() const {

@@ -37,6 +37,7 @@ struct BackupEvent {
   std::vector<std::string> rivals = {};  // the ids of other clusters that use the destination
   // As in tools/backup/catalog/backup_notes.h.
   std::map<std::string, std::string> ancestors = {};
+  uint64_t took_seconds = 0;  // of a round
 
   friend auto operator<=>(const BackupEvent&, const BackupEvent&) = default;
 };
@@ -48,6 +49,7 @@ struct BackupRecord {
   std::optional<BackupEvent> failed = {};    // of `backup run`
   std::optional<BackupEvent> partial = {};   // like `made`, but with gaps
   std::optional<BackupEvent> restored = {};  // from another cluster's backup; has the ancestors
+  std::optional<BackupEvent> round = {};     // the last one that has made a backup, at its end
 
   // The later one of `made` and `partial`.
   const std::optional<BackupEvent>& latest() const { return partial > made ? partial : made; }
@@ -84,6 +86,8 @@ struct BackupView {
   bool IsLate(const BackupEvent& backup) const;
   bool IsDamaged() const { return record.verified && !record.verified->error.empty(); }
   bool IsFailing() const;
+  // The last round of a service that still runs took longer than its interval.
+  bool IsSlow() const;
   // The last backup, its verification, and what the loss of all nodes would cost.
   std::string Say() const;
   // The buckets that the last backup does not cover, with their ages. Empty if there are none.

@@ -233,13 +233,17 @@ class BackupS3Test(S3BackupCase):
     def test_mistakes_get_an_error_with_the_next_step(self):
         self.fails(harness.REFUSED, "AWS_SECRET_ACCESS_KEY", "create", AWS_SECRET_ACCESS_KEY="wrong")
         self.fails(harness.USAGE, "set AWS_ACCESS_KEY_ID", "create", AWS_ACCESS_KEY_ID="")
-        self.fails(harness.USAGE, "set AWS_REGION=" + s3_mock.REGION, "list", AWS_REGION="elsewhere")
         self.fails(harness.USAGE, "create the bucket", "create", place="s3://other")
         self.fails(harness.USAGE, "s3://BUCKET/PREFIX", "create", place="gs://vault/eddy")
         self.fails(harness.USAGE, "s3://BUCKET/PREFIX", "create", "--s3-endpoint", self.endpoint, place="vault/eddy")
         self.fails(harness.USAGE, "--s3-endpoint " + self.endpoint, "verify", "--s3-endpoint", self.endpoint)
         self.fails(harness.NOT_DONE, "check the S3 endpoint", "create", "--s3-endpoint", "http://%s:1" % self.node.address)
         self.assertEqual(self.s3.objects, {})
+
+    def test_a_bucket_is_followed_to_its_region(self):
+        self.backup("create", AWS_REGION="elsewhere")
+        self.s3.fault = lambda request: error(301, "PermanentRedirect", "<Region>not.a.region</Region>")
+        self.fails(harness.USAGE, "set AWS_REGION=", "list")
 
     def test_it_gives_up_on_a_server_that_stalls_or_talks_nonsense(self):
         self.s3.fault = lambda request: s3_mock.STALL

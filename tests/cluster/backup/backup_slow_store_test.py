@@ -20,7 +20,7 @@ def native_connections(node):
 
 class BackupSlowStoreTest(S3BackupCase):
     def test_the_backup_continues_on_a_new_connection(self):
-        set_values(self.node, {b"more%d" % i: os.urandom(500_000) for i in range(60)})
+        set_values(self.node, {b"more%d" % i: os.urandom(500_000) for i in range(220)})  # more than eddyctl holds in memory
         s3 = s3_mock.S3Mock()
         self.addCleanup(s3.close)
         self.endpoint = s3.endpoint

@@ -51,12 +51,15 @@ class S3BackupCase(unittest.TestCase):
         return process
 
     def backup(self, verb, *words, code=harness.OK, **kwargs):
+        before = os.listdir(self.work)
         process = self.start(verb, *words, **kwargs)
         out, err = process.communicate(timeout=120)
         self.assertEqual(process.returncode, code, (out, err))
         self.assertNotIn(s3_mock.SECRET_KEY.encode(), out + err)
         self.assertNotRegex(err, b"Log in as|pass --ca", "no node has refused anything")
-        self.assertEqual(os.listdir(self.work), [])
+        left = [name for name in os.listdir(self.work) if name not in before]
+        may_keep = verb == "restore" and (code != harness.OK or "--plan" in words)
+        self.assertEqual([name for name in left if not (may_keep and name.encode() in err)], [])
         return json.loads(out)
 
     def fails(self, code, text, verb, *words, **kwargs):

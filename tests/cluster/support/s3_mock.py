@@ -62,6 +62,8 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.objects: dict[str, bytes] = {}
         self.modified: dict[str, float] = {}
         self.classes: dict[str, str] = {}  # the storage classes of archived objects
+        self.default_class = "STANDARD"  # of the others
+        self.is_versioned = False
         self.tokens = {TOKEN}  # the session tokens that have not expired
         self.roles: list[dict[str, str]] = []  # the requests to STS
         self.lock_days = 0  # the default retention of Object Lock
@@ -154,7 +156,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
         content = "".join(
             "<Contents><Key>%s</Key><LastModified>%s</LastModified><Size>%d</Size><StorageClass>%s</StorageClass></Contents>"
             % (escape(key), time.strftime("%Y-%m-%dT%H:%M:%S.000Z", time.gmtime(self.modified[key])), len(self.objects[key]),
-               self.classes.get(key, "STANDARD"))
+               self.classes.get(key, self.default_class))
             for key in keys[:PAGE_KEYS])
         if len(keys) > PAGE_KEYS:
             content += f"<IsTruncated>true</IsTruncated><NextContinuationToken>{escape(keys[PAGE_KEYS - 1])}</NextContinuationToken>"
@@ -212,8 +214,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         payload = hashlib.sha256(request.body).hexdigest()
         if self.headers["x-amz-content-sha256"] != payload:
             return error(400, "XAmzContentSHA256Mismatch")
-        # As a bucket with Object Lock does.
-        if request.method == "PUT" and self.headers["content-md5"] != base64.b64encode(hashlib.md5(request.body).digest()).decode():
+        md5 = base64.b64encode(hashlib.md5(request.body).digest()).decode()
+        # Only a bucket with Object Lock needs it.
+        if request.method == "PUT" and self.headers.get("content-md5", None if self.server.lock_days else md5) != md5:
             return error(400, "InvalidRequest")
         required = {"host"} | {name.lower() for name in self.headers if name.lower().startswith("x-amz-")}
         canonical = "\n".join([
@@ -243,7 +246,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return
         self.send_response(status)
         self.send_header("ETag", etag(request.body))
-        if self.server.lock_days:
+        if self.server.lock_days or self.server.is_versioned:
             self.send_header("x-amz-version-id", "last")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -105,7 +105,8 @@ TEST_F(MemberTest, ALaterOrderEndsTheOneThatItContradicts) {
 TEST_F(MemberTest, ASecondReplacementTakesThePlaceOfOneThatHasDied) {
   const auto ask = [&](uint64_t k) {
     bench_.PeerUp(Bench::Peer(k));
-    bench_.Receive(Bench::Peer(k), wire::JoinRequest{.member = NumberedMember(k), .replaces = "n3"});
+    bench_.Receive(Bench::Peer(k),
+                   wire::JoinRequest{.member = NumberedMember(k), .replaces = "n3"});
     return bench_.cluster().orders().back().member.name;
   };
   EXPECT_EQ(ask(4), "n4");

@@ -70,7 +70,8 @@ TEST_F(RegionLossTest, ARegionIsAlsoLostWhenAllItsMembersAreReplaced) {
 TEST_F(RegionLossTest, WritesCountInTheRegionThatABucketIsLeaving) {
   const std::vector members = {MemberIn("eu", 1), MemberIn("eu", 2), MemberIn("us", 3),
                                MemberIn("eu", 4)};
-  history_ = ring::LayoutHistory(ring::PlanLayout({.members = members, .first_region = "eu"})->layout);
+  history_ =
+      ring::LayoutHistory(ring::PlanLayout({.members = members, .first_region = "eu"})->layout);
   table_.SetBefore(2, {{"orders", 3}}, {{"orders", {{"eu", 3}, {"us", 1}}}});
   ChangeTo(members);
   // The two that are lost had not switched their reads, and took writes in eu.

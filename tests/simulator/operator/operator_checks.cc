@@ -91,10 +91,10 @@ void OperatorChecks::NoteAcceptedOrders(const SimNode& asked) {
   for (const auto& [id, order] : asked.admin().cluster().book().orders()) {
     if (order.taker != asked.id() || accepted_.contains(id)) continue;
     // The node may be behind.
-    const bool is_done =
-        order.change ? HasBegun(cluster_.newest(), *order.change) ||
-                           HasBegun(asked.layouts()->newest(), *order.change)
-                     : order.reversal && cluster_.newest().version() > order.layout;
+    const bool is_done = order.change
+                             ? HasBegun(cluster_.newest(), *order.change) ||
+                                   HasBegun(asked.layouts()->newest(), *order.change)
+                             : order.reversal && cluster_.newest().version() > order.layout;
     accepted_.emplace(id, Accepted{.order = order, .witnesses = witnesses, .is_done = is_done});
     cluster_.Count("orders_accepted");
     is_news = true;
@@ -105,7 +105,8 @@ void OperatorChecks::NoteAcceptedOrders(const SimNode& asked) {
 void OperatorChecks::CheckOrders() {
   for (const auto& [id, each] : accepted_) {
     // A cancellation that another layout has overtaken cannot be told from one that has ended.
-    const bool is_overtaken = each.order.reversal && cluster_.newest().version() > each.order.layout;
+    const bool is_overtaken =
+        each.order.reversal && cluster_.newest().version() > each.order.layout;
     if (each.is_done || is_overtaken) continue;
     const std::string ended = each.order.text + std::string(cluster::kOrderEnded);
     const auto reports_end = [&](const cluster::LayoutNote& note) {

@@ -117,9 +117,9 @@ TEST(ChosenSeeds, KeepEveryPromiseWithACarelessOperator) {
     ASSERT_EQ(report.violation, "") << "eddy-sim --operator --seed " << seed << " --trace";
     for (const auto& [name, value] : report.counters) sum[name] += value;
   }
-  for (const char* name : {"changes_that_waited", "cancellations", "verdicts_checked",
-                           "advice_followed", "writes_marked_lost", "orders_accepted",
-                           "series_of_losses"}) {
+  for (const char* name :
+       {"changes_that_waited", "cancellations", "verdicts_checked", "advice_followed",
+        "writes_marked_lost", "orders_accepted", "series_of_losses"}) {
     EXPECT_GT(sum[name], 0U) << name;
   }
 }

@@ -237,6 +237,7 @@ TEST_P(BackupPlaceLayout, DoesNotMixEncryptedAndUnencryptedBackups) {
 
 TEST(BackupRepository, DoesNotCommitABackupWhoseObjectWasDeleted) {
   PlaceFixture place(true);
+  ASSERT_TRUE(place.Create({"a.sst"}, [] { return false; }));
   const Status created = place.Create(
       {"a.sst"}, [&] { return std::filesystem::remove(place.PathsWith("a.sst").at(0)); });
   EXPECT_EQ(created.error().code, Code::kConflict);
@@ -254,6 +255,26 @@ TEST(BackupRepository, RemovesItsTemporaryCopyAndThoseOfKilledProcesses) {
     EXPECT_TRUE(std::filesystem::exists(in_use.value()->directory()));
   }
   EXPECT_TRUE(std::filesystem::is_empty(fixture.directory / "work"));
+}
+
+TEST_P(BackupPlaceLayout, ReadsEachManifestOnce) {
+  ASSERT_TRUE(place_.Create({"a.sst"}));
+  const std::string backup = place_.Open()->List().value().backups.at(0).path;
+  const std::string path = GetParam() ? backup : backup + "/" + kManifestName;
+  const auto modified = std::filesystem::last_write_time(path);
+  ASSERT_TRUE(storage::WriteFileDurably(path, std::string(std::filesystem::file_size(path), 'x')));
+  std::filesystem::last_write_time(path, modified);
+  EXPECT_TRUE(place_.Open()->List().value().backups.at(0).manifest);
+  std::filesystem::last_write_time(path, modified + std::chrono::seconds(1));
+  EXPECT_FALSE(place_.Open()->List().value().backups.at(0).manifest);
+}
+
+TEST(BackupRepository, ARememberedManifestDoesNotHideAnotherKey) {
+  PlaceFixture place(true);
+  ASSERT_TRUE(place.Create({"a.sst"}));
+  ASSERT_TRUE(place.Open()->List());
+  ASSERT_TRUE(storage::WriteFileDurably(place.location.key_file, BackupKey::Generate()));
+  EXPECT_EQ(place.Open()->List().error().code, Code::kDenied);
 }
 
 TEST(BackupRepository, OtherUrlsAreRefused) {

@@ -43,6 +43,13 @@ void BackgroundVerifier::Offer(FoundBackup backup) {
   }
 }
 
+void BackgroundVerifier::ContinueAfter(std::string sound_id, std::chrono::seconds age) {
+  if (!reading_id_.empty() || due_at_ != std::chrono::steady_clock::time_point() || age >= every_)
+    return;
+  due_at_ = std::chrono::steady_clock::now() + every_ - age;
+  sound_id_ = std::move(sound_id);
+}
+
 std::optional<BackgroundVerifier::Outcome> BackgroundVerifier::TakeOutcome() {
   // Each attempt may download a whole backup.
   constexpr std::chrono::milliseconds kRetryAfter = std::chrono::hours(1);

@@ -26,6 +26,9 @@ class BackgroundVerifier {
   // Begins with this backup if a verification is due. The first one is, and so is the one that
   // follows the first sign of damage.
   void Offer(FoundBackup backup);
+  // Before Offer: another process found this backup sound that long ago, so the first verification
+  // is due only an interval after that.
+  void ContinueAfter(std::string sound_id, std::chrono::seconds age);
   // Of a verification that has ended since the last call.
   std::optional<Outcome> TakeOutcome();
   // The backup that is being read, and the last one that was sound.

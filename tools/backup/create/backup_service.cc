@@ -39,6 +39,7 @@ class BackupService {
     for (bool is_first = true; !Interrupted(); is_first = false) {
       const Steady::time_point began = Steady::now();
       const Result<Span> next = RunRound(is_first);
+      if (std::exchange(has_made_backup_, false)) NoteRound(Steady::now() - began);
       if (next) {
         retry = kRetryMin;
         WaitUntil(began + *next);
@@ -93,6 +94,8 @@ class BackupService {
         Thin(place->get(), *newest, *status);
       return std::unexpected(made.error());
     }
+    has_made_backup_ = true;
+    RecallVerification(earlier, *status);
     verifier_.Offer(*made);
     if (newest != nullptr && newest->id > last_id_) {
       NoteFailure(
@@ -288,6 +291,37 @@ class BackupService {
     }
   }
 
+  void NoteRound(Steady::duration took) const {
+    const auto seconds = static_cast<uint64_t>(took / std::chrono::seconds(1));
+    const uint64_t every_seconds = options_.creation.every_seconds;
+    ReportToCluster(*cluster_,
+                    {.round = insight::BackupEvent{.at = WallTimeNow(),
+                                                   .destination = location().path,
+                                                   .every_seconds = every_seconds,
+                                                   .took_seconds = seconds}},
+                    nullptr);
+    if (seconds <= every_seconds) return;
+    Log("slow",
+        fmt::format("WARNING: this round took {}, which is longer than --every ({}), so losing all "
+                    "nodes can cost the writes of {}",
+                    FormatSeconds(seconds), FormatSeconds(every_seconds),
+                    FormatSeconds(2 * seconds)),
+        {{"took_seconds", seconds}, {"loss_seconds", 2 * seconds}});
+  }
+
+  // So that a restart of the service does not download a whole backup again.
+  void RecallVerification(const std::vector<FoundBackup>& backups, const wire::NodeStatus& status) {
+    const auto view =
+        insight::BackupView::OfProcesses(std::vector<Fields>(1, Ask(status, "process.show")));
+    if (!view || !view->record.verified || view->IsDamaged()) return;
+    const insight::BackupEvent& last = *view->record.verified;
+    const bool is_here = std::ranges::any_of(backups, [&](const FoundBackup& backup) {
+      return backup.manifest && backup.manifest->id == last.id;
+    });
+    if (is_here && last.destination == location().path)
+      verifier_.ContinueAfter(last.id, std::chrono::seconds(view->AgeSeconds(last)));
+  }
+
   void NoteVerification(BackgroundVerifier::Outcome outcome) {
     const BackupManifest& backup = *outcome.backup.manifest;
     verification_error_.reset();
@@ -358,6 +392,7 @@ class BackupService {
   const GlobalOptions& given_;
   BackupServiceOptions options_;
   BackgroundVerifier verifier_;
+  bool has_made_backup_ = false;            // in this round
   std::unique_ptr<GlobalOptions> cluster_;  // with which it was last reached; null: never
   std::vector<std::string> member_addresses_;
   std::string last_id_;                 // of the newest backup that was made or seen

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -36,10 +37,9 @@ Result<AwsCredentials> AwsCredentialsIn(std::string_view source,
       fmt::format("{} gave no valid AccessKeyId and SecretAccessKey: check its output", source));
 }
 
-Result<AwsCredentials> RunCredentialProcess(const std::string& command) {
+Result<AwsCredentials> RunCredentialProcess(const std::vector<std::string>& command) {
   const auto ended =
-      RunToEnd({"/bin/sh", "-c", command},
-               {.environment = {}, .max = std::chrono::minutes(1), .keeps_stderr = true});
+      RunToEnd(command, {.environment = {}, .max = std::chrono::minutes(1), .keeps_stderr = true});
   // Neither its arguments nor its output may reach a log.
   if (!ended || ended->exit_code != 0) {
     return Fail(

@@ -1,5 +1,6 @@
 // AWS's shared config and credentials files, and the way to log in that they and the AWS_*
-// variables describe. Reads those two files, and sends nothing. Errors never repeat a secret.
+// variables describe, by the rules of botocore, which AWS's CLI uses. Reads those two files, and
+// sends nothing. Errors never repeat a secret.
 #pragma once
 
 #include <chrono>
@@ -37,13 +38,16 @@ struct AwsLogin {
   };
 
   AwsCredentials keys = {};
-  std::string process = {};      // a command that prints the keys instead
+  std::vector<std::string> process =
+      {};                        // a program that prints the keys instead, and its arguments
+  bool uses_shell = false;       // for that process
   std::vector<Role> roles = {};  // each is assumed with the credentials of the step before
 };
 
 class AwsProfile {
  public:
-  // An empty `name` means $AWS_PROFILE, or else "default", which need not exist.
+  // An empty `name` means $AWS_DEFAULT_PROFILE, $AWS_PROFILE, or else "default", which need not
+  // exist.
   [[nodiscard]] static Result<AwsProfile> Load(const std::string& name,
                                                const EnvironmentLookup& environment);
 
@@ -53,16 +57,37 @@ class AwsProfile {
   std::string EndpointOf(const std::string& service) const;
   // As in AWS's tools, the variables come first unless Load was given a name.
   [[nodiscard]] Result<AwsLogin> Login(const EnvironmentLookup& environment) const;
+  // Sentences about the settings and files that have no effect, or another than in AWS's tools.
+  std::vector<std::string> Warnings(const AwsLogin& login,
+                                    const EnvironmentLookup& environment) const;
 
  private:
-  void ReadSections(const std::string& text, bool is_config);
+  using Section = std::map<std::string, std::string>;
+  struct File {
+    std::string path;
+    std::string problem = {};                      // why it could not be opened
+    bool is_missed = false;                        // it has a problem, and a variable names it
+    std::map<std::string, Section> sections = {};  // as the config file names them
+
+    std::string In(const std::string& section, const std::string& setting) const;
+  };
+
+  static Result<File> ReadFile(const EnvironmentLookup& environment, bool is_config);
+  // The credentials file overrides the config file.
   std::string In(const std::string& section, const std::string& setting) const;
-  Result<AwsLogin> LoginOfProfile() const;
+  bool Has(const std::string& profile) const;
+  std::string SayFiles() const;
+  // Of a profile that takes no role from another one. `environment` may override its web identity.
+  Result<AwsLogin> OwnLogin(const std::string& profile, const EnvironmentLookup& environment) const;
+  // Of a profile with a role_arn. `visited` are the profiles that have led to it.
+  Result<AwsLogin> RoleLogin(const std::string& profile, const EnvironmentLookup& environment,
+                             std::vector<std::string> visited) const;
+  bool TakesRoleFromSource(const std::string& profile) const;
 
   std::string name_;
   bool is_explicit_ = false;
-  std::map<std::string, std::map<std::string, std::string>>
-      sections_;  // as the config file names them
+  File config_;
+  File credentials_;
 };
 
 }  // namespace eddy::tools

@@ -24,13 +24,15 @@ namespace {
 
 constexpr const char* kUnfinishedFolder = ".unfinished";
 
-class DirectoryObjectWriter final : public ObjectWriter {
+class DirectoryUpload final : public ObjectUpload {
  public:
-  DirectoryObjectWriter(PrivateFile file, std::filesystem::path target)
+  DirectoryUpload(PrivateFile file, std::filesystem::path target)
       : file_(std::move(file)), target_(std::move(target)) {}
-  ~DirectoryObjectWriter() override { ::unlink(file_.path().c_str()); }
+  ~DirectoryUpload() override { ::unlink(file_.path().c_str()); }
 
-  Status Append(std::string_view bytes) override { return file_.Append(bytes); }
+  Status PutPart(size_t, uint64_t offset, std::string_view bytes) override {
+    return file_.WriteAt(offset, bytes);
+  }
 
   Status Commit() override {
     Status done = file_.Sync();
@@ -85,12 +87,12 @@ class DirectoryStore final : public ObjectStore {
     return Fail(Code::kCorruption, path + " cannot be read to its end");
   }
 
-  Result<std::unique_ptr<ObjectWriter>> Write(const std::string& name, uint64_t) override {
+  Result<std::unique_ptr<ObjectUpload>> BeginUpload(const std::string& name, size_t) override {
     const std::string folder = PathOf(kUnfinishedFolder);
     if (Status made = MakePrivateDirectories(folder); !made) return std::unexpected(made.error());
     auto file = PrivateFile::Create(folder + "/" + RandomHex(16));
     if (!file) return std::unexpected(file.error());
-    return std::make_unique<DirectoryObjectWriter>(std::move(*file), PathOf(name));
+    return std::make_unique<DirectoryUpload>(std::move(*file), PathOf(name));
   }
 
   Status Remove(const std::string& name) override {

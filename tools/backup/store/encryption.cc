@@ -21,8 +21,9 @@ constexpr size_t kBackupKeyBytes = 32;
 constexpr size_t kSha256Bytes = 32;
 constexpr size_t kKeyIdBytes = 8;
 constexpr size_t kSaltBytes = 32;
-constexpr size_t kEncryptedHeaderBytes = kEncryptedMagic.size() + kKeyIdBytes + kSaltBytes;
+static_assert(kEncryptedHeaderBytes == kEncryptedMagic.size() + kKeyIdBytes + kSaltBytes);
 constexpr size_t kGcmTagBytes = 16;
+constexpr size_t kSealedSegmentBytes = kSegmentBytes + kGcmTagBytes;
 
 using GcmContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
 
@@ -115,89 +116,79 @@ uint64_t EncryptedBytes(uint64_t plaintext_bytes) {
   return kEncryptedHeaderBytes + plaintext_bytes + segments * kGcmTagBytes;
 }
 
+uint64_t EncryptedOffset(uint64_t plaintext_offset) {
+  return plaintext_offset == 0 ? 0 : EncryptedBytes(plaintext_offset);
+}
+
 bool LooksEncrypted(std::string_view object) { return object.starts_with(kEncryptedMagic); }
 
 Encryptor::Encryptor(const BackupKey& key, std::string_view object_name) {
   const std::string salt = SecureRandomBytes(kSaltBytes);
   object_key_ = ObjectKeyOf(key, salt, object_name);
-  ready_ = std::string(kEncryptedMagic) + KeyIdOf(key) + salt;
+  header_ = std::string(kEncryptedMagic) + KeyIdOf(key) + salt;
 }
 
-std::string Encryptor::Add(std::string_view plaintext) {
-  plaintext_ += plaintext;
-  std::string_view rest = plaintext_;
-  for (; rest.size() > kSegmentBytes; rest.remove_prefix(kSegmentBytes)) {
-    Seal(rest.substr(0, kSegmentBytes), false);
-  }
-  plaintext_.erase(0, plaintext_.size() - rest.size());
-  return std::exchange(ready_, {});
+std::string Encryptor::Seal(uint64_t offset, std::string_view plaintext, bool is_last) const {
+  CHECK(offset % kSegmentBytes == 0 && (is_last || plaintext.size() % kSegmentBytes == 0));
+  std::string sealed = offset == 0 ? header_ : "";
+  sealed.reserve(EncryptedBytes(plaintext.size()));
+  uint64_t position = offset / kSegmentBytes;
+  do {
+    const std::string_view segment = plaintext.substr(0, kSegmentBytes);
+    plaintext.remove_prefix(segment.size());
+    const size_t begin = sealed.size();
+    sealed.resize(begin + segment.size() + kGcmTagBytes);
+    const GcmContext context = RunGcm(object_key_, position++, is_last && plaintext.empty(), true,
+                                      segment, &sealed[begin]);
+    char* const tag = &sealed[begin + segment.size()];
+    int written = 0;
+    CHECK(EVP_CipherFinal_ex(context.get(), CryptoOutput(tag), &written) == 1);
+    CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, int{kGcmTagBytes}, tag) == 1);
+  } while (!plaintext.empty());
+  return sealed;
 }
 
-std::string Encryptor::Finish() {
-  Seal(plaintext_, true);
-  return std::exchange(ready_, {});
-}
-
-void Encryptor::Seal(std::string_view segment, bool last) {
-  const size_t begin = ready_.size();
-  ready_.resize(begin + segment.size() + kGcmTagBytes);
-  const GcmContext context = RunGcm(object_key_, position_++, last, true, segment, &ready_[begin]);
-  char* const tag = &ready_[begin + segment.size()];
-  int written = 0;
-  CHECK(EVP_CipherFinal_ex(context.get(), CryptoOutput(tag), &written) == 1);
-  CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_GET_TAG, int{kGcmTagBytes}, tag) == 1);
-}
-
-Result<std::string> Decryptor::Add(std::string_view ciphertext) {
-  constexpr size_t kSealedBytes = kSegmentBytes + kGcmTagBytes;
-  ciphertext_ += ciphertext;
-  std::string plaintext;
-  if (object_key_.empty()) {
-    if (ciphertext_.size() < kEncryptedHeaderBytes) return plaintext;
-    if (Status taken = TakeHeader(); !taken) return std::unexpected(taken.error());
-  }
-  std::string_view rest = ciphertext_;
-  for (; rest.size() > kSealedBytes; rest.remove_prefix(kSealedBytes)) {
-    const Status opened = Unseal(rest.substr(0, kSealedBytes), false, &plaintext);
-    if (!opened) return std::unexpected(opened.error());
-  }
-  ciphertext_.erase(0, ciphertext_.size() - rest.size());
-  return plaintext;
-}
-
-Result<std::string> Decryptor::Finish() {
-  if (object_key_.empty() || ciphertext_.size() < kGcmTagBytes) return FailsAuthentication();
-  std::string plaintext;
-  const Status opened = Unseal(ciphertext_, true, &plaintext);
-  if (!opened) return std::unexpected(opened.error());
-  return plaintext;
-}
-
-Status Decryptor::TakeHeader() {
-  if (!LooksEncrypted(ciphertext_)) return FailsAuthentication();
-  const std::string_view header = std::string_view(ciphertext_).substr(kEncryptedMagic.size());
-  if (!header.starts_with(KeyIdOf(key_))) {
+Result<Decryptor> Decryptor::Open(const BackupKey& key, std::string_view object_name,
+                                  std::string_view start) {
+  if (start.size() < kEncryptedHeaderBytes || !LooksEncrypted(start)) return FailsAuthentication();
+  start.remove_prefix(kEncryptedMagic.size());
+  if (!start.starts_with(KeyIdOf(key))) {
     return Fail(Code::kDenied, "it was encrypted with a different key");
   }
-  object_key_ = ObjectKeyOf(key_, header.substr(kKeyIdBytes, kSaltBytes), object_name_);
-  ciphertext_.erase(0, kEncryptedHeaderBytes);
-  return {};
+  return Decryptor(ObjectKeyOf(key, start.substr(kKeyIdBytes, kSaltBytes), object_name));
 }
 
-Status Decryptor::Unseal(std::string_view segment, bool last, std::string* plaintext) {
-  const std::string_view body = segment.substr(0, segment.size() - kGcmTagBytes);
-  std::string tag(segment.substr(body.size()));
-  const size_t begin = plaintext->size();
-  plaintext->resize(begin + body.size());
-  const GcmContext context =
-      RunGcm(object_key_, position_++, last, false, body, plaintext->data() + begin);
-  CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, int{kGcmTagBytes}, tag.data()) ==
-        1);
-  int written = 0;
-  if (EVP_CipherFinal_ex(context.get(), CryptoOutput(tag.data()), &written) != 1) {
-    return FailsAuthentication();
-  }
-  return {};
+Result<std::string> Decryptor::Unseal(uint64_t offset, std::string_view sealed,
+                                      bool is_last) const {
+  if (offset == 0) sealed.remove_prefix(std::min(sealed.size(), kEncryptedHeaderBytes));
+  std::string plaintext;
+  plaintext.reserve(sealed.size());
+  uint64_t position = offset / kSegmentBytes;
+  do {
+    const std::string_view segment = sealed.substr(0, kSealedSegmentBytes);
+    sealed.remove_prefix(segment.size());
+    if (segment.size() < kGcmTagBytes) return FailsAuthentication();
+    const std::string_view body = segment.substr(0, segment.size() - kGcmTagBytes);
+    std::string tag(segment.substr(body.size()));
+    const size_t begin = plaintext.size();
+    plaintext.resize(begin + body.size());
+    const GcmContext context = RunGcm(object_key_, position++, is_last && sealed.empty(), false,
+                                      body, plaintext.data() + begin);
+    CHECK(EVP_CIPHER_CTX_ctrl(context.get(), EVP_CTRL_AEAD_SET_TAG, int{kGcmTagBytes},
+                              tag.data()) == 1);
+    int written = 0;
+    if (EVP_CipherFinal_ex(context.get(), CryptoOutput(tag.data()), &written) != 1) {
+      return FailsAuthentication();
+    }
+  } while (!sealed.empty());
+  return plaintext;
+}
+
+Result<std::string> DecryptWhole(const BackupKey& key, std::string_view object_name,
+                                 std::string_view object) {
+  const auto decryptor = Decryptor::Open(key, object_name, object);
+  if (!decryptor) return std::unexpected(decryptor.error());
+  return decryptor->Unseal(0, object, true);
 }
 
 }  // namespace eddy::tools

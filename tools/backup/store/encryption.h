@@ -1,8 +1,10 @@
-// Streaming authenticated encryption of backup objects with AES-256-GCM, in the STREAM construction
+// Authenticated encryption of backup objects with AES-256-GCM, in the STREAM construction
 // (Hoang, Reyhanitabar, Rogaway and Vizár, 2015). Each object has its own key, derived from the
 // backup key, a random salt and the object's name. Each segment's nonce holds its position and
 // whether it is the last. So decryption fails if an object was altered, truncated, extended,
-// reordered or renamed. docs/reference/disk-formats.md specifies the bytes. One thread.
+// reordered or renamed. docs/reference/disk-formats.md specifies the bytes.
+//
+// An object is handled in ranges of whole segments, in any order and on any thread.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +18,7 @@
 namespace eddy::tools {
 
 inline constexpr size_t kSegmentBytes = size_t{64} << 10;  // of plaintext
+inline constexpr size_t kEncryptedHeaderBytes = 48;
 
 std::string Sha256Hex(std::string_view bytes);
 // From OpenSSL's generator; two digits for each byte.
@@ -40,44 +43,42 @@ class BackupKey {
 };
 
 uint64_t EncryptedBytes(uint64_t plaintext_bytes);
+// Where the range that begins at this multiple of kSegmentBytes is in the object. The first range
+// includes the header.
+uint64_t EncryptedOffset(uint64_t plaintext_offset);
 bool LooksEncrypted(std::string_view object);
 
 class Encryptor {
  public:
   Encryptor(const BackupKey& key, std::string_view object_name);
 
-  // Both return the next bytes of the object. Finish is the last call.
-  std::string Add(std::string_view plaintext);
-  std::string Finish();
+  // The object's bytes for the range at `offset`. Each range may be sealed only once.
+  std::string Seal(uint64_t offset, std::string_view plaintext, bool is_last) const;
 
  private:
-  void Seal(std::string_view segment, bool last);
-
+  std::string header_;
   std::string object_key_;
-  uint64_t position_ = 0;
-  std::string plaintext_;  // at most one segment, held back because it may be the last
-  std::string ready_;
 };
 
 class Decryptor {
  public:
-  Decryptor(BackupKey key, std::string object_name)
-      : key_(std::move(key)), object_name_(std::move(object_name)) {}
+  // `start` is the object's header, or more. kDenied: the object was encrypted with another key.
+  // kCorruption: it is damaged.
+  [[nodiscard]] static Result<Decryptor> Open(const BackupKey& key, std::string_view object_name,
+                                              std::string_view start);
 
-  // Both return the next authenticated plaintext, which is complete only if Finish succeeds.
-  // kDenied: the object was encrypted with another key. kCorruption: it is damaged.
-  [[nodiscard]] Result<std::string> Add(std::string_view ciphertext);
-  [[nodiscard]] Result<std::string> Finish();
+  // The reverse of Encryptor::Seal, also for other ranges than were sealed. kCorruption.
+  [[nodiscard]] Result<std::string> Unseal(uint64_t offset, std::string_view sealed,
+                                           bool is_last) const;
 
  private:
-  [[nodiscard]] Status TakeHeader();
-  [[nodiscard]] Status Unseal(std::string_view segment, bool last, std::string* plaintext);
+  explicit Decryptor(std::string object_key) : object_key_(std::move(object_key)) {}
 
-  const BackupKey key_;
-  const std::string object_name_;
-  std::string object_key_;  // empty until the header has arrived
-  uint64_t position_ = 0;
-  std::string ciphertext_;
+  std::string object_key_;
 };
+
+// Fails as Decryptor does.
+[[nodiscard]] Result<std::string> DecryptWhole(const BackupKey& key, std::string_view object_name,
+                                               std::string_view object);
 
 }  // namespace eddy::tools

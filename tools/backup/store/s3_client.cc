@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/text/base64.h"
+#include "tools/backup/store/connection_pool.h"
 #include "tools/backup/store/s3_signature.h"
 #include "tools/migrate/url.h"
 
@@ -22,13 +23,39 @@ namespace eddy::tools {
 namespace {
 
 constexpr std::chrono::milliseconds kS3FirstPause{100};
+constexpr std::chrono::milliseconds kStsFirstPause{500};  // because it gets fewer attempts
 constexpr std::chrono::milliseconds kS3PauseMax{10'000};
 constexpr std::chrono::milliseconds kS3CancelCheck{20};
 constexpr long kS3CleanupSeconds = 5;
 constexpr long kS3StalledBytesPerSecond = 1024;
-// A stalled attempt is slow, and a server that has never answered is probably misnamed.
-constexpr int kS3FewAttempts = 3;
+constexpr int kS3Attempts = 10;
+// As in botocore. A stalled attempt is slow, and a server that has never answered is probably
+// misnamed.
+constexpr int kS3FewAttempts = 5;
 constexpr size_t kS3ErrorTextMax = 300;
+
+// Those that AWS's tools repeat in any of their retry modes, and damage on the way to the server.
+constexpr auto kS3TemporaryErrors =
+    std::to_array<std::string_view>({"BadDigest",
+                                     "BandwidthLimitExceeded",
+                                     "EC2ThrottledException",
+                                     "IDPCommunicationError",
+                                     "InternalError",
+                                     "LimitExceededException",
+                                     "PriorRequestNotComplete",
+                                     "ProvisionedThroughputExceededException",
+                                     "RequestLimitExceeded",
+                                     "RequestThrottled",
+                                     "RequestThrottledException",
+                                     "RequestTimeout",
+                                     "RequestTimeoutException",
+                                     "SlowDown",
+                                     "ThrottledException",
+                                     "Throttling",
+                                     "ThrottlingException",
+                                     "TooManyRequestsException",
+                                     "TransactionInProgressException",
+                                     "XAmzContentSHA256Mismatch"});
 
 // In the form that SignS3Request requires.
 std::string CanonicalS3Url(const S3Config& config, const S3Request& request) {
@@ -65,7 +92,7 @@ CurlHeaders S3HeadersOf(const S3Config& config, const AwsCredentials& credential
   if (!request.range.empty()) lines.push_back("range: bytes=" + request.range);
   if (request.method == "PUT") {
     lines.emplace_back("content-type: application/octet-stream");
-    const std::string md5 = ContentMd5(request.body);
+    const std::string md5 = request.omits_checksum ? "" : ContentMd5(request.body);
     if (!md5.empty()) lines.push_back("content-md5: " + md5);
   }
   // STS takes a form, which is the default of libcurl.
@@ -117,6 +144,12 @@ struct S3Client::Attempt {
     return response.status == 507 || response.error.contains("Quota") ||
            response.error.contains("StorageFull");
   }
+  bool is_temporary() const {
+    const long status = response.status;
+    return !store_is_full() &&
+           ((status >= 500 && status != 501) || status == 408 || status == 429 ||
+            std::ranges::count(kS3TemporaryErrors, response.error) > 0);
+  }
   // Completing a multipart upload can fail after the server has sent status 200.
   void ReadErrorDocument(const S3Request& request) {
     if (response.status / 100 == 2 && request.method != "POST") return;
@@ -134,62 +167,77 @@ S3Client::S3Client(S3Config config, std::function<bool()> cancelled, LogIn log_i
     : config_(std::move(config)),
       cancelled_(std::move(cancelled)),
       log_in_(std::move(log_in)),
-      curl_(curl_easy_init(), [](void* curl) { curl_easy_cleanup(curl); }) {
-  CHECK(curl_ != nullptr);
-}
+      connections_(std::make_unique<ConnectionPool>()),
+      session_{.config = config_} {}
 
 S3Client::~S3Client() = default;
 
-Status S3Client::RenewCredentials() {
+Result<S3Client::Session> S3Client::CurrentSession(const AwsCredentials* refused) {
   using SystemClock = std::chrono::system_clock;
-  constexpr SystemClock::duration kRenewBefore = std::chrono::minutes(5);
+  constexpr SystemClock::duration kRenewBefore = std::chrono::minutes(15);
+  const std::lock_guard lock(mutex_);
+  AwsCredentials& credentials = session_.credentials;
+  if (SystemClock::now() < renew_at_ && (refused == nullptr || *refused != credentials))
+    return session_;
   auto renewed = log_in_();
   const SystemClock::time_point now = SystemClock::now();
-  if (!renewed && credentials_.expires_at.value_or(now) <= now)
+  if (!renewed && credentials.expires_at.value_or(now) <= now)
     return std::unexpected(renewed.error());
-  if (renewed) credentials_ = *std::move(renewed);
+  if (renewed) credentials = *std::move(renewed);
   const SystemClock::time_point end =
-      credentials_.expires_at.value_or(SystemClock::time_point::max());
+      credentials.expires_at.value_or(SystemClock::time_point::max());
   renew_at_ = end - std::min(kRenewBefore, (end - now) / 2);
-  return {};
+  return session_;
+}
+
+bool S3Client::FollowToRegion(const Session& session, const Attempt& attempt) {
+  const bool is_misdirected = attempt.response.status / 100 == 3 || attempt.response.status == 400;
+  if (config_.service != "s3" || !is_misdirected || attempt.bucket_region == session.config.region)
+    return false;
+  const std::lock_guard lock(mutex_);
+  return session_.config.MoveToRegion(attempt.bucket_region);
 }
 
 Result<S3Response> S3Client::Send(const S3Request& request) {
   bool was_refused = false;
-  for (int attempts = 1; request.cleanup || !cancelled_(); ++attempts) {
-    if (std::chrono::system_clock::now() >= renew_at_) {
-      if (const Status renewed = RenewCredentials(); !renewed)
-        return std::unexpected(renewed.error());
-    }
-    Attempt attempt = Perform(request);
-    answered_ = answered_ || attempt.response.status != 0;
+  bool was_redirected = false;
+  for (int failures = 0; request.cleanup || !cancelled_();) {
+    const auto session = CurrentSession();
+    if (!session) return std::unexpected(session.error());
+    Attempt attempt = Perform(*session, request);
+    if (attempt.response.status != 0) answered_ = true;
     if (attempt.succeeded() ||
         std::ranges::count(request.expected_errors, attempt.response.error) > 0) {
       return std::move(attempt.response);
     }
     if (attempt.transport == CURLE_ABORTED_BY_CALLBACK) break;
+    if (!was_redirected && FollowToRegion(*session, attempt)) {
+      was_redirected = true;
+      continue;
+    }
     if (attempt.refuses_credentials() && !std::exchange(was_refused, true)) {
-      const AwsCredentials refused = credentials_;
-      if (RenewCredentials() && credentials_ != refused) continue;
+      const auto renewed = CurrentSession(&session->credentials);
+      if (renewed && renewed->credentials != session->credentials) continue;
     }
-    if (request.cleanup || attempts >= AttemptsFor(attempt) ||
-        (request.optional && attempts >= kS3FewAttempts)) {
-      return std::unexpected(Explain(request, attempt, attempts));
-    }
-    BackOff(attempts, attempt);
+    if (++failures >= AttemptsFor(request, attempt))
+      return std::unexpected(Explain(session->config, request, attempt, failures));
+    BackOff(failures, attempt);
   }
   return Fail(Code::kUnavailable, "interrupted");
 }
 
-S3Client::Attempt S3Client::Perform(const S3Request& request) {
-  CURL* const curl = curl_.get();
+S3Client::Attempt S3Client::Perform(const Session& session, const S3Request& request) {
   Attempt attempt;
-  const std::string url = CanonicalS3Url(config_, request);
-  const CurlHeaders headers = S3HeadersOf(config_, credentials_, request, url);
+  const std::string url = CanonicalS3Url(session.config, request);
+  const CurlHeaders headers = S3HeadersOf(session.config, session.credentials, request, url);
   S3Download download{.body = &attempt.response.body, .bytes_max = request.response_bytes_max};
   std::array<char, CURL_ERROR_SIZE> message = {};
   const auto stall_seconds = static_cast<long>(config_.stall_timeout.count());
 
+  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> handle(curl_easy_init(),
+                                                                   &curl_easy_cleanup);
+  CURL* const curl = handle.get();
+  CHECK(curl != nullptr);
   curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
   curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
   curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
@@ -219,7 +267,7 @@ S3Client::Attempt S3Client::Perform(const S3Request& request) {
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &cancelled_);
   }
 
-  attempt.transport = curl_easy_perform(curl);
+  attempt.transport = connections_->Perform(curl);
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &attempt.response.status);
   if (attempt.transport == CURLE_OK) {
     curl_off_t retry_after = 0;
@@ -227,7 +275,7 @@ S3Client::Attempt S3Client::Perform(const S3Request& request) {
     attempt.retry_after = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, 3600));
     attempt.response.etag = ResponseHeader(curl, "etag");
     const std::string version = ResponseHeader(curl, "x-amz-version-id");
-    has_seen_versions_ |= !version.empty() && version != "null";
+    if (!version.empty() && version != "null") has_seen_versions_ = true;
     attempt.bucket_region = ResponseHeader(curl, "x-amz-bucket-region");
     attempt.ReadErrorDocument(request);
   } else if (attempt.transport == CURLE_WRITE_ERROR) {
@@ -235,16 +283,16 @@ S3Client::Attempt S3Client::Perform(const S3Request& request) {
   } else {
     attempt.message = message[0] != '\0' ? message.data() : curl_easy_strerror(attempt.transport);
   }
-  // Forgets the pointers into this frame, and keeps the connection.
-  curl_easy_reset(curl);
   return attempt;
 }
 
-int S3Client::AttemptsFor(const Attempt& attempt) const {
-  const int few = std::min(config_.attempts_max, kS3FewAttempts);
+int S3Client::AttemptsFor(const S3Request& request, const Attempt& attempt) const {
+  if (request.cleanup) return 1;
+  const int few = config_.attempts_max.value_or(kS3FewAttempts);
+  const int many = request.optional ? few : config_.attempts_max.value_or(kS3Attempts);
   switch (attempt.transport) {
     case CURLE_OK:
-      break;
+      return attempt.is_temporary() ? many : 1;
     case CURLE_OPERATION_TIMEDOUT:
       return few;
     case CURLE_PEER_FAILED_VERIFICATION:
@@ -253,20 +301,14 @@ int S3Client::AttemptsFor(const Attempt& attempt) const {
     case CURLE_WRITE_ERROR:
       return 1;
     default:
-      return answered_ ? config_.attempts_max : few;
+      return answered_ ? many : few;
   }
-  const long status = attempt.response.status;
-  const std::string& error = attempt.response.error;
-  const bool temporary = (status >= 500 && status != 501) || status == 408 || status == 429 ||
-                         error == "InternalError" || error == "SlowDown" ||
-                         error == "RequestTimeout" || error == "XAmzContentSHA256Mismatch" ||
-                         error == "BadDigest";
-  return temporary && !attempt.store_is_full() ? config_.attempts_max : 1;
 }
 
 void S3Client::BackOff(int failures, const Attempt& last) const {
+  const std::chrono::milliseconds first = config_.service == "s3" ? kS3FirstPause : kStsFirstPause;
   const std::chrono::milliseconds ceiling =
-      std::min(kS3PauseMax, kS3FirstPause * (1 << std::min(failures - 1, 10)));
+      std::min(kS3PauseMax, first * (1 << std::min(failures - 1, 10)));
   // Random, so that clients which were throttled together do not return together.
   std::random_device random;
   const std::chrono::milliseconds jittered(
@@ -278,7 +320,8 @@ void S3Client::BackOff(int failures, const Attempt& last) const {
   }
 }
 
-Error S3Client::Explain(const S3Request& request, const Attempt& last, int attempts) const {
+Error S3Client::Explain(const S3Config& config, const S3Request& request, const Attempt& last,
+                        int attempts) const {
   const long status = last.response.status;
   const std::string& error = last.response.error;
   std::string cause = last.message;
@@ -290,7 +333,7 @@ Error S3Client::Explain(const S3Request& request, const Attempt& last, int attem
   const auto failed = [&](Code code, const std::string& advice) {
     return Error{
         code,
-        fmt::format("{} {}/{} failed{}: {}; {}", request.method, config_.bucket_url, request.key,
+        fmt::format("{} {}/{} failed{}: {}; {}", request.method, config.bucket_url, request.key,
                     attempts > 1 ? fmt::format(" {} times", attempts) : "", cause, advice)};
   };
   if (last.transport == CURLE_PEER_FAILED_VERIFICATION ||
@@ -307,7 +350,8 @@ Error S3Client::Explain(const S3Request& request, const Attempt& last, int attem
   if (last.store_is_full()) {
     return failed(Code::kIo, "the store is full: free some space, such as with backup prune");
   }
-  if (!last.bucket_region.empty() && last.bucket_region != config_.region) {
+  if (last.is_temporary()) return failed(Code::kUnavailable, "try again later");
+  if (!last.bucket_region.empty() && last.bucket_region != config.region) {
     return failed(Code::kInvalidArgument,
                   "set AWS_REGION=" + Escaped(last.bucket_region.substr(0, kS3ErrorTextMax)));
   }
@@ -315,7 +359,7 @@ Error S3Client::Explain(const S3Request& request, const Attempt& last, int attem
     return failed(Code::kInvalidArgument, "create the bucket, or check its name and the endpoint");
   }
   if (error == "RequestTimeTooSkewed") return failed(Code::kDenied, "set this machine's clock");
-  if (config_.service != "s3" && status / 100 == 4 && status != 429)
+  if (config_.service != "s3" && status / 100 == 4)
     return failed(Code::kDenied,
                   "check the role's trust policy, and the token or the source profile");
   if (error.starts_with("KMS.")) return failed(Code::kDenied, "check the KMS key and its policy");
@@ -328,7 +372,7 @@ Error S3Client::Explain(const S3Request& request, const Attempt& last, int attem
                         ? ", which may require --s3-sse"
                         : ""));
   }
-  if (AttemptsFor(last) > 1 || status >= 500) return failed(Code::kUnavailable, "try again later");
+  if (status >= 500) return failed(Code::kUnavailable, "try again later");
   return failed(Code::kIo, "check the S3 endpoint and AWS_REGION");
 }
 

@@ -1,13 +1,15 @@
-// Sends signed requests to one S3 bucket, or to STS, over a connection that it reuses, and repeats
-// those that fail for a temporary reason. Every request that we send is safe to repeat. Redirects
-// are not followed. Blocks; one thread.
+// Sends signed requests to one S3 bucket, or to STS, over connections that it reuses, and repeats
+// those that fail for a temporary reason. Every request that we send is safe to repeat. It follows
+// a bucket to its region, but no redirect to a host that a response names. Blocks; any thread.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +19,8 @@
 #include "tools/backup/store/s3_config.h"
 
 namespace eddy::tools {
+
+class ConnectionPool;
 
 struct S3Request {
   std::string method;
@@ -32,6 +36,7 @@ struct S3Request {
   // The caller can do without the answer, so it gets only a few attempts.
   bool optional = false;
   bool creates_object = false;  // it gets S3Config::upload_headers
+  bool omits_checksum = false;
 };
 
 struct S3Response {
@@ -53,6 +58,7 @@ class S3Client {
   S3Client(const S3Client&) = delete;
   S3Client& operator=(const S3Client&) = delete;
 
+  // As it was given.
   const S3Config& config() const { return config_; }
   // Whether a response has shown that the bucket keeps versions of its objects.
   bool has_seen_versions() const { return has_seen_versions_; }
@@ -63,22 +69,34 @@ class S3Client {
  private:
   struct Attempt;
 
-  // Keeps the old ones if that fails and they are still valid.
-  Status RenewCredentials();
-  Attempt Perform(const S3Request& request);
+  // Where requests go, and as whom.
+  struct Session {
+    S3Config config;
+    AwsCredentials credentials = {};
+  };
+
+  // Renews the credentials if they expire soon, or are the `refused` ones. Keeps the old ones if
+  // that fails and they are still valid.
+  Result<Session> CurrentSession(const AwsCredentials* refused = nullptr);
+  // Whether the response names another region for the bucket, to which requests go from now on.
+  bool FollowToRegion(const Session& session, const Attempt& attempt);
+  Attempt Perform(const Session& session, const S3Request& request);
   // How many attempts a request gets if they fail like this one.
-  int AttemptsFor(const Attempt& attempt) const;
+  int AttemptsFor(const S3Request& request, const Attempt& attempt) const;
   void BackOff(int failures, const Attempt& last) const;
-  Error Explain(const S3Request& request, const Attempt& last, int attempts) const;
+  Error Explain(const S3Config& config, const S3Request& request, const Attempt& last,
+                int attempts) const;
 
   const S3Config config_;
   const std::function<bool()> cancelled_;
   const LogIn log_in_;
-  const std::unique_ptr<void, void (*)(void*)> curl_;
-  AwsCredentials credentials_;
+  const std::unique_ptr<ConnectionPool> connections_;
+  std::atomic<bool> answered_ = false;  // the server has sent a response before
+  std::atomic<bool> has_seen_versions_ = false;
+
+  std::mutex mutex_;
+  Session session_;
   std::chrono::system_clock::time_point renew_at_;
-  bool answered_ = false;  // the server has sent a response before
-  bool has_seen_versions_ = false;
 };
 
 }  // namespace eddy::tools

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdio>
 #include <initializer_list>
 #include <system_error>
 #include <utility>
@@ -14,8 +15,6 @@
 namespace eddy::tools {
 
 namespace {
-
-constexpr int kS3AttemptsLimit = 100;
 
 std::string FirstVariable(const EnvironmentLookup& environment,
                           std::initializer_list<const char*> names) {
@@ -74,16 +73,44 @@ Status CheckAwsEndpoint(std::string* url) {
   return {};
 }
 
-std::string AmazonHost(std::string_view service, const std::string& region) {
-  return fmt::format("{}.{}.amazonaws.com{}", service, region,
-                     region.starts_with("cn-") ? ".cn" : "");
-}
+// The kinds of Amazon's endpoints that the settings ask for.
+struct AmazonEndpoints {
+  std::string region;
+  bool fips = false;
+  bool dual_stack = false;
+
+  bool is_in_china() const { return region.starts_with("cn-"); }
+
+  std::string S3() const {
+    return fmt::format("https://s3{}{}.{}.amazonaws.com{}", fips ? "-fips" : "",
+                       dual_stack ? ".dualstack" : "", region, is_in_china() ? ".cn" : "");
+  }
+
+  std::string Sts() const {
+    // GovCloud's ordinary endpoints are its FIPS endpoints.
+    const bool says_fips = fips && (dual_stack || !region.starts_with("us-gov-"));
+    const char* const in_china = dual_stack ? "api.amazonwebservices.com.cn" : "amazonaws.com.cn";
+    const char* const elsewhere = dual_stack ? "api.aws" : "amazonaws.com";
+    return fmt::format("https://sts{}.{}.{}", says_fips ? "-fips" : "", region,
+                       is_in_china() ? in_china : elsewhere);
+  }
+};
 
 Status TakeS3Endpoints(std::string endpoint, const AwsProfile& profile, S3Config* config) {
+  const auto is_on = [&](const char* variable, const std::string& setting) {
+    const std::string value = config->environment(variable);
+    return LowerCase(value.empty() ? profile.Get(setting) : value) == "true";
+  };
   const auto configured = [&](const char* variable, const std::string& service) {
+    if (is_on("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls"))
+      return std::string();
     const std::string url = FirstVariable(config->environment, {variable, "AWS_ENDPOINT_URL"});
     return url.empty() ? profile.EndpointOf(service) : url;
   };
+  AmazonEndpoints amazon{
+      .region = config->region,
+      .fips = is_on("AWS_USE_FIPS_ENDPOINT", "use_fips_endpoint"),
+      .dual_stack = is_on("AWS_USE_DUALSTACK_ENDPOINT", "use_dualstack_endpoint")};
   if (endpoint.empty()) endpoint = configured("AWS_ENDPOINT_URL_S3", "s3");
   config->sts_url = configured("AWS_ENDPOINT_URL_STS", "sts");
   Status valid = CheckAwsEndpoint(&endpoint);
@@ -91,33 +118,60 @@ Status TakeS3Endpoints(std::string endpoint, const AwsProfile& profile, S3Config
   if (!valid) return valid;
   // A token that is meant for another server must not go to Amazon.
   if (config->sts_url.empty() && (endpoint.empty() || endpoint.contains(".amazonaws.com")))
-    config->sts_url = "https://" + AmazonHost("sts", config->region);
+    config->sts_url = amazon.Sts();
+  if (const std::string own = profile.Get("s3.use_dualstack_endpoint"); !own.empty())
+    amazon.dual_stack = LowerCase(own) == "true";
+  config->has_own_endpoint = !endpoint.empty();
+  if (config->has_own_endpoint && (amazon.fips || amazon.dual_stack)) {
+    config->warnings.emplace_back(
+        "eddyctl ignores use_fips_endpoint (AWS_USE_FIPS_ENDPOINT) and use_dualstack_endpoint "
+        "(AWS_USE_DUALSTACK_ENDPOINT), because an endpoint is set");
+  }
   const std::string& bucket = config->bucket;
   const std::string style = profile.Get("s3.addressing_style");
   // Amazon's wildcard certificate covers one DNS label.
   const bool is_label =
       bucket.find_first_of("._~") == std::string::npos && LowerCase(bucket) == bucket;
   const bool is_in_host = style == "virtual" || (style != "path" && endpoint.empty() && is_label);
-  if (endpoint.empty()) endpoint = "https://" + AmazonHost("s3", config->region);
+  if (endpoint.empty()) endpoint = amazon.S3();
   config->bucket_url = is_in_host ? endpoint.insert(endpoint.find("://") + 3, bucket + ".")
                                   : endpoint + "/" + bucket;
   return {};
 }
 
-Status TakeS3Attempts(const std::string& text, S3Config* config) {
+Status TakeS3Attempts(const AwsProfile& profile, S3Config* config) {
+  const std::string variable = config->environment("AWS_MAX_ATTEMPTS");
+  const std::string text = variable.empty() ? profile.Get("max_attempts") : variable;
   if (text.empty()) return {};
   const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, config->attempts_max);
-  if (error != std::errc() || stop != end || config->attempts_max < 1 ||
-      config->attempts_max > kS3AttemptsLimit) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("AWS_MAX_ATTEMPTS must be a number from 1 to {}, not {}",
-                            kS3AttemptsLimit, Quoted(text)));
-  }
-  return {};
+  int& attempts = config->attempts_max.emplace();
+  const auto [stop, error] = std::from_chars(text.data(), end, attempts);
+  if (error == std::errc() && stop == end && attempts >= 1) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("{} must be a number from 1 up, not {}",
+                          variable.empty() ? "max_attempts in the AWS profile" : "AWS_MAX_ATTEMPTS",
+                          Quoted(text)));
 }
 
 }  // namespace
+
+bool S3Config::MoveToRegion(const std::string& name) {
+  // It comes from a response, and becomes a part of a host name.
+  constexpr size_t kLabelBytesMax = 63;
+  if (!IsUrlWord(name) || name.contains('.') || name.size() > kLabelBytesMax) return false;
+  if (!has_own_endpoint) {
+    const size_t host_end = bucket_url.find('/', std::string_view("https://").size());
+    bucket_url.replace(bucket_url.rfind("." + region + ".amazonaws.com", host_end) + 1,
+                       region.size(), name);
+  }
+  region = name;
+  return true;
+}
+
+void S3Config::PrintWarnings() const {
+  for (const std::string& warning : warnings)
+    (void)std::fputs(fmt::format("WARNING: {}.\n", warning).c_str(), stderr);
+}
 
 Result<S3Config> MakeS3Config(std::string_view url, std::string endpoint,
                               const EnvironmentLookup& environment,
@@ -126,11 +180,12 @@ Result<S3Config> MakeS3Config(std::string_view url, std::string endpoint,
   config.profile = profile_name;
   config.environment = environment;
   Status taken = TakeS3Url(url, &config);
-  if (taken) taken = TakeS3Attempts(environment("AWS_MAX_ATTEMPTS"), &config);
   if (!taken) return std::unexpected(taken.error());
   const auto profile = AwsProfile::Load(profile_name, environment);
   if (!profile) return std::unexpected(profile.error());
-  if (const auto login = profile->Login(environment); !login) return std::unexpected(login.error());
+  const auto login = profile->Login(environment);
+  if (!login) return std::unexpected(login.error());
+  config.warnings = profile->Warnings(*login, environment);
   config.ca_bundle = environment("AWS_CA_BUNDLE");
   if (config.ca_bundle.empty()) config.ca_bundle = profile->Get("ca_bundle");
   config.region = FirstVariable(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"});
@@ -141,8 +196,9 @@ Result<S3Config> MakeS3Config(std::string_view url, std::string endpoint,
                 fmt::format("{} is not a region: set AWS_REGION to a name such as eu-west-1",
                             Quoted(config.region)));
   }
-  if (taken = TakeS3Endpoints(std::move(endpoint), *profile, &config); !taken)
-    return std::unexpected(taken.error());
+  taken = TakeS3Attempts(*profile, &config);
+  if (taken) taken = TakeS3Endpoints(std::move(endpoint), *profile, &config);
+  if (!taken) return std::unexpected(taken.error());
   return config;
 }
 

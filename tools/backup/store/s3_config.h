@@ -4,8 +4,10 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "base/time.h"
@@ -18,18 +20,25 @@ struct S3Config {
   std::string prefix;      // of every key: empty, or ends with a slash
   std::string bucket_url;  // "https://BUCKET.s3.REGION.amazonaws.com" or "ENDPOINT/BUCKET"
   std::string region;
-  std::string service = "s3";  // as signatures name it
-  std::string sts_url;         // empty: it is not known
-  std::string profile;         // as for AwsProfile::Load
+  bool has_own_endpoint = false;  // otherwise bucket_url follows from the region
+  std::string service = "s3";     // as signatures name it
+  std::string sts_url;            // empty: it is not known
+  std::string profile;            // as for AwsProfile::Load
   EnvironmentLookup environment;
   std::map<std::string, std::string> upload_headers;  // of each new object
   std::string ca_bundle;                              // empty: the system's certificate authorities
-  int attempts_max = 10;                              // for one request
+  std::optional<int> attempts_max;                    // for one request, if the operator has set it
   // An attempt is abandoned when it has moved almost no bytes for this long.
   std::chrono::seconds stall_timeout{30};
   // Lists and reads the last version of each object, even if a delete marker hides it.
   bool reads_deleted = false;
-  WallTime as_of = WallTime::max();  // with reads_deleted, later versions do not count
+  WallTime as_of = WallTime::max();   // with reads_deleted, later versions do not count
+  std::vector<std::string> warnings;  // about settings that have no effect
+
+  // False, and nothing changes, if that is not the name of a region.
+  bool MoveToRegion(const std::string& name);
+  // To standard error.
+  void PrintWarnings() const;
 };
 
 // `url` is s3://BUCKET[/PREFIX]. A non-empty `endpoint` overrides the environment's.

@@ -28,22 +28,48 @@ Result<S3ObjectLock::DefaultRetention> S3ObjectLock::AskDefault() {
   return DefaultRetention{rule.child_value("Mode"), std::chrono::days(std::min(days, kDaysMax))};
 }
 
+// Object Lock needs versioning, and Amazon refuses an upload without a checksum if, and only if,
+// the object would be locked.
+bool S3ObjectLock::SeemsLocked() {
+  if (!client_.has_seen_versions()) return false;
+  const std::string key = client_.config().prefix + "leases/lock-probe";
+  const auto response = client_.Send({.method = "PUT",
+                                      .key = key,
+                                      .body = "\n",
+                                      .expected_errors = {"InvalidRequest", "MissingContentMD5"},
+                                      .optional = true,
+                                      .creates_object = true,
+                                      .omits_checksum = true});
+  if (!response || !response->error.empty()) return true;
+  (void)client_.Send({.method = "DELETE", .key = key, .cleanup = true});
+  return false;
+}
+
 Result<RetentionRenewal> S3ObjectLock::Renew(const std::string& key) {
-  if (!default_) default_ = AskDefault();
-  const Result<DefaultRetention>& retention = *default_;
+  // Objects are locked this much longer than needed, so that most rounds need no request for them.
+  const auto margin_of = [](std::chrono::seconds period) {
+    return std::min<std::chrono::seconds>(period / 4, std::chrono::days(1));
+  };
+  std::call_once(asks_, [this] {
+    default_ = AskDefault();
+    seems_locked_ = !default_ && SeemsLocked();
+  });
+  const Result<DefaultRetention>& retention = default_;
   if (!retention) {
-    // Object Lock needs versioning.
-    const bool may_be_locked = client_.has_seen_versions();
+    constexpr std::chrono::days kPeriodMin{1};
     return RetentionRenewal{
-        .needs_upload = may_be_locked,
+        .needs_upload = seems_locked_,
         .warning = fmt::format(
             "the bucket's Object Lock settings could not be read, so {}. Allow "
             "s3:GetBucketObjectLockConfiguration ({})",
-            may_be_locked ? "all files were uploaded again" : "no retention was extended",
-            retention.error().text)};
+            seems_locked_ ? "unchanged files are uploaded again" : "no retention was extended",
+            retention.error().text),
+        .lasts = seems_locked_ ? margin_of(kPeriodMin) : std::chrono::seconds(0)};
   }
   if (retention->mode.empty()) return RetentionRenewal();
-  const auto until = std::chrono::system_clock::now() + retention->period + std::chrono::seconds(1);
+  const std::chrono::seconds margin = margin_of(retention->period);
+  const auto until =
+      std::chrono::system_clock::now() + retention->period + margin + std::chrono::seconds(1);
   const std::string body =
       fmt::format(R"(<Retention xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Mode>{}</Mode>)"
                   "<RetainUntilDate>{:%Y-%m-%dT%H:%M:%SZ}</RetainUntilDate></Retention>",
@@ -53,15 +79,16 @@ Result<RetentionRenewal> S3ObjectLock::Renew(const std::string& key) {
                                      .query = {{"retention", ""}},
                                      .body = body,
                                      .expected_errors = {"AccessDenied", "NotImplemented"}});
-  if (renewed && renewed->error.empty()) return RetentionRenewal();
+  if (renewed && renewed->error.empty()) return RetentionRenewal{.lasts = margin};
   if (!renewed && renewed.error().code == Code::kUnavailable) {
     return std::unexpected(renewed.error());
   }
   return RetentionRenewal{
       .needs_upload = true,
-      .warning = fmt::format("unchanged files were uploaded again, because their Object Lock "
+      .warning = fmt::format("unchanged files are uploaded again, because their Object Lock "
                              "retention could not be extended. Allow s3:PutObjectRetention ({})",
-                             renewed ? renewed->error : renewed.error().text)};
+                             renewed ? renewed->error : renewed.error().text),
+      .lasts = margin};
 }
 
 }  // namespace eddy::tools

@@ -1,9 +1,9 @@
 // Object Lock counts a bucket's default retention from each object's upload. This class renews it
-// for an object that a later backup uses again. One thread.
+// for an object that a later backup uses again. Any thread.
 #pragma once
 
 #include <chrono>
-#include <optional>
+#include <mutex>
 #include <string>
 
 #include "base/status.h"
@@ -26,9 +26,13 @@ class S3ObjectLock {
   };
 
   Result<DefaultRetention> AskDefault();
+  // For credentials that may not read the bucket's settings.
+  bool SeemsLocked();
 
   S3Client& client_;
-  std::optional<Result<DefaultRetention>> default_;  // asked once
+  std::once_flag asks_;
+  Result<DefaultRetention> default_ = Fail(Code::kUnavailable, "not asked yet");
+  bool seems_locked_ = false;  // if default_ is an error
 };
 
 }  // namespace eddy::tools

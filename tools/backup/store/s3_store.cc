@@ -4,6 +4,7 @@
 #include <chrono>
 #include <ctime>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <sstream>
@@ -20,10 +21,6 @@
 namespace eddy::tools {
 
 namespace {
-
-// S3 wants parts of at least 5 MiB, and at most 10,000 of them.
-constexpr uint64_t kS3PartBytes = uint64_t{8} << 20;
-constexpr uint64_t kS3PartsMax = 10'000;
 
 using S3Query = std::map<std::string, std::string>;
 
@@ -52,10 +49,10 @@ std::optional<WallTime> ParseS3Time(const char* text) {
 }
 
 StoredObject::Tier TierOfStorageClass(const std::string& name) {
-  if (name == "glacier" || name.contains("archive")) return StoredObject::Tier::kArchived;
+  if (name == "glacier" || name == "deep_archive") return StoredObject::Tier::kArchived;
   const bool is_readable =
       name.empty() || name == "standard" || name.ends_with("_ia") || name == "glacier_ir";
-  // INTELLIGENT_TIERING, for one, may have archived the object.
+  // INTELLIGENT_TIERING may have archived the object, and only some stores serve ARCHIVE at once.
   return is_readable ? StoredObject::Tier::kReadable : StoredObject::Tier::kUnknown;
 }
 
@@ -71,42 +68,39 @@ Status WithoutResponse(const Result<S3Response>& response) {
   return {};
 }
 
-class S3ObjectWriter final : public ObjectWriter {
+class S3Upload final : public ObjectUpload {
  public:
-  S3ObjectWriter(S3Client* client, std::string key, uint64_t bytes)
-      : client_(*client),
-        key_(std::move(key)),
-        bytes_(bytes),
-        part_bytes_(std::max(kS3PartBytes, bytes / kS3PartsMax + 1)) {
-    part_.reserve(std::min(bytes_, part_bytes_));
-  }
+  S3Upload(S3Client* client, std::string key, size_t parts)
+      : client_(*client), key_(std::move(key)), etags_(parts) {}
 
-  ~S3ObjectWriter() override {
+  ~S3Upload() override {
     if (upload_id_.empty()) return;
     S3Request abort = AbortUploadRequest(key_, upload_id_);
     abort.cleanup = true;
     (void)client_.Send(abort);
   }
 
-  Status Append(std::string_view bytes) override {
-    while (!bytes.empty()) {
-      if (part_.size() == part_bytes_) {
-        if (Status sent = SendPart(); !sent) return sent;
-      }
-      const std::string_view fitting = bytes.substr(0, part_bytes_ - part_.size());
-      part_ += fitting;
-      bytes.remove_prefix(fitting.size());
+  Status PutPart(size_t index, uint64_t offset, std::string_view bytes) override {
+    if (etags_.size() == 1) {
+      return WithoutResponse(
+          client_.Send({.method = "PUT", .key = key_, .body = bytes, .creates_object = true}));
     }
+    std::call_once(begins_, [this] { begun_ = BeginUpload(); });
+    if (!begun_) return begun_;
+    auto response = client_.Send(
+        {.method = "PUT",
+         .key = key_,
+         .query = {{"partNumber", std::to_string(index + 1)}, {"uploadId", upload_id_}},
+         .body = bytes});
+    if (!response) return std::unexpected(response.error());
+    etags_[index] = std::move(response->etag);
+    if (index + 1 == etags_.size()) bytes_ = offset + bytes.size();
     return {};
   }
 
   Status Commit() override {
-    if (upload_id_.empty()) {
-      return WithoutResponse(
-          client_.Send({.method = "PUT", .key = key_, .body = part_, .creates_object = true}));
-    }
-    Status done = SendPart();
-    if (done) done = CompleteUpload();
+    if (etags_.size() == 1) return {};
+    Status done = CompleteUpload();
     if (done) upload_id_.clear();
     return done;
   }
@@ -122,21 +116,6 @@ class S3ObjectWriter final : public ObjectWriter {
     if (!result) return std::unexpected(result.error());
     upload_id_ = result->child_value("UploadId");
     return upload_id_.empty() ? NotAnS3Response(client_.config(), "UploadId") : Status();
-  }
-
-  Status SendPart() {
-    if (upload_id_.empty()) {
-      if (Status begun = BeginUpload(); !begun) return begun;
-    }
-    auto response = client_.Send(
-        {.method = "PUT",
-         .key = key_,
-         .query = {{"partNumber", std::to_string(etags_.size() + 1)}, {"uploadId", upload_id_}},
-         .body = part_});
-    if (!response) return std::unexpected(response.error());
-    etags_.push_back(std::move(response->etag));
-    part_.clear();
-    return {};
   }
 
   std::string PartList() const {
@@ -173,11 +152,11 @@ class S3ObjectWriter final : public ObjectWriter {
 
   S3Client& client_;
   const std::string key_;
-  const uint64_t bytes_;
-  const uint64_t part_bytes_;
-  std::string upload_id_;  // not empty while a multipart upload is open
-  std::vector<std::string> etags_;
-  std::string part_;
+  std::once_flag begins_;
+  Status begun_;
+  std::string upload_id_;           // not empty while a multipart upload is open
+  std::vector<std::string> etags_;  // by part
+  uint64_t bytes_ = 0;              // known once the last part is there
 };
 
 class S3Store final : public ObjectStore {
@@ -205,7 +184,10 @@ class S3Store final : public ObjectStore {
         if (*modified > client_.config().as_of) continue;
         // The versions of a key are listed from the newest.
         if (!objects.empty() && objects.back().name == name) continue;
-        if (by_version) versions_[name] = entry.child_value("VersionId");
+        if (by_version) {
+          const std::lock_guard lock(versions_mutex_);
+          versions_[name] = entry.child_value("VersionId");
+        }
         objects.push_back(
             {.name = name,
              .bytes = entry.child("Size").text().as_ullong(),
@@ -227,12 +209,29 @@ class S3Store final : public ObjectStore {
     return objects;
   }
 
+  std::vector<std::string> FirstNames() override {
+    pugi::xml_document document;
+    const auto page =
+        ParseS3Response(client_.config(),
+                        client_.Send({.method = "GET",
+                                      .query = {{"list-type", "2"}, {"prefix", KeyOf("")}},
+                                      .optional = true}),
+                        "ListBucketResult", &document);
+    std::vector<std::string> names;
+    for (const pugi::xml_node entry : page.value_or(pugi::xml_node()).children("Contents")) {
+      const std::string_view key = entry.child_value("Key");
+      if (key.starts_with(KeyOf(""))) names.emplace_back(key.substr(KeyOf("").size()));
+    }
+    return names;
+  }
+
   Result<std::string> Read(const std::string& name, uint64_t offset, size_t bytes) override {
     S3Request request{.method = "GET",
                       .key = KeyOf(name),
                       .range = fmt::format("{}-{}", offset, offset + bytes - 1),
                       .expected_errors = {"NoSuchKey", "InvalidRange", "InvalidObjectState"}};
-    if (versions_.contains(name)) request.query["versionId"] = versions_.at(name);
+    if (const std::lock_guard lock(versions_mutex_); versions_.contains(name))
+      request.query["versionId"] = versions_.at(name);
     request.response_bytes_max += bytes;
     auto response = client_.Send(request);
     if (!response) return std::unexpected(response.error());
@@ -251,8 +250,9 @@ class S3Store final : public ObjectStore {
     return std::move(response->body);
   }
 
-  Result<std::unique_ptr<ObjectWriter>> Write(const std::string& name, uint64_t bytes) override {
-    return std::make_unique<S3ObjectWriter>(&client_, KeyOf(name), bytes);
+  Result<std::unique_ptr<ObjectUpload>> BeginUpload(const std::string& name,
+                                                    size_t parts) override {
+    return std::make_unique<S3Upload>(&client_, KeyOf(name), parts);
   }
 
   Result<RetentionRenewal> RenewRetention(const std::string& name) override {
@@ -312,6 +312,7 @@ class S3Store final : public ObjectStore {
 
   S3Client client_;
   S3ObjectLock lock_{&client_};
+  std::mutex versions_mutex_;
   std::map<std::string, std::string> versions_;  // by name, with S3Config::reads_deleted
 };
 

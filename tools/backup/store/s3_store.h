@@ -1,5 +1,5 @@
 // An object store below a prefix of an S3 bucket. An object larger than one part is sent as a
-// multipart upload, so a writer holds one part in memory, and a failed request repeats one part.
+// multipart upload, so a failed request repeats one part.
 #pragma once
 
 #include <functional>

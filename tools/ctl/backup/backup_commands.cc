@@ -247,6 +247,7 @@ ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
     }
     if (list->backups.empty()) output.Line(fmt::format("there is no backup in {}", location.path));
   }
+  if (!list->hint.empty()) output.Aside(fmt::format("{}: {}.", location.path, list->hint));
   if (bad) return ExitCode::kUnhealthy;
   return list->backups.empty() ? ExitCode::kNotFound : ExitCode::kOk;
 }

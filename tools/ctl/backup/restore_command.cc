@@ -465,6 +465,15 @@ class RestoreWork {
   RestoreCompletion completion_;
 };
 
+ExitCode RunRestoreWithDownload(const GlobalOptions& global, RestoreFlags flags) {
+  const auto download = std::make_shared<KeptDownload>(flags.location.WorkDirectory());
+  flags.location.download = download;
+  const ExitCode code = RestoreWork(global, flags).Run();
+  if (code == ExitCode::kOk && !flags.plan) return code;
+  if (const std::string kept = download->Keep(); !kept.empty()) global.output.Aside(kept);
+  return code;
+}
+
 void AddMomentOptions(Verb restore, RestoreFlags* flags) {
   restore.Take("--backup", &flags->id, "Backup to use [the newest, or the first that covers --at]")
       .Value("ID");
@@ -579,7 +588,7 @@ void AddRestoreCommand(Verb backup) {
   restore
       .Take("--continue-from", &run->continue_from, "Resume an interrupted restore from this token")
       .Value("TOKEN");
-  restore.Does([run](const GlobalOptions& global) { return RestoreWork(global, *run).Run(); });
+  restore.Does([run](const GlobalOptions& global) { return RunRestoreWithDownload(global, *run); });
   AddAbandonCommand(backup);
 }
 

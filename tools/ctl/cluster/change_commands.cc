@@ -101,10 +101,12 @@ Status CheckPlanIsInEffect(const GlobalOptions& global, const wire::NodeStatus& 
   const auto members = CurrentMembers(*newest);
   for (const Json& row : plan.value("members", Json::array())) {
     if (IsRowInEffect(row, former, members)) continue;
-    return Fail(Code::kConflict,
-                fmt::format("the change of {} is not in effect: it was withdrawn, cancelled or "
-                            "overtaken. Check 'eddyctl history', and repeat the command if you still want it",
-                            row.value("name", "")));
+    return Fail(
+        Code::kConflict,
+        fmt::format(
+            "the change of {} is not in effect: it was withdrawn, cancelled or "
+            "overtaken. Check 'eddyctl history', and repeat the command if you still want it",
+            row.value("name", "")));
   }
   return {};
 }
@@ -459,7 +461,8 @@ void AddChangeCommands(Verb app) {
   commit.Flag("--wait", &committing->wait, "Wait until the data has moved");
   commit.Does(
       [committing](const GlobalOptions& global) { return CommitChanges(global, *committing); });
-  const Verb clear = cluster.Add("clear", "Discard all staged changes, and dismiss orders that have failed");
+  const Verb clear =
+      cluster.Add("clear", "Discard all staged changes, and dismiss orders that have failed");
   clear.Does([](const GlobalOptions& global) { return Clear(global); });
 
   const Verb cancel = cluster.Add(
@@ -471,7 +474,8 @@ void AddChangeCommands(Verb app) {
   cancel.Does(
       [cancelling](const GlobalOptions& global) { return CancelChange(global, *cancelling); });
 
-  const Verb wait = cluster.Add("wait", "Wait until rebalancing is complete, and fail if an order was not carried out");
+  const Verb wait = cluster.Add(
+      "wait", "Wait until rebalancing is complete, and fail if an order was not carried out");
   wait.Does([](const GlobalOptions& global) { return WaitForLayout(global); });
 }
 

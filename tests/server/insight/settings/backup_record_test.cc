@@ -33,6 +33,15 @@ Finding FindingFor(const BackupRecord& record, int now,
   return diagnosis.Take().at(0);
 }
 
+TEST(BackupRecord, ARoundThatTakesLongerThanItsIntervalIsAFindingWithTheRealLoss) {
+  BackupRecord record = MadeAt(1);
+  record.round = BackupEvent{.at = Minute(8), .every_seconds = 300, .took_seconds = 420};
+  EXPECT_THAT(FindingFor(record, 9).text, HasSubstr("can cost the writes of 14 min"));
+  EXPECT_FALSE((BackupView{record, Minute(60)}.IsSlow())) << "the service has stopped";
+  record.round->took_seconds = 300;
+  EXPECT_FALSE((BackupView{record, Minute(9)}.IsSlow()));
+}
+
 TEST(BackupRecord, JoinIsCommutativeAssociativeAndIdempotent) {
   const std::vector<BackupRecord> records = {
       {}, MadeAt(1), MadeAt(1, 60), MadeAt(2), {.verified = MadeAt(3).made}};

@@ -20,37 +20,42 @@ std::string CountingBytes(size_t count) {
   return bytes;
 }
 
-std::string EncryptInPieces(std::string_view text, size_t piece = 1000) {
-  Encryptor encryptor(KeyOfDigit('1'), "name");
+std::string EncryptInPieces(std::string_view text, size_t piece = kSegmentBytes) {
+  const Encryptor encryptor(KeyOfDigit('1'), "name");
   std::string object;
-  for (size_t at = 0; at < text.size(); at += piece)
-    object += encryptor.Add(text.substr(at, piece));
-  return object + encryptor.Finish();
+  for (size_t at = 0; at == 0 || at < text.size(); at += piece) {
+    EXPECT_EQ(object.size(), EncryptedOffset(at));
+    object += encryptor.Seal(at, text.substr(at, piece), at + piece >= text.size());
+  }
+  return object;
 }
 
-Result<std::string> DecryptInPieces(std::string_view object, size_t piece = 1000, char digit = '1',
-                                    const std::string& name = "name") {
-  Decryptor decryptor(KeyOfDigit(digit), name);
-  std::string text;
-  for (size_t at = 0; at < object.size(); at += piece) {
-    auto more = decryptor.Add(object.substr(at, piece));
-    if (!more) return more;
-    text += *more;
-  }
-  auto rest = decryptor.Finish();
-  return rest ? text + *rest : rest;
+Result<std::string> DecryptObject(std::string_view object, char digit = '1',
+                                  const std::string& name = "name") {
+  return DecryptWhole(KeyOfDigit(digit), name, object);
 }
 
 TEST(BackupEncryption, RoundTripsAroundSegmentBoundariesInPiecesOfAnySize) {
   for (const size_t size : {size_t{0}, size_t{1}, kSegmentBytes - 1, kSegmentBytes,
                             kSegmentBytes + 1, 3 * kSegmentBytes}) {
     const std::string text = CountingBytes(size);
-    for (const size_t piece : {size_t{47}, kSegmentBytes, 4 * kSegmentBytes}) {
+    for (const size_t piece : {kSegmentBytes, 2 * kSegmentBytes, 4 * kSegmentBytes}) {
       const std::string object = EncryptInPieces(text, piece);
       EXPECT_EQ(object.size(), EncryptedBytes(size));
-      EXPECT_TRUE(DecryptInPieces(object, piece) == text) << size << " in pieces of " << piece;
+      EXPECT_TRUE(DecryptObject(object) == text) << size << " in pieces of " << piece;
     }
   }
+}
+
+TEST(BackupEncryption, DecryptsARangeOnlyAtItsOwnPosition) {
+  const std::string text = CountingBytes(3 * kSegmentBytes);
+  const std::string object = EncryptInPieces(text);
+  const Decryptor decryptor = Decryptor::Open(KeyOfDigit('1'), "name", object).value();
+  const std::string middle = object.substr(EncryptedOffset(kSegmentBytes), kSealedSegmentBytes);
+  EXPECT_TRUE(decryptor.Unseal(kSegmentBytes, middle, false) ==
+              text.substr(kSegmentBytes, kSegmentBytes));
+  EXPECT_FALSE(decryptor.Unseal(kSegmentBytes, middle, true).has_value());
+  EXPECT_FALSE(decryptor.Unseal(2 * kSegmentBytes, middle, false).has_value());
 }
 
 TEST(BackupEncryption, NeverProducesTheSameCiphertextTwice) {
@@ -66,8 +71,8 @@ TEST(BackupEncryption, RejectsEveryChangedByteAndEveryTruncation) {
   for (size_t at = 0; at < object.size(); ++at) {
     std::string changed = object;
     changed[at] = static_cast<char>(changed[at] ^ 1);
-    EXPECT_FALSE(DecryptInPieces(changed).has_value()) << at;
-    EXPECT_FALSE(DecryptInPieces(object.substr(0, at)).has_value()) << at;
+    EXPECT_FALSE(DecryptObject(changed).has_value()) << at;
+    EXPECT_FALSE(DecryptObject(object.substr(0, at)).has_value()) << at;
   }
 }
 
@@ -80,7 +85,7 @@ TEST(BackupEncryption, RejectsDroppedRepeatedAndReorderedSegments) {
       result +=
           object.substr(kObjectHeaderBytes + index * kSealedSegmentBytes, kSealedSegmentBytes);
     }
-    return DecryptInPieces(result);
+    return DecryptObject(result);
   };
   EXPECT_TRUE(arranged("012").has_value());
   for (const char* order : {"", "0", "01", "02", "12", "102", "0112", "0122"}) {
@@ -90,8 +95,8 @@ TEST(BackupEncryption, RejectsDroppedRepeatedAndReorderedSegments) {
 
 TEST(BackupEncryption, TellsAWrongKeyFromARenamedObject) {
   const std::string object = EncryptInPieces("secret");
-  EXPECT_EQ(DecryptInPieces(object, 1000, '2').error().code, Code::kDenied);
-  EXPECT_EQ(DecryptInPieces(object, 1000, '1', "other").error().code, Code::kCorruption);
+  EXPECT_EQ(DecryptObject(object, '2').error().code, Code::kDenied);
+  EXPECT_EQ(DecryptObject(object, '1', "other").error().code, Code::kCorruption);
 }
 
 // Computed in Python from docs/reference/disk-formats.md, with a salt of 32 times "s".
@@ -103,7 +108,7 @@ TEST(BackupEncryption, ReadsTheDocumentedFormat) {
   for (size_t at = 0; at < hex.size(); at += 2) {
     object += static_cast<char>(std::stoi(std::string(hex.substr(at, 2)), nullptr, 16));
   }
-  EXPECT_EQ(DecryptInPieces(object).value_or("failed"), "secret");
+  EXPECT_EQ(DecryptObject(object).value_or("failed"), "secret");
   EXPECT_EQ(KeyOfDigit('1').NameTag("name"), "f3b01750ad0959e1a363ea8dc725df2d");
 }
 

@@ -31,6 +31,33 @@ TEST(S3Config, AddressesAmazonByRegionAndBucket) {
             "https://b.s3.cn-north-1.amazonaws.com.cn");
 }
 
+TEST(S3Config, ChoosesFipsAndDualStackEndpoints) {
+  const auto urls = [](const AwsVariables& variables) {
+    const S3Config config = S3ConfigWith("s3://b", variables).value();
+    return config.bucket_url + " " + config.sts_url;
+  };
+  EXPECT_EQ(urls({{"AWS_USE_FIPS_ENDPOINT", "True"}}),
+            "https://b.s3-fips.us-east-1.amazonaws.com https://sts-fips.us-east-1.amazonaws.com");
+  EXPECT_EQ(urls({{"AWS_USE_DUALSTACK_ENDPOINT", "true"}}),
+            "https://b.s3.dualstack.us-east-1.amazonaws.com https://sts.us-east-1.api.aws");
+  EXPECT_EQ(
+      urls({{"AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true"}, {"AWS_ENDPOINT_URL", "http://x"}}),
+      urls({}));
+  EXPECT_THAT(S3ConfigWith("s3://b", {{"AWS_USE_FIPS_ENDPOINT", "true"}}, "http://x")->warnings,
+              testing::ElementsAre(testing::HasSubstr("use_fips_endpoint")));
+}
+
+TEST(S3Config, MovesToAnotherRegionButToNoOtherHost) {
+  S3Config amazon = S3ConfigWith("s3://us-east-1").value();
+  for (const char* name : {"", "example.invalid", "x/", "a@b"})
+    EXPECT_FALSE(amazon.MoveToRegion(name));
+  EXPECT_TRUE(amazon.MoveToRegion("eu-west-1"));
+  EXPECT_EQ(amazon.bucket_url, "https://us-east-1.s3.eu-west-1.amazonaws.com");
+  S3Config own = S3ConfigWith("s3://b", {}, "http://store").value();
+  EXPECT_TRUE(own.MoveToRegion("eu-west-1"));
+  EXPECT_EQ(own.bucket_url + " " + own.region, "http://store/b eu-west-1");
+}
+
 TEST(S3Config, PrefersTheOptionThenTheS3VariableThenTheGeneralOne) {
   AwsVariables variables = {{"AWS_ENDPOINT_URL", "http://general/"}};
   EXPECT_EQ(S3ConfigWith("s3://b", variables)->bucket_url, "http://general/b");
@@ -68,7 +95,7 @@ sso_session = company
   EXPECT_EQ(config.region, "eu-test-1");
   EXPECT_EQ(config.sts_url, "");
   const AwsLogin login = AwsProfile::Load("", environment).value().Login(environment).value();
-  EXPECT_EQ(login.process, "get-keys --for=eddy");
+  EXPECT_THAT(login.process, testing::ElementsAre("get-keys", "--for=eddy"));
   EXPECT_EQ(login.roles.at(0).arn, "outer");
   for (const char* name : {"loop", "sso", "missing"}) {
     EXPECT_THAT(MakeS3Config("s3://b", "", environment, name).error().text,
