@@ -211,10 +211,10 @@ TEST(Thinning, KeepsTheLastBackupBeforeALossAndStopsAtAReadError) {
     backup.cluster_id = "ours";
     backup.manifest->without.emplace_back(second < 2 ? "n1" : "the lost replicas");
   }
-  EXPECT_THAT(PlanPrune(list, {}).value().Report().kept,
+  EXPECT_THAT(PlanPrune(list, {}, {}).value().Report().kept,
               ::testing::ElementsAre(list.backups[1].path, list.backups[3].path));
   list.backups[0].manifest = Fail(Code::kIo, "stale file handle");
-  EXPECT_FALSE(PlanPrune(list, {}).has_value());
+  EXPECT_FALSE(PlanPrune(list, {}, {}).has_value());
 }
 
 TEST(Thinning, KeepsRecentHourlyAndDailyBackupsAndEveryCoveredTime) {
@@ -228,10 +228,12 @@ TEST(Thinning, KeepsRecentHourlyAndDailyBackupsAndEveryCoveredTime) {
     backup.path = backup.manifest->id = BackupIdAt(backup.manifest->created_at);
     backup.cluster_id = now <= kHour + kHour / 4 ? "lost" : "ours";
     if (now == 48 * kHour) backup.manifest->without.emplace_back("n3");
-    list = PlanPrune(list, {.keep = 2,
-                            .progress = {},
-                            .periods = {.hours = 3, .days = 2},
-                            .thinning = Thinning{.newest_id = backup.path, .covered_from = 0}})
+    list = PlanPrune(list,
+                     {.keep = 2,
+                      .progress = {},
+                      .periods = {.hours = 3, .days = 2},
+                      .thinning = Thinning{.newest_id = backup.path, .covered_from = 0}},
+                     {})
                .value()
                .kept;
   }
