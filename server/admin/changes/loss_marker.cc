@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "server/admin/changes/new_losses.h"
+#include "server/admin/settings/previous_release.h"
 #include "server/config/cluster_buckets.h"
 
 namespace eddy::server {
@@ -119,6 +120,8 @@ void LossMarker::Propose(Now now, const Config& config, const cluster::SettingsC
                                .changes = {change}};
   if (settings.version() == 0) {
     for (auto& [name, text] : BucketSettingsOf(config)) {
+      // Nobody could be told of a refusal. The doctor names what the file says in vain.
+      if (cluster->IsUpgradeHeld()) text = WithoutNewBucketProperties(text);
       order.changes.push_back({.name = name, .value = std::move(text)});
     }
   }

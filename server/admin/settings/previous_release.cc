@@ -167,4 +167,13 @@ bool PreviousReleaseHasBucketProperty(std::string_view name) {
   });
 }
 
+std::string WithoutNewBucketProperties(std::string_view setting) {
+  const auto all = nlohmann::ordered_json::parse(setting, nullptr, false);
+  auto known = nlohmann::ordered_json::object();
+  for (const auto& [name, value] : all.items()) {
+    if (PreviousReleaseHasBucketProperty(name)) known[name] = value;
+  }
+  return known.dump();
+}
+
 }  // namespace eddy::server

@@ -3,6 +3,7 @@
 // so whatever is added later waits for the finish without a check of its own. Pure.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "base/status.h"
@@ -14,5 +15,8 @@ namespace eddy::server {
 [[nodiscard]] Status CheckPreviousReleaseReads(const cluster::SettingsChange& change);
 
 bool PreviousReleaseHasBucketProperty(std::string_view name);
+
+// The setting of a bucket without the properties that the previous release does not know.
+std::string WithoutNewBucketProperties(std::string_view setting);
 
 }  // namespace eddy::server

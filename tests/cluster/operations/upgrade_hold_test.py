@@ -72,6 +72,37 @@ class UpgradeHoldTest(unittest.TestCase):
         self.n2.restart()
         self.assertEqual(self.n2.counter("now_upgrade_held"), 0)
 
+    def test_a_restore_leaves_out_metadata_until_the_finish(self):
+        backups = os.path.join(self.cluster.folder, "backups")
+        with Cluster(1) as source:
+            for words in (("bucket", "create", "pages", "metadata=true"), ("put", "--bucket", "pages", "plain", "v"),
+                          ("put", "--bucket", "pages", "described", "v", "--meta", "owner=ann"),
+                          ("bucket", "set", "pages", "metadata="), ("backup", "create", backups)):
+                self.assertEqual(source.nodes[0].ctl(*words).returncode, OK, words)
+        self.cluster.environment = {"EDDY_HOLD_UPGRADE": "true"}
+        self.cluster.start()
+        ended = self.n1.ctl("backup", "restore", backups, "--bucket", "pages", "--yes")
+        self.assertEqual(ended.returncode, harness.PARTIAL, ended)
+        self.assertIn(b"version 0.5 cannot read", b" ".join((ended.stdout + ended.stderr).split()))
+        self.assertEqual([self.n2.get(key, "--bucket", "pages") for key in ("plain", "described")], ["v", None])
+        self.upgrade(self.n1, "finish", "--yes")
+        ended = self.n1.ctl("backup", "restore", backups, "--bucket", "pages", "--yes")
+        self.assertEqual((ended.returncode, self.n2.get("described", "--bucket", "pages")), (OK, "v"), ended)
+
+    def test_a_loss_brings_no_new_property_of_a_file_into_the_settings(self):
+        # This cluster has no settings yet, and a third member that is dead.
+        shutil.rmtree(self.n1.directory)
+        shutil.copytree(os.path.join(OLD_DATA, "..", "dad90c4", "n1"), self.n1.directory)
+        config = os.path.join(self.cluster.folder, "eddy.toml")
+        with open(config, "w", encoding="utf-8") as file:
+            file.write("hold_upgrade = true\n[bucket.shop]\nw_zones = 1\nmetadata = true\nsiblings_max = 50\n")
+        self.n1.start("--config", config)
+        wait_until(lambda: b"held" in self.n1.ctl("upgrade", "status").stdout, "n1 to answer")
+        ended = self.n1.ctl("cluster", "force-layout", "--lost", "n2,n3", "--yes", "--wait")
+        self.assertEqual(ended.returncode, OK, ended)
+        self.assertEqual(self.n1.admin("settings.show")["values"]["bucket/shop"]["value"], {"siblings_max": 50})
+        self.assertIn("shop", str(self.n1.admin("config.show")["not_obeyed"]))
+
     def test_the_setting_does_not_hold_a_new_cluster(self):
         with Cluster(3, environment={"EDDY_HOLD_UPGRADE": "true"}) as cluster:
             wait_until(lambda: self.upgrade(cluster.nodes[0], "status")["state"] == "finished", "the newest format")

@@ -13,6 +13,7 @@
 #include "base/ordered_bucket.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/collection.h"
+#include "model/types/structures/blind_additions.h"
 #include "ring/token.h"
 #include "storage/records/key.h"
 
@@ -24,6 +25,19 @@ Error IncompleteInBackup() {
   return {Code::kInvalidArgument,
           "the key is incomplete in this backup, which was made during an unfinished restore of "
           "it: restore it from another backup with --backup"};
+}
+
+// A node of version 0.5 would store such a record, and misread it.
+bool NeedsFormat20(const lattice::Record& record) {
+  return std::ranges::any_of(record.siblings(), [](const lattice::Sibling& sibling) {
+    return !sibling.metadata.empty() || types::IsBlind(sibling);
+  });
+}
+
+Error AwaitsFinishedUpgrade() {
+  return {Code::kUnsupported,
+          "the key has metadata or a blind addition, which version 0.5 cannot read: restore again "
+          "once the cluster's upgrade is finished ('eddyctl upgrade status')"};
 }
 
 // Whether the key takes only the requests of a restore, and so holds nothing that a client wrote.
@@ -145,6 +159,9 @@ void Restore::TakeOwnRecord(const KeyWorkPointer& work, lattice::Record record) 
   }
   work->is_expired = !live && !work->rules.is_item;
   if (!live) return options_.exact ? comparer_.Remove(work) : writer_.Skip(work, std::nullopt);
+  if (options_.keeps_format_19 && NeedsFormat20(*live)) {
+    return writer_.Refuse(work, AwaitsFinishedUpgrade());
+  }
   work->record = *std::move(live);
   const types::Type type = TypeShown(work->record, work->taken_at);
   work->has_elements = type != types::Type::kNone;

@@ -50,6 +50,7 @@ struct RestoreOptions {
   // The keys go to another bucket of the cluster. Nodes number their writes across all buckets, so
   // the old dots would cover unrelated writes there: values get new dots, and deletes are left out.
   bool is_copy = false;
+  bool keeps_format_19 = false;  // the cluster runs version 0.5, or may go back to it
   // The cluster's bucket for one of the backup's; none: the same.
   std::function<std::string(std::string_view bucket)> bucket_for = {};
   std::function<std::string(const std::string& key)> name_of = {};  // for examples

@@ -183,6 +183,7 @@ class RestoreWork {
   Status CompleteOptions() {
     RestoreOptions& options = flags_.options;
     options.has_old_members = CommonFormatIn(status_) < storage::kFormatOfRestoreLeases;
+    options.keeps_format_19 = CommonFormatIn(status_) < storage::kFormatOfMetadata;
     if (CommonFormatIn(status_) >= storage::kFormatOfRecords) options.run = wire::kUnrecordedRun;
     options.moment = source_.time().Moment();
     if (options.exact && flags_.has_old_nodes()) {
