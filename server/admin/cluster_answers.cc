@@ -33,6 +33,7 @@
 #include "server/insight/verdict/safety.h"
 #include "server/version.h"
 #include "wire/codec.h"
+#include "wire/releases.h"
 
 namespace eddy::server {
 
@@ -168,11 +169,17 @@ AdminAnswer RecoveryIn(const ClusterSubject& subject, const Json& arguments,
 
 // ---- cluster.doctor
 
-Questions DoctorQuestions(const ClusterSubject&, const Json& arguments) {
+Questions DoctorQuestions(const ClusterSubject& subject, const Json& arguments) {
   auto questions = WithoutArguments({kStatusQuestion, "process.show", "config.show", "cluster.show",
                                      "undo.show", "cluster.history"});
-  if (arguments.value("hot_keys", Json()) != false)
-    questions.push_back({.call = "keys.top", .arguments = R"({"crowded":true})"});
+  if (arguments.value("hot_keys", Json()) == false) return questions;
+  // A member of version 0.5 would refuse the argument, and show no keys at all.
+  const auto is_finished = [](const wire::Counter& counter) {
+    return counter.name == "now_common_format" && counter.value > wire::kPreviousRelease.format;
+  };
+  const bool asks_for_cause = std::ranges::any_of(subject.status.counters, is_finished);
+  questions.push_back(
+      {.call = "keys.top", .arguments = asks_for_cause ? R"({"crowded":true})" : ""});
   return questions;
 }
 
