@@ -8,6 +8,7 @@ import unittest
 import urllib.request
 
 from deployment import OLD_PROGRAMS, harness, wait_until
+from tests.cluster.clients.http_keys_support import ask
 
 OLD_EDDYD, OLD_EDDYCTL = (os.path.join(OLD_PROGRAMS or "", name) for name in ("eddyd", "eddyctl"))
 HOLD = {"EDDY_HOLD_UPGRADE": "true"}
@@ -29,8 +30,8 @@ def accepts(node, name, value):
 
 @unittest.skipUnless(OLD_PROGRAMS, "EDDY_OLD_BIN does not name the programs of the previous release")
 class PreviousReleaseTest(unittest.TestCase):
-    def start_old(self, nodes=1):
-        cluster = self.enterContext(harness.Cluster(nodes, start=False))
+    def start_old(self, nodes=1, environment=None):
+        cluster = self.enterContext(harness.Cluster(nodes, start=False, environment=environment))
         cluster.eddyd = OLD_EDDYD
         cluster.start()
         return cluster
@@ -144,6 +145,81 @@ class PreviousReleaseTest(unittest.TestCase):
         self.assertEqual(old.ctl("get", "--bucket", "pages", "key").returncode, harness.NOT_FOUND)
         self.ctl(new, "backup", "restore", backups)
         self.assertEqual(json.loads(self.ctl(new, "get", "--bucket", "pages", "key", "--json").stdout)["metadata"], {"owner": "ann"})
+
+    def test_a_restore_leaves_out_the_keys_that_it_could_not_read(self):
+        [node] = self.enterContext(harness.Cluster(1)).nodes
+        self.ctl(node, "bucket", "set", "default", "metadata=true")
+        self.ctl(node, "put", "described", "value", "--meta", "owner=ann")
+        self.ctl(node, "put", "plain", "value")
+        self.ctl(node, "bucket", "set", "default", "metadata=")
+        backups = os.path.join(node.cluster.folder, "backups")
+        self.ctl(node, "backup", "create", backups)
+        for target in (self.start_held(), self.start_old().nodes[0]):
+            ended = target.ctl("backup", "restore", backups)
+            self.assertEqual(ended.returncode, harness.PARTIAL, ended)
+            self.assertIn(b"version 0.5 cannot read", b" ".join((ended.stdout + ended.stderr).split()))
+            self.assertEqual((target.get("plain"), target.get("described")), ("value", None))
+
+    def test_it_reads_what_a_held_cluster_has_stored_about_a_lost_zone_and_a_backup(self):
+        cluster = self.enterContext(harness.Cluster(3, start=False))
+        survivor, *lost = cluster.nodes
+        for node in cluster.nodes:
+            node.seeds = cluster.seeds.replace("/z3", "/z2")
+        cluster.eddyd = OLD_EDDYD
+        cluster.start()
+        survivor.put("key", "value", "-w", "3")
+        for node in lost:
+            node.kill()
+        survivor.stop()
+        config = os.path.join(cluster.folder, "eddy.toml")
+        with open(config, "w", encoding="utf-8") as file:
+            file.write("hold_upgrade = true\n[bucket.shop]\nw_zones = 1\nmetadata = true\nsiblings_max = 50\n")
+        cluster.eddyd = harness.EDDYD
+        survivor.start("--config", config)
+        wait_until(lambda: b"held" in survivor.ctl("upgrade", "status").stdout, "the survivor to answer")
+        self.ctl(survivor, "cluster", "force-layout", "--lost", "n2,n3", "--yes", "--wait")
+        taken = survivor.admin("settings.show")["values"]
+        self.assertIn("record/lost_zones", taken)
+        self.assertEqual(taken["bucket/shop"]["value"], {"siblings_max": 50})
+        self.assertEqual(self.state(survivor), "held")
+        backups = os.path.join(cluster.folder, "backups")
+        self.ctl(survivor, "backup", "create", backups)
+        history = survivor.admin("cluster.history")
+
+        survivor.stop()
+        cluster.eddyd = OLD_EDDYD
+        survivor.restart()
+        self.assertEqual((survivor.admin("settings.show")["values"], survivor.admin("cluster.history")), (taken, history))
+        self.assertEqual(survivor.admin("backup.last")["made"]["destination"], backups)
+        self.run_ctl(OLD_EDDYCTL, survivor, "bucket", "set", "shop", "siblings_max=60")
+        [old] = self.start_old().nodes
+        self.run_ctl(OLD_EDDYCTL, old, "backup", "restore", backups)
+        self.assertEqual((survivor.get("key"), old.get("key")), ("value", "value"))
+
+    def test_its_replicas_serve_our_deletes_outlines_admin_calls_and_tombstone_removal(self):
+        cluster = self.start_old(3, {"EDDY_BACKGROUND_REAP_MINUTES": "1"})
+        writer, old, new = cluster.nodes
+        keys = [f"default/k{number}" for number in range(40)]
+        new.stop()
+        for key in keys:
+            for value in ("one", "another"):
+                self.assertEqual(ask(writer, "PUT", key, value).status, 204)
+        writer.kill()  # with the hints
+        cluster.eddyd, new.environment = harness.EDDYD, {"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}
+        new.restart()
+        self.assertEqual({ask(new, "DELETE", key).status for key in keys}, {204})
+        self.assertEqual({ask(node, "GET", key).status for key in keys for node in (old, new)}, {404})
+
+        cluster.eddyd = OLD_EDDYD
+        writer.restart()
+        self.ctl(new, "hints", "wait")
+        self.assertEqual({ask(writer, "GET", key + "?r=3").status for key in keys}, {404})
+        self.assertEqual([each.get("error") for each in new.admin("cluster.links")["nodes"]], [None] * 3)
+        self.assertEqual(ask(new, "PUT", "default/large?w=3", "x" * 9000).status, 204)
+        for node in cluster.nodes:
+            self.assertEqual(ask(node, "HEAD", "default/large").headers["Content-Length"], "9000")
+        wait_until(lambda: all(node.counter("tombstones_reaped") for node in cluster.nodes), "a round of each node", 300, every=5)
+        self.assertEqual({ask(writer, "GET", key + "?r=3").status for key in keys}, {404})
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 import harness
+from browser import Page, find_chromium
 from http_keys_support import ask
 
 ROOT = pathlib.Path(os.environ["EDDY_ROOT"])
@@ -130,6 +131,17 @@ class MetadataTest(KeyCase):
         self.assertEqual(n1.ctl("import", "-", stdin=json.dumps(line).encode()).returncode, harness.PARTIAL)
         self.assertEqual(ask(n2, "GET", "pages/header").status, 404)
 
+    @unittest.skipUnless(find_chromium(), "Chromium is not installed")
+    def test_a_browser_shows_a_stored_page_and_image_without_their_scripts(self):
+        content = "<text id='shown'>stored</text><script>document.getElementById('shown').textContent = 'ran'</script>"
+        with Page() as page:
+            for name, kind, value in (("page", "text/html", content),
+                                      ("image", "image/svg+xml", f"<svg xmlns='http://www.w3.org/2000/svg'>{content}</svg>")):
+                self.put(f"pages/{name}", value, {"Content-Type": kind})
+                page.open(f"http://{n2.address}:{harness.HTTP}/kv/pages/{name}")
+                page.wait(f"location.pathname.endsWith('{name}') && document.readyState === 'complete'")
+                self.assertEqual(page.run("[document.getElementById('shown').textContent, origin]"), ["stored", "null"], kind)
+
     def test_eddyctl_export_import_and_restore(self):
         create("saved")
         create("copy")
@@ -171,6 +183,21 @@ class MetadataTest(KeyCase):
     def test_javascript(self):
         ended = subprocess.run(["node", "-e", JAVASCRIPT, ROOT / "client/javascript", n2.address], capture_output=True, timeout=60)
         self.assertEqual(json.loads(ended.stdout or "null"), ["text/plain", {"city": "Forlì à"}, ["invalid-argument"] * 2], ended.stderr)
+
+
+class RegionsTest(unittest.TestCase):
+    def test_it_arrives_in_another_region(self):
+        regions = self.enterContext(harness.Cluster(2, start=False, environment={"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}))
+        eu, us = regions.nodes
+        eu.region, us.region = "eu", "us"
+        regions.start()
+        harness.wait_until(lambda: all(node.counter("now_common_format") >= 20 for node in regions.nodes), "the format")
+        self.assertEqual(eu.ctl("bucket", "create", "pages", "metadata=true").returncode, harness.OK)
+        harness.wait_until(lambda: us.admin("settings.show")["version"] > 0, "the bucket")
+        self.assertEqual(ask(eu, "PUT", "pages/k", "v", PAGE).status, 204)
+        harness.wait_until(lambda: ask(us, "GET", "pages/k").status == 200, "the value")
+        eu.kill()
+        self.assertEqual(described("pages/k", us), DESCRIBED)
 
 
 class OutlineTest(KeyCase):
