@@ -1,5 +1,6 @@
 #include "tools/ctl/interrupt.h"
 
+#include <atomic>
 #include <csignal>
 #include <initializer_list>
 
@@ -7,23 +8,24 @@ namespace eddy::tools {
 
 namespace {
 
-// A flag is all that a signal handler may touch.
-volatile std::sig_atomic_t interrupted = 0;
+// A lock-free flag is all that a signal handler may touch. The threads of transfers read it too.
+std::atomic<bool> interrupted = false;
+static_assert(std::atomic<bool>::is_always_lock_free);
 
 }  // namespace
 
 void CatchInterrupt() {
   std::signal(SIGINT, [](int) {
-    interrupted = 1;
+    interrupted = true;
     std::signal(SIGINT, SIG_DFL);
   });
 }
 
-bool Interrupted() { return interrupted != 0; }
+bool Interrupted() { return interrupted; }
 
 void CatchHangUp() {
   for (const int number : {SIGHUP, SIGTERM}) {
-    if (std::signal(number, [](int) { interrupted = 1; }) == SIG_IGN) std::signal(number, SIG_IGN);
+    if (std::signal(number, [](int) { interrupted = true; }) == SIG_IGN) std::signal(number, SIG_IGN);
   }
 }
 

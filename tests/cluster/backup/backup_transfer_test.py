@@ -54,6 +54,28 @@ class DownloadTest(TransferCase):
         self.assertLess(self.downloaded(), new + size / 100)
         self.assertEqual(os.listdir(self.work), [])
 
+    def test_a_restore_from_two_backups_keeps_the_files_of_both_through_an_outage(self):
+        source = self.enterContext(harness.Cluster(3)).nodes[0]
+        self.assertEqual(source.ctl("bucket", "create", "pages", "n=1", "--yes", "--wait", seconds=120).returncode, harness.OK)
+        with source.resp() as client:
+            for i in range(12):
+                client.ask("EDDY.PUT", "pages", f"page{i}", "text")
+        whole = self.backup("create", node=source)
+        self.backup("create", "--without", "n3", node=source)
+        target = self.enterContext(harness.Cluster(1)).nodes[0]
+        self.backup("restore", "--plan", node=target)
+
+        def refuse_after_the_first_backup(request):
+            has_loaded = any(each.query.get("prefix", "").endswith("/objects/") for each in self.requests)
+            return error(503, "SlowDown") if has_loaded and request.key.endswith(whole["id"]) else None
+
+        self.record(refuse_after_the_first_backup)
+        self.fails(harness.NOT_DONE, "SlowDown", "restore", node=target, AWS_MAX_ATTEMPTS="1")
+        self.record()
+        restored = self.backup("restore", node=target)
+        self.assertEqual(restored["earlier_backups"], [{"path": whole["path"], "buckets": ["pages"]}])
+        self.assertEqual((self.downloaded(), os.listdir(self.work)), (0, []))
+
     def test_a_killed_restore_downloads_at_most_a_tenth_again(self):
         size = self.backup("create")["bytes"]
         reached = threading.Event()

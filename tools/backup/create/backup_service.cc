@@ -302,7 +302,7 @@ class BackupService {
                     nullptr);
     if (seconds <= every_seconds) return;
     Log("slow",
-        fmt::format("WARNING: this round took {}, which is longer than --every ({}), so losing all "
+        fmt::format("this round took {}, which is longer than --every ({}), so losing all "
                     "nodes can cost the writes of {}",
                     FormatSeconds(seconds), FormatSeconds(every_seconds),
                     FormatSeconds(2 * seconds)),
@@ -381,7 +381,7 @@ class BackupService {
       output.Line(line.dump(-1, ' ', false, Fields::error_handler_t::replace));
     } else if (event == "failed" || event == "damaged") {
       output.Aside(fmt::format("{} ERROR: {}", time, text));
-    } else if (event == "warning") {
+    } else if (event == "warning" || event == "slow") {
       output.Aside(fmt::format("{} WARNING: {}", time, text));
     } else if (!output.quiet()) {
       output.Advice(fmt::format("{} {}", time, text));

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <system_error>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -11,6 +12,19 @@
 #include "tools/backup/transfer/file_download.h"
 
 namespace eddy::tools {
+
+namespace {
+
+std::vector<std::filesystem::path> FilesOfDownload(const WorkFolder& folder) {
+  std::vector<std::filesystem::path> paths;
+  std::error_code error;
+  std::filesystem::directory_iterator entry(folder.path(), error);
+  for (; !error && entry != std::filesystem::end(entry); entry.increment(error))
+    paths.push_back(entry->path());
+  return paths;
+}
+
+}  // namespace
 
 Status KeptDownload::Open(const std::string& place) {
   if (folder_) return {};
@@ -27,10 +41,7 @@ std::string KeptDownload::Want(const std::string& node, const BackupFile& file) 
 }
 
 void KeptDownload::RemoveAllBut(const std::set<std::string>& wanted) const {
-  std::error_code error;
-  std::filesystem::directory_iterator entry(folder_->path(), error);
-  for (; !error && entry != std::filesystem::end(entry); entry.increment(error)) {
-    const std::filesystem::path& path = entry->path();
+  for (const std::filesystem::path& path : FilesOfDownload(*folder_)) {
     std::error_code ignored;
     if (!wanted.contains(folder_->path() + "/" + path.stem().string()) &&
         std::filesystem::hard_link_count(path, ignored) == 1)
@@ -40,9 +51,17 @@ void KeptDownload::RemoveAllBut(const std::set<std::string>& wanted) const {
 
 std::string KeptDownload::Keep() {
   if (!folder_) return {};
-  RemoveAllBut(wanted_);
+  // A restore from several backups may have stopped before it has asked for all their files.
+  std::set<std::string> kept = wanted_;
+  const auto since = std::filesystem::file_time_type::clock::now() - WorkFolder::kKeptFor;
+  for (const std::filesystem::path& path : FilesOfDownload(*folder_)) {
+    std::error_code ignored;
+    if (std::filesystem::last_write_time(path, ignored) > since) kept.insert(path);
+  }
+  RemoveAllBut(kept);
   uint64_t bytes = 0;
-  for (const std::string& path : wanted_) bytes += DownloadedBytesAt(path);
+  for (const std::filesystem::path& path : FilesOfDownload(*folder_))
+    bytes += DownloadedBytesAt(path);
   if (bytes == 0) return {};
   return fmt::format(
       "The next restore reuses the {} that were downloaded. They are not encrypted, and only this "

@@ -27,8 +27,8 @@ class KeptDownload {
   std::string Want(const std::string& node, const BackupFile& file);
   // Removes the files that neither `wanted` has the paths of, nor a hard link uses.
   void RemoveAllBut(const std::set<std::string>& wanted) const;
-  // Leaves the wanted files on the disk. Returns a sentence for the operator, or nothing if there
-  // are none.
+  // Leaves the wanted files on the disk, and those of the last WorkFolder::kKeptFor. Returns a
+  // sentence for the operator, or nothing if there are none.
   std::string Keep();
 
  private:
