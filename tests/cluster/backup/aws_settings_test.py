@@ -31,7 +31,9 @@ class Recorder(http.server.BaseHTTPRequestHandler):
         key = re.findall("Credential=([^/]*)", self.headers.get("authorization", ""))
         given = [form.get(name) for name in ("RoleArn", "WebIdentityToken", "ExternalId", "DurationSeconds")]
         seen = (form.get("Action", "S3"), *key, self.headers.get("x-amz-security-token"), *filter(None, given))
-        self.server.seen.append(seen)
+        # After the manifests, eddyctl lists other prefixes too.
+        if "prefix=" not in self.path or "prefix=manifests" in self.path:
+            self.server.seen.append(seen)
         status, body = 200, "<ListBucketResult/>"
         if refusals := self.server.refusals.get("sts" if form else "s3"):
             status, code = refusals.pop()
@@ -51,7 +53,8 @@ class Recorder(http.server.BaseHTTPRequestHandler):
 
 class LoopbackSession(botocore.session.Session):
     def create_client(self, service, **options):
-        return super().create_client(service, **options | {"endpoint_url": os.environ["AWS_ENDPOINT_URL"]})
+        # Older versions ignore the variable, and with an endpoint of their own they have no default region.
+        return super().create_client(service, **options | {"endpoint_url": os.environ["AWS_ENDPOINT_URL"], "region_name": "us-east-1"})
 
 
 def keys(name, token=None):
@@ -104,8 +107,7 @@ class AwsSettingsTest(unittest.TestCase):
                                env=self.variables, capture_output=True, text=True, timeout=120)
         self.said = ended.stderr
         self.assertNotIn("madeup", self.said)
-        # It looks into an empty prefix a second time, for backups in another layout.
-        return self.server.seen[:-1] if ended.returncode == harness.NOT_FOUND else self.server.seen
+        return self.server.seen
 
     def test_both_send_the_same_credentials(self):
         process, token = f"credential_process = {self.home}/login", f"web_identity_token_file = {self.home}/token\n"
