@@ -96,7 +96,8 @@ class BackupS3Test(S3BackupCase):
         self.backup("list", "--s3-profile", "role", HOME=self.folder, AWS_SECRET_ACCESS_KEY="wrong")
         self.assertEqual([(each["Action"], each["ExternalId"]) for each in self.s3.roles], [("AssumeRole", "eddy")])
         self.fails(harness.NOT_DONE, "exited with code 3", "list", AWS_PROFILE="broken", **home)
-        for expiration, expected_calls in (("2099-01-01T00:00:00+00:00", 1), ("2020-01-01T00:00:00.123456Z", 2)):
+        # Expired keys are renewed for each request: the list of manifests, the manifest, and the list of marks.
+        for expiration, expected_calls in (("2099-01-01T00:00:00+00:00", 1), ("2020-01-01T00:00:00.123456Z", 3)):
             self.write("keys", json.dumps(keys | {"Expiration": expiration}))
             self.write("calls", "")
             self.backup("list", AWS_PROFILE="process", **home)

@@ -15,7 +15,13 @@ class PortForward(socketserver.ThreadingTCPServer):
     def __init__(self, address, target):
         super().__init__(address, _Connection)
         self.target, self.sent = target, bytearray()
+        self.clients = set()
         threading.Thread(target=self.serve_forever, args=(0.05,)).start()
+
+    def drop_connections(self):
+        for client in list(self.clients):
+            with contextlib.suppress(OSError):
+                client.shutdown(socket.SHUT_RDWR)
 
     def __exit__(self, *_):
         self.shutdown()
@@ -23,6 +29,12 @@ class PortForward(socketserver.ThreadingTCPServer):
 
 
 class _Connection(socketserver.BaseRequestHandler):
+    def setup(self):
+        self.server.clients.add(self.request)
+
+    def finish(self):
+        self.server.clients.remove(self.request)
+
     def handle(self):
         with contextlib.suppress(OSError), socket.create_connection(self.server.target) as node:
             replies = threading.Thread(target=_copy, args=(node, self.request, bytearray()), daemon=True)
