@@ -25,7 +25,8 @@ bool Interrupted() { return interrupted; }
 
 void CatchHangUp() {
   for (const int number : {SIGHUP, SIGTERM}) {
-    if (std::signal(number, [](int) { interrupted = true; }) == SIG_IGN) std::signal(number, SIG_IGN);
+    if (std::signal(number, [](int) { interrupted = true; }) == SIG_IGN)
+      std::signal(number, SIG_IGN);
   }
 }
 
