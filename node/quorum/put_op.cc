@@ -92,6 +92,8 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
     return {.action = storage::ReadVerb{.hint_owners = context.HintOwners(placement())}};
   }
   kind_ = Kind::kRelay;
+  // Another region has acknowledged it, so refusing it here would only leave fewer copies.
+  coordination_.placement.w_zones = std::min(placement().w_zones, uint8_t{1});
   const std::span records = std::get<Relay>(payload).records;
   if (records.size() == 1) {
     return {.action =

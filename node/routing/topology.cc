@@ -76,8 +76,8 @@ void Topology::Follow(const ring::LayoutHistory& history, uint64_t reading) {
   }
   CHECK(live_[reading_].layout.version() == reading);
   FindMachines();
-  FindZones();
   FindRegions();
+  FindZones();
   // Who was sent away may not know it yet.
   for (uint16_t i = 1; i < peers_->size(); ++i) {
     const PeerIndex peer{i};
@@ -127,7 +127,8 @@ void Topology::FindZones() {
   for (const Live& live : live_) {
     for (size_t i = 0; i < live.peer_of.size(); ++i) {
       const ring::Member& member = live.layout.members()[i];
-      if (member.weight == 0) continue;
+      // A write has its quorum within one region.
+      if (member.weight == 0 || RegionOf(live.peer_of[i]) != region()) continue;
       zone_of[live.peer_of[i].value] = numbers.emplace(member.zone, numbers.size()).first->second;
     }
   }

@@ -97,6 +97,16 @@ Status CheckRegionsOfBucket(const ring::Layout& layout, const std::string& name,
                   SayBucket(name), bucket.w_regions, CountRegionsOf(layout, bucket)));
 }
 
+// Whether the bucket could take a write with w_zones = 2 in some region.
+bool SpansTwoZones(const ring::Layout& layout, const BucketProperties& bucket) {
+  return std::ranges::any_of(layout.regions(), [&](const ring::Layout::Region& region) {
+    // A walk begins with members of different zones.
+    const auto walk = region.Walk(ring::PartitionId{0});
+    return ReplicasIn(layout, region, bucket) > 1 && walk.size() > 1 &&
+           layout.member(walk[0]).zone != layout.member(walk[1]).zone;
+  });
+}
+
 Status CheckNewRegion(const ring::Layout& before, const ring::Layout& after,
                       const ring::Layout::Region& region, const node::BucketTable& buckets) {
   if (const auto& rename = buckets.rename();
@@ -228,6 +238,12 @@ Status CheckRegionsOfBuckets(const ring::Layout& layout, const node::BucketTable
                              const node::BucketTable& after) {
   for (const auto& [name, bucket] : AllBucketsOf(after)) {
     const BucketProperties& was = FormerPropertiesOf(before, after, name);
+    if (bucket->w_zones > was.w_zones && !SpansTwoZones(layout, *bucket)) {
+      return RefuseChange(
+          fmt::format("{} would refuse every write with w_zones = 2, because its replicas are in "
+                      "one zone: first add nodes with another --zone",
+                      SayBucket(name)));
+    }
     // A database that gives up its log names the region where it already is, however small.
     const bool stays = bucket->gives_up_log && was.regions.empty() && bucket->regions.size() == 1 &&
                        ReplicasIn(layout, layout.first_region(), *bucket) == size_t{was.n};

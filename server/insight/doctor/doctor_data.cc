@@ -79,8 +79,8 @@ void ExamineLostZones(Diagnosis* diagnosis) {
   }
   for (const std::string& note : notes) {
     diagnosis->Warning(note,
-                       "if they were simply down, nothing is lost. A bucket with w_zones=2 refuses "
-                       "such writes. This note ends after a day");
+                       "nothing is lost if they were simply down, and had delivered their hints. "
+                       "A bucket with w_zones=2 refuses such writes. This note ends after a day");
   }
 }
 

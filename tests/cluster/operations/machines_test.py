@@ -65,8 +65,8 @@ class MachinesTest(unittest.TestCase):
             for node in (n1, n4):
                 node.kill()
             harness.wait_until(lambda: n2.ctl("members").stdout.count(b"DEAD") == 2, "the zone to be missed")
-            self.assertEqual(n2.ctl("cluster", "remove", "n1", "--yes").returncode, OK)
-            removed = n2.ctl("cluster", "remove", "n4", "--yes", "--wait", seconds=180)
+            self.assertEqual(n2.ctl("cluster", "leave", "n1", "--force", "--yes").returncode, OK)
+            removed = n2.ctl("cluster", "leave", "n4", "--force", "--yes", "--wait", seconds=180)
             self.assertEqual(removed.returncode, OK, removed)
             self.assertEqual(n2.counter("now_lost_buckets"), 0)
             self.assertIn(b"nodes of zone 'z1' were given up at", b" ".join(n2.ctl("doctor").stdout.split()))

@@ -96,7 +96,8 @@ void KeepPropertiesForKeys(const std::string& bucket, const BucketSettings::Own&
   // The others may be invalid without these.
   if (added->contains("consistency") || added->contains("log")) added->clear();
   if (added->contains("n") || added->contains("regions")) {
-    for (const char* name : {"n", "regions", "r", "w", "pr", "pw", "staleness", "w_regions"})
+    for (const char* name :
+         {"n", "regions", "r", "w", "pr", "pw", "staleness", "w_regions", "w_zones"})
       added->erase(name);
   }
   for (const char* name : {"log_databases", "home", "failover", kHoldsTables, kGivesUpLog})
@@ -136,6 +137,13 @@ BucketSettings::Own FitToRegions(BucketSettings::Own buckets,
   return buckets;
 }
 
+BucketSettings::Own FitToZones(BucketSettings::Own buckets, bool has_zones) {
+  for (auto& [bucket, own] : buckets) {
+    if (!has_zones && own.contains("w_zones")) own["w_zones"] = "1";
+  }
+  return buckets;
+}
+
 // Whether the bucket, placed by `now`, would be stored in a region that `then` keeps it from.
 bool LeavesItsRegions(const std::string& bucket, const BucketSettings& then,
                       const BucketSettings& now, const RestoreTarget& target) {
@@ -151,7 +159,8 @@ bool LeavesItsRegions(const std::string& bucket, const BucketSettings& then,
 void PlanBuckets(const SettingValues& backup, const RestoreTarget& target,
                  const SettingsScope& scope, SettingsPlan* plan) {
   const BucketSettings original(BucketPropertiesIn(backup));
-  const BucketSettings::Own named = FitToRegions(BucketPropertiesIn(backup), target.regions);
+  const BucketSettings::Own named =
+      FitToZones(FitToRegions(BucketPropertiesIn(backup), target.regions), target.has_zones);
   const BucketSettings wanted(named);
   const BucketSettings::Own own_before = BucketPropertiesIn(target.settings);
   const BucketSettings before(own_before);

@@ -9,8 +9,8 @@
 //   a table                is not added here (tools/tables/table_restore.h)
 //   any other setting      is added if the cluster is new or unrelated, or on request
 //
-// `regions`, `home` and `w_regions` are reduced to what the cluster's regions can meet. The keys of
-// a bucket that was restricted to some regions are withheld if they would reach another named
+// `regions`, `home`, `w_regions` and `w_zones` are reduced to what the cluster can meet. The keys
+// of a bucket that was restricted to some regions are withheld if they would reach another named
 // region, unless the cluster's operator has placed that bucket.
 #pragma once
 
@@ -62,6 +62,7 @@ struct RestoreTarget {
   bool is_other = false;  // than the cluster that was backed up
   // It was never restored from that one either, so it cannot have dropped its settings on purpose.
   bool is_unrelated = false;
+  bool has_zones = true;  // each region has data in at least two
 };
 
 struct SettingsScope {

@@ -1,6 +1,7 @@
 #include "tools/ctl/backup/restore_cluster.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "tools/ctl/cluster/settings_calls.h"
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/occupied_buckets.h"
+#include "tools/ctl/session.h"
 #include "tools/json_input.h"
 #include "tools/tables/table_settings.h"
 #include "wire/admin.h"
@@ -58,6 +60,12 @@ void ClusterRestore::Assume(const BucketSettings& buckets) {
 
 void ClusterRestore::SetMembers(const wire::NodeStatus& status) {
   target_.regions = DataMembersByRegion(status);
+  std::map<std::string, std::set<std::string>> zones;  // by region
+  for (const wire::MemberStatus& member : CurrentMembers(status)) {
+    if (member.weight > 0) zones[member.region].insert(member.zone);
+  }
+  target_.has_zones =
+      std::ranges::all_of(zones, [](const auto& region) { return region.second.size() > 1; });
 }
 
 Result<bool> ClusterRestore::IsNew() const {

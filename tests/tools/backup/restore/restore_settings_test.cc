@@ -32,6 +32,14 @@ TEST_F(RestoreSettingsTest, APlacementIsReducedToTheRegionsThatAreLeft) {
                   .Withholds("jobs"));
 }
 
+TEST_F(RestoreSettingsTest, AClusterWithOneZoneIsNotAskedForTwo) {
+  const SettingValues backup = {{"bucket/orders", R"({"w_zones":2})"}};
+  EXPECT_EQ(PlanSettings(backup, {.is_new = true}, {}).before_keys, backup);
+  const SettingsPlan plan = PlanSettings(backup, {.is_new = true, .has_zones = false}, {});
+  EXPECT_EQ(plan.before_keys, (SettingValues{{"bucket/orders", R"({"w_zones":1})"}}));
+  EXPECT_EQ(plan.differences.size(), 1U);
+}
+
 TEST_F(RestoreSettingsTest, ANewClusterGetsAllAndWhatWouldStopTheRestoreComesLast) {
   const SettingsPlan plan = PlanSettings(backup_, {.is_new = true}, {});
   SettingValues before = backup_;
