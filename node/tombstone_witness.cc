@@ -85,6 +85,7 @@ void TombstoneWitness::DiscardOutdatedCopy(OpContext& context) {
   // Later writes must not claim to have seen the dots that are gone.
   node_.lease.BeginHistory();
   commands_.executor().chunks().NoteMissedWrites();
+  background_.anti_entropy().MendFrom(context.now.monotonic, outdated_->far_sources());
   rounds_.NoteDiscarded();
 }
 

@@ -136,8 +136,20 @@ void AntiEntropy::BeginFill(MonotonicTime now) {
 void AntiEntropy::Mend(MonotonicTime now, uint32_t partition) {
   mending_[partition] = now;
   for (size_t index = 0; index < tasks_.size(); ++index) {
-    if (tasks_[index].partition == partition && !tasks_[index].far) Hasten(index, now);
+    if (tasks_[index].partition == partition && Mends(tasks_[index])) Hasten(index, now);
   }
+}
+
+void AntiEntropy::MendFrom(MonotonicTime now, ring::RegionMask regions) {
+  if (std::exchange(mends_from_, regions) == regions) return;
+  for (size_t index = 0; index < tasks_.size(); ++index) {
+    if (tasks_[index].far && Mends(tasks_[index])) Hasten(index, now);
+  }
+}
+
+void AntiEntropy::EndMend(uint32_t partition) {
+  mending_.erase(partition);
+  if (mending_.empty()) mends_from_ = 0;
 }
 
 AntiEntropy::Copied AntiEntropy::Copy(MonotonicTime now, uint32_t partition, MonotonicTime since) {
@@ -201,7 +213,7 @@ AntiEntropy::Mended AntiEntropy::IsMended(uint32_t partition) const {
   const bool owned = std::ranges::binary_search(partitions_, partition);
   Mended mended = owned ? Mended::kNobodyElse : Mended::kLevel;
   for (const Task& task : tasks_) {
-    if (task.partition != partition || task.far) continue;
+    if (task.partition != partition || (task.far && !Mends(task))) continue;
     if (!IsMended(task)) return Mended::kNotYet;
     mended = Mended::kLevel;
   }

@@ -77,7 +77,10 @@ class AntiEntropy {
   // This replica has lost something of the partition: every other owner, whoever begins otherwise,
   // is compared with from now on, until all that it had has come.
   void Mend(MonotonicTime now, uint32_t partition);
-  void EndMend(uint32_t partition) { mending_.erase(partition); }
+  // The other owners in this region have lost the same, so the partitions that are being mended
+  // are also compared with their owners in these regions.
+  void MendFrom(MonotonicTime now, ring::RegionMask regions);
+  void EndMend(uint32_t partition);
   enum class Mended : uint8_t { kNotYet, kLevel, kNobodyElse };
   // Requires Mend before.
   Mended IsMended(uint32_t partition) const;
@@ -90,7 +93,7 @@ class AntiEntropy {
   void CatchUp(MonotonicTime now, ring::RegionId region);
   // Whether the task's next exchange only serves that.
   bool CatchesUp(const Task& task) const {
-    return task.far && !task.source && !task.asked && !IsMended(task);
+    return task.far && !task.source && !task.asked && !Mends(task) && !IsMended(task);
   }
   // Requires CatchUp before. True only once.
   bool TakeCaughtUp(ring::RegionId region);
@@ -166,13 +169,14 @@ class AntiEntropy {
   bool IsFilled(const Task& task) const {
     return !task.source || (fill_from_ && task.levelled_at && *task.levelled_at >= *fill_from_);
   }
+  bool Mends(const Task& task) const {
+    return (!task.far || ring::HasRegion(mends_from_, *task.far)) &&
+           mending_.contains(task.partition);
+  }
   bool IsMended(const Task& task) const {
     std::optional<MonotonicTime> from;
-    if (task.far) {
-      from = catching_up_[task.far->value];
-    } else if (const auto found = mending_.find(task.partition); found != mending_.end()) {
-      from = found->second;
-    }
+    if (task.far) from = catching_up_[task.far->value];
+    if (Mends(task)) from = std::max(from, std::optional(mending_.at(task.partition)));
     if (const auto found = copying_.find(task.partition); found != copying_.end() && !task.far) {
       from = std::max(from.value_or(found->second), found->second);
     }
@@ -192,6 +196,7 @@ class AntiEntropy {
   std::optional<MonotonicTime> filling_since_;
   std::array<std::optional<MonotonicTime>, ring::kRegionsMax> catching_up_;  // since when
   ring::RegionMask paused_ = 0;
+  ring::RegionMask mends_from_ = 0;  // until nothing is being mended
 };
 
 }  // namespace eddy::node

@@ -27,20 +27,33 @@ bool MayBeNewerThan(uint64_t round, std::string_view encoded) {
 
 }  // namespace
 
-OutdatedCopy::Verdict OutdatedCopy::Judge(std::string_view key) const {
+OutdatedCopy::Verdict OutdatedCopy::Judge(std::string_view key) {
   const auto decoded = storage::DecodeKey(key);
   if (!decoded) return Verdict::kKeep;
   const Topology& topology = setting_.topology;
-  Verdict verdict = Verdict::kKeep;
-  for (const PeerIndex replica :
-       topology.Readers(topology.newest().PartitionOf({decoded->token}),
-                        setting_.buckets.Find(decoded->bucket).replicas())) {
+  const ring::PartitionId partition = topology.newest().PartitionOf({decoded->token});
+  const ReplicaCount n = setting_.buckets.Find(decoded->bucket).replicas();
+  uint64_t newest = rounds_.marks().copied;
+  bool has_heard_all = true;
+  for (const PeerIndex replica : topology.Readers(partition, n)) {
     if (replica == kSelf || !topology.IsMember(replica)) continue;
     const std::optional<uint64_t> copied = rounds_.CopiedOf(replica);
-    if (!copied) verdict = Verdict::kUnknown;
-    if (copied > rounds_.marks().copied) return Verdict::kDiscard;
+    has_heard_all &= copied.has_value();
+    newest = std::max(newest, copied.value_or(0));
   }
-  return verdict;
+  if (newest >= rounds_.marks().completed) return Verdict::kDiscard;
+  // The whole region may have gone back.
+  for (const std::vector<PeerIndex>& replicas : topology.FarOwners(partition, n)) {
+    for (const PeerIndex replica : replicas) {
+      const std::optional<uint64_t> copied = rounds_.CopiedOf(replica);
+      has_heard_all &= copied.has_value();
+      if (copied <= newest) continue;
+      far_sources_ |= ring::RegionBit(topology.RegionOf(replica));
+      return Verdict::kDiscard;
+    }
+  }
+  if (!has_heard_all) return Verdict::kUnknown;
+  return newest > rounds_.marks().copied ? Verdict::kDiscard : Verdict::kKeep;
 }
 
 void OutdatedCopy::MarkAsDamaged(OpContext& context) {

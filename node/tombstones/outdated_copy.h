@@ -2,10 +2,11 @@
 // (node/tombstones/removal_rounds.h), because merging them would bring deleted keys back. All hash
 // slots are marked as damaged first, so the node refills them as it would after corruption.
 //
-// A record stays if no other replica of its key has a more recent disk. So the only copy is never
-// discarded, nor all copies when a whole cluster starts from snapshots of different times. Until
-// the other replicas have said how recent they are, the record waits, and the node with it. A
-// record also stays if a client may have written it since the node started from the old disk.
+// A record stays if no other replica of its key, in any region, has a more recent disk. So the only
+// copy is never discarded, nor all copies when a whole cluster starts from snapshots of different
+// times. Until the other replicas have said how recent they are, the record waits, and the node
+// with it. A record also stays if a client may have written it since the node started from the old
+// disk.
 //
 // A crash repeats the pass. Lives for one pass; part of the node, on its thread.
 #pragma once
@@ -30,12 +31,15 @@ class OutdatedCopy {
   // Requires that no operation is under way that has read the outdated records.
   void Continue(OpContext& context);
   bool done() const { return step_ == Step::kDone; }
+  // The other regions that have records which no replica in this one can refill.
+  ring::RegionMask far_sources() const { return far_sources_; }
 
  private:
   enum class Step : uint8_t { kMarking, kDiscarding, kDone };
   enum class Verdict : uint8_t { kDiscard, kKeep, kUnknown };
 
-  Verdict Judge(std::string_view key) const;
+  // Adds to `far_sources_`.
+  Verdict Judge(std::string_view key);
   void MarkAsDamaged(OpContext& context);
   void Discard(OpContext& context, storage::StoreResult page);
   // One verb of the page has ended. After the last, the next page begins.
@@ -46,6 +50,7 @@ class OutdatedCopy {
   Step step_ = Step::kMarking;
   // The owners whose hints are still to be read, from the back; nullopt stands for the records.
   std::vector<std::optional<NodeId>> spaces_;
+  ring::RegionMask far_sources_ = 0;
   std::string from_;  // where the page begins
   std::string next_;
   size_t awaited_ = 0;

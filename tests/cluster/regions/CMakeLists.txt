@@ -1,5 +1,6 @@
 eddy_python_test(http_clients_regions_test SCRIPT http_clients_regions_test.py COST 20)
 eddy_python_test(lost_region_test SCRIPT lost_region_test.py COST 10)
+eddy_python_test(old_region_test SCRIPT old_region_test.py COST 20)
 eddy_python_test(region_homes_test SCRIPT region_homes_test.py TIMEOUT 600 COST 40)
 eddy_python_test(regions_test SCRIPT regions_test.py TIMEOUT 600 COST 50)
 eddy_python_test(tables_regions_test SCRIPT tables_regions_test.py COST 30)

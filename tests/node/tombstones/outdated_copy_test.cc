@@ -1,0 +1,67 @@
+// What a node does with a disk that is older than a removal, if its only other replica is in
+// another region. The scenarios snapshot-older-than-removal and snapshots-around-a-removal cover
+// one region.
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "tests/node/bench.h"
+
+namespace eddy::node {
+namespace {
+
+class OutdatedRegionTest : public ::testing::Test {
+ protected:
+  OutdatedRegionTest() {
+    bench_.GrantLeases();
+    bench_.Receive(Bench::Peer(2),
+                   wire::WriteRequest{.key = RecordKeyOf("k"),
+                                      .record = storage::EncodeRecord(RecordOf(6, 1, "deleted")),
+                                      .budget = std::chrono::seconds(1)});
+    bench_.Sync();
+  }
+
+  static ring::Layout TwoRegions() {
+    return ring::PlanLayout({.members = {{.id = Bench::Peer(1), .name = "n1", .region = "eu"},
+                                         {.id = Bench::Peer(2), .name = "n2", .region = "us"}},
+                             .first_region = "eu"})
+        .value()
+        .layout;
+  }
+  // The other node knows of round 5, and its own records are as recent as `copied`.
+  void HearOfRemoval(uint64_t copied) {
+    bench_.Receive(Bench::Peer(2), wire::RemovalNotice{.marks = {.member_since = 1,
+                                                                 .confirmed = 5,
+                                                                 .copied = copied,
+                                                                 .completed = 5,
+                                                                 .completed_layout = 1}});
+    for (int i = 0; i < 40; ++i) {
+      bench_.Advance(std::chrono::milliseconds(50));
+      bench_.Sync();
+    }
+  }
+  bool AnswersReads() {
+    const wire::ClientReply* const reply = bench_.Reply(bench_.Submit(GetOf("k")));
+    return reply != nullptr && !reply->error;
+  }
+
+  Bench bench_{TwoRegions(), {}, {}};
+};
+
+TEST_F(OutdatedRegionTest, DiscardsItsCopyAndAnswersNoReadUntilItHasRefilled) {
+  ASSERT_TRUE(AnswersReads());
+  HearOfRemoval(5);
+  EXPECT_TRUE(bench_.Stored(RecordKeyOf("k")).empty());
+  EXPECT_FALSE(AnswersReads());
+}
+
+TEST_F(OutdatedRegionTest, KeepsItsCopyIfNoOtherIsMoreRecent) {
+  HearOfRemoval(0);
+  EXPECT_FALSE(bench_.Stored(RecordKeyOf("k")).empty());
+  EXPECT_TRUE(AnswersReads());
+}
+
+}  // namespace
+}  // namespace eddy::node
