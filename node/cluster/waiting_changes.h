@@ -1,6 +1,6 @@
 // Which of a member's orders may be put to the vote, and for what the others wait. The member
-// describes those to its peers, so that all can show them. Whether a change may begin depends on the
-// buckets, so the process decides that (server/admin/changes/change_gate.h). A value, on the
+// describes those to its peers, so that all can show them. Whether a change may begin depends on
+// the buckets, so the process decides that (server/admin/changes/change_gate.h). A value, on the
 // cluster's thread.
 #pragma once
 

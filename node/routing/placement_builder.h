@@ -54,9 +54,9 @@ class PlacementBuilder {
     placement_.write_sets.push_back(set);
   }
 
-  // With more than Placement::kLayoutsMax live layouts, AddList takes the list that reads use and the
-  // newest one, and this takes the others. Most partitions have the same list in many layouts. If
-  // there are still too many, two lists become one of their common replicas, whose quorum is a
+  // With more than Placement::kLayoutsMax live layouts, AddList takes the list that reads use and
+  // the newest one, and this takes the others. Most partitions have the same list in many layouts.
+  // If there are still too many, two lists become one of their common replicas, whose quorum is a
   // quorum of both.
   template <class QuorumOf>
   [[gnu::noinline]] void FoldList(std::span<const ring::MemberIndex> owners,
