@@ -152,7 +152,13 @@ void Cluster::GoWhenEmptied(Now now) {
   }
   const bool may_go = layouts()->live().size() == 1 && newest.version() == report_.emptied_by &&
                       newest.Find(id())->leaving;
-  if (!may_go) return;
+  // A new weight keeps this node, and had to wait for the end of the handover.
+  const auto keeps_it = [this](const auto& each) {
+    const std::optional<ring::LayoutChange>& change = each.second.change;
+    return change && change->kind == ring::LayoutChange::Kind::kWeight && change->id == id() &&
+           each.second.failure.empty();
+  };
+  if (!may_go || std::ranges::any_of(book().orders(), keeps_it)) return;
   has_asked_to_go_ = true;
   const Orderer itself{
       .by = fmt::format("{} itself, after handing over its data", membership_.self().name),

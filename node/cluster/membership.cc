@@ -110,9 +110,11 @@ Status Membership::Order(std::span<const LayoutChange> changes, const Orderer& o
       return each.change && Supersedes(change, *each.change) && !IsCarriedOut(each) &&
              std::ranges::count(changes, *each.change) == 0;
     };
+    // No command reports what ends because this node removes itself after its handover.
+    const bool is_own = change.kind == Kind::kRemove && change.id == self_.id;
     for (const OrderId& id : OpenOrders(is_superseded)) {
       EndOrder(id, orderer, "a later order replaces it: " + Describe(history_->newest(), change),
-               End::kWithdrawn);
+               is_own ? End::kFailed : End::kWithdrawn);
     }
   }
   return {};

@@ -102,6 +102,34 @@ TEST_F(MemberTest, ALaterOrderEndsTheOneThatItContradicts) {
             nullptr);
 }
 
+// This node has handed over its data, while an operator's order about it waits.
+class EmptiedMemberTest : public MemberTest {
+ protected:
+  void EmptyWith(const LayoutChange& order) {
+    HearOf({.kind = LayoutChange::Kind::kLeave, .id = Bench::Self(), .member = {}});
+    ASSERT_TRUE(bench_.cluster().Order({&order, 1}, {.by = "ann", .at = bench_.now().wall}));
+    bench_.Receive(Bench::Peer(2),
+                   wire::LayoutNews{.history = NewsOf(LayoutHistory(layouts().newest()))});
+    cluster::Report report;
+    report.emptied_by = layouts().newest().version();
+    bench_.cluster().Follow(report);
+    bench_.cluster().Tick(bench_.now());
+  }
+};
+
+TEST_F(EmptiedMemberTest, StaysForANewWeight) {
+  const LayoutChange stay{
+      .kind = LayoutChange::Kind::kWeight, .id = Bench::Self(), .member = {.weight = 50}};
+  EmptyWith(stay);
+  EXPECT_THAT(bench_.cluster().orders(), ::testing::ElementsAre(stay));
+}
+
+TEST_F(EmptiedMemberTest, KeepsTheOrderThatItsRemovalEndsAsAFailure) {
+  EmptyWith({.kind = LayoutChange::Kind::kZone, .id = Bench::Self(), .member = {.zone = "z9"}});
+  ASSERT_EQ(bench_.cluster().book().orders().size(), 1U);
+  EXPECT_THAT(bench_.cluster().book().orders().begin()->second.failure, HasSubstr("later order"));
+}
+
 TEST_F(MemberTest, ASecondReplacementTakesThePlaceOfOneThatHasDied) {
   const auto ask = [&](uint64_t k) {
     bench_.PeerUp(Bench::Peer(k));
