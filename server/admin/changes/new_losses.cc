@@ -67,6 +67,28 @@ struct LostQuorum {
   std::optional<std::string_view> zone = {};
 };
 
+struct RemovedReplica {
+  std::string_view zone;
+  uint64_t version = 0;  // that has removed it
+};
+
+// The removed members among the first `n` replicas of the partition in the layouts after `layout`.
+std::vector<RemovedReplica> RemovedPendingReplicas(const ring::LayoutHistory& layouts,
+                                                   const ring::Layout& layout,
+                                                   ring::RegionId region,
+                                                   ring::PartitionId partition, size_t n) {
+  std::vector<RemovedReplica> removed;
+  for (const ring::Layout& later : layouts.live()) {
+    if (later.version() <= layout.version() || later.FindRegion(region) == nullptr) continue;
+    for (const ring::MemberIndex index : later.FindRegion(region)->PreferenceList(partition, n)) {
+      const ring::Member& member = later.member(index);
+      const uint64_t version = RemovedIn(layouts, member.id, later.version());
+      if (version != 0) removed.push_back({.zone = member.zone, .version = version});
+    }
+  }
+  return removed;
+}
+
 // Every acknowledged write has a quorum in `layout`.
 LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& layout,
                         const insight::BucketClass& buckets, const insight::ReplicaGroup& group,
@@ -100,9 +122,17 @@ LostQuorum QuorumLostIn(const ring::LayoutHistory& layouts, const ring::Layout& 
   const size_t machines_needed = std::min(group.quorums[machines.size() - 1].w, machines.size());
   const bool is_quorum = removed >= quorum.w && removed_primaries >= quorum.pw &&
                          removed_machines.size() >= machines_needed;
-  if (!is_quorum || removed_zones.size() < buckets.w_zones) return {};
-  const bool needs_cut =
-      !buckets.linearizable && quorum.w > 1 && zones.size() > 1 && removed_zones.size() == 1;
+  if (!is_quorum) return {};
+  const bool waits_for_zone = !buckets.linearizable && quorum.w > 1 && zones.size() > 1;
+  if (removed_zones.size() == 1 && (waits_for_zone || buckets.w_zones > 1)) {
+    // A pending replica may have been the second zone of a write.
+    const ring::RegionId region = layout.FindRegion(group.shares.front().region)->id();
+    for (const auto& each : RemovedPendingReplicas(layouts, layout, region, partition, primaries)) {
+      if (removed_zones.insert(each.zone).second) lost_in = std::max(lost_in, each.version);
+    }
+  }
+  if (removed_zones.size() < buckets.w_zones) return {};
+  const bool needs_cut = waits_for_zone && removed_zones.size() == 1;
   return {.version = lost_in,
           .zone = needs_cut ? std::optional(*removed_zones.begin()) : std::nullopt};
 }

@@ -157,6 +157,26 @@ TEST(PartitionLoss, OneZoneGetsANoteAndTwoGetAMark) {
             std::vector<std::string>{"quick"});
 }
 
+TEST(PartitionLoss, APendingReplicaMayHaveBeenTheSecondZone) {
+  std::vector<ring::Member> members;
+  for (uint64_t k = 0; k < 7; ++k) {
+    const uint64_t zone = std::min<uint64_t>(k / 2, 2);
+    members.push_back(
+        {.id = {1, k + 1}, .name = "n" + std::to_string(k), .zone = "z" + std::to_string(zone)});
+  }
+  const auto layout_of = [&](ptrdiff_t first, ptrdiff_t end, const ring::Layout* previous) {
+    const std::vector some(members.begin() + first, members.begin() + end);
+    return ring::PlanLayout({.members = some, .partition_bits = 4, .previous = previous})->layout;
+  };
+  ring::LayoutHistory history(layout_of(0, 6, nullptr));
+  ASSERT_TRUE(history.Add(layout_of(0, 7, &history.newest())));
+  ASSERT_TRUE(history.Add(layout_of(2, 7, &history.newest())));
+  const node::BucketTable table;
+  EXPECT_FALSE(WithNewLosses(history, table, {}));
+  ASSERT_TRUE(history.Add(layout_of(2, 6, &history.newest())));
+  EXPECT_TRUE(WithNewLosses(history, table, {}).value().Contains("carts"));
+}
+
 TEST(PartitionLoss, MarksThePartitionsThatNoMemberIsKnownToHold) {
   int seeds_with_loss = 0;
   constexpr int kSeeds = 1000;
