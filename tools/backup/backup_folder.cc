@@ -59,6 +59,9 @@ FoundBackup Look(const std::string& path) {
                 Fail(manifest.error().code, fmt::format("{}: {}", path, manifest.error().text))};
   }
   const auto notes = ReadWholeFile(path + "/" + kNotesFileName, kManifestBytesMax);
+  // Without them, thinning could remove the last good backup of a bucket.
+  if (!notes && notes.error().code == Code::kIo)
+    return {.path = path, .manifest = std::unexpected(notes.error())};
   return {.path = path,
           .manifest = std::move(manifest),
           .notes = BackupNotes::Decode(notes.value_or(""))};
@@ -73,10 +76,13 @@ std::vector<FoundBackup> LookAtAll(const std::vector<std::string>& paths, PlaceM
     const std::string version =
         fmt::format("{} {} {}.{}", path, file.st_size, file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
     versions.insert(version);
-    auto known = memory->FindManifest(version);
-    backups.push_back(known ? FoundBackup{.path = path, .manifest = std::move(*known)}
-                            : Look(path));
-    if (!known && backups.back().manifest) memory->AddManifest(version, *backups.back().manifest);
+    if (auto known = memory->FindManifest(version)) {
+      backups.push_back(
+          {.path = path, .manifest = std::move(known->manifest), .notes = std::move(known->notes)});
+      continue;
+    }
+    const FoundBackup& found = backups.emplace_back(Look(path));
+    if (found.manifest) memory->AddManifest(version, {*found.manifest, found.notes});
   }
   memory->KeepOnlyManifests(versions);
   return backups;

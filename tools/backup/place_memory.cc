@@ -4,15 +4,15 @@
 
 namespace eddy::tools {
 
-std::optional<BackupManifest> PlaceMemory::FindManifest(const std::string& version) {
+std::optional<PlaceMemory::KnownManifest> PlaceMemory::FindManifest(const std::string& version) {
   const std::lock_guard lock(mutex_);
   const auto found = manifests_.find(version);
   return found == manifests_.end() ? std::nullopt : std::optional(found->second);
 }
 
-void PlaceMemory::AddManifest(const std::string& version, const BackupManifest& manifest) {
+void PlaceMemory::AddManifest(const std::string& version, KnownManifest known) {
   const std::lock_guard lock(mutex_);
-  manifests_[version] = manifest;
+  manifests_[version] = std::move(known);
 }
 
 void PlaceMemory::KeepOnlyManifests(const std::set<std::string>& versions) {

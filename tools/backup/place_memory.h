@@ -12,6 +12,7 @@
 
 #include "base/time.h"
 #include "tools/backup/backup_manifest.h"
+#include "tools/backup/catalog/backup_notes.h"
 #include "tools/backup/store/object_store.h"
 
 namespace eddy::tools {
@@ -26,9 +27,14 @@ class PlaceMemory {
     WallTime retained_until = {};
   };
 
+  struct KnownManifest {
+    BackupManifest manifest;
+    BackupNotes notes;
+  };
+
   // A `version` names a manifest's path and everything that shows a change of it, such as its size.
-  std::optional<BackupManifest> FindManifest(const std::string& version);
-  void AddManifest(const std::string& version, const BackupManifest& manifest);
+  std::optional<KnownManifest> FindManifest(const std::string& version);
+  void AddManifest(const std::string& version, KnownManifest known);
   void KeepOnlyManifests(const std::set<std::string>& versions);
 
   Upkeep UpkeepOf(const StoredObject& object);
@@ -50,8 +56,8 @@ class PlaceMemory {
 
   std::atomic<bool> has_warned_ = false;
   std::mutex mutex_;
-  std::map<std::string, BackupManifest> manifests_;  // by version
-  std::map<std::string, KnownObject> objects_;       // by name
+  std::map<std::string, KnownManifest> manifests_;  // by version
+  std::map<std::string, KnownObject> objects_;      // by name
   std::string listed_for_;
   std::optional<ObjectIndex> listing_;
 };

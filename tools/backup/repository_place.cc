@@ -400,17 +400,21 @@ class RepositoryPlace final : public BackupPlace {
       }
       const std::string& version = *versions.insert(VersionOf(object)).first;
       if (auto known = options_.memory->FindManifest(version)) {
-        list.backups.push_back({.path = std::move(path), .manifest = *std::move(known)});
+        list.backups.push_back({.path = std::move(path),
+                                .manifest = std::move(known->manifest),
+                                .notes = std::move(known->notes)});
         continue;
       }
       const auto documents = repository_.ReadDocuments(object);
       if (!documents) return std::unexpected(documents.error());
       auto manifest = ManifestIn(*documents);
-      if (manifest) options_.memory->AddManifest(version, *manifest);
+      BackupNotes notes;
+      if (manifest && (*documents)->contains(kNotesFileName))
+        notes = BackupNotes::Decode((*documents)->at(kNotesFileName));
+      if (manifest) options_.memory->AddManifest(version, {*manifest, notes});
       if (!manifest) manifest.error().text = fmt::format("{}: {}", path, manifest.error().text);
-      list.backups.push_back({.path = std::move(path), .manifest = std::move(manifest)});
-      if (*documents && (*documents)->contains(kNotesFileName))
-        list.backups.back().notes = BackupNotes::Decode((*documents)->at(kNotesFileName));
+      list.backups.push_back(
+          {.path = std::move(path), .manifest = std::move(manifest), .notes = std::move(notes)});
     }
     options_.memory->KeepOnlyManifests(versions);
     if (Status fits = CheckKey(list, objects); !fits) return std::unexpected(fits.error());

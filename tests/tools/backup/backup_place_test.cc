@@ -57,7 +57,7 @@ struct PlaceFixture {
       const auto object = std::move(sink->Write(file).value());
       CHECK(object->Append(name).has_value() && object->Commit().has_value());
     }
-    return before_commit() ? writer->Commit(manifest, {}) : Status();
+    return before_commit() ? writer->Commit(manifest, documents) : Status();
   }
 
   Result<PruneReport> Prune(size_t keep, uint64_t steps = UINT64_MAX, bool dry_run = false) const {
@@ -91,6 +91,7 @@ struct PlaceFixture {
   Digest identity = Hash128("first");
   NodeId node{.high = 1, .low = 1};
   std::vector<std::string> without;
+  BackupDocuments documents;
   int backups = 0;
   int files_written = 0;
 };
@@ -133,6 +134,14 @@ TEST_P(BackupPlaceLayout, PruneKeepsTheLastAndTheLastCompleteBackupOfEachCluster
   EXPECT_EQ(place_.CountWholeBackups(), 3u);
   EXPECT_THAT(place_.PathsWith("complete.sst"), testing::SizeIs(1));
   EXPECT_THAT(place_.PathsWith("last.sst"), testing::SizeIs(1));
+}
+
+TEST_P(BackupPlaceLayout, EveryListingHasTheNotes) {
+  const BackupNotes notes{.ancestors = {{"lost", "ID"}}, .buckets = {{"pages", {}}}};
+  place_.documents = {{kNotesFileName, notes.Encode()}};
+  ASSERT_TRUE(place_.Create({"a.sst"}));
+  for (int listing = 0; listing < 2; ++listing)
+    EXPECT_TRUE(place_.Open()->List().value().backups.at(0).notes == notes) << listing;
 }
 
 TEST_P(BackupPlaceLayout, BackupsWithoutAnIdentityAreToldApartByTheirNodes) {
