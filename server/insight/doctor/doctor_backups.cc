@@ -23,8 +23,8 @@ Command CommandForDestination(std::string_view verb, const BackupEvent& event,
                               const std::string& rest = "") {
   std::string line = fmt::format("eddyctl backup {} {}", verb, ShellQuoted(event.destination));
   for (const auto& [option, value] : event.options) {
-    // It writes nothing.
-    if (verb == "verify" && option.starts_with("--s3-sse")) continue;
+    // These write nothing.
+    if ((verb == "verify" || verb == "list") && option.starts_with("--s3-sse")) continue;
     line += fmt::format(" {} {}", ShellQuoted(option), ShellQuoted(value));
   }
   return Command::Whole(line + rest);
@@ -45,9 +45,8 @@ void ExamineLatestBackup(Diagnosis* diagnosis, const BackupView& view) {
         fmt::format("another cluster (id {}) also backs up to {}, so a restore from there needs "
                     "--cluster",
                     rival, latest.destination),
-        {"give each cluster a destination of its own; to delete the other one's backups here, run "
-         "'{}'",
-         CommandForDestination("prune", latest, " --keep 1000000 --forget " + ShellQuoted(rival))});
+        {"give each cluster a destination of its own; '{}' shows the backups of both",
+         CommandForDestination("list", latest)});
   }
 }
 
