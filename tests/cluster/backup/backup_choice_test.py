@@ -108,6 +108,47 @@ class EarlyClientsTest(ChoiceCase):
         again = self.backup(new, "restore")
         self.assertEqual((again["newer"], again["settings_restored"]), (2, []))
 
+    def test_a_key_has_the_backups_data_or_is_reported_in_every_run(self):
+        many = " ".join(f"{i} v{i}" for i in range(3000))
+        # The lost cluster's commands, the new one's, a read with its answer, and whether a merge keeps that answer.
+        cases = [
+            ("INCRBY K 70", "SET K 1", "GET K", b"70", False),
+            ("SET K 70", "INCR K", "GET K", b"70", True),
+            ("INCRBY K 70", "INCRBY K 0", "GET K", b"70", True),
+            ("SETNX K old", "SETNX K new", "GET K", b"old", False),
+            ("HSET K a 1 b 1", "HSET K a 2", "HGET K a", b"1", False),
+            ("HSET K a 1", "HSET K b 2", "HGET K a", b"1", True),
+            ("HSET K a 1", "HSET K b 2; EXPIRE K 999", "TTL K", -1, False),
+            ("HSET K a 1", "SET K text", "TYPE K", b"hash", False),
+            ("ZADD K 1 a", "ZADD K 2 a", "ZSCORE K a", b"1", False),
+            ("XADD K 1-1 a 1", "XADD K 5-1 a 2; XTRIM K MINID 5", "XRANGE K 1 1", [[b"1-1", [b"a", b"1"]]], False),
+            (f"HSET K {many}", "HSET K 7 new", "HGET K 7", b"v7", False),
+            (f"SADD K {many}", "SADD K new", "SISMEMBER K v7", 1, True),
+            (f"SADD K {many}", "SADD K new; EXPIRE K 999", "TTL K", -1, False),
+        ]
+        lost, new = self.start(), self.start()
+
+        def run(node, database, column):
+            commands = [[f"k{i}" if word == "K" else word for word in command.split()]
+                        for i, case in enumerate(cases) for command in case[column].split("; ")]
+            return self.write(node, ("SELECT", database), *commands)[1:]
+
+        for node, column in ((lost, 0), (new, 1)):
+            self.ctl(node, "bucket", "create", "redis:1", "consistency=eventual", "log=false", "--yes")
+            self.ctl(node, "bucket", "create", "redis:2", "consistency=linearizable", "log=false", "--yes")
+            for database in (1, 2):
+                run(node, database, column)
+        self.backup(lost, "create")
+        for _ in range(2):
+            counts = [self.backup(new, "restore", "--bucket", f"redis:{n}", code=PARTIAL)["displaced"]["count"] for n in (1, 2)]
+            self.assertEqual([answer == case[3] for answer, case in zip(run(new, 1, 2), cases)], [case[4] for case in cases])
+            self.assertEqual(counts, [sum(not case[4] for case in cases), len(cases)])
+        self.backup(new, "restore", "--keep-newer")
+        self.assertEqual(self.write(new, ("SELECT", 1), ("HMGET", "k4", "a", "b"))[1], [b"2", b"1"])
+        self.backup(new, "restore", "--overwrite", "--yes")
+        for database in (1, 2):
+            self.assertEqual(run(new, database, 2), [case[3] for case in cases])
+
 
 class ThinningTest(ChoiceCase):
     def test_backups_of_others_stay_until_they_are_adopted_and_pinned_ones_always(self):
@@ -178,6 +219,24 @@ class CoverageTest(ChoiceCase):
         self.assertEqual(self.backup(target, "restore", code=PARTIAL)["uncovered_buckets"], ["locks", "pages"])
         self.assertIn("'locks' and 'pages'", self.backup(target, "restore", "--exact", "--yes", code=REFUSED)["error"]["text"])
         self.backup(target, "restore", "--bucket", "default", "--exact", "--yes")
+
+    def test_a_region_that_is_down_does_not_stop_the_backups_of_the_others(self):
+        cluster = self.enterContext(Cluster(2, start=False))
+        eu, us = cluster.nodes
+        eu.region, us.region = "eu", "us"
+        cluster.start()
+        self.ctl(eu, "bucket", "create", "local", "regions=eu:1", "--yes", "--wait")
+        for bucket in ("default", "local"):
+            self.fill(eu, bucket, "old")
+        with BackupService(eu, self.place, *THIN) as service:
+            service.next_backup()
+            us.kill()
+            self.fill(eu, "local", "new")
+            service.next_backup(without=["n2"])
+            service.wait_for("pruned")
+        target = self.start()
+        self.assertEqual(len(self.backup(target, "restore")["earlier_backups"]), 1)
+        self.assertEqual([self.count(target, *each) for each in (("default", "old"), ("local", "new"))], [len(self.KEYS)] * 2)
 
 
 if __name__ == "__main__":

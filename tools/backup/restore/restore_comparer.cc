@@ -122,6 +122,7 @@ void RestoreComparer::Look(const KeyWorkPointer& work) {
     }
     work->may_lack_data = MayLackData(*work, *found);
     work->is_unrelated =
+        options_.reports_displaced &&
         !HasSeenValueOf(found->record ? found->record->context() : found->context, work->record);
     if (found->record && options_.imported_tables.contains(work->bucket))
       return CompareItem(work, *found->record);
@@ -176,8 +177,11 @@ void RestoreComparer::Compare(const KeyWorkPointer& work, const lattice::Record&
   RestoreDecision decision = DecideRestore(work->record, there, work->rules, now);
   if (decision.outcome == KeyOutcome::kDeleted && options_.over_deletes) return rewrite();
   if (!decision.record) return writer_.Skip(work, decision.outcome);
-  work->may_be_hidden = options_.is_other_cluster && TypeShown(there, now) != types::Type::kNone &&
-                        JoinHidesElements(work->record, there, now);
+  const bool may_hide = work->is_unrelated && decision.outcome != KeyOutcome::kEqual &&
+                        TypeShown(there, now) != types::Type::kNone;
+  if (may_hide && (decision.outcome == KeyOutcome::kNewer ||
+                   JoinHidesValue(work->record, there, work->rules, now)))
+    return writer_.Skip(work, KeyOutcome::kNewer);
   work->record = *std::move(decision.record);
   writer_.Write(work, decision.outcome);
 }
@@ -233,7 +237,8 @@ void RestoreComparer::ComparePresent(const KeyWorkPointer& work,
       return writer_.Skip(work, KeyOutcome::kNewer);
     }
     // Its chunks are not compared one by one.
-    work->may_be_hidden = theirs == types::Type::kHash || theirs == types::Type::kSortedSet;
+    if (work->is_unrelated && undelete == 0 && !options_.overwrite && CanHideElements(theirs))
+      return writer_.Skip(work, KeyOutcome::kNewer);
     if (undelete == 0) return writer_.Write(work, outcome);
     // That may have been interrupted.
     work->outcome = outcome;

@@ -66,6 +66,22 @@ bool ShowsMoreThan(const Record& joined, const Record& there, const KeyRules& ru
                               [&](const Sibling& sibling) { return HoldsSibling(there, sibling); });
 }
 
+bool HidesString(const Record& saved, const Record& joined, const KeyRules& rules) {
+  const Sibling* const winner = types::WinningString(joined);
+  if (winner == nullptr || !(rules.last_writer_wins || types::HasParts(joined))) return false;
+  if (const Sibling* const own = types::WinningString(saved)) return own->dot != winner->dot;
+  // A plain SET discards increments.
+  return !types::RankOf(joined, *winner).origin.IsNone();
+}
+
+std::set<std::tuple<std::string, std::string, double>> NamedElementsOf(const Record& record,
+                                                                       WallTime now) {
+  std::set<std::tuple<std::string, std::string, double>> elements;
+  const types::Collection collection = types::CollectionOf(types::Elements(record, now));
+  for (const auto& each : collection.elements) elements.emplace(each.name, each.value, each.score);
+  return elements;
+}
+
 }  // namespace
 
 Type TypeShown(const Record& record, WallTime now) {
@@ -88,19 +104,22 @@ bool HasSeenAnyOf(const lattice::CausalContext& context, const Record& record) {
                              [&](const Sibling& sibling) { return context.Covers(sibling.dot); });
 }
 
-bool JoinHidesElements(const Record& saved, const Record& there, WallTime now) {
+bool CanHideElements(Type type) {
+  return type == Type::kHash || type == Type::kSortedSet || type == Type::kStream;
+}
+
+bool JoinHidesValue(const Record& saved, const Record& there, const KeyRules& rules, WallTime now) {
   const Type type = TypeShown(saved, now);
-  if (type != Type::kHash && type != Type::kSortedSet) return false;
-  const auto elements_of = [&](const Record& record) {
-    std::set<std::tuple<std::string, std::string, double>> elements;
-    const types::Collection collection = types::CollectionOf(types::Elements(record, now));
-    for (const auto& each : collection.elements)
-      elements.emplace(each.name, each.value, each.score);
-    return elements;
-  };
   Record joined = there;
   joined.Join(saved);
-  return !std::ranges::includes(elements_of(joined), elements_of(saved));
+  if (types::HasParts(joined) &&
+      types::Elements(joined, now).expires_at() < types::Elements(saved, now).expires_at())
+    return true;
+  if (type == Type::kString) return HidesString(saved, joined, rules);
+  // Trimming and the positions of groups apply to the backup's entries too.
+  if (type == Type::kStream) return !HasSeenAllOf(saved.context(), there);
+  return CanHideElements(type) &&
+         !std::ranges::includes(NamedElementsOf(joined, now), NamedElementsOf(saved, now));
 }
 
 bool ShowSameValue(const Record& saved, const Record& there, const KeyRules& rules, WallTime now) {

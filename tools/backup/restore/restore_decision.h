@@ -36,9 +36,11 @@ struct RestoreDecision {
 RestoreDecision DecideRestore(const lattice::Record& saved, const lattice::Record& there,
                               const KeyRules& rules, WallTime now);
 
-// Whether the join of the two would show another value than `saved` for a field of a hash or a
-// member of a sorted set. The other collections merge without a loss.
-bool JoinHidesElements(const lattice::Record& saved, const lattice::Record& there, WallTime now);
+// Whether one collection of this type can hide elements of another when the two are joined.
+bool CanHideElements(types::Type type);
+// Whether the join of the two could show readers less than `saved`, or expire before it.
+bool JoinHidesValue(const lattice::Record& saved, const lattice::Record& there,
+                    const KeyRules& rules, WallTime now);
 
 bool ShowSameValue(const lattice::Record& saved, const lattice::Record& there,
                    const KeyRules& rules, WallTime now);

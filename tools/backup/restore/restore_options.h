@@ -39,8 +39,10 @@ struct RestoreOptions {
   BucketSettings buckets_now = {};     // of the cluster
   std::function<WallTime()> now = {};  // of the cluster; none: nothing has expired
   insight::LostBuckets lost = {};      // they refuse ordinary reads
-  bool has_old_members = false;   // they ignore leases, so a client's write could expire with one
-  bool is_other_cluster = false;  // than the one that was backed up
+  bool has_old_members = false;  // they ignore leases, so a client's write could expire with one
+  // Reports the keys that the clients of another cluster wrote first. It does not merge those that
+  // would hide the backup's data, because the next run could not tell them from later writes.
+  bool reports_displaced = false;
   bool over_deletes = false;
   // Replaces every value that differs from the backup's. A large collection is deleted before its
   // chunks are known, unless it is among the `equal_collections` that a dry run has found.

@@ -72,9 +72,7 @@ void RestoreTally::Count(const KeyWork& work) {
   if (is_equal && options_.dry_run) equal_collections_.insert(work.key);
   const KeyOutcome outcome = is_equal ? KeyOutcome::kEqual : *work.outcome;
   account_.Add(outcome, name);
-  const bool gives_way =
-      outcome == KeyOutcome::kNewer || (outcome == KeyOutcome::kRestored && work.may_be_hidden);
-  if (gives_way && work.is_unrelated && options_.is_other_cluster) {
+  if (outcome == KeyOutcome::kNewer && work.is_unrelated) {
     displaced_.Add(KeyOutcome::kNewer, name);
     first_displaced_ =
         std::min(first_displaced_.value_or(UINT64_MAX), storage::TokenOfKey(work.key));

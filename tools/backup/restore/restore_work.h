@@ -59,8 +59,7 @@ struct KeyWork {
   bool needs_remains = false;  // it is undeleted only if its expired value is still stored
   bool read_back = false;      // only a read can tell whether the key came back
   bool may_lack_data = false;  // a loss may be why the cluster's value differs
-  bool is_unrelated = false;   // the cluster has a value that has not seen the backup's
-  bool may_be_hidden = false;  // in part, once the two are merged
+  bool is_unrelated = false;   // the cluster's value has not seen the backup's, and is reported
 
   bool WasEqual() const { return before && before->Matches(saved); }
   // Whether clients could see or change a part of a linearizable value.

@@ -312,7 +312,7 @@ class RestoreWork {
     options.now = [clock = terms->clock] { return clock.Now(); };
     options.buckets_now = terms->buckets;
     options.command = source_.Again().Text();
-    options.is_other_cluster = !plan_->is_origin() && !options.is_copy;
+    options.reports_displaced = !plan_->is_origin() && !options.is_copy && !flags_.keep_newer;
     return RestorePass(output_, flags_, *plan_, &source_, scope)
         .Run(client_.get(), std::move(options));
   }
