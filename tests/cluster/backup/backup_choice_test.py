@@ -118,13 +118,13 @@ class EarlyClientsTest(ChoiceCase):
             ("SETNX K old", "SETNX K new", "GET K", b"old", False),
             ("HSET K a 1 b 1", "HSET K a 2", "HGET K a", b"1", False),
             ("HSET K a 1", "HSET K b 2", "HGET K a", b"1", True),
-            ("HSET K a 1", "HSET K b 2; EXPIRE K 999", "TTL K", -1, False),
+            ("HSET K a 1", "HSET K b 2; EXPIRE K 999", "TTL K", -1, True),
             ("HSET K a 1", "SET K text", "TYPE K", b"hash", False),
             ("ZADD K 1 a", "ZADD K 2 a", "ZSCORE K a", b"1", False),
             ("XADD K 1-1 a 1", "XADD K 5-1 a 2; XTRIM K MINID 5", "XRANGE K 1 1", [[b"1-1", [b"a", b"1"]]], False),
             (f"HSET K {many}", "HSET K 7 new", "HGET K 7", b"v7", False),
             (f"SADD K {many}", "SADD K new", "SISMEMBER K v7", 1, True),
-            (f"SADD K {many}", "SADD K new; EXPIRE K 999", "TTL K", -1, False),
+            (f"SADD K {many}", "SADD K new; EXPIRE K 999", "TTL K", -1, True),
         ]
         lost, new = self.start(), self.start()
 
@@ -153,7 +153,8 @@ class EarlyClientsTest(ChoiceCase):
 class ThinningTest(ChoiceCase):
     def test_backups_of_others_stay_until_they_are_adopted_and_pinned_ones_always(self):
         node = self.start()
-        pinned, nightly = (self.backup(node, "create") for _ in range(2))
+        # The last verified backup stays in any case.
+        pinned, nightly = self.backup(node, "create"), self.backup(node, "create", "--unverified")
         self.assertTrue(self.backup(node, "pin", pinned["id"])["pinned"])
         self.backup(node, "pin", "20200101T000000.000Z", code=USAGE)
         with BackupService(node, self.place, *THIN) as service:
