@@ -72,6 +72,7 @@ class LostRegionTest(regions_test.RegionsCase):
         self.ctl(self.us, "backup", "restore", self.backups, "--bucket", "redis:5")
         self.assertEqual((self.accounts.ask("INCR", "balance"), self.accounts.ask("LLEN", "ledger")), (101, 3000))
         self.assert_lost("EDDY.GET", "patients", "ada")
+        self.assertRegex(self.said("doctor"), f"backup restore {self.backups} --backup 2")
         self.ctl(self.us, "backup", "restore", self.backups)
         self.assertEqual(self.accounts.ask("EDDY.GET", "patients", "ada")[1], [b"record"])
         self.assertNotIn(LOST, self.said("status"))
