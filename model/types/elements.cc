@@ -12,6 +12,7 @@
 #include "model/types/chunks/chunks.h"
 #include "model/types/renewal.h"
 #include "model/types/structures/blind_additions.h"
+#include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/registers.h"
 #include "model/types/structures/stream.h"
 
@@ -302,11 +303,10 @@ bool Elements::Resolve(Element* element) {
   const Sibling* const base = BaseOf(*element);
   Amount sum;
   bool adds = false;
-  for (size_t place = element->place; place != kNone; place = next_[place]) {
-    if (siblings[place].chain == 0) continue;
-    adds = true;
-    sum += TotalOf(siblings[place]);
+  for (size_t place = element->place; place != kNone && !adds; place = next_[place]) {
+    adds = siblings[place].chain != 0;
   }
+  if (adds) sum = SumOfIncrements(*element);
   if (base != nullptr) {
     if (!IsBlind(*base)) {
       element->expires_at = type_ == Type::kString ? expires_at_ : base->expires_at;
@@ -336,6 +336,24 @@ bool Elements::Resolve(Element* element) {
     if (number) element->value = Keep(FormatAmount(sum += *number));
   }
   return true;
+}
+
+Amount Elements::SumOfIncrements(const Element& element) const {
+  Amount sum;
+  std::vector<ConfirmedIncrement> confirmed;
+  for (size_t place = element.place; place != kNone; place = next_[place]) {
+    const Sibling& part = record_.siblings()[place];
+    if (part.chain == 0) continue;
+    if (IsConfirmedIncrement(part.field, part.value)) {
+      confirmed.push_back(ConfirmedIncrement::Decode(part.value));
+    } else if (IsBlind(part)) {
+      // The chunk that has confirmed it may arrive before the record that has dropped it.
+      confirmed.push_back(ConfirmedIncrement::Of(part, record_.marks()));
+    } else {
+      sum += TotalOf(part);
+    }
+  }
+  return confirmed.empty() ? sum : sum += SumOfConfirmed(std::move(confirmed));
 }
 
 Amount Elements::TotalOf(const Sibling& part) const {
@@ -608,7 +626,7 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   }
   Element& element = Make(name);
   // Otherwise a clock that is behind would make the increment count as replaced.
-  if (has_blind_ && !terms_->is_blind && type != Type::kString) ConfirmValue(&element, false);
+  if (has_blind_ && !terms_->is_blind && type != Type::kString) ConfirmValue(&element);
   const std::vector<Sibling>& siblings = record_.siblings();
   Amount total = amount;
   uint64_t chain = kNewChain;
@@ -623,7 +641,7 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
     const lattice::Author& author = terms_->author;
     const bool own = part.chain != 0 && part.dot.actor == author.actor &&
                      part.dot.counter >= author.history.begin && IsBlind(part) == terms_->is_blind;
-    if (!own) continue;
+    if (!own || IsConfirmedIncrement(part.field, part.value)) continue;
     // The chain goes on.
     dropped_.resize(siblings.size());
     dropped_[place] = true;
@@ -643,32 +661,33 @@ void Elements::Add(Type type, std::string_view name, const Amount& amount) {
   }
 }
 
-void Elements::ConfirmValue(Element* element, bool with_increments) {
-  if (element->added != kNone) return;
-  const std::vector<Sibling>& siblings = record_.siblings();
+void Elements::ConfirmValue(Element* element) {
   const Sibling* const base = BaseOf(*element);
-  const auto is_taken_in = [&](const Sibling& part) {
-    return with_increments && part.chain != 0 && IsBlind(part);
-  };
-  std::optional<Amount> sum;
+  if (element->added != kNone || base == nullptr || !IsBlind(*base)) return;
   for (size_t place = element->place; place != kNone; place = next_[place]) {
-    if (is_taken_in(siblings[place])) sum = sum.value_or(Amount()) += TotalOf(siblings[place]);
-  }
-  if (!sum && (base == nullptr || !IsBlind(*base))) return;
-  std::string value(base == nullptr ? std::string_view() : std::string_view(base->value));
-  if (type_ == Type::kSortedSet) {
-    value = EncodeScore(ScoreAfter(value, sum.value_or(Amount())));
-  } else if (type_ != Type::kHash) {
-    value = type_ == Type::kSet ? std::string_view() : element->value;
-  } else if (const auto number = base == nullptr ? Amount() : NumberIn(value); number && sum) {
-    value = FormatAmount(*sum += *number);
-  }
-  for (size_t place = element->place; place != kNone; place = next_[place]) {
-    if (siblings[place].chain == 0 || is_taken_in(siblings[place])) dropped_[place] = true;
+    if (record_.siblings()[place].chain == 0) dropped_[place] = true;
   }
   Sibling& sibling = Put(element, type_);
-  sibling.value = std::move(value);
+  sibling.value = type_ == Type::kHyperLogLog ? element->value : std::string_view(base->value);
   sibling.expires_at = element->expires_at;
+  sibling.timestamp = std::min(base->timestamp, terms_->timestamp);
+}
+
+void Elements::ConfirmIncrement(const Element& element, const Sibling& blind) {
+  auto increment = ConfirmedIncrement::Of(blind, record_.marks());
+  // A chain that goes on would otherwise leave a sibling for each hint.
+  for (size_t place = element.place; place != kNone; place = next_[place]) {
+    const Sibling& part = record_.siblings()[place];
+    if (part.chain == 0 || !IsConfirmedIncrement(part.field, part.value)) continue;
+    const auto earlier = ConfirmedIncrement::Decode(part.value);
+    if (!earlier.IsContinuedBy(increment)) continue;
+    increment.from = earlier.from;
+    dropped_[place] = true;
+  }
+  Sibling& sibling = NewSibling(type_, element.name);
+  sibling.value = increment.Encode();
+  sibling.chain = kNewChain;
+  sibling.timestamp = std::min(blind.timestamp, terms_->timestamp);
 }
 
 void Elements::ConfirmBlindAdditions() {
@@ -676,9 +695,12 @@ void Elements::ConfirmBlindAdditions() {
   for (Element& element : elements_) {
     if (element.gone) continue;
     // A blind value that has lost against a later one goes without a trace.
-    ConfirmValue(&element, true);
+    ConfirmValue(&element);
     for (size_t place = element.place; place != kNone; place = next_[place]) {
-      if (IsBlind(record_.siblings()[place])) dropped_[place] = true;
+      const Sibling& part = record_.siblings()[place];
+      if (!IsBlind(part)) continue;
+      dropped_[place] = true;
+      if (part.chain != 0) ConfirmIncrement(element, part);
     }
   }
   if (!is_unconfirmed_) return;

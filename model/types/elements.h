@@ -241,6 +241,7 @@ class Elements {
   // What its siblings come to; false: it has expired.
   bool Resolve(Element* element);
   Amount TotalOf(const lattice::Sibling& part) const;
+  Amount SumOfIncrements(const Element& element) const;
   // Where the element is in `slots_`, or would be.
   size_t SlotOf(std::string_view name) const;
   auto OrderOf(const Element* element) const;
@@ -262,9 +263,10 @@ class Elements {
   void ExpireString(WallTime expires_at);
 
   bool IsBlindEdit() const { return terms_ != nullptr && terms_->is_blind; }
-  // Gives the element an ordinary value in place of a blind one. `with_increments`: that value also
-  // takes in the blind increments. Ordinary increments stay, because other nodes may continue them.
-  void ConfirmValue(Element* element, bool with_increments);
+  // These write ordinary siblings in place of blind ones. They keep the timestamps, so that a later
+  // blind value still wins when its hint arrives.
+  void ConfirmValue(Element* element);
+  void ConfirmIncrement(const Element& element, const lattice::Sibling& blind);
   void MakeAddedBlind();
 
   void Begin(Type type);

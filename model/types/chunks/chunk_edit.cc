@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/text/words.h"
 #include "model/types/chunks/chunks.h"
+#include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/number.h"
 
 namespace eddy::types {
@@ -30,9 +31,10 @@ void AppendEditedDot(std::string* packed, const lattice::Dot& dot) {
   AppendVarint(packed, dot.counter);
 }
 
-// The byte after an added sibling's expiry, if it is not 0.
+// The bits of the byte after an added sibling's expiry.
 constexpr uint8_t kAddedAmount = 1;
 constexpr uint8_t kAddedWithMetadata = 2;
+constexpr uint8_t kAddedWithTimestamp = 4;
 
 std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
   ByteReader reader(packed);
@@ -47,8 +49,9 @@ std::optional<ChunkEdit> ReadChunkEdit(std::string_view packed) {
     added.value = reader.Bytes();
     added.expires_at = WallTime(WallTime::duration(static_cast<WallTime::rep>(reader.U64())));
     const uint8_t kind = reader.U8();
-    added.adds = kind == kAddedAmount;
-    if (kind == kAddedWithMetadata) added.metadata = lattice::Metadata(reader.Bytes());
+    added.adds = (kind & kAddedAmount) != 0;
+    if ((kind & kAddedWithMetadata) != 0) added.metadata = lattice::Metadata(reader.Bytes());
+    if ((kind & kAddedWithTimestamp) != 0) added.written_at.value = reader.U64();
     if (!added.metadata.empty() && !added.field.empty()) return std::nullopt;
   }
   for (uint64_t left = reader.Varint(); left > 0 && reader.ok(); --left) {
@@ -73,7 +76,8 @@ size_t OwnTotal(const lattice::Record& record, std::string_view field,
                 const lattice::Author& author) {
   const auto own = std::ranges::find_if(record.siblings(), [&](const Sibling& sibling) {
     return sibling.chain != 0 && sibling.field == field && sibling.dot.actor == author.actor &&
-           sibling.dot.counter >= author.history.begin;
+           sibling.dot.counter >= author.history.begin &&
+           !IsConfirmedIncrement(sibling.field, sibling.value);
   });
   return own == record.siblings().end() ? SIZE_MAX
                                         : static_cast<size_t>(own - record.siblings().begin());
@@ -124,12 +128,12 @@ std::string PackChunkEdit(const ChunkEdit& edit) {
     AppendBytes(&packed, added.field);
     AppendBytes(&packed, added.value);
     AppendU64(&packed, static_cast<uint64_t>(added.expires_at.time_since_epoch().count()));
-    if (added.metadata.empty()) {
-      AppendU8(&packed, added.adds ? kAddedAmount : 0);
-    } else {
-      AppendU8(&packed, kAddedWithMetadata);
-      AppendBytes(&packed, added.metadata.encoded());
-    }
+    uint8_t kind = added.adds ? kAddedAmount : 0;
+    if (!added.metadata.empty()) kind |= kAddedWithMetadata;
+    if (added.written_at.value != 0) kind |= kAddedWithTimestamp;
+    AppendU8(&packed, kind);
+    if (!added.metadata.empty()) AppendBytes(&packed, added.metadata.encoded());
+    if (added.written_at.value != 0) AppendU64(&packed, added.written_at.value);
   }
   AppendVarint(&packed, edit.marks.size());
   for (const lattice::Mark& mark : edit.marks) {
@@ -194,7 +198,7 @@ void EditChunk(ChunkEdit* edit, const EditTerms& terms, lattice::Excerpt* excerp
   for (ChunkEdit::Added& each : edit->added) {
     Sibling& sibling = added.emplace_back();
     sibling.dot = {terms.author.actor, terms.first_counter + added.size() - 1};
-    sibling.timestamp = terms.timestamp;
+    sibling.timestamp = each.written_at.value != 0 ? each.written_at : terms.timestamp;
     sibling.expires_at = each.expires_at;
     sibling.value = each.adds ? each.value : std::exchange(each.value, {});
     sibling.field = each.field;
@@ -205,6 +209,7 @@ void EditChunk(ChunkEdit* edit, const EditTerms& terms, lattice::Excerpt* excerp
       continue;
     }
     sibling.chain = sibling.dot.counter;
+    if (IsConfirmedIncrement(each.field, each.value)) continue;
     const size_t own = OwnTotal(*record, each.field, terms.author);
     if (own == SIZE_MAX || std::ranges::find(dropped, own) != dropped.end()) continue;
     Amount total = DecodeAmount(siblings[own].value);

@@ -27,6 +27,7 @@ struct ChunkEdit {
     WallTime expires_at = lattice::Sibling::kNever;
     bool adds = false;  // to a number
     lattice::Metadata metadata = {};
+    Timestamp written_at = {};  // of a blind addition that this replaces; 0: that of the edit
   };
 
   unsigned levels = 0;  // the key has at least so many from now on

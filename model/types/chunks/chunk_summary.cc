@@ -10,6 +10,7 @@
 #include "base/hash_index.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunks.h"
+#include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/number.h"
 
 namespace eddy::types {
@@ -59,9 +60,14 @@ using Views = std::span<const lattice::SiblingView* const>;
 double ScoreOfMember(Views member, std::span<const lattice::Mark> marks) {
   const lattice::SiblingView* base = nullptr;
   Amount sum;
+  std::vector<ConfirmedIncrement> confirmed;
   for (const lattice::SiblingView* sibling : member) {
     if (sibling->chain == 0) {
       if (base == nullptr || sibling->timestamp >= base->timestamp) base = sibling;
+      continue;
+    }
+    if (IsConfirmedIncrement(sibling->field, sibling->value)) {
+      confirmed.push_back(ConfirmedIncrement::Decode(sibling->value));
       continue;
     }
     Amount total = DecodeAmount(sibling->value);
@@ -74,6 +80,7 @@ double ScoreOfMember(Views member, std::span<const lattice::Mark> marks) {
     }
     sum += total;
   }
+  if (!confirmed.empty()) sum += SumOfConfirmed(std::move(confirmed));
   return ScoreAfter(base == nullptr ? std::string_view() : base->value, sum);
 }
 

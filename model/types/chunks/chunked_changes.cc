@@ -6,6 +6,7 @@
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
 #include "model/types/renewal.h"
+#include "model/types/structures/confirmed_increments.h"
 #include "model/types/structures/scores.h"
 
 namespace eddy::types {
@@ -266,6 +267,14 @@ ChunkedKey::Rows::value_type* ChunkedKey::PlaceOf(const Sibling& added, bool cle
     return RowOf(ChunkOfPosition(NameIn(added)));
   }
   const std::string_view name = NameIn(added);
+  const bool is_confirmed = added.chain != 0 && IsConfirmedIncrement(added.field, added.value);
+  // It follows the other parts of its element that this edit adds.
+  for (unsigned level = 0; level <= levels_ && is_confirmed; ++level) {
+    Rows::value_type* const row = level == 0 ? own : RowOf(ChunkOf(name, level));
+    const auto pending = changes.find(row);
+    if (pending == changes.end() || pending->second.added.empty()) continue;
+    if (pending->second.added.back().field == added.field) return row;
+  }
   // It stays where it is.
   for (unsigned level = 0; level <= levels_ && !cleared && !is_moving_; ++level) {
     if (level == 0 && !root_index().names.HasHash(Hash64(name))) continue;
@@ -356,6 +365,8 @@ std::vector<ChunkedKey::Edit> ChunkedKey::Edits() {
                                  .expires_at = sibling.expires_at,
                                  .adds = sibling.chain != 0,
                                  .metadata = sibling.metadata});
+      if (sibling.timestamp < terms_.timestamp)
+        edit.edit.added.back().written_at = sibling.timestamp;
     }
     edit.edit.spends_dot = marks_removals_ && chunk.empty() && bytes_added_ > 0 &&
                            edit.edit.empty() && row.record().siblings().empty();
@@ -371,7 +382,9 @@ void ChunkedKey::Minted(std::string_view chunk, const EditTerms& terms) {
   for (const Sibling& sibling : row.record().siblings()) {
     if (sibling.dot.actor != terms_.author.actor) continue;
     row.contents.state += StateOf(real) - StateOf(sibling.dot);
-    row.contents.written_at = std::max(row.contents.written_at, terms.timestamp);
+    if (sibling.timestamp >= terms_.timestamp) {
+      row.contents.written_at = std::max(row.contents.written_at, terms.timestamp);
+    }
     ++real.counter;
   }
   book_->Set(name, row.contents);

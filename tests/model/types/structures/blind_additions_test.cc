@@ -3,6 +3,7 @@
 #include "model/types/structures/blind_additions.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -109,6 +110,7 @@ TEST(BlindAdditions, GiveWhatTheCommandsWouldHaveMadeOfAnyUnseenState) {
       if (random.Chance(1, 25)) fallback.rows[""] = primary.rows[""];
       AdvanceAll({&primary, &fallback, &expected}, random.Between(1, 200));
     }
+    if (random.Chance(1, 2)) AdvanceAll({&primary, &fallback, &expected}, random.Between(1, 6000));
     expected.Join(primary, nullptr);
     if (ChunkLevels(primary.rows[""].context()) > 0) ++large_keys;
     if (Elements(primary.rows[""], primary.now).expired_at()) ++expired_keys;
@@ -200,6 +202,58 @@ TEST(BlindAdditions, ThatContinueAfterALargeKeyHasTakenThemInCountOnce) {
     EXPECT_EQ(NumberAfter(&primary, {"HGET", "19"}), 10 + round);
     EXPECT_FALSE(std::ranges::any_of(primary.rows[""].siblings(), IsBlind));
   }
+}
+
+TEST(BlindAdditions, CountOnceWhicheverHintsEachLeaderHasWhenItTakesThemIn) {
+  for (uint64_t seed = 1; seed <= 200; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    Random random(seed);
+    ChunkedReplica::ResetClock();
+    std::array leaders = {ChunkedReplica(1), ChunkedReplica(2)};
+    std::array fallbacks = {ChunkedReplica(3), ChunkedReplica(4)};
+    const bool is_hash = random.Chance(1, 2);
+    const auto increment = [&](const std::string& name, int64_t by) -> Words {
+      if (is_hash) return {"HINCRBY", name, std::to_string(by)};
+      return {"ZINCRBY", std::to_string(by), name};
+    };
+    for (int i = 0; i < 20; ++i) leaders[0].Run(increment(std::to_string(i), 10));
+    leaders[1].Join(leaders[0], nullptr);
+    int64_t sum = 10;
+    for (int step = 0; step < 20; ++step) {
+      ChunkedReplica& leader = leaders[random.Below(2)];
+      ChunkedReplica& fallback = fallbacks[random.Below(2)];
+      const int64_t by = static_cast<int64_t>(random.Below(20)) - 5;
+      sum += by;
+      if (random.Chance(1, 4)) {
+        leader.Run(increment("19", by));
+      } else {
+        fallback.RunOnOwnRecord(increment("19", by), true);
+      }
+      if (random.Chance(1, 2)) leader.Join(fallback, nullptr);
+      leader.Run({"TYPE"});
+      if (random.Chance(1, 6)) leaders[step % 2].Join(leaders[1 - step % 2], nullptr);
+    }
+    for (ChunkedReplica* other : {&leaders[1], &fallbacks[0], &fallbacks[1]}) {
+      leaders[0].Join(*other, nullptr);
+    }
+    EXPECT_EQ(NumberAfter(&leaders[0], {is_hash ? "HLEN" : "ZCARD"}), 20);
+    const std::string reply = leaders[0].Run({is_hash ? "HGET" : "ZSCORE", "19"});
+    const ReplyValue value = ReplyReader(reply).Next().value_or(ReplyValue());
+    ASSERT_EQ(ParseFloat(value.text).value_or(value.real), sum);
+  }
+}
+
+TEST(BlindAdditions, ThatArriveLateStillReplaceAnEarlierOneThatALargeKeyHasTakenIn) {
+  ChunkedReplica primary(1);
+  ChunkedReplica first(2);
+  ChunkedReplica second(3);
+  for (int i = 0; i < 20; ++i) primary.Run({"HSET", std::to_string(i), "10"});
+  first.RunOnOwnRecord({"HSET", "19", "1"}, true);
+  second.RunOnOwnRecord({"HSET", "19", "2"}, true);
+  primary.Join(first, nullptr);
+  EXPECT_EQ(NumberAfter(&primary, {"HGET", "19"}), 1);
+  primary.Join(second, nullptr);
+  EXPECT_EQ(NumberAfter(&primary, {"HGET", "19"}), 2);
 }
 
 TEST(BlindAdditions, AreOnlyCommandsWithoutACondition) {
