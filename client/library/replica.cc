@@ -50,8 +50,10 @@ class ReplicaSync {
       wire::ClientRequest request{.bucket = store_.held().bucket,
                                   .key = write.key,
                                   .action = wire::DeleteAction{write.context}};
-      if (write.value)
-        request.action = wire::PutAction{.value = *write.value, .context = write.context};
+      if (write.value) {
+        request.action = wire::PutAction{
+            .value = *write.value, .context = write.context, .expires_at = write.expires_at};
+      }
       client_.Submit(std::move(request), [&](const wire::ClientReply& reply) {
         write.sent = !reply.error;
         if (write.sent) {
@@ -160,6 +162,19 @@ eddy_reply* eddy_replica_get(eddy_replica* replica, eddy_text key) {
 eddy_reply* eddy_replica_put(eddy_replica* replica, eddy_text key, eddy_text value,
                              eddy_text context) {
   return eddy::library::WriteToReplica(&replica->store, {Copy(key), Copy(value), Copy(context)});
+}
+
+eddy_reply* eddy_replica_put_expiring(eddy_replica* replica, eddy_text key, eddy_text value,
+                                      eddy_text context, int64_t expires_at_ms) {
+  if (expires_at_ms < 0) {
+    return MakeReply(eddy::Error{eddy::Code::kInvalidArgument,
+                                 "expires_at_ms is a Unix time in milliseconds, or 0"})
+        .release();
+  }
+  eddy::library::ReplicaStore::OwnWrite write{Copy(key), Copy(value), Copy(context)};
+  if (expires_at_ms > 0)
+    write.expires_at = eddy::WallTime(std::chrono::milliseconds(expires_at_ms));
+  return eddy::library::WriteToReplica(&replica->store, std::move(write));
 }
 
 eddy_reply* eddy_replica_delete(eddy_replica* replica, eddy_text key, eddy_text context) {

@@ -26,11 +26,22 @@ constexpr auto kReplicaTables = std::to_array<std::string_view>({
     "CREATE TABLE writes (key PRIMARY KEY, context, sent, deletes, value)",
 });
 
+// Older libraries still open the file, and the triggers keep this table right when they write.
+constexpr auto kExpiryTable = std::to_array<std::string_view>({
+    "CREATE TABLE IF NOT EXISTS expiries (key PRIMARY KEY, expires_ms)",
+    "CREATE TRIGGER IF NOT EXISTS replaced AFTER INSERT ON writes "
+    "BEGIN DELETE FROM expiries WHERE key = NEW.key; END",
+    "CREATE TRIGGER IF NOT EXISTS removed AFTER DELETE ON writes "
+    "BEGIN DELETE FROM expiries WHERE key = OLD.key; END",
+});
+
 ReplicaStore::OwnWrite WriteIn(Row row) {
+  const std::chrono::milliseconds expiry(row.Number(5));
   return {.key = row.Bytes(0),
           .value = row.Number(3) != 0 ? std::nullopt : std::optional(row.Bytes(4)),
           .context = row.Bytes(1),
-          .sent = row.Number(2) != 0};
+          .sent = row.Number(2) != 0,
+          .expires_at = expiry.count() == 0 ? lattice::Sibling::kNever : WallTime(expiry)};
 }
 
 // A context that has rotted has seen nothing, and so replaces nothing.
@@ -76,6 +87,8 @@ Status ReplicaStore::Open(const std::string& path) {
       return;
     }
     file_.Run("SELECT * FROM eddy_replica", {}, [&](Row row) { fits = judge(row); });
+    if (!fits) return;
+    for (const std::string_view statement : kExpiryTable) file_.Run(statement);
   });
   return read ? fits : read;
 }
@@ -97,7 +110,8 @@ Status ReplicaStore::CheckHeld(std::string_view key) const {
 
 std::optional<ReplicaStore::OwnWrite> ReplicaStore::WriteOf(std::string_view key) {
   std::optional<OwnWrite> write;
-  file_.Run("SELECT * FROM writes WHERE key = ?1", {key}, [&](Row row) { write = WriteIn(row); });
+  file_.Run("SELECT * FROM writes LEFT JOIN expiries USING (key) WHERE key = ?1", {key},
+            [&](Row row) { write = WriteIn(row); });
   return write;
 }
 
@@ -131,8 +145,11 @@ wire::ClientReply ReplicaStore::Show(std::string_view key, WallTime now) {
     shown.context = wire::EncodeContextToken(seen, held_.bucket, key);
   }
   // The cluster will take it later than all of these.
-  if (own && own->value)
-    shown.siblings.push_back({.timestamp = {last.value + 1}, .value = *std::move(own->value)});
+  if (own && own->value && own->expires_at > now) {
+    shown.siblings.push_back({.timestamp = {last.value + 1},
+                              .expires_at = own->expires_at,
+                              .value = *std::move(own->value)});
+  }
   return shown;
 }
 
@@ -178,6 +195,9 @@ Result<std::string> ReplicaStore::Write(OwnWrite write) {
       return file_.Run("DELETE FROM writes WHERE key = ?1", {write.key});
     file_.Run("REPLACE INTO writes VALUES (?1, ?2, 0, ?3, ?4)",
               {write.key, write.context, int64_t{!write.value}, value});
+    if (write.expires_at == lattice::Sibling::kNever) return;
+    file_.Run("INSERT INTO expiries VALUES (?1, ?2)",
+              {write.key, write.expires_at.time_since_epoch().count()});
   });
   if (!ok) return std::unexpected(ok.error());
   return std::move(write.context);
@@ -191,11 +211,13 @@ Result<std::vector<ReplicaStore::OwnWrite>> ReplicaStore::WritesAfter(std::strin
   std::vector<OwnWrite> writes;
   size_t bytes = 0;
   const Status ok = Transact([&] {
-    file_.Run("SELECT * FROM writes WHERE key > ?1 ORDER BY key LIMIT 64", {key}, [&](Row row) {
-      if (bytes >= kValueBytesMax) return;
-      const OwnWrite& write = writes.emplace_back(WriteIn(row));
-      if (write.value) bytes += write.value->size();
-    });
+    file_.Run(
+        "SELECT * FROM writes LEFT JOIN expiries USING (key) WHERE key > ?1 ORDER BY key LIMIT 64",
+        {key}, [&](Row row) {
+          if (bytes >= kValueBytesMax) return;
+          const OwnWrite& write = writes.emplace_back(WriteIn(row));
+          if (write.value) bytes += write.value->size();
+        });
   });
   if (!ok) return std::unexpected(ok.error());
   return writes;

@@ -31,7 +31,8 @@ class ReplicaStore {
     std::string key;
     std::optional<std::string> value;  // nullopt: a delete
     std::string context;
-    bool sent = false;  // then the context has seen the write itself
+    bool sent = false;                               // then the context has seen the write itself
+    WallTime expires_at = lattice::Sibling::kNever;  // kNever: as the bucket says
   };
 
   // What is wrong with the file every call says.

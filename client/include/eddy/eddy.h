@@ -269,6 +269,9 @@ void eddy_replica_close(eddy_replica* replica);
 eddy_reply* eddy_replica_get(eddy_replica* replica, eddy_text key);
 eddy_reply* eddy_replica_put(eddy_replica* replica, eddy_text key, eddy_text value,
                              eddy_text context);
+// `expires_at_ms`: Unix time, such as eddy_reply_key_expires_ms of a read; 0: as the bucket says.
+eddy_reply* eddy_replica_put_expiring(eddy_replica* replica, eddy_text key, eddy_text value,
+                                      eddy_text context, int64_t expires_at_ms);
 eddy_reply* eddy_replica_delete(eddy_replica* replica, eddy_text key, eddy_text context);
 // The reply's values are up to `most` keys that come after `after`, in the order of their bytes.
 eddy_reply* eddy_replica_keys(eddy_replica* replica, eddy_text after, size_t most);

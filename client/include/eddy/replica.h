@@ -37,12 +37,15 @@ class Replica {
   Reply Delete(std::string_view key, std::string_view context = {}) {
     return Reply(eddy_replica_delete(replica_.get(), ToText(key), ToText(context)));
   }
-  // As Client::Update, but the value gets its bucket's expiry, like every write of a replica.
+  // As Client::Update: the key keeps the expiry that was read.
   Reply Update(std::string_view key, const Merge& merge) {
     Reply read = Get(key);
     if (!read) return read;
     const std::optional<std::string> merged = merge(read.values());
-    return merged ? Put(key, *merged, read.context()) : Delete(key, read.context());
+    if (!merged) return Delete(key, read.context());
+    return Reply(eddy_replica_put_expiring(replica_.get(), ToText(key), ToText(*merged),
+                                           ToText(read.context()),
+                                           read.expires_at_ms().value_or(0)));
   }
   // As the reply's values, in the order of their bytes.
   Reply Keys(std::string_view after = {}, size_t most = SIZE_MAX) {

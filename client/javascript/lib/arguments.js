@@ -49,6 +49,7 @@ const KINDS = {
   keepExpiry: FLAG,
   key: orNull(DATA),
   metadata: orNull(["a plain object whose values are strings", isObjectOfStrings]),
+  onNoPrimary: ["a function", (value) => typeof value === "function"],
   password: orNull(TEXT),
   pr: orNull(QUORUM),
   prefix: orNull(DATA),

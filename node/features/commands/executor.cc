@@ -38,6 +38,28 @@ Error LargeKeyNeedsPrimary() {
           Reason::kNoPrimary};
 }
 
+bool IsPlainDelete(const EditQueue::Edit& edit) {
+  return !edit.look && !edit.coordination.linearizable() &&
+         edit.words.unpacked().front() == "DEL";
+}
+
+// Like any delete without a context, DEL removes what max(r, w) replicas hold.
+void AlsoReadWriteQuorum(EditQueue::Edit* edit) {
+  edit->alone = true;
+  edit->coordination.quorum.r = edit->coordination.quorum.w;
+  for (Placement::WriteSet& set : edit->coordination.placement.write_sets) {
+    set.r = std::max(set.r, set.w);
+    set.machines.r = std::max(set.machines.r, set.machines.w);
+  }
+}
+
+Error DeleteNeedsPrimary() {
+  return {Code::kUnavailable,
+          "none of the key's primary replicas answered, so it is not known what the key holds; "
+          "start its replicas, or try again",
+          Reason::kNoPrimary};
+}
+
 // Marks the additions among the commands of a partial read as blind. They go to the key's own
 // record and need no run, so the other commands on a large key are refused. True: there is one.
 bool MarkBlindAdditions(OpenedKey* opened, Commit::Edits* edits) {
@@ -50,6 +72,17 @@ bool MarkBlindAdditions(OpenedKey* opened, Commit::Edits* edits) {
   }
   if (has_blind && needs_run && !opened->error) opened->error = LargeKeyNeedsPrimary();
   return has_blind;
+}
+
+void RefuseDeletes(OpContext& context, ConnectionOrder* order, Commit::Edits* edits) {
+  for (EditQueue::Edit& edit : std::exchange(*edits, {})) {
+    if (IsPlainDelete(edit)) {
+      order->Leave(context, &edit);
+      edit.Answer(context, {.error = NothingWritten(DeleteNeedsPrimary())});
+    } else {
+      edits->push_back(std::move(edit));
+    }
+  }
 }
 
 // Of a read that has shared a run with writes. It has no outcome that could be unknown.
@@ -82,6 +115,8 @@ void Executor::Queue(OpContext& context, EditQueue::Edit&& edit) {
     return edit.Answer(context, {.error = TooManyQueued()});
   }
   if (JoinsEarlierTry(context, edit)) return;
+  const Quorum& quorum = edit.coordination.quorum;
+  if (quorum.w > quorum.r && IsPlainDelete(edit)) AlsoReadWriteQuorum(&edit);
   order_.Enter(&edit);
   const auto [read, check] = queue_.Add(std::move(edit));
   if (read != nullptr) reader_.Read(context, *read);
@@ -218,6 +253,9 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   const bool has_blind = opened.is_partial &&
                          node_.view.common_format >= storage::kFormatOfBlindAdditions &&
                          MarkBlindAdditions(&opened, &turn.edits);
+  if (opened.is_partial && !opened.error && std::ranges::any_of(turn.edits, IsPlainDelete)) {
+    RefuseDeletes(context, &order_, &turn.edits);
+  }
   const size_t in_run =
       opened.error || has_blind || turn.edits.empty() ? 0 : commit.CountForRun(opened, turn.edits);
   if (in_run > 0) {

@@ -74,6 +74,24 @@ TEST_F(Library, UpdateKeepsTheExpiryThatItHasReadUnlessItIsGivenAnother) {
   }
 }
 
+TEST_F(Library, AReplicasUpdateKeepsTheExpiryAndItsPutDoesNot) {
+  ASSERT_TRUE(client_.Do(
+      Put{.bucket = "sessions", .key = "k", .value = "1", .ttl = std::chrono::hours(1)}));
+  const auto expiry = client_.Get("sessions", "k").expires_at_ms();
+  ASSERT_TRUE(expiry.has_value());
+  const Merge merge = [](const Values&) { return "merged"; };
+  Replica device({.bucket = "sessions"});
+  Sync(device);
+  ASSERT_TRUE(device.Update("k", merge));
+  ASSERT_TRUE(device.Update("k", merge));
+  Sync(device);
+  EXPECT_EQ(client_.Get("sessions", "k").expires_at_ms(), expiry);
+  ASSERT_TRUE(device.Update("k", merge));
+  ASSERT_TRUE(device.Put("k", "for ever"));
+  Sync(device);
+  EXPECT_EQ(client_.Get("sessions", "k").expires_at_ms(), std::nullopt);
+}
+
 TEST_F(Library, AValueKeepsItsMetadataThroughAnUpdate) {
   Put put{.bucket = "pages",
           .key = "k",

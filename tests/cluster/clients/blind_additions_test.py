@@ -92,6 +92,10 @@ class BlindAdditionsTest(unittest.TestCase):
                                   ("ZADD", "scores", "GT", 1, "ann"), ("RPUSH", "list", "a"), ("XADD", "stream", "*", "a", "b")):
             with self.assertRaisesRegex(harness.RespError, "primary replicas", msg=name):
                 redis.ask(name, self.tag + key, *words)
+        # The fallback nodes hold this value, but cannot know what else the key holds.
+        redis.ask("SET", self.tag + "string", "figs")
+        self.assertRaisesRegex(harness.RespError, "primary replicas", redis.ask, "DEL", self.tag + "string")
+        self.assertEqual(self.small[0].ctl("del", self.tag + "string", "--bucket", "redis").returncode, harness.NOT_DONE)
 
     def add_over_http(self):
         node, target = self.small[0], f"default/{self.tag}http"

@@ -224,9 +224,14 @@ Result<lattice::Metadata> MetadataToPut(const PutOptions& options) {
   return metadata;
 }
 
+struct WriteContext {
+  std::string token = {};
+  size_t replicas = 0;  // that were read for it
+};
+
 // The context to write with: the one given, none for a blind write, and otherwise that of what is
 // stored now, so that the write replaces it.
-std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
+std::expected<WriteContext, ExitCode> ContextToWrite(client::Client* client,
                                                     const GlobalOptions& global,
                                                     const WriteOptions& options, bool deletes) {
   const Output& output = global.output;
@@ -237,16 +242,16 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   if (!options.context.empty()) {
     const Result<std::string> token = wire::ContextTokenFromText(options.context);
     if (!token) return std::unexpected(output.Fail(token.error()));
-    return *token;
+    return WriteContext{*token};
   }
-  if (options.blind) return std::string();
+  if (options.blind) return WriteContext();
   wire::ClientRequest request = RequestOf(global, options);
   request.quorum = {.n = options.quorum.n, .r = options.quorum.r, .pr = options.quorum.pr};
   request.action = wire::GetAction{.all_siblings = true, .values = false, .for_update = true};
   wire::ClientReply seen = client->Execute(std::move(request));
   // Where the last writer wins, a put needs no context.
-  if (!deletes && seen.error && seen.error->reason == Reason::kNoPrimary) return std::string();
-  if (deletes && (seen.error ? seen.error->reason == Reason::kNoPrimary : seen.is_blind)) {
+  if (!deletes && seen.error && seen.error->reason == Reason::kNoPrimary) return WriteContext();
+  if (deletes && (seen.error ? seen.error->reason == Reason::kNoPrimary : seen.is_blind || seen.no_primary)) {
     return std::unexpected(output.Fail(
         Error{Code::kUnavailable,
               "nothing was deleted, because too few of the key's primary replicas answered to know "
@@ -256,7 +261,7 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   // much.
   if (seen.error && seen.error->code == Code::kTooLarge && !seen.context.empty()) {
     output.Note("replacing siblings that are too large to be read at once");
-    return std::move(seen.context);
+    return WriteContext{std::move(seen.context), seen.needed};
   }
   if (seen.error) {
     seen.error->text = fmt::format(
@@ -268,7 +273,7 @@ std::expected<std::string, ExitCode> ContextToWrite(client::Client* client,
   if (seen.siblings.size() > 1) {
     output.Note(fmt::format("replacing {} siblings", seen.siblings.size()));
   }
-  return std::move(seen.context);
+  return WriteContext{std::move(seen.context), seen.needed};
 }
 
 // Makes the write one that is done only if the key has that version
@@ -327,8 +332,15 @@ ExitCode Write(const GlobalOptions& global, const WriteOptions& options, bool de
   }
   auto context = ContextToWrite(client->get(), global, options, deletes);
   if (!context) return context.error();
-  set_action(std::move(*context), &request);
-  const wire::ClientReply reply = (*client)->Execute(std::move(request));
+  set_action(std::move(context->token), &request);
+  wire::ClientReply reply = (*client)->Execute(std::move(request));
+  // A delete removes what max(r, w) replicas hold. The read comes first even so, because a node of
+  // version 0.5 deletes without a context only what it holds itself.
+  if (deletes && !reply.error && context->replicas != 0 && context->replicas < reply.needed) {
+    request = RequestOf(global, options);
+    set_action({}, &request);
+    reply = (*client)->Execute(std::move(request));
+  }
   if (reply.error) return output.Fail(*reply.error);
   if (reply.no_primary) {
     output.Note("no primary replica answered: fallback nodes keep the write until one returns");
