@@ -39,8 +39,7 @@ Error LargeKeyNeedsPrimary() {
 }
 
 bool IsPlainDelete(const EditQueue::Edit& edit) {
-  return !edit.look && !edit.coordination.linearizable() &&
-         edit.words.unpacked().front() == "DEL";
+  return !edit.look && !edit.coordination.linearizable() && edit.words.unpacked().front() == "DEL";
 }
 
 // Like any delete without a context, DEL removes what max(r, w) replicas hold.

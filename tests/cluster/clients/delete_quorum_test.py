@@ -10,8 +10,8 @@ class DeleteQuorumTest(unittest.TestCase):
     def test_a_delete_with_r_1_removes_a_value_that_one_replica_has_missed(self):
         cluster = self.enterContext(harness.Cluster(3, environment={"EDDY_BACKGROUND_ANTI_ENTROPY_SECONDS": "0"}))
         n1, n2, n3 = cluster.nodes
-        for bucket in "default", "redis":
-            changed = n1.ctl("bucket", "set", bucket, "r=1", "--yes")
+        for verb, bucket in ("create", "default"), ("set", "redis"):
+            changed = n1.ctl("bucket", verb, bucket, "r=1", "--yes")
             self.assertEqual(changed.returncode, harness.OK, changed.stderr)
         keys = [f"k{number}" for number in range(20)]
         n3.kill()

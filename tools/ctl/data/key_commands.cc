@@ -232,8 +232,8 @@ struct WriteContext {
 // The context to write with: the one given, none for a blind write, and otherwise that of what is
 // stored now, so that the write replaces it.
 std::expected<WriteContext, ExitCode> ContextToWrite(client::Client* client,
-                                                    const GlobalOptions& global,
-                                                    const WriteOptions& options, bool deletes) {
+                                                     const GlobalOptions& global,
+                                                     const WriteOptions& options, bool deletes) {
   const Output& output = global.output;
   if (!options.context.empty() && options.blind) {
     return std::unexpected(output.Fail(ExitCode::kUsage, CodeName(Code::kInvalidArgument),
@@ -251,7 +251,8 @@ std::expected<WriteContext, ExitCode> ContextToWrite(client::Client* client,
   wire::ClientReply seen = client->Execute(std::move(request));
   // Where the last writer wins, a put needs no context.
   if (!deletes && seen.error && seen.error->reason == Reason::kNoPrimary) return WriteContext();
-  if (deletes && (seen.error ? seen.error->reason == Reason::kNoPrimary : seen.is_blind || seen.no_primary)) {
+  if (deletes &&
+      (seen.error ? seen.error->reason == Reason::kNoPrimary : seen.is_blind || seen.no_primary)) {
     return std::unexpected(output.Fail(
         Error{Code::kUnavailable,
               "nothing was deleted, because too few of the key's primary replicas answered to know "
