@@ -15,11 +15,7 @@
 namespace eddy::node {
 
 GetOp::GetOp(Coordination&& coordination, wire::GetAction&& action)
-    : coordination_(std::move(coordination)),
-      action_(std::move(action)),
-      repair_(ListCandidates()) {}
-
-size_t GetOp::ListCandidates() {
+    : coordination_(std::move(coordination)), action_(std::move(action)) {
   const Placement& placement = coordination_.placement;
   for (size_t place = 0; place < placement.readers; ++place) {
     candidates_.push_back(placement.replicas[place]);
@@ -33,7 +29,6 @@ size_t GetOp::ListCandidates() {
       candidates_.push_back(placement.replicas[place]);
     }
   }
-  return candidates_.size();
 }
 
 bool GetOp::Begin(OpContext& context) {
@@ -75,7 +70,7 @@ bool GetOp::OnStore(OpContext& context, storage::StoreResult&& result) {
   // An error here is never "not found": the others are asked instead.
   Answered(context, self,
            result.record && repair_.Take(self, std::move(*result.record), needs_decoding));
-  said_ = repair_.DigestAt(self);
+  if (result.record) said_ = repair_.last_digest();
   return Progress(context);
 }
 
@@ -181,13 +176,7 @@ void GetOp::WrittenBack(size_t place, bool done, std::string held) {
 }
 
 PlaceMask GetOp::HoldersOfJoin() const {
-  PlaceMask holders = 0;
-  for (size_t place = 0; place < heirs_begin_; ++place) {
-    if (Is(place, State::kAnswered) && repair_.HoldsJoin(place)) {
-      holders |= PlaceBit(place);
-    }
-  }
-  return holders;
+  return PlacesIn(State::kAnswered) & repair_.holders() & (PlaceBit(heirs_begin_) - 1);
 }
 
 size_t GetOp::MachinesOfOwners(PlaceMask candidates) const {
@@ -523,6 +512,7 @@ Duration GetOp::HedgeAfter(const OpContext& context) const {
 }
 
 void GetOp::RepairAllBehind(OpContext& context, bool wait) {
+  if ((PlacesIn(State::kAnswered) & repair_.needing_repair()) == 0) return;
   for (size_t place = 0; place < candidates_.size(); ++place) {
     if (Is(place, State::kAnswered) && repair_.NeedsRepair(place)) Repair(context, place, wait);
   }

@@ -62,8 +62,6 @@ class GetOp {
   enum class Phase : uint8_t { kReading, kWritingBack, kAnswered };
   enum class State : uint8_t { kIdle, kAsked, kAnswered, kFailed };
 
-  // Fills `candidates_`, and returns their number.
-  size_t ListCandidates();
   size_t PlaceOf(PeerIndex peer) const {
     return static_cast<size_t>(std::ranges::find(candidates_, peer) - candidates_.begin());
   }
@@ -227,7 +225,7 @@ class GetOp {
   // What this node read here, and said to the others that it holds.
   Digest said_;
 
-  ReadRepair repair_;  // last, because the constructor lists the candidates for it
+  ReadRepair repair_;
 };
 
 }  // namespace eddy::node

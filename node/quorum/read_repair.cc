@@ -21,9 +21,13 @@ Timestamp NewestIn(const lattice::Record& record) {
 
 }  // namespace
 
+void ReadRepair::SetDigest(Digest digest) {
+  if (std::exchange(digest_, digest) != digest) holders_ = sent_join_ = 0;
+}
+
 bool ReadRepair::Take(size_t place, std::string&& record, bool needs_decoding) {
-  const Digest digest = storage::RecordDigest(record);
-  replicas_[place].holds = digest;
+  const Digest digest = last_ = storage::RecordDigest(record);
+  NoteHolder(place, digest == digest_);
   if (has_answers_ && digest == digest_) return true;
   std::optional<lattice::Record> theirs;
   if (has_answers_ || needs_decoding) {
@@ -35,7 +39,8 @@ bool ReadRepair::Take(size_t place, std::string&& record, bool needs_decoding) {
     has_answers_ = true;
     join_ = std::move(theirs);
     encoded_ = std::move(record);
-    digest_ = first_ = digest;
+    SetDigest(first_ = digest);
+    NoteHolder(place, true);
     return true;
   }
   if (!join_) join_ = storage::DecodeRecord(encoded_).value_or(lattice::Record());
@@ -49,15 +54,15 @@ bool ReadRepair::Take(size_t place, std::string&& record, bool needs_decoding) {
     join_->Join(*theirs);
     encoded_ = storage::EncodeRecord(*join_);
   }
-  digest_ = storage::RecordDigest(encoded_);
+  SetDigest(storage::RecordDigest(encoded_));
+  NoteHolder(place, digest == digest_);
   return true;
 }
 
 wire::WriteRequest ReadRepair::BeginRepair(size_t place, const Coordination& read, bool waits) {
-  Replica& replica = replicas_[place];
-  replica.awaits_ack = waits;
-  replica.sent = digest_;
-  if (!waits) replica.holds = digest_;
+  awaited_ = waits ? awaited_ | PlaceBit(place) : awaited_ & ~PlaceBit(place);
+  sent_join_ |= PlaceBit(place);
+  if (!waits) NoteHolder(place, true);
   const bool asks_what_it_held = waits && rejoins_left_ > 0 && !read.one_order &&
                                  read.conflict == Conflict::kLastWriter && join_ &&
                                  ShowsOverwrite(*join_);
@@ -69,17 +74,12 @@ wire::WriteRequest ReadRepair::BeginRepair(size_t place, const Coordination& rea
 }
 
 void ReadRepair::EndRepair(size_t place, std::string held) {
-  Replica& replica = replicas_[place];
-  replica.awaits_ack = false;
-  replica.holds = replica.sent;
+  const bool was_sent_all = (sent_join_ & PlaceBit(place)) != 0;
+  awaited_ &= ~PlaceBit(place);
+  NoteHolder(place, was_sent_all);
   if (held.empty() || rejoins_left_ == 0 || !join_ || !HidesOverwrite(*join_, held)) return;
   --rejoins_left_;
-  const bool was_sent_all = replica.sent == digest_;
-  if (Take(place, std::move(held)) && was_sent_all) replica.holds = digest_;
-}
-
-bool ReadRepair::AwaitsAnyAck() const {
-  return std::ranges::any_of(replicas_, &Replica::awaits_ack);
+  if (Take(place, std::move(held)) && was_sent_all) NoteHolder(place, true);
 }
 
 Staleness::Read ReadRepair::StalenessOfFirst() const {
@@ -93,7 +93,6 @@ Staleness::Read ReadRepair::StalenessOfFirst() const {
 }
 
 void ReadRepair::Prefetch() const {
-  __builtin_prefetch(replicas_.data());
   __builtin_prefetch(encoded_.data());
   if (join_) {
     __builtin_prefetch(join_->siblings().data());

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/hash.h"
 #include "model/record/record.h"
@@ -22,26 +21,27 @@ namespace eddy::node {
 
 class ReadRepair {
  public:
-  explicit ReadRepair(size_t places) : replicas_(places) {}
-
   // Joins what the replica holds; empty: nothing. False: the record cannot be decoded.
   // `needs_decoding` false: the caller trusts the bytes, and uses no join() while all agree.
   bool Take(size_t place, std::string&& record, bool needs_decoding = true);
   // The replica holds a record that was taken before. Requires has_answers().
-  void TakeSame(size_t place, Digest digest) { replicas_[place].holds = digest; }
+  void TakeSame(size_t place, Digest digest) { NoteHolder(place, digest == digest_); }
+  // Of the record that was last passed to Take.
+  Digest last_digest() const { return last_; }
 
-  // These three require that the replica has answered.
-  Digest DigestAt(size_t place) const { return replicas_[place].holds; }
-  bool HoldsJoin(size_t place) const { return replicas_[place].holds == digest_; }
-  bool NeedsRepair(size_t place) const { return !AwaitsAck(place) && !HoldsJoin(place); }
+  // These say nothing of a replica that has not answered.
+  PlaceMask holders() const { return holders_; }
+  PlaceMask needing_repair() const { return ~holders_ & ~awaited_; }
+  bool HoldsJoin(size_t place) const { return (holders_ & PlaceBit(place)) != 0; }
+  bool NeedsRepair(size_t place) const { return (needing_repair() & PlaceBit(place)) != 0; }
 
   // The write that gives the replica the join. If the read `waits`, EndRepair must follow. If not,
   // the replica counts as repaired: should the write be lost, the next read finds that.
   wire::WriteRequest BeginRepair(size_t place, const Coordination& read, bool waits);
   // `held`: the replica's previous record, if it has sent that and the client is still waiting.
   void EndRepair(size_t place, std::string held = {});
-  bool AwaitsAck(size_t place) const { return replicas_[place].awaits_ack; }
-  bool AwaitsAnyAck() const;
+  bool AwaitsAck(size_t place) const { return (awaited_ & PlaceBit(place)) != 0; }
+  bool AwaitsAnyAck() const { return awaited_ != 0; }
 
   bool has_answers() const { return has_answers_; }
   // The join of all answers so far.
@@ -53,13 +53,15 @@ class ReadRepair {
   void Prefetch() const;
 
  private:
-  struct Replica {
-    bool awaits_ack = false;
-    Digest holds;
-    Digest sent;  // of the join that it was sent last
-  };
+  void NoteHolder(size_t place, bool holds_join) {
+    holders_ = holds_join ? holders_ | PlaceBit(place) : holders_ & ~PlaceBit(place);
+  }
+  // The join only grows, so nobody who held or was sent an earlier one has the new one.
+  void SetDigest(Digest digest);
 
-  std::vector<Replica> replicas_;
+  PlaceMask holders_ = ~PlaceMask{0};  // of the join, which is empty at first
+  PlaceMask sent_join_ = 0;            // their last repair has the current join
+  PlaceMask awaited_ = 0;              // their acknowledgement of a repair
   bool has_answers_ = false;
   // How often the join may still grow by a concurrent SET that a repair finds. Without a limit, a
   // read of a key that several nodes set all the time would never end.
@@ -67,6 +69,7 @@ class ReadRepair {
   std::optional<lattice::Record> join_;
   std::string encoded_;
   Digest digest_;
+  Digest last_;
   Digest first_;              // of the first answer
   Timestamp first_newest_{};  // in it, once another one has differed
 };

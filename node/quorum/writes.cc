@@ -214,7 +214,9 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
   const auto refuse = [&](Error error) { AnswerError(context, origin, std::move(error), 0, 0); };
   if (action.value.size() > node_.options.value_bytes_max) return refuse(ValueTooLarge(action));
   std::optional<lattice::CausalContext> seen;
-  if (!action.context.empty() || coordination.conflict == Conflict::kSiblings) {
+  if (action.context.empty()) {
+    if (coordination.conflict == Conflict::kSiblings) seen.emplace();
+  } else {
     auto decoded = DecodeSeen(coordination, action.context);
     if (!decoded) return refuse(decoded.error());
     // A mark alone has seen nothing, like no context at all.
@@ -238,9 +240,9 @@ void Writes::BeginPut(OpContext& context, const BucketProperties& bucket,
   std::string shown;
   if (seen) {
     // What the writer has seen now: what it said, and its own write.
-    lattice::CausalContext after = *seen;
-    after.Add({node_.lease.actor(), *counter - 1, *counter});
-    shown = wire::EncodeContextToken(after, coordination.bucket, coordination.client_key);
+    after_put_ = *seen;
+    after_put_.Add({node_.lease.actor(), *counter - 1, *counter});
+    shown = wire::EncodeContextToken(after_put_, coordination.bucket, coordination.client_key);
   }
   context.recent.Begin(origin.request, coordination.op, sibling.dot);
   storage::PutVerb verb{std::move(seen), std::move(sibling), node_.lease.history(),

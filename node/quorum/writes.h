@@ -60,6 +60,7 @@ class Writes {
   std::optional<Error> CannotRestore(std::string_view encoded) const;
 
   const QuorumServices node_;
+  lattice::CausalContext after_put_;  // a member only so that puts reuse its memory
 };
 
 }  // namespace eddy::node

@@ -85,15 +85,10 @@ Result<Quorum> ResolveQuorum(const BucketProperties& properties, const wire::Quo
   quorum.pr = request.pr ? wire::ResolveQuorumSize(*request.pr, quorum.n) : properties.pr;
   quorum.pw = request.pw ? wire::ResolveQuorumSize(*request.pw, quorum.n) : properties.pw;
   quorum.sloppy = request.sloppy.value_or(properties.sloppy);
-  struct Figure {
-    std::string_view name;
-    uint8_t value;
-    uint8_t least;
-  };
-  for (const auto& [name, value, least] :
-       {Figure{"r", quorum.r, 1}, {"w", quorum.w, 1}, {"pr", quorum.pr, 0}, {"pw", quorum.pw, 0}}) {
-    if (value < least || value > n) return RefuseFigure(name, value, least, "n", n);
-  }
+  if (quorum.r < 1 || quorum.r > n) return RefuseFigure("r", quorum.r, 1, "n", n);
+  if (quorum.w < 1 || quorum.w > n) return RefuseFigure("w", quorum.w, 1, "n", n);
+  if (quorum.pr > n) return RefuseFigure("pr", quorum.pr, 0, "n", n);
+  if (quorum.pw > n) return RefuseFigure("pw", quorum.pw, 0, "n", n);
   // pr and pw count within r and w, so asking for more primaries than replies raises those.
   quorum.r = std::max(quorum.r, quorum.pr);
   quorum.w = std::max(quorum.w, quorum.pw);

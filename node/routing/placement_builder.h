@@ -84,9 +84,10 @@ class PlacementBuilder {
   // Call it after all lists, with the walk that begins with the first one.
   [[gnu::always_inline]] void AddStandIns(std::span<const ring::MemberIndex> walk,
                                           std::span<const PeerIndex> peer_of) {
+    const bool has_heirs = placement_.replicas.size() > placement_.readers;
     for (const ring::MemberIndex member : walk.subspan(placement_.readers)) {
       const PeerIndex peer = peer_of[member.value];
-      const bool taken = machine_of_.empty() ? placement_.IsReplica(peer)
+      const bool taken = machine_of_.empty() ? has_heirs && placement_.IsReplica(peer)
                                              : IsOnMachineOf(peer, placement_.replicas) ||
                                                    IsOnMachineOf(peer, placement_.stand_ins);
       if (!taken) placement_.stand_ins.push_back(peer);

@@ -24,13 +24,13 @@ class RepairOfRead : public testing::Test {
   }
 
   Coordination read_{.op = 5, .key = "basket"};
-  ReadRepair repair_{3};
+  ReadRepair repair_;
 };
 
 TEST_F(RepairOfRead, LeavesEqualReplicasAlone) {
   ASSERT_TRUE(repair_.Take(0, Written(1, "apples")));
   ASSERT_TRUE(repair_.Take(1, Written(1, "apples")));
-  repair_.TakeSame(2, repair_.DigestAt(0));
+  repair_.TakeSame(2, repair_.last_digest());
   for (size_t place = 0; place < 3; ++place) EXPECT_FALSE(repair_.NeedsRepair(place));
   EXPECT_FALSE(repair_.StalenessOfFirst().stale);
 }
