@@ -1,4 +1,5 @@
 // The operations on keys, which clients and sessions share.
+/* eslint-disable no-dupe-class-members */ // Debian 12's ESLint takes all private methods for one.
 "use strict";
 
 const { bytesOf, checkOptions } = require("./arguments.js");

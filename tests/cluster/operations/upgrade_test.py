@@ -124,6 +124,12 @@ class UpgradeTest(unittest.TestCase):
             self.assertEqual(json.loads(node.ctl(*words, "--json").stdout)[field], value)
         self.check_each_with("settings.json", check)
 
+    def test_an_order_that_waited_in_an_earlier_version_is_carried_out(self):
+        def check(node, name, weight):
+            self.assertEqual(node.ctl("cluster", "wait").returncode, OK)
+            self.assertEqual([each["weight"] for each in node.admin("cluster.show")["members"] if each["name"] == name], [weight])
+        self.check_each_with("orders.json", check)
+
     def test_an_unfinished_restore_keeps_its_lock_and_the_stream_of_a_deleted_table_ends(self):
         def check(node, restore):
             self.assertEqual([each["id"] for each in node.admin("process.show")["restores"]], [restore])
