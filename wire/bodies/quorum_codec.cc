@@ -6,10 +6,6 @@
 
 namespace eddy::wire {
 
-namespace {
-
-// A record that goes to the store next, which adds a seal of so many bytes to it, and would have to
-// move all of it for them.
 std::string ToBeStored(std::string_view record) {
   constexpr size_t kSealRoomBytes = 16;
   std::string stored;
@@ -17,8 +13,6 @@ std::string ToBeStored(std::string_view record) {
   stored = record;
   return stored;
 }
-
-}  // namespace
 
 Offset<flat::ReadRequest> ToBody(FlatBufferBuilder* builder, const ReadRequest& request) {
   const auto key = ToBytesAlways(builder, request.key);

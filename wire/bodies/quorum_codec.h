@@ -3,12 +3,17 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "base/status.h"
 #include "wire/flat.h"
 #include "wire/peer_message.h"
 
 namespace eddy::wire {
+
+// A copy of a record that goes to the store next, with room for the seal that the store appends.
+std::string ToBeStored(std::string_view record);
 
 Offset<flat::ReadRequest> ToBody(FlatBufferBuilder* builder, const ReadRequest& request);
 Offset<flat::ReadReply> ToBody(FlatBufferBuilder* builder, const ReadReply& reply);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "wire/bodies/quorum_codec.h"
 
 namespace eddy::wire {
 

@@ -59,7 +59,7 @@ Json BackupGapsObject(const std::vector<BackupGap>& gaps, uint64_t age_seconds) 
 }
 
 std::string SayBucketsOfGap(const BackupGap& gap) {
-  const std::string named = SayBuckets(gap.buckets, gap.count);
+  std::string named = SayBuckets(gap.buckets, gap.count);
   if (gap.buckets.empty() || gap.count <= gap.buckets.size()) return named;
   return fmt::format("{} ({} in all)", named, FormatCount(gap.count));
 }

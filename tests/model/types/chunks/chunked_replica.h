@@ -108,7 +108,7 @@ class ChunkedReplica {
   }
 
   // Keeps later timestamps within the millisecond of their `now`.
-  static void ResetClock() { clock_ = 0; }
+  static void ResetClock() { last_tick = 0; }
 
   // As after a failover, and as when memory is short.
   void ForgetBook() { book_.reset(); }
@@ -133,15 +133,16 @@ class ChunkedReplica {
 
  private:
   EditTerms Terms(uint64_t dots) {
-    return {.author = {actor_, {1}},
-            .first_counter = counter_ + 1,
-            .dots = dots,
-            .timestamp = {(static_cast<uint64_t>(now.time_since_epoch().count()) << 16) + ++clock_},
-            .now = now,
-            .ttl = ttl,
-            .random = ++randoms_,
-            .allows_notes = allows_notes,
-            .marks_removals = marks_removals};
+    return {
+        .author = {actor_, {1}},
+        .first_counter = counter_ + 1,
+        .dots = dots,
+        .timestamp = {(static_cast<uint64_t>(now.time_since_epoch().count()) << 16) + ++last_tick},
+        .now = now,
+        .ttl = ttl,
+        .random = ++randoms_,
+        .allows_notes = allows_notes,
+        .marks_removals = marks_removals};
   }
   lattice::Excerpt ExcerptOf(const std::string& chunk) {
     const std::string& encoded = encoded_[chunk] = storage::EncodeRecord(rows[chunk]);
@@ -170,7 +171,7 @@ class ChunkedReplica {
   uint64_t counter_ = 0;
   uint64_t books_ = 0;
   uint64_t randoms_ = 0;
-  inline static uint64_t clock_ = 0;
+  inline static uint64_t last_tick = 0;
   std::unique_ptr<ChunkBook> book_;
   std::map<std::string, std::string> encoded_;  // which excerpts borrow
 };
