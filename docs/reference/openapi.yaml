@@ -1691,13 +1691,20 @@ paths:
         default: {$ref: "#/components/responses/Error"}
 
   /admin/v1/keys.top:
-    get:
+    post:
       operationId: keysTop
       tags: [admin]
-      summary: "Lists the most requested and the largest keys on this node, or on `node`."
-      parameters:
-        - {name: "most", in: query, schema: {type: integer, format: int64}}
-        - {name: "node", in: query, schema: {type: string}}
+      summary: "Lists the most requested and the largest keys on this node, or on `node`; `crowded` adds what fills an oversized partition."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                "most": {type: integer, format: int64}
+                "node": {type: string}
+                "crowded": {}
       responses:
         "200":
           description: The result.

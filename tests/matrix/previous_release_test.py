@@ -148,7 +148,7 @@ class PreviousReleaseTest(unittest.TestCase):
 
     def test_a_restore_leaves_out_the_keys_that_it_could_not_read(self):
         [node] = self.enterContext(harness.Cluster(1)).nodes
-        self.ctl(node, "bucket", "set", "default", "metadata=true")
+        self.ctl(node, "bucket", "create", "default", "metadata=true")
         self.ctl(node, "put", "described", "value", "--meta", "owner=ann")
         self.ctl(node, "put", "plain", "value")
         self.ctl(node, "bucket", "set", "default", "metadata=")
