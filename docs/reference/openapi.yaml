@@ -814,7 +814,7 @@ paths:
         - {name: values, in: query, schema: {type: boolean}, description: "`false` is like `all`, without the values."}
         - {name: dot, in: query, schema: {type: string}, description: Returns only this sibling.}
         - {name: wait, in: query, allowEmptyValue: true, schema: {type: string}, description: Waits until the key has another version.}
-        - {name: X-Eddy-For-Update, in: header, schema: {type: boolean}, description: "A PUT follows, so a write quorum suffices."}
+        - {name: X-Eddy-For-Update, in: header, schema: {type: string}, description: "`true`, or `w=N` with the quorum of the PUT that follows. That quorum then suffices."}
       responses:
         "200":
           description: The value. It is JSON with `all` or `values`, and for a Redis collection.

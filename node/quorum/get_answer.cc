@@ -77,10 +77,14 @@ std::optional<Error> GetOp::WhyUnknown() const {
   if (known && !known->empty() && !types::HasOnlyBlindAdditions(*known)) return std::nullopt;
   // A plain read may wait for a replica to return, but a write is refused at once.
   const bool precedes_write = action_.for_update || coordination_.origin.Is<ToEditQueue>();
-  return Error{Code::kUnavailable,
-               "none of the key's primary replicas answered, and the fallback nodes do not have "
-               "it, so it is not known whether it exists; start its replicas, or try again",
-               precedes_write ? Reason::kNoPrimary : Reason::kNone};
+  return Error{
+      Code::kUnavailable,
+      known && !known->empty()
+          ? "none of the key's primary replicas answered, and the fallback nodes have only "
+            "recent additions to it; start its replicas, or try again"
+          : "none of the key's primary replicas answered, and the fallback nodes do not "
+            "have it, so it is not known whether it exists; start its replicas, or try again",
+      precedes_write ? Reason::kNoPrimary : Reason::kNone};
 }
 
 void GetOp::AnswerJoin(OpContext& context, std::optional<Error> unknown) {
@@ -92,7 +96,7 @@ void GetOp::AnswerJoin(OpContext& context, std::optional<Error> unknown) {
                                     .error = std::move(unknown),
                                     .program = queue->run,
                                     .term = queue->term,
-                                    .is_partial = IsPartial() && ServesAddition()});
+                                    .is_partial = IsPartial()});
     return;
   }
   const std::string_view command = FirstWord(action_.words);

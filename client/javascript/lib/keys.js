@@ -95,7 +95,7 @@ class Keys {
     const { ttlMs, keepExpiry = true, attempts = ATTEMPTS, onNoPrimary, r, pr, w, pw, sloppy } = checkOptions(options, UPDATE_OPTIONS);
     let failure;
     for (const pause = this.#cluster.pauses(attempts); await pause(); ) {
-      const { entry, isBlind } = await this.#read(bucket, key, { r, pr, sloppy }, { "X-Eddy-For-Update": "true" });
+      const { entry, isBlind } = await this.#read(bucket, key, { r, pr, sloppy }, { "X-Eddy-For-Update": (w ?? null) === null ? "true" : `w=${w}` });
       const { values, context, expiresAtMs, contentType, metadata } = entry;
       if (entry.noPrimary) await onNoPrimary?.();
       const exists = values.length > 0;

@@ -149,7 +149,7 @@ class AsyncKeys:
         nothing, and the result becomes a sibling. `on_no_primary` is called before that, and may raise to prevent it."""
         for pause in self._cluster.pauses(attempts):
             await self._cluster.pause(pause)
-            entry, is_blind = await self._read(_path(bucket, key), {"X-Eddy-For-Update": "true"}, r, pr, sloppy)
+            entry, is_blind = await self._read(_path(bucket, key), {"X-Eddy-For-Update": "true" if w is None else f"w={w}"}, r, pr, sloppy)
             if entry.no_primary and on_no_primary:
                 await resolved(on_no_primary())
             merged: Data | Deletion | None = await resolved(merge(entry.values))

@@ -4,7 +4,9 @@
 #include <iterator>
 
 #include "model/types/command.h"
+#include "model/types/string_notes.h"
 #include "node/features/commands/chunks/large_request.h"
+#include "node/features/commands/delete_needs_primary.h"
 #include "node/features/leaders/hang_detector.h"
 #include "node/features/log/database_logs.h"
 #include "node/time_limit.h"
@@ -52,11 +54,16 @@ void AlsoReadWriteQuorum(EditQueue::Edit* edit) {
   }
 }
 
-Error DeleteNeedsPrimary() {
-  return {Code::kUnavailable,
-          "none of the key's primary replicas answered, so it is not known what the key holds; "
-          "start its replicas, or try again",
-          Reason::kNoPrimary};
+// Whether it is DEL, or another command that would remove the string in `record`.
+bool DeletesKey(const EditQueue::Edit& edit, std::string_view record, WallTime now) {
+  if (edit.look || IsPlainDelete(edit)) return !edit.look;
+  if (types::MannerOf(edit.words.unpacked().front()) == types::Manner::kUnknown) return false;
+  auto after = storage::DecodeRecord(record);
+  if (!after || types::WinningString(*after) == nullptr) return false;
+  types::EditTerms terms = types::kScratchTerms;
+  terms.now = now;
+  types::Edit(edit.words.unpacked(), terms, &*after);
+  return after->siblings().empty();
 }
 
 // Marks the additions among the commands of a partial read as blind. They go to the key's own
@@ -73,11 +80,12 @@ bool MarkBlindAdditions(OpenedKey* opened, Commit::Edits* edits) {
   return has_blind;
 }
 
-void RefuseDeletes(OpContext& context, ConnectionOrder* order, Commit::Edits* edits) {
+void RefuseDeletes(OpContext& context, const OpenedKey& opened, ConnectionOrder* order,
+                   Commit::Edits* edits) {
   for (EditQueue::Edit& edit : std::exchange(*edits, {})) {
-    if (IsPlainDelete(edit)) {
+    if (DeletesKey(edit, opened.record, context.now.wall)) {
       order->Leave(context, &edit);
-      edit.Answer(context, {.error = NothingWritten(DeleteNeedsPrimary())});
+      edit.Answer(context, {.error = DeleteNeedsPrimary()});
     } else {
       edits->push_back(std::move(edit));
     }
@@ -252,9 +260,7 @@ void Executor::ServeEdits(OpContext& context, OpenedKey&& opened, EditQueue::Tur
   const bool has_blind = opened.is_partial &&
                          node_.view.common_format >= storage::kFormatOfBlindAdditions &&
                          MarkBlindAdditions(&opened, &turn.edits);
-  if (opened.is_partial && !opened.error && std::ranges::any_of(turn.edits, IsPlainDelete)) {
-    RefuseDeletes(context, &order_, &turn.edits);
-  }
+  if (opened.is_partial && !opened.error) RefuseDeletes(context, opened, &order_, &turn.edits);
   const size_t in_run =
       opened.error || has_blind || turn.edits.empty() ? 0 : commit.CountForRun(opened, turn.edits);
   if (in_run > 0) {

@@ -5,10 +5,13 @@
 #include <utility>
 
 #include "model/tables/item_edit.h"
+#include "model/types/string_notes.h"
+#include "node/features/commands/delete_needs_primary.h"
 #include "node/features/leaders/receipts.h"
 #include "node/features/log/database_logs.h"
 #include "storage/features/voted/intent.h"
 #include "storage/records/key.h"
+#include "storage/records/record_codec.h"
 
 namespace eddy::node {
 
@@ -26,6 +29,14 @@ storage::EditVerb::Request RequestOfCommand(const wire::CommandId& command) {
 uint64_t KnownTableIdIn(const ParsedCommand& command) {
   const auto hold = storage::HoldIn(command.unpacked());
   return tables::HeaderIn(hold ? hold->unpacked.back() : command.packed()).known_id;
+}
+
+bool DeletesStringWithoutPrimary(const RecordChange& change) {
+  if (!change.base.is_partial || !change.edit.added.empty() || change.edit.dropped.empty()) {
+    return false;
+  }
+  const auto before = storage::DecodeOutline(change.base.record);
+  return before && types::WinningString(*before) != nullptr;
 }
 
 }  // namespace
@@ -63,6 +74,9 @@ void KeyWriter::Store(OpContext& context, Coordination coordination,
   if (operations.full()) {
     context.counters.Add(Count::kRefusedBusy);
     return AnswerError(context, coordination.origin, NothingWritten(TooManyOperations()), 0, 0);
+  }
+  if (std::ranges::any_of(changes, DeletesStringWithoutPrimary)) {
+    return AnswerError(context, coordination.origin, DeleteNeedsPrimary(), 0, 0);
   }
   std::ranges::sort(changes, {}, &RecordChange::key);
   coordination.key = changes.front().key;

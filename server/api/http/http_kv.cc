@@ -186,9 +186,15 @@ Result<std::string> ReadContext(const HttpRequest& request) {
   return wire::ContextTokenFromText(**context);
 }
 
-Result<bool> ReadForUpdate(const HttpRequest& request) {
+// `w`: that of the put that follows, if the header names it.
+Result<bool> ReadForUpdate(const HttpRequest& request, std::optional<uint8_t>* w) {
   const std::string* const text = request.Header("x-eddy-for-update");
   if (text == nullptr) return false;
+  if (text->starts_with("w=")) {
+    if (Status ok = ReadQuorumSize("w", text->substr(2), w); !ok)
+      return std::unexpected(ok.error());
+    return true;
+  }
   std::optional<bool> flag;
   if (Status ok = ReadFlag(kForUpdateHeader, *text, &flag); !ok) return std::unexpected(ok.error());
   return *flag;
@@ -551,7 +557,7 @@ std::expected<KvCall, HttpReply> ReadKvCall(
     return Refusal(RefuseInJson(400, ok.error().text));
   }
   if (is_read) {
-    const Result<bool> for_update = ReadForUpdate(request);
+    const Result<bool> for_update = ReadForUpdate(request, &call.request.quorum.w);
     if (!for_update) return Refusal(RefuseInJson(400, for_update.error().text));
     call.request.action = wire::GetAction{.all_siblings = call.all,
                                           .values = parameters->values.value_or(true),

@@ -52,6 +52,16 @@ class BlindAdditionsTest(unittest.TestCase):
         self.assertEqual(self.small[0].ctl("hints", "wait").returncode, harness.OK)
         self.check_carts()
 
+    def test_a_lone_node_takes_an_update_with_w_1(self):
+        cluster = self.enterContext(harness.Cluster(nodes=3))
+        lone = cluster.nodes[0]
+        for node in cluster.nodes[1:]:
+            node.kill()
+        self.assertEqual(lone.ctl("put", "cart", "bread", "-w", "1").returncode, harness.OK)
+        with Client(lone.address) as client:
+            client.update("default", "cart", lambda values: b" ".join([*values, b"figs"]), w=1)
+            self.assertEqual(client.get("default", "cart", r=1).values, (b"bread figs",))
+
     def is_on_the_large_side(self, key):
         shown = json.loads(self.small[0].ctl("ring", key, "--json").stdout)
         return set(shown["preference_list"]) == {node.name for node in self.large}
@@ -94,7 +104,13 @@ class BlindAdditionsTest(unittest.TestCase):
                 redis.ask(name, self.tag + key, *words)
         # The fallback nodes hold this value, but cannot know what else the key holds.
         redis.ask("SET", self.tag + "string", "figs")
-        self.assertRaisesRegex(harness.RespError, "primary replicas", redis.ask, "DEL", self.tag + "string")
+        key = self.tag + "string"
+        for words in ("DEL", key), ("GETDEL", key), ("EXPIRE", key, 0), ("EVAL", "return redis.call('DEL', KEYS[1])", 1, key):
+            self.assertRaisesRegex(harness.RespError, "primary replicas", redis.ask, *words)
+        redis.ask("MULTI")
+        redis.ask("DEL", key)
+        self.assertRaisesRegex(harness.RespError, "primary replicas", redis.ask, "EXEC")
+        self.assertEqual((redis.ask("EXPIRE", key, 3600), redis.ask("APPEND", key, "!")), (1, 5))
         self.assertEqual(self.small[0].ctl("del", self.tag + "string", "--bucket", "redis").returncode, harness.NOT_DONE)
 
     def add_over_http(self):

@@ -246,7 +246,8 @@ std::expected<WriteContext, ExitCode> ContextToWrite(client::Client* client,
   }
   if (options.blind) return WriteContext();
   wire::ClientRequest request = RequestOf(global, options);
-  request.quorum = {.n = options.quorum.n, .r = options.quorum.r, .pr = options.quorum.pr};
+  request.quorum = {
+      .n = options.quorum.n, .r = options.quorum.r, .w = options.quorum.w, .pr = options.quorum.pr};
   request.action = wire::GetAction{.all_siblings = true, .values = false, .for_update = true};
   wire::ClientReply seen = client->Execute(std::move(request));
   // Where the last writer wins, a put needs no context.
