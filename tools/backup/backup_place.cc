@@ -116,11 +116,12 @@ void KeepBackupsOfOthers(const Thinning& thinning, const BackupMarks& marks,
     if (BackupIdIn(backup.path) == thinning.newest_id) own_cluster = backup.cluster_id;
   }
   for (FoundBackup& backup : std::exchange(*backups, {})) {
-    const bool is_foreign = backup.manifest && backup.cluster_id != own_cluster;
-    if (!is_foreign &&
+    // Nothing tells whose it is, and its files may be sound.
+    if (!backup.manifest) continue;
+    if (backup.cluster_id == own_cluster &&
         (thinning.adopts || marks.Has(BackupIdIn(backup.path), BackupMark::kService))) {
       backups->push_back(std::move(backup));
-    } else if (backup.manifest) {
+    } else {
       plan->kept.backups.push_back(std::move(backup));
     }
   }

@@ -183,8 +183,9 @@ struct PrunePlan {
 // newest outside a restore. With those it keeps the last good backup of each bucket that they do
 // not cover. Pinned and held backups always stay.
 // Except when thinning, it keeps interrupted backups that are newer than all others, because the
-// next `create` reuses their files. Backups that were renamed are in neither part. kCorruption if
-// one of the newest has an unreadable manifest, and kWrongCluster if any has a newer format.
+// next `create` reuses their files. Backups that were renamed are in neither part, nor are
+// those that stay with an unreadable manifest, as all do when thinning. Otherwise kCorruption if
+// one of the newest has such a manifest. kWrongCluster if any has a newer format.
 [[nodiscard]] Result<PrunePlan> PlanPrune(const BackupList& list, const PruneOptions& options,
                                           const BackupClaims& claims);
 // Why nothing is pruned when a backup that would stay lacks this file.

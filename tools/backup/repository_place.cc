@@ -70,6 +70,49 @@ std::string HintAtFolderLayout(ObjectStore* store) {
          "Copy it to a local directory, as with 'aws s3 sync', and name that";
 }
 
+// The first backup of all nodes after the one at `path`; null if there is none.
+const FoundBackup* NextBackupOfAllNodes(const std::vector<FoundBackup>& backups,
+                                        const std::string& path) {
+  const auto next = std::ranges::find_if(backups, [&](const FoundBackup& backup) {
+    return backup.path > path && backup.manifest && backup.manifest->without.empty();
+  });
+  return next == backups.end() ? nullptr : &*next;
+}
+
+// Leaves only the objects that no backup before the one that was `uploaded_by` then can need.
+void SpareObjectsUpTo(WallTime uploaded_by, ObjectIndex* garbage) {
+  std::erase_if(*garbage, [&](const auto& entry) {
+    const auto& [name, object] = entry;
+    // A node's replacement can have the same ones.
+    const bool may_recur = name.contains("/CURRENT.") || name.contains("/OPTIONS-");
+    return may_recur || object.modified <= uploaded_by;
+  });
+}
+
+// Without that, the time up to which objects are spared would advance with each round.
+void PinSuccessorsOfDamaged(const std::vector<FoundBackup>& backups, Thinning* thinning) {
+  for (const FoundBackup& backup : backups) {
+    if (backup.manifest) continue;
+    if (const FoundBackup* const next = NextBackupOfAllNodes(backups, backup.path))
+      thinning->pinned_ids.push_back(next->manifest->id);
+  }
+}
+
+// A backup that stays with a damaged manifest keeps its objects as an archived one does.
+void SpareObjectsOfDamaged(const BackupList& list, const PrunePlan& plan,
+                           const std::vector<StoredObject>& manifests, ObjectIndex* garbage) {
+  for (const FoundBackup& backup : list.backups) {
+    if (backup.manifest ||
+        std::ranges::count(plan.removed.backups, backup.path, &FoundBackup::path) > 0)
+      continue;
+    const FoundBackup* const next = NextBackupOfAllNodes(plan.kept.backups, backup.path);
+    if (next == nullptr) return garbage->clear();
+    SpareObjectsUpTo(
+        std::ranges::find(manifests, ManifestObjectAt(next->path), &StoredObject::name)->modified,
+        garbage);
+  }
+}
+
 // Lets thinning continue beside archived manifests, whose lists of files cannot be read.
 //
 // A node never gets a deleted table file or log back. So if such a file is in an archived backup,
@@ -82,10 +125,8 @@ class ArchivedBackups {
     std::vector<FoundBackup>& backups = list->backups;
     const auto last = std::find_if(backups.rbegin(), backups.rend(), IsArchived);
     if (last == backups.rend()) return;
-    const auto next = std::find_if(last.base(), backups.end(), [](const FoundBackup& backup) {
-      return backup.manifest && backup.manifest->without.empty();
-    });
-    if (next == backups.end()) return;
+    const FoundBackup* const next = NextBackupOfAllNodes(backups, last->path);
+    if (next == nullptr) return;
     newest_path_ = last->path;
     uploaded_by_ =
         std::ranges::find(manifests, ManifestObjectAt(next->path), &StoredObject::name)->modified;
@@ -95,12 +136,7 @@ class ArchivedBackups {
 
   void Spare(ObjectIndex* garbage, PruneReport* report) const {
     if (newest_path_.empty()) return;
-    std::erase_if(*garbage, [this](const auto& entry) {
-      const auto& [name, object] = entry;
-      // A node's replacement can have the same ones.
-      const bool may_recur = name.contains("/CURRENT.") || name.contains("/OPTIONS-");
-      return may_recur || object.modified <= uploaded_by_;
-    });
+    SpareObjectsUpTo(uploaded_by_, garbage);
     report->warnings.push_back(
         fmt::format("WARNING: {} is archived, so all objects of its age stay. Retrieve or delete "
                     "the archived manifests, and exclude this prefix from the lifecycle rule.",
@@ -322,12 +358,14 @@ class RepositoryPlace final : public BackupPlace {
     PruneOptions rules = options;
     std::optional<ArchivedBackups> archived;
     if (rules.thinning) archived.emplace(*manifests, &*list, &*rules.thinning);
+    if (rules.thinning) PinSuccessorsOfDamaged(list->backups, &*rules.thinning);
     const auto plan = PlanPrune(*list, rules, *claims);
     if (!plan) return std::unexpected(plan.error());
     PruneReport report = plan->Report();
     auto garbage = FindGarbage(plan->kept, *manifests, options);
     if (!garbage) return std::unexpected(garbage.error());
     if (archived) archived->Spare(&*garbage, &report);
+    SpareObjectsOfDamaged(*list, *plan, *manifests, &*garbage);
 
     // Manifests go first, so that no listed backup ever lacks an object.
     std::vector<std::string> names;

@@ -1,5 +1,6 @@
 #include "server/insight/doctor/doctor_backups.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <vector>
@@ -16,6 +17,10 @@ std::optional<BackupView> BackupViewOf(const Diagnosis& diagnosis) {
     if (node.process) processes.push_back(*node.process);
   }
   return BackupView::OfProcesses(processes);
+}
+
+bool WasMadeAfterLoss(const BackupEvent& backup) {
+  return std::ranges::count(backup.without, "the lost replicas") > 0;
 }
 
 // `rest` is quoted already.
@@ -36,6 +41,8 @@ void ExamineLatestBackup(Diagnosis* diagnosis, const BackupView& view) {
     diagnosis->Warning(
         view.Say(),
         {"read the log of the service that backs up to {}, or start it again", latest.destination});
+  } else if (WasMadeAfterLoss(latest)) {
+    diagnosis->Warning(view.Say(), "restore the lost buckets, or accept their loss");
   } else if (!latest.gaps.empty()) {
     diagnosis->Warning(view.Say(), {"bring back or replace {}, or give such buckets more replicas",
                                     Listed(latest.without)});
@@ -126,10 +133,13 @@ void ExamineBackups(Diagnosis* diagnosis, const nlohmann::ordered_json& recovery
   });
 }
 
-// Backups that follow a loss are not reported.
 Command CommandToRestoreLoss(const Diagnosis& diagnosis) {
   const BackupView view = BackupViewOf(diagnosis).value_or(BackupView());
-  const std::optional<BackupEvent>& last = view.record.latest();
+  std::optional<BackupEvent> last = view.record.latest();
+  // A restore finds the backups from before the loss by itself, if the destination has them.
+  const auto has_no_backup = [](const BackupGap& gap) { return !gap.behind_seconds; };
+  if (last && WasMadeAfterLoss(*last) && std::ranges::any_of(last->gaps, has_no_backup))
+    last = view.record.made;
   if (!last || last->destination.empty()) return Command("eddyctl backup restore LOCATION");
   return CommandForDestination(
       "restore", *last, (last->gaps.empty() ? " --backup " : " --up-to ") + ShellQuoted(last->id));

@@ -2,8 +2,10 @@
 
 import json
 import os
+import pathlib
 import re
 import shlex
+import shutil
 import tempfile
 import unittest
 import urllib.request
@@ -58,6 +60,12 @@ class ClustersTest(ChoiceCase):
         self.backup(second, "create")
         for node, other in ((first, successor), (second, ancestor)):
             self.assertIn(f"another cluster (id {other['cluster_id']}) also backs up", str(self.findings(node)))
+        for node, words, meant in ((first, (), ancestor), (third, (), successor), (second, ("--cluster", ancestor["cluster_id"]), ancestor)):
+            self.assertIn(f"cluster with id {meant['cluster_id']}", self.ctl(node, "backup", "verify", self.place, *words).stdout.decode())
+        listed = self.backup(third, "list", "--cluster", ancestor["cluster_id"])["backups"]
+        self.assertEqual({each["cluster_id"] for each in listed}, {ancestor["cluster_id"]})
+        for verb in ("list", "verify"):
+            self.backup(third, verb, "--cluster", "0" * 8, code=USAGE)
         refusal = self.backup(third, "restore", code=REFUSED)["error"]["text"]
         self.assertIsNone(third.get("order"))
         self.assertIn(f"--cluster {successor['cluster_id']}", refusal)
@@ -150,7 +158,51 @@ class EarlyClientsTest(ChoiceCase):
             self.assertEqual(run(new, database, 2), [case[3] for case in cases])
 
 
+class RightsTest(ChoiceCase):
+    def test_a_restore_names_a_missing_right_and_a_login_that_it_makes_necessary(self):
+        lost, new = self.start(), self.start()
+        for node in (lost, new):
+            with node.resp() as redis:
+                redis.ask("HSET", "same", "a", node.address)
+        self.ctl(lost, "user", "set", "boss", "on", "allkeys", "allcommands", "nopass")
+        self.ctl(lost, "user", "set", "default", "off", "--yes")
+        password = pathlib.Path(self.folder, "password")
+        password.write_text("any", encoding="utf-8")
+        self.backup(lost, "create", "--user", "boss", "--password-file", str(password))
+
+        self.ctl(new, "user", "set", "app", "on", "allkeys", "+@all", "-@dangerous", "nopass")
+        refused = new.ctl("backup", "restore", self.place, "--user", "app", "--password-file", str(password))
+        self.assertNotEqual(refused.returncode, OK)
+        self.assertIn(b"lacks the right +eddy.restore", refused.stderr)
+        self.assertNotRegex(refused.stderr, b"--keep-settings|To continue")
+        self.assertIn(b"needs a login", self.ctl(new, "backup", "restore", self.place, code=PARTIAL).stderr)
+        self.backup(new, "restore", "--overwrite", "--yes", "--user", "boss", "--password-file", str(password))
+
+
 class ThinningTest(ChoiceCase):
+    def test_a_backup_with_a_damaged_manifest_stays_whole_until_prune_names_it(self):
+        other, node = self.start(), self.start()
+        for each in (other, node):
+            each.put_new({"owner": each.address})
+        key = os.path.join(self.folder, "key")
+        self.ctl(node, "backup", "keygen", key)
+        for words in ((), ("--key-file", key)):
+            self.place += "-next"
+            path = self.backup(other, "create", *words)["path"]
+            self.backup(node, "create", *words)
+            manifest = pathlib.Path(path) if words else pathlib.Path(path, "backup.json")
+            sound = manifest.read_bytes()
+            damaged = sound[:-20] + bytes([sound[-20] ^ 1]) + sound[-19:]
+            manifest.write_bytes(damaged)
+            with BackupService(node, self.place, *THIN, "--adopt", *words) as service:
+                service.wait_for("warning", lambda each, wanted=path: each.get("path") == wanted, since=0)
+                service.wait_for("pruned", lambda each: each["removed"], since=0)
+            manifest.write_bytes(sound)
+            self.backup(other, "verify", "--backup", os.path.basename(path), *words)
+            manifest.write_bytes(damaged)
+            pruned = self.ctl(node, "backup", "prune", self.place, "--keep", "1", *words)
+            self.assertIn(f"{path} was removed without knowing its cluster", pruned.stderr.decode())
+
     def test_backups_of_others_stay_until_they_are_adopted_and_pinned_ones_always(self):
         node = self.start()
         # The last verified backup stays in any case.
@@ -220,6 +272,39 @@ class CoverageTest(ChoiceCase):
         self.assertEqual(self.backup(target, "restore", code=PARTIAL)["uncovered_buckets"], ["locks", "pages"])
         self.assertIn("'locks' and 'pages'", self.backup(target, "restore", "--exact", "--yes", code=REFUSED)["error"]["text"])
         self.backup(target, "restore", "--bucket", "default", "--exact", "--yes")
+
+    def test_a_bucket_that_is_marked_as_lost_comes_from_its_last_good_backup(self):
+        n1, _, n3 = self.enterContext(Cluster(3)).nodes
+        self.ctl(n1, "bucket", "create", "cache", "n=1", "--yes", "--wait")
+        self.fill(n1, "cache", "old")
+        whole = self.backup(n1, "create")
+        n3.kill()
+        shutil.rmtree(n3.directory)
+        n3.start("--replace", n3.name)
+        n3.wait_ready()
+        self.ctl(n1, "cluster", "wait")
+        for bucket in ("default", "cache"):
+            self.fill(n1, bucket, "new")
+        with BackupService(n1, self.place, *THIN, "--adopt") as service:
+            service.wait_for("pruned", lambda each: each["removed"], since=0)
+            self.assertEqual(service.events("failed"), [])
+            for said in (service.events("warning")[-1]["text"], " ".join(n1.ctl("status").stdout.decode().split())):
+                self.assertIn("the last good backup of bucket 'cache' is", said)
+
+        target = self.start()
+        said = self.ctl(target, "backup", "restore", self.place).stderr.decode()
+        self.assertIn(f"bucket 'cache' from backup {whole['id']}", said)
+        self.assertEqual([self.count(target, *each) for each in (("cache", "old"), ("default", "new"))], [len(self.KEYS)] * 2)
+        newer = self.type(target, re.search("the later backup has: (.*)", said)[1], code=PARTIAL)
+        self.assertIn(b"the lost keys of bucket 'cache' are not in", newer.stderr)
+        self.assertEqual(self.count(target, "cache", "new"), len(self.KEYS))
+        # As in a backup of version 0.5.
+        newest = self.backup(n1, "list")["backups"][-1]["path"]
+        shutil.copytree(newest, os.path.join(self.folder, "plain"), ignore=shutil.ignore_patterns("notes.json"))
+        self.ctl(target, "backup", "restore", os.path.join(self.folder, "plain"), code=PARTIAL)
+
+        self.assertEqual(self.backup(n1, "restore")["reopened"], ["cache"])
+        self.assertEqual(self.count(n1, "cache", "old"), len(self.KEYS))
 
     def test_a_region_that_is_down_does_not_stop_the_backups_of_the_others(self):
         cluster = self.enterContext(Cluster(2, start=False))

@@ -127,10 +127,12 @@ class LostPartitionsTest(unittest.TestCase):
         self.assertIn("cannot be listed", self.said("export", "--bucket", VOTED))
         self.ctl("keys", "--bucket", VOTED, code=REFUSED)
         self.assertIn("stays linearizable", self.said("bucket", "set", f"redis:{LOGGED}", "log=false"))
-        self.assertIn("which --exact would delete", self.said("backup", "restore", self.backups, "--bucket", VOTED, "--exact", "--yes"))
+        after_loss = json.loads(self.ctl("backup", "list", self.backups, "--json"))["backups"][-1]["id"]
+        restore_later = ("backup", "restore", self.backups, "--backup", after_loss)
+        self.assertIn("which --exact would delete", self.said(*restore_later, "--bucket", VOTED, "--exact", "--yes"))
         self.ctl("backup", "prune", self.backups, "--keep", "1")
         (before_loss,) = re.findall(r"from before the loss: .*? --backup (\S+)",
-                                    self.said("backup", "restore", self.backups, "--bucket", f"redis:{LOGGED}"))
+                                    self.said(*restore_later, "--bucket", f"redis:{LOGGED}"))
         self.assert_lost("GET", "invoice")
 
         self.ctl("table", "export", "orders", os.path.join(self.cluster.folder, "export"), code=REFUSED)

@@ -29,7 +29,8 @@ std::vector<BucketGroup> GroupsToRestore(const BackupNotes& notes,
 }
 
 bool CoversGroup(const FoundBackup& backup, const BucketGroup& group) {
-  if (FollowsLoss(*backup.manifest) || IsWithinRestore(*backup.manifest)) return false;
+  if (IsWithinRestore(*backup.manifest)) return false;
+  if (FollowsLoss(*backup.manifest) && !NamesUncoveredBucket(backup.notes)) return false;
   const CoverageByBucket& known = backup.notes.buckets;
   if (known.empty()) return backup.manifest->without.empty();
   // A backup from before a bucket was created would hide that the bucket's data is missing.
@@ -52,6 +53,11 @@ const FoundBackup* LastBackupOfGroup(std::span<const FoundBackup> backups,
 }
 
 }  // namespace
+
+bool NamesUncoveredBucket(const BackupNotes& notes) {
+  return std::ranges::any_of(notes.buckets,
+                             [](const auto& bucket) { return !bucket.second.is_covered; });
+}
 
 BucketSources ChooseBucketSources(std::span<const FoundBackup> backups, const FoundBackup& chosen,
                                   const std::optional<std::string>& only) {

@@ -1,5 +1,5 @@
 // Which backup supplies each bucket, when the chosen one was made while too many replicas of some
-// buckets were down. Buckets have the names that the chosen backup's notes list. Pure.
+// buckets were down or lost. Buckets have the names that the chosen backup's notes list. Pure.
 #pragma once
 
 #include <optional>
@@ -22,6 +22,8 @@ struct BucketSources {
   std::vector<Earlier> earlier = {};
   std::vector<std::string> uncovered = {};  // by any backup
 };
+
+bool NamesUncoveredBucket(const BackupNotes& notes);
 
 // Takes each bucket from the newest backup of the chosen one's cluster, up to that one, that covers
 // it. Buckets that can share a transaction come from one backup. With `only`, the other buckets do

@@ -323,6 +323,8 @@ Status BackupCreation::Finish() {
   for (const wire::MemberStatus& member : members_->left_out())
     manifest_.without.push_back(member.name);
   notes_.buckets = members_->Coverage();
+  // Then it is not known which buckets the loss has hit.
+  if (FollowsLoss(manifest_) && !NamesUncoveredBucket(notes_)) notes_.buckets.clear();
   Status committed = writer_->Commit(
       manifest_, {{kBucketsFileName, buckets_.Encode()}, {kNotesFileName, notes_.Encode()}});
   if (!committed) return committed;
@@ -347,6 +349,17 @@ Status BackupCreation::Finish() {
   if (manifest_.rows()) news.verified = VerificationOf(options_.location, manifest_, flaws_);
   ReportToCluster(global_, news, &manifest_);
   return {};
+}
+
+bool BackupCreation::Counts() const {
+  const auto is_covered = [](const auto& bucket) { return bucket.second.is_covered; };
+  return HasAllWrites() ||
+         (!IsWithinRestore(manifest_) && std::ranges::any_of(notes_.buckets, is_covered));
+}
+
+bool BackupCreation::HasAllWrites() const {
+  return !FollowsLoss(manifest_) && !IsWithinRestore(manifest_) && members_->CheckCoverage() &&
+         !NamesUncoveredBucket(notes_);
 }
 
 insight::BackupEvent BackupCreation::DescribeBackup() const {

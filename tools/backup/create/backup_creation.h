@@ -53,11 +53,8 @@ class BackupCreation {
   const std::vector<BackupFlaw>& flaws() const { return flaws_; }
   uint64_t fetched_bytes() const { return fetched_bytes_; }
   // Whether it is the last good backup of at least one bucket.
-  bool Counts() const {
-    return !FollowsLoss(manifest_) && !IsWithinRestore(manifest_) &&
-           (members_->CheckCoverage() || members_->CoversAnyBucket());
-  }
-  bool HasAllWrites() const { return Counts() && members_->CheckCoverage().has_value(); }
+  bool Counts() const;
+  bool HasAllWrites() const;
   // About uncovered buckets and other clusters, in sentences. Make does not print them.
   std::vector<std::string> Warnings() const;
 

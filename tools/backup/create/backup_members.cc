@@ -73,7 +73,8 @@ CoverageByBucket BackupMembers::Coverage() const {
   for (const Need& need : needs_) {
     const insight::BucketClass& buckets = *need.buckets;
     if (buckets.names.size() != buckets.count) return {};
-    const bool is_met = left_out_.empty() || need.coverage.IsCoveredBy(is_present);
+    const bool is_met =
+        buckets.loss.empty() && (left_out_.empty() || need.coverage.IsCoveredBy(is_present));
     for (const std::string& name : buckets.names) {
       const BucketCoverage first{.is_covered = true,
                                  .shares_transactions = buckets.linearizable && !buckets.has_log};

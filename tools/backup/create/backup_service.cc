@@ -105,8 +105,20 @@ class BackupService {
                "{} is dated in the future: correct this machine's clock, or delete that backup",
                earlier.back().path)});
     }
+    WarnOfUnreadable(earlier);
     Thin(place->get(), *made->manifest, *status);
     return options_.every;
+  }
+
+  void WarnOfUnreadable(const std::vector<FoundBackup>& backups) const {
+    for (const FoundBackup& backup : backups) {
+      // Thinning itself reports the archived ones.
+      if (backup.manifest || backup.manifest.error().code == Code::kConflict) continue;
+      Log("warning",
+          fmt::format("a backup with an unreadable manifest stays until you delete it: {}",
+                      backup.manifest.error().text),
+          {{"path", backup.path}});
+    }
   }
 
   // A restore that continues needs the backup with which it began. Later ones are thinned, because

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,7 @@
 #include "tools/ctl/confirm.h"
 #include "tools/ctl/interrupt.h"
 #include "tools/ctl/progress.h"
+#include "tools/ctl/session.h"
 
 namespace eddy::tools {
 
@@ -154,6 +156,37 @@ void AddCreationOptions(Verb verb, const std::string& about, CreationOptions* op
       .Value("MIB");
 }
 
+// ---- list and verify
+
+void AddClusterOfBackupsOption(Verb verb, std::string* cluster) {
+  verb.Take("--cluster", cluster, "Only the backups of the cluster with this id or name")
+      .Value("ID");
+}
+
+// Unreadable backups stay, because they may be that cluster's. `cluster` is an id or a name, or
+// empty for all.
+Status KeepBackupsOfCluster(const std::string& cluster, const BackupLocation& location,
+                            BackupList* list) {
+  if (cluster.empty()) return {};
+  const size_t others = std::erase_if(list->backups, [&](const FoundBackup& backup) {
+    return backup.manifest && backup.cluster_id != cluster && backup.manifest->cluster != cluster;
+  });
+  const auto is_readable = [](const FoundBackup& backup) { return backup.manifest.has_value(); };
+  if (others == 0 || std::ranges::any_of(list->backups, is_readable)) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("no backup is of cluster {}; to see the ids: eddyctl backup list {}",
+                          Quoted(cluster), location.Words()));
+}
+
+// By cluster id.
+std::map<std::string, std::string> PathsOfNewestBackups(const BackupList& list) {
+  std::map<std::string, std::string> paths;
+  for (const FoundBackup& backup : list.backups) {
+    if (backup.manifest) paths[backup.cluster_id] = backup.path;
+  }
+  return paths;
+}
+
 // ---- list
 
 std::vector<std::string> BucketsNotCoveredBy(const FoundBackup& backup) {
@@ -210,12 +243,21 @@ Json ListObject(const BackupList& list, const BackupMarks& marks) {
   return {{"backups", std::move(backups)}, {"partial", list.partials}};
 }
 
-ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
+struct ListRun {
+  BackupLocation location;
+  std::string cluster;
+};
+
+ExitCode RunList(const GlobalOptions& global, const ListRun& run) {
   const Output& output = global.output;
+  const BackupLocation& location = run.location;
   const auto place = OpenBackupPlace(location);
   if (!place) return output.Fail(place.error());
-  const auto list = (*place)->List();
+  auto list = (*place)->List();
   if (!list) return output.FailOutsideCluster(list.error());
+  const std::string& cluster = run.cluster.empty() ? global.cluster : run.cluster;
+  if (Status kept = KeepBackupsOfCluster(cluster, location, &*list); !kept)
+    return output.FailOutsideCluster(kept.error());
   const auto marks = BackupMarks::List((*place)->store_of_marks());
   if (!marks) return output.FailOutsideCluster(marks.error());
   const bool bad = std::ranges::any_of(
@@ -257,10 +299,20 @@ ExitCode RunList(const GlobalOptions& global, const BackupLocation& location) {
 struct VerifyRun {
   BackupLocation location;
   std::string id;
+  std::string cluster;
   bool all = false;
 };
 
-ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
+// Leaves the backups of the named cluster, or else those of the connected one if it has any.
+Status NarrowBackupsToVerify(const GlobalOptions& global, const VerifyRun& run, BackupList* list) {
+  if (Status kept = KeepBackupsOfCluster(run.cluster, run.location, list); !kept) return kept;
+  if (run.all || !run.id.empty() || PathsOfNewestBackups(*list).size() < 2) return {};
+  const auto status = AskStatus(global);
+  return KeepBackupsOfCluster(status ? AskClusterId(global, *status, *list) : "", run.location,
+                              list);
+}
+
+ExitCode RunVerify(GlobalOptions global, VerifyRun run) {
   const Output& output = global.output;
   const auto place = OpenBackupPlace(run.location);
   if (!place) return output.Fail(place.error());
@@ -272,7 +324,11 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
   const bool is_whole_place = !backups.empty() &&
                               !run.location.path.starts_with(backups.back().path) &&
                               !run.location.s3_as_of;
-  const std::string newest = is_whole_place ? backups.back().path : "";
+  const auto newest = PathsOfNewestBackups(*list);
+  if (run.cluster.empty()) run.cluster = global.cluster;
+  if (newest.contains(global.cluster)) global.cluster.clear();
+  if (Status narrowed = NarrowBackupsToVerify(global, run, &*list); !narrowed)
+    return output.FailOutsideCluster(narrowed.error());
   if (!run.all || backups.empty()) {
     auto found = ChooseBackup(run.location, *list, run.id);
     if (!found) return output.FailOutsideCluster(found.error());
@@ -292,7 +348,7 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
                                          ExitCodeAfterInterrupt(verified.error()));
       }
       flaws = std::move(*verified);
-      if (backup.path == newest)
+      if (is_whole_place && backup.path == newest.at(backup.cluster_id))
         ReportToCluster(global, {.verified = VerificationOf(run.location, *backup.manifest, flaws)},
                         &*backup.manifest);
     } else {
@@ -300,17 +356,21 @@ ExitCode RunVerify(const GlobalOptions& global, const VerifyRun& run) {
     }
     sound = sound && flaws.empty();
     if (output.json()) {
-      shown.push_back(
-          {{"path", backup.path}, {"sound", flaws.empty()}, {"flaws", FlawsObject(flaws)}});
+      shown.push_back({{"path", backup.path},
+                       {"cluster_id", backup.cluster_id},
+                       {"sound", flaws.empty()},
+                       {"flaws", FlawsObject(flaws)}});
       continue;
     }
     for (const BackupFlaw& flaw : flaws) {
       output.Line(fmt::format("BAD: {}: {}", flaw.where, flaw.what));
     }
     if (flaws.empty()) {
-      output.Line(fmt::format("{}: {}, {}: every checksum is right", backup.path,
-                              Plural(backup.manifest->nodes.size(), "node"),
-                              FormatBytes(backup.manifest->bytes())));
+      output.Line(
+          fmt::format("{}: {}{}, {}: every checksum is right", backup.path,
+                      Plural(backup.manifest->nodes.size(), "node"),
+                      newest.size() > 1 ? " of the cluster with id " + backup.cluster_id : "",
+                      FormatBytes(backup.manifest->bytes())));
     } else {
       output.Aside(
           fmt::format("{} is damaged: make another backup, elsewhere if this storage is failing: "
@@ -366,6 +426,8 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   if (!run.forget.empty()) {
     if (const auto ended = ConfirmForgetting(output, place->get(), run)) return *ended;
   }
+  const auto before = (*place)->List();
+  if (!before) return output.FailOutsideCluster(before.error());
   CatchInterrupt();
   Progress progress("removed", ShowsProgress(output));
   const auto report = (*place)->Prune({.keep = run.keep,
@@ -380,6 +442,12 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
   progress.Hide();
   if (!report) {
     return output.FailOutsideCluster(report.error(), ExitCodeAfterInterrupt(report.error()));
+  }
+  for (const FoundBackup& backup : before->backups) {
+    if (backup.manifest || std::ranges::count(report->removed, backup.path) == 0) continue;
+    output.Aside(fmt::format(
+        "WARNING: {} {} removed without knowing its cluster, because its manifest is unreadable.",
+        backup.path, run.dry_run ? "would be" : "was"));
   }
   for (const FoundBackup& backup : report->spared) {
     output.Note(fmt::format(
@@ -413,8 +481,9 @@ ExitCode RunPrune(const GlobalOptions& global, const PruneRun& run) {
 
 void AddKeptPeriodOptions(Verb verb, KeptPeriods* periods) {
   verb.Take("--keep-hourly", &periods->hours,
-            fmt::format("Also keep one backup of each of the last COUNT hours that have any [{}]",
-                        periods->hours))
+            fmt::format(
+                "Also keep the oldest backup of each of the last COUNT hours that have any [{}]",
+                periods->hours))
       .Value("COUNT");
   verb.Take("--keep-daily", &periods->days,
             fmt::format("Likewise for days, in UTC [{}]", periods->days))
@@ -430,7 +499,9 @@ void AddPruneCommand(Verb backup) {
       "Remove all but the newest backups; the last complete backup of each cluster always stays");
   const auto run = std::make_shared<PruneRun>();
   AddLocationOptions(prune, "Backup directory or s3://BUCKET/PREFIX", &run->location);
-  prune.Take("--keep", &run->keep, "Number of backups to keep")
+  prune
+      .Take("--keep", &run->keep,
+            "Number of newest backups to keep; also required with the options below")
       .Required()
       .Within(1, 1'000'000)
       .Value("COUNT");
@@ -524,9 +595,10 @@ void AddBackupCommands(Verb app) {
 
   const Verb list =
       backup.Add("list", "List the backups in a directory or on S3, and the times that they cover");
-  const auto listed = std::make_shared<BackupLocation>();
-  AddLocationOptions(list, "Backup directory or s3://BUCKET/PREFIX", listed.get());
-  AddDeletedObjectsOption(list, listed.get());
+  const auto listed = std::make_shared<ListRun>();
+  AddLocationOptions(list, "Backup directory or s3://BUCKET/PREFIX", &listed->location);
+  AddDeletedObjectsOption(list, &listed->location);
+  AddClusterOfBackupsOption(list, &listed->cluster);
   list.Does([listed](const GlobalOptions& global) { return RunList(global, *listed); });
 
   const Verb verify =
@@ -536,8 +608,11 @@ void AddBackupCommands(Verb app) {
                      &verified->location);
   AddDeletedObjectsOption(verify, &verified->location);
   AddWorkDirectoryOption(verify, &verified->location);
-  const Option id =
-      verify.Take("--backup", &verified->id, "Backup to use [the newest]").Value("ID");
+  AddClusterOfBackupsOption(verify, &verified->cluster);
+  const Option id = verify
+                        .Take("--backup", &verified->id,
+                              "Backup to use [the newest, of the connected cluster if it has any]")
+                        .Value("ID");
   verify.Flag("--all", &verified->all, "Verify every backup in the directory").Excludes(id);
   verify.Does([verified](const GlobalOptions& global) { return RunVerify(global, *verified); });
   AddRestoreCommand(backup);

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "base/ordered_bucket.h"
 #include "base/text/figures.h"
 #include "base/text/text.h"
+#include "base/text/words.h"
 #include "storage/identity.h"
 #include "tools/backup/create/backup_reports.h"
 #include "tools/backup/typed_time.h"
@@ -145,6 +147,7 @@ class RestoreWork {
     const auto status = ReachCluster();
     if (!status) return output_.Fail(status.error());
     status_ = *status;
+    if (Status allowed = CheckRightToRestore(); !allowed) return output_.Fail(allowed.error());
     if (Status possible = CompleteOptions(); !possible) return output_.Fail(possible.error());
     CatchInterrupt();
     if (const auto ended = source_.Verify()) return ended;
@@ -178,6 +181,30 @@ class RestoreWork {
     }
     const Status found = source_.Find(*std::move(candidates));
     return found ? std::nullopt : std::optional(output_.FailOutsideCluster(found.error()));
+  }
+
+  // By a read that needs the same right as the records. Other errors show later, with their keys.
+  Status CheckRightToRestore() {
+    if (flags_.plan) return {};
+    wire::ClientRequest request;
+    request.bucket = "default";
+    request.key = "restore";
+    request.deadline = std::chrono::seconds(1);
+    const std::vector<std::string_view> words = {wire::kRestoreRead};
+    wire::GetAction read;
+    read.values = false;
+    read.words = PackWords(words);
+    request.action = std::move(read);
+    std::optional<Error> error;
+    client_->Submit(std::move(request),
+                    [&error](const wire::ClientReply& reply) { error = reply.error; });
+    client_->Drain();
+    if (!error || error->code != Code::kDenied || !error->text.contains("'eddy.restore'"))
+      return {};
+    return Fail(
+        Code::kDenied,
+        "nothing was restored: this user lacks the right +eddy.restore. Settings and tables "
+        "also need admin calls that are @dangerous, so restore as a user with +@all");
   }
 
   Status CompleteOptions() {
@@ -396,7 +423,10 @@ class RestoreWork {
                                       !LocksFailedKeys(keys));
     // First, because nothing shows that they are due once the lost buckets are reopened.
     completion_.indexes = plan_->BeginRebuilds(is_over);
-    if (is_whole && completion_.indexes && !source_.LacksMachines(plan_->buckets_then())) {
+    // What the backup lacks because of an earlier loss is judged bucket by bucket.
+    const bool lacks_nodes =
+        !source_.missing().empty() && source_.LacksMachines(plan_->buckets_then());
+    if (is_whole && completion_.indexes && !lacks_nodes) {
       auto losses = plan_->ReopenLostBuckets(keys.withheld > 0, keys.unfilled);
       if (!losses) return StopWith(losses.error(), ExitCode::kPartial);
       completion_.losses = *std::move(losses);

@@ -75,6 +75,12 @@ ExitCode RestoreReport::Print(const Output& output) const {
   const auto ms = static_cast<uint64_t>(
       std::chrono::duration_cast<std::chrono::milliseconds>(keys_.elapsed).count());
   output.json() ? PrintJson(output, code, ms) : PrintText(output, ms);
+  if (code != ExitCode::kOk && completion_.settings &&
+      plan_.settings().after_keys.contains(kDefaultUserSetting)) {
+    output.Aside(
+        "The backup's rules for the user 'default' apply now. If they restrict it, the next "
+        "command needs a login: add --user with one of the backup's users.");
+  }
   return code;
 }
 
@@ -160,7 +166,10 @@ void RestoreReport::PrintText(const Output& output, uint64_t ms) const {
         fmt::format("... and {} more", FormatCount(keys_.counts.failed - kRestoreShownMax)));
   }
   output.Line(fmt::format("{}, in {}.{:03} s", SayCounts(), ms / 1000, ms % 1000));
-  if (source_.LacksMachines(plan_.buckets_then())) {
+  if (const auto& lacking = source_.uncovered(); !lacking.empty() && source_.missing().empty()) {
+    output.Aside(fmt::format("Incomplete: the lost keys of {} are not in {}.",
+                             insight::SayBuckets(lacking, lacking.size()), source_.path()));
+  } else if (source_.LacksMachines(plan_.buckets_then())) {
     output.Aside(fmt::format("Incomplete: writes that only {} held are not in {}.",
                              fmt::join(source_.missing(), ", "), source_.path()));
   }

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 
 #include "base/bucket_choice.h"
 #include "base/ordered_bucket.h"
@@ -67,6 +68,24 @@ std::vector<CopiedDirectory> DirectoriesOfBackup(const BackupManifest& manifest,
   return directories;
 }
 
+// For a backup whose notes do not name them.
+std::vector<std::string> LostBucketsAmong(const SettingValues& settings,
+                                          const std::optional<std::string>& only) {
+  const insight::LostBuckets lost = LostBucketsIn(settings);
+  if (!only) return lost.Names();
+  const auto table = OrderedBucket::Parse(*only);
+  const std::string name = table ? std::string(ListedParent(table->parent)) : *only;
+  return lost.Contains(name) ? std::vector{name} : std::vector<std::string>();
+}
+
+// These buckets come from a backup that was made before their loss.
+void ClearMarksOfLoss(const std::vector<std::string>& buckets, SettingValues* settings) {
+  insight::LostBuckets lost = LostBucketsIn(*settings);
+  if (lost.losses.empty()) return;
+  for (const std::string& bucket : buckets) lost.Reopen(bucket);
+  (*settings)[std::string(insight::LostBuckets::kSetting)] = lost.ToJson().dump();
+}
+
 Error BackupIsDamaged(const std::string& path, const BackupFlaw& flaw) {
   return {Code::kCorruption,
           fmt::format("nothing was restored: {} is damaged ({}: {}). Use another backup, or pass "
@@ -119,6 +138,10 @@ void RestoreSource::SayEarlier(const FoundBackup& newest, const FoundBackup& ear
       insight::SayBuckets(buckets, buckets.size()), earlier.manifest->id,
       FormatSeconds(static_cast<uint64_t>(behind / std::chrono::seconds(1))),
       std::ranges::any_of(buckets, is_covered) ? " of some, and they can share transactions" : ""));
+  CommandAgain later(flags_.verb);
+  later.Without("--up-to").Without("--exact").Without("--continue-from");
+  output_.Aside("To add afterwards the newer keys that the later backup has: " +
+                later.With("--backup", newest.manifest->id).Text());
 }
 
 bool RestoreSource::FindAnother(const std::string& why) {
@@ -188,7 +211,10 @@ Status RestoreSource::TakeChosen() {
       again.Without("--at").Without("--backup").Without("--up-to");
       command_before_loss_ = again.With(before->first, before->second).Text();
     }
-    output_.Aside("WARNING: this backup was made after a loss of replicas, and lacks their keys.");
+    // Otherwise AddEarlierBackups knows whether it matters.
+    if (flags_.at)
+      output_.Aside(
+          "WARNING: this backup was made after a loss of replicas, and lacks their keys.");
   }
   directories_ = DirectoriesOfBackup(*manifest_, *local_);
   std::error_code ignored;
@@ -356,6 +382,13 @@ Status RestoreSource::AddEarlierBackups(std::vector<BackupReader::Directory>* di
   const BucketSources sources = ChooseBucketSources(
       flags_.id.empty() ? candidates_.backups : std::span<const FoundBackup>(), chosen, only);
   uncovered_ = sources.uncovered;
+  if (FollowsLoss(*manifest_) && !NamesUncoveredBucket(notes_))
+    uncovered_ = LostBucketsAmong(stored_.values, only);
+  if (FollowsLoss(*manifest_) && !uncovered_.empty()) {
+    output_.Aside(
+        fmt::format("WARNING: this backup was made after a loss of replicas, and lacks keys of {}.",
+                    insight::SayBuckets(uncovered_, uncovered_.size())));
+  }
   if (sources.earlier.empty()) return {};
   const auto supplies = [this](BucketChoice choice) {
     return [this, listed = std::move(choice)](std::string_view bucket) {
@@ -368,6 +401,7 @@ Status RestoreSource::AddEarlierBackups(std::vector<BackupReader::Directory>* di
   for (BackupReader::Directory& directory : *directories) directory.supplies = supplies(rest);
   for (const auto& [backup, buckets] : sources.earlier) {
     SayEarlier(chosen, *backup, buckets);
+    ClearMarksOfLoss(buckets, &stored_.values);
     earlier_.push_back({.backup = *backup, .buckets = buckets, .local = nullptr});
     auto opened = OpenEarlier(&earlier_.back());
     if (!opened) return std::unexpected(opened.error());
@@ -479,7 +513,8 @@ bool RestoreSource::IsOf(const GlobalOptions& global, const wire::NodeStatus& st
 bool RestoreSource::LacksMachines(const BucketSettings& buckets) const {
   // Open has refused a time for which too many are.
   if (flags_.at) return false;
-  if (!notes_.buckets.empty()) return !uncovered_.empty();
+  if (!uncovered_.empty()) return true;
+  if (!notes_.buckets.empty()) return false;
   if (layouts_ && !missing_.empty()) {
     std::set<NodeId> present;
     for (const CopiedDirectory& node : directories_) present.insert(node.node);
