@@ -60,7 +60,8 @@ class ClustersTest(ChoiceCase):
         self.backup(second, "create")
         for node, other in ((first, successor), (second, ancestor)):
             self.assertIn(f"another cluster (id {other['cluster_id']}) also backs up", str(self.findings(node)))
-        for node, words, meant in ((first, (), ancestor), (third, (), successor), (second, ("--cluster", ancestor["cluster_id"]), ancestor)):
+        for node, words, meant in ((first, (), ancestor), (third, (), successor),
+                                   (second, ("--cluster", ancestor["cluster_id"]), ancestor)):
             self.assertIn(f"cluster with id {meant['cluster_id']}", self.ctl(node, "backup", "verify", self.place, *words).stdout.decode())
         listed = self.backup(third, "list", "--cluster", ancestor["cluster_id"])["backups"]
         self.assertEqual({each["cluster_id"] for each in listed}, {ancestor["cluster_id"]})
