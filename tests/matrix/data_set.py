@@ -29,6 +29,7 @@ BUCKETS = {
     "sessions": {"ttl_ms": YEAR_MS, "bytes_max": 1_000_000_000, "eviction": "allkeys-lfu"},
     "tuned": {"n": 2, "r": 1, "w": 2, "pr": 1, "pw": 1, "sloppy": False, "durability": "os", "reap_minutes": 600, "siblings_max": 5},
     "fresh": {"n": 3, "w": 3, "staleness": "99% @ 10ms"},
+    "pages": {"n": 3, "w_zones": 2, "metadata": True},
     "archive": {"closed": True},
 }
 # What buckets get with a second region, us (regions.py).
@@ -185,9 +186,10 @@ class DataSet:
 
     def write(self, deployment):
         """Everything but unfinished transactions, which the first read would finish: see transactions.interrupt()."""
-        if not deployment.has_logs_and_tables():
-            del self.buckets["redis:4"]
-            self.values = [value for value in self.values if value.bucket != "redis:4"]
+        for bucket, is_known in ("redis:4", deployment.has_logs_and_tables()), ("pages", deployment.has_metadata_and_zones()):
+            if not is_known:
+                del self.buckets[bucket]
+                self.values = [value for value in self.values if value.bucket != bucket]
         self.write_settings(deployment)
         values, self.values = self.values, []
         self.add(deployment, values)

@@ -142,6 +142,10 @@ class Deployment:
         """Whether nodes start with version 0.4 or later."""
         return self.cluster.eddyd in (os.path.join(programs or harness.BIN, "eddyd") for programs in (None, OLD_PROGRAMS, PROGRAMS_OF_0_4))
 
+    def has_metadata_and_zones(self):
+        """Whether nodes start with version 0.6 or later."""
+        return self.cluster.eddyd == os.path.join(harness.BIN, "eddyd")
+
     def restart(self, node):
         """An orderly restart, which applies the current programs and settings."""
         assert node.stop() == harness.STOPPED, node.log()
