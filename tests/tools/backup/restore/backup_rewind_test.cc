@@ -228,12 +228,13 @@ TEST(Thinning, KeepsRecentHourlyAndDailyBackupsAndEveryCoveredTime) {
     backup.path = backup.manifest->id = BackupIdAt(backup.manifest->created_at);
     backup.cluster_id = now <= kHour + kHour / 4 ? "lost" : "ours";
     if (now == 48 * kHour) backup.manifest->without.emplace_back("n3");
-    list = PlanPrune(list,
-                     {.keep = 2,
-                      .progress = {},
-                      .periods = {.hours = 3, .days = 2},
-                      .thinning = Thinning{.newest_id = backup.path, .covered_from = 0}},
-                     {})
+    list = PlanPrune(
+               list,
+               {.keep = 2,
+                .progress = {},
+                .periods = {.hours = 3, .days = 2},
+                .thinning = Thinning{.newest_id = backup.path, .covered_from = 0, .adopts = true}},
+               {})
                .value()
                .kept;
   }
