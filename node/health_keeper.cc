@@ -43,7 +43,7 @@ void HealthKeeper::Receive(MonotonicTime now, PeerIndex from, const wire::Leader
 
 void HealthKeeper::Receive(OpContext& context, PeerIndex from, const wire::FailureNotice& notice) {
   if (notice.kind == wire::FailureNotice::Kind::kPong) {
-    links_.NotePong(context.now.monotonic, from);
+    links_.NotePong(context.now.monotonic, from, notice.node);
   } else if (notice.kind == wire::FailureNotice::Kind::kPing &&
              notice.op != wire::FailureNotice::kRoutinePing) {
     links_.NoteComplaint(context.now.monotonic, from);

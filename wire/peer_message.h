@@ -582,7 +582,7 @@ struct OutcomeReply {
 struct FailureNotice {
   // Numbers travel; never renumber.
   enum class Kind : uint8_t {
-    kPing = 0,  // `node` is the receiver, which is asked for a kPong
+    kPing = 0,  // asks for a kPong with the same `node`, which may be any tag
     kPong = 1,
     kSilent = 2,    // it does not answer; ping it too
     kHung = 3,      // it has not answered for long; if it is the receiver, it had not

@@ -38,6 +38,12 @@ bool IsShorterThanStalls(Duration round_trip, const StallWindow& stalls) {
          round_trip * static_cast<Duration::rep>(stalls.count()) < stalls.Total() * 2 / 3;
 }
 
+// Without a tag, the answer to a repeated ping would end the next one early. From then on two pings
+// would always be under way, and the link would seem twice as quick as it is.
+NodeId TagOfPing(MonotonicTime sent_at) {
+  return {1, static_cast<uint64_t>(sent_at.time_since_epoch().count())};
+}
+
 int CountLinkRound(int rounds, bool holds) {
   return holds ? std::min(rounds + 1, kLinkRoundsToConfirm) : 0;
 }
@@ -72,10 +78,11 @@ void LinkMonitor::Watch(MonotonicTime now, Link* link) {
   for (auto& [peer, other] : links_) other.watched_until = link->watched_until;
 }
 
-void LinkMonitor::NotePong(MonotonicTime now, PeerIndex peer) {
+void LinkMonitor::NotePong(MonotonicTime now, PeerIndex peer, NodeId tag) {
   const auto found = links_.find(peer);
   if (found == links_.end() || !found->second.ping) return;
   Link& link = found->second;
+  if (tag != TagOfPing(link.ping->sent_at)) return;
   EndWait(now, &link);
   const Duration round_trip = now - link.ping->sent_at;
   link.was_quick |= round_trip < Patience() / 2 || IsShorterThanStalls(round_trip, link.stalls);
@@ -141,10 +148,11 @@ void LinkMonitor::TickPing(MonotonicTime now, Duration ran_for, PeerIndex peer, 
   if (now < link->ping_at || !peers_.Connected(peer)) return;
   link->ping_at = now + kLinkPingRetry;
   if (!link->ping) link->ping = Ping{.sent_at = now, .answered_at = answered_at};
-  const NodeId id = peers_.IdOf(peer);
   const uint64_t op = link->stalls.count() == 0 ? wire::FailureNotice::kRoutinePing : 0;
-  sends->emplace_back(
-      id, wire::FailureNotice{.op = op, .kind = wire::FailureNotice::Kind::kPing, .node = id});
+  sends->emplace_back(peers_.IdOf(peer),
+                      wire::FailureNotice{.op = op,
+                                          .kind = wire::FailureNotice::Kind::kPing,
+                                          .node = TagOfPing(link->ping->sent_at)});
 }
 
 void LinkMonitor::Judge(MonotonicTime now) {

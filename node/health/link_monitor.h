@@ -10,6 +10,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/ids.h"
 #include "base/time.h"
 #include "node/health/link_state.h"
 #include "node/health/peers.h"
@@ -29,7 +30,8 @@ class LinkMonitor {
                   Duration round_trip);
   // The peer has waited for this node.
   void NoteComplaint(MonotonicTime now, PeerIndex peer);
-  void NotePong(MonotonicTime now, PeerIndex peer);
+  // `tag`: the `node` of the ping that it answers.
+  void NotePong(MonotonicTime now, PeerIndex peer, NodeId tag);
   // `excuses_load`: whether heavy traffic can explain the link's stalls.
   void NoteUse(MonotonicTime now, PeerIndex peer, const LinkUse& use, bool excuses_load);
   // `late_by`: as in NodeHealth::Tick.

@@ -1,7 +1,10 @@
 #include "node/health/link_monitor.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -28,7 +31,12 @@ struct LinksOfANode : ::testing::Test {
                       true);
     }
     if (answers_requests) peers.Took(peer, Work::kWrite, stall, now);
-    if (phase >= stall) monitor.NotePong(now, peer);
+    if (phase >= stall) monitor.NotePong(now, peer, TagOfLastPing(peer));
+  }
+  NodeId TagOfLastPing(PeerIndex peer) const {
+    const auto last =
+        std::ranges::find(pings.rbegin(), pings.rend(), peers.IdOf(peer), &wire::Send::to);
+    return last == pings.rend() ? NodeId() : std::get<wire::FailureNotice>(last->message).node;
   }
   // Whether the node was at fault at any moment.
   bool IsBlamedWithin(Duration time) {
@@ -73,6 +81,30 @@ TEST_F(LinksOfANode, OneLinkThatStallsIsLossyUnlessItsPeerIsAtFault) {
   times.stalls->links = seconds(4);
   IsBlamedWithin(seconds(2));
   EXPECT_FALSE(monitor.VerdictOn({1}).is_lossy);
+}
+
+TEST_F(LinksOfANode, AConstantDelayMakesNoLinkLossyAfterAPingWasAnsweredTwice) {
+  constexpr milliseconds kDelay{200};
+  std::multimap<MonotonicTime, std::pair<PeerIndex, NodeId>> pongs;
+  bool has_repeated = false;
+  for (const MonotonicTime until = now + seconds(20); now < until; now += milliseconds(10)) {
+    if (now.time_since_epoch() % seconds(1) == Duration{}) {
+      for (const PeerIndex peer : {PeerIndex{1}, PeerIndex{2}})
+        monitor.NoteNotice(now, peer, times, kDelay);
+    }
+    monitor.Tick(now, {}, &pings);
+    for (const wire::Send& ping : std::exchange(pings, {})) {
+      const std::pair pong(*peers.Find(ping.to), std::get<wire::FailureNotice>(ping.message).node);
+      pongs.emplace(now + kDelay, pong);
+      if (!std::exchange(has_repeated, true)) pongs.emplace(now + kDelay + milliseconds(120), pong);
+    }
+    while (!pongs.empty() && pongs.begin()->first <= now) {
+      const auto [peer, tag] = pongs.extract(pongs.begin()).mapped();
+      monitor.NotePong(now, peer, tag);
+    }
+    ASSERT_FALSE(monitor.VerdictOn({1}).is_lossy || monitor.VerdictOn({2}).is_lossy);
+  }
+  EXPECT_TRUE(monitor.is_at_fault());
 }
 
 TEST_F(LinksOfANode, OneOutageIsNoSickness) {
