@@ -90,6 +90,7 @@ class Cluster {
   void Permit(Now now, const Permission& permission);
   Status Defer(Now now, SettingsOrder order, std::string text);
   const OrderBook& book() const { return membership_.book(); }
+  Membership::LogRevisions log_revisions() const { return membership_.log_revisions(); }
   std::vector<std::pair<OrderId, BucketOrder>> HeldBucketOrders() const {
     return membership_.HeldBucketOrders();
   }

@@ -151,6 +151,12 @@ class Membership {
   const std::vector<ring::LayoutChange>& orders() const { return orders_; }
   // Who has ordered what was done.
   const LayoutLog& log() const { return log_; }
+  // They count the changes of the log and the book since this node started.
+  struct LogRevisions {
+    uint64_t newest = 0;
+    uint64_t stored = 0;
+  };
+  LogRevisions log_revisions() const { return log_revisions_; }
   // Adds a note for the newest layout, and tells all peers. Requires IsMember.
   void Announce(Context& context, const Orderer& orderer, std::string change);
 
@@ -305,8 +311,8 @@ class Membership {
   bool shares_book_ = false;  // the common format allows it
   std::optional<MonotonicTime> majority_since_;
   std::string log_told_;  // log_ and book_, encoded
-  bool log_due_ = false;
-  bool log_writing_ = false;
+  LogRevisions log_revisions_;
+  std::optional<uint64_t> log_writing_;  // the revision
   LayoutStage stage_;
   uint64_t stage_reviewed_ = 0;  // at which changes_
   Voting voting_;

@@ -204,7 +204,7 @@ void Membership::ShareBook() {
 
 void Membership::EncodeLog() {
   log_told_ = shares_book_ ? LogAndOrders{log_, book_}.Encode() : log_.Encode();
-  log_due_ = true;
+  ++log_revisions_.newest;
 }
 
 void Membership::PublishBook(Context& context) {

@@ -192,9 +192,8 @@ std::string Membership::NextDecision() const {
 std::optional<std::string> Membership::NextRow(Row row) {
   if (row == Row::kVotes) return voting_.NextRow();
   if (row == Row::kLog) {
-    if (!log_due_ || log_writing_) return std::nullopt;
-    log_due_ = false;
-    log_writing_ = true;
+    if (log_revisions_.stored == log_revisions_.newest || log_writing_) return std::nullopt;
+    log_writing_ = log_revisions_.newest;
     return log_told_;
   }
   if (row == Row::kSettings) return history_ ? settings_.NextRow(*history_) : std::nullopt;
@@ -217,8 +216,8 @@ void Membership::RowWritten(Context& context, Row row, bool done) {
     return;
   }
   if (row == Row::kLog) {
-    log_writing_ = false;
-    log_due_ |= !done;
+    if (done && log_writing_) log_revisions_.stored = *log_writing_;
+    log_writing_.reset();
     return;
   }
   if (row == Row::kLayouts) {

@@ -136,6 +136,7 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                                std::set<std::string> unwritten_databases) {
   Shard& shard = parts_.shard;
   const Now now = context_.clock.Read();
+  const uint64_t log_revision = parts_.cluster.log_revisions().newest;
   wire::AdminReply reply =
       RunProcessCall({.cluster = parts_.cluster,
                       .node = shard.node(),
@@ -168,6 +169,9 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
   parts_.monitor.last_backup().WriteOn(&backup_thread_, now.wall);
   if (!reply.error && WantsToWait(request)) {
     return settings_waits_.Add(std::move(reply), std::move(answered));
+  }
+  if (!reply.error && parts_.cluster.log_revisions().newest != log_revision) {
+    return order_waits_.Add(now.monotonic, parts_.cluster, std::move(reply), std::move(answered));
   }
   answered(std::move(reply));
 }

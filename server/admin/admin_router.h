@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "node/cluster/cluster.h"
+#include "server/admin/changes/order_waits.h"
 #include "server/admin/member_rounds.h"
 #include "server/admin/settings/settings_sync.h"
 #include "server/admin/settings/settings_waits.h"
@@ -65,9 +66,10 @@ class AdminRouter final : private ChangeHost {
   void OnPeerAsks(NodeId from, wire::AdminRequest request);
   void OnPeerAnswers(NodeId from, wire::AdminReply reply);
 
-  // Answers the changes of settings that were decided in this turn.
+  // Answers the changes of settings that were decided in this turn, and the orders that it stored.
   void EndTurn() {
     if (!settings_waits_.empty()) settings_waits_.Look(parts_.cluster);
+    if (!order_waits_.empty()) order_waits_.Look(context_.monotonic(), parts_.cluster);
   }
   void Tick(Now now);
   // A change feed waits for the next tick.
@@ -115,6 +117,7 @@ class AdminRouter final : private ChangeHost {
   CallRelay relay_;
   SettingsSync settings_sync_;
   SettingsWaits settings_waits_;
+  OrderWaits order_waits_;
   MemberRounds rounds_;
   ChangeDesk change_desk_;  // answers the members
   ChangeHub change_hub_;    // asks them, for this node's subscribers
