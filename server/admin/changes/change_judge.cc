@@ -151,7 +151,8 @@ insight::Health ChangeJudge::VerdictBy(const insight::BucketRules& rules) const 
 std::optional<ring::BucketLosses> ChangeJudge::LossesWith(const ring::Layout& next) const {
   ring::LayoutHistory layouts = layouts_;
   if (!layouts.Add(next)) return std::nullopt;
-  const auto lost = WithNewLosses(layouts, buckets_, LostBucketsOf(cluster_.settings()));
+  const auto lost = WithNewLosses(layouts, buckets_, LostBucketsOf(cluster_.settings()),
+                                  cluster_.common_format());
   return lost ? std::optional(lost->losses) : std::nullopt;
 }
 

@@ -51,6 +51,7 @@ std::optional<WallTime> LossMarker::LastContactWith(std::string_view zone,
 
 std::optional<cluster::SettingsChange> LossMarker::NoteOfZones(
     WallTime now, const node::BucketTable& table, const cluster::Cluster& cluster) const {
+  if (cluster.common_format() < storage::kFormatOfSecondZones) return std::nullopt;
   const ring::LayoutHistory& layouts = *cluster.layouts();
   std::vector<insight::LostZone> notes = LostZonesOf(cluster.settings());
   bool has_news = false;
@@ -86,7 +87,8 @@ bool LossMarker::Record(Now now, const Config& config, const node::BucketTable& 
   if (checked_layout_ != layouts->newest().version() || has_new_settings) {
     checked_layout_ = layouts->newest().version();
     checked_settings_ = settings.version();
-    const auto lost = WithNewLosses(*layouts, table, LostBucketsOf(settings));
+    const auto lost =
+        WithNewLosses(*layouts, table, LostBucketsOf(settings), cluster->common_format());
     missing_ = lost ? ChangeOfLostBuckets(settings, *lost) : NoteOfZones(now.wall, table, *cluster);
   }
   if (missing_) {

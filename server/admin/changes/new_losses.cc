@@ -230,7 +230,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
                                             const node::BucketTable& table,
                                             const insight::BucketRules& rules,
                                             const std::string& name,
-                                            const insight::LostBuckets& recorded) {
+                                            const insight::LostBuckets& recorded,
+                                            uint32_t common_format) {
   const auto spans_regions = [](const ring::Layout& layout) { return layout.regions().size() > 1; };
   if (std::ranges::any_of(layouts.live(), spans_regions)) {
     const std::string regions = RegionsLostSince(recorded.layout, layouts.live(), table, name);
@@ -253,7 +254,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
     const bool is_gone = replicas.LostIn(partition) > recorded.layout;
     const auto has_lost_quorum = [&](const GroupInLayout& each) {
       const LostQuorum lost = QuorumLostIn(layouts, *each.layout, buckets, *each.group, partition);
-      return lost.version > recorded.layout && !lost.zone;
+      return lost.version > recorded.layout &&
+             (!lost.zone || common_format < storage::kFormatOfSecondZones);
     };
     const bool is_new = is_gone || std::ranges::any_of(groups, has_lost_quorum);
     const bool was_marked = std::ranges::binary_search(before.partitions, i);
@@ -270,7 +272,8 @@ std::optional<ring::BucketLoss> WithNewLoss(const ring::LayoutHistory& layouts,
 
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
-                                                  const insight::LostBuckets& recorded) {
+                                                  const insight::LostBuckets& recorded,
+                                                  uint32_t common_format) {
   if (!layouts.RemovesMembers()) return std::nullopt;
   const auto rules = BucketRulesOf(&layouts, layouts.ReadBySome(), table, BucketNaming::kShown);
   insight::LostBuckets lost{.layout = layouts.newest().version()};
@@ -281,7 +284,7 @@ std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& lay
   }
   // The empty name comes first, so an intact bucket is listed only as an exception from that.
   for (const std::string& name : names) {
-    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded);
+    const auto grown = WithNewLoss(layouts, table, *rules, name, recorded, common_format);
     has_news |= grown.has_value();
     ring::BucketLoss loss = grown.value_or(recorded.Of(name));
     if (!loss.empty() || lost.Contains(name)) lost.losses[name] = std::move(loss);

@@ -10,6 +10,7 @@
 #include "node/routing/bucket.h"
 #include "ring/layout_history.h"
 #include "server/insight/settings/lost_buckets.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -17,10 +18,12 @@ namespace eddy::server {
 // lost when all members that held it, in all regions, are removed or replaced before another member
 // has copied it. A region is lost when that happens to all its members with data. A partition
 // is outdated when it happens to enough members to have acknowledged a write by themselves, unless
-// they are all in one zone and could have done so only while that was cut off.
+// they are all in one zone and could have done so only while that was cut off. That exception needs
+// a `common_format` in which every coordinator waits for a second zone.
 std::optional<insight::LostBuckets> WithNewLosses(const ring::LayoutHistory& layouts,
                                                   const node::BucketTable& table,
-                                                  const insight::LostBuckets& recorded);
+                                                  const insight::LostBuckets& recorded,
+                                                  uint32_t common_format = storage::kFormatVersion);
 
 // The zones to which that exception applies, each with the layout that removed the last of those
 // members.

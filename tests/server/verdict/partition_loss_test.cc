@@ -147,6 +147,8 @@ TEST(PartitionLoss, OneZoneGetsANoteAndTwoGetAMark) {
   node::BucketTable table;
   EXPECT_THAT(ZonesWithLostQuorum(without_first(1), table), testing::IsEmpty());
   EXPECT_FALSE(WithNewLosses(without_first(2), table, {}));
+  EXPECT_TRUE(WithNewLosses(without_first(2), table, {}, storage::kFormatOfSecondZones - 1))
+      << "a coordinator of version 0.5 waits for no second zone";
   EXPECT_THAT(ZonesWithLostQuorum(without_first(2), table),
               testing::ElementsAre(testing::Pair("z0", 2)));
   EXPECT_TRUE(WithNewLosses(without_first(3), table, {}).value().Contains("carts"));
