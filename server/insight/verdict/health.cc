@@ -11,6 +11,7 @@
 #include "base/text/figures.h"
 #include "ring/machine.h"
 #include "server/insight/verdict/broken_links.h"
+#include "server/insight/verdict/liveness.h"
 #include "server/insight/verdict/missing_trees.h"
 #include "server/insight/verdict/regions.h"
 #include "server/insight/verdict/safety.h"
@@ -79,7 +80,11 @@ void Advise(const std::vector<NodeView>& views, Health* health) {
     if (const auto trees = FindMissingTrees(view)) {
       health->advice.push_back(fmt::format("{}: {}.", trees->text, trees->advice));
     }
-    if (!view.status) {
+    if (!view.status && view.status.error().text == kOtherNodeAnswers) {
+      health->advice.push_back(fmt::format(
+          "{}: {}, as after a lost disk. 'eddyctl doctor' says how to let that node take over.",
+          view.member.name, kOtherNodeAnswers));
+    } else if (!view.status) {
       health->advice.push_back(
           fmt::format("{}: {}. If it is down, restart it; it catches up by itself.",
                       view.member.name, view.status.error().text));

@@ -31,7 +31,7 @@ std::vector<NodeView> AsMembersSeeThem(const std::vector<NodeView>& views) {
     if (IsUp(view, views)) {
       view.status = wire::NodeStatus{.ready = true, .layout_version = layout};
     } else if (view.ready()) {
-      view.status = Fail(Code::kUnavailable, "another node answers at its address");
+      view.status = Fail(Code::kUnavailable, std::string(kOtherNodeAnswers));
     }
   }
   return seen;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/insight/verdict/health.h"
@@ -13,6 +14,8 @@ namespace eddy::insight {
 inline bool IsOtherNode(const NodeView& view) {
   return view.status && !view.status->node.IsNone() && view.status->node != view.member.id;
 }
+
+inline constexpr std::string_view kOtherNodeAnswers = "another node answers at its address";
 
 inline bool HasAnswered(const NodeView& view) { return view.status && !IsOtherNode(view); }
 
