@@ -36,8 +36,12 @@ bool GetOp::Begin(OpContext& context) {
   context.hedges.Earn();
   const size_t self = PlaceOf(kSelf);
   // What is held here is known before others are asked, and they need not send the same; but not
-  // where this node's own store would keep the client waiting.
-  if (!NeedsOwn() && (!IsOwner(self) || context.peers.Silent(kSelf) || IsSlow(context, kSelf))) {
+  // where this node's own store would keep the client waiting. A read that may need no value
+  // prefers even a slow store, because without its digest the other replicas would send the value.
+  const auto is_too_slow = [&] {
+    return IsSlow(context, kSelf) && !action_.wants_outline && action_.known_versions.empty();
+  };
+  if (!NeedsOwn() && (!IsOwner(self) || context.peers.Silent(kSelf) || is_too_slow())) {
     return Progress(context);
   }
   Ask(context, self);
@@ -436,10 +440,7 @@ GetOp::Heirs GetOp::AskHeirs(OpContext& context) {
     const Placement::WriteSet& set = placement.write_sets[newer];
     // Who reads one replica by either list promises nothing to whoever reads next.
     if (set.r == 1 && coordination_.quorum.r == 1 && !coordination_.one_order) continue;
-    const auto suffice = [&](PlaceMask places) {
-      return CountPlaces(places) >= std::min<int>(set.r, CountPlaces(set.places)) &&
-             placement.MachinesOf(places) >= set.machines.r;
-    };
+    const auto suffice = [&](PlaceMask places) { return placement.IsReadQuorumOf(set, places); };
     PlaceMask sure = holding & set.places;
     if (suffice(sure)) continue;
     // Those that may come to hold it; then those that have not been asked: who has owned it before

@@ -55,6 +55,7 @@ struct Placement {
     // machines are counted: places so that quorums overlap, also with those of older versions, and
     // machines so that one of them cannot act alone or take all copies of a write with it.
     MachineQuorum machines = {};
+    bool is_folded = false;  // its places are those that several lists have in common
 
     friend bool operator==(const WriteSet&, const WriteSet&) = default;
   };
@@ -115,6 +116,12 @@ struct Placement {
       return CountPlaces(places & set.places) >= set.w;
     };
     return std::ranges::all_of(write_sets, enough) && SpansMachines(places, &MachineQuorum::w);
+  }
+  // A list that others were folded into may have too few places for any quorum.
+  bool IsReadQuorumOf(const WriteSet& set, PlaceMask places) const {
+    const PlaceMask own = places & set.places;
+    const int needed = set.is_folded ? set.r : std::min<int>(set.r, CountPlaces(set.places));
+    return CountPlaces(own) >= needed && MachinesOf(own) >= set.machines.r;
   }
   // Whether a write succeeds with these primary replicas, and fallback nodes in these places.
   bool Suffices(PlaceMask owners, PlaceMask held, uint8_t pw) const {

@@ -79,6 +79,7 @@ class PlacementBuilder {
     Placement::WriteSet& nearest =
         *std::ranges::max_element(std::span(sets).subspan(2), {}, shared);
     nearest = Common(nearest, list);
+    nearest.is_folded = true;
   }
 
   // Call it after all lists, with the walk that begins with the first one.
@@ -102,7 +103,8 @@ class PlacementBuilder {
             .machines = {.w = std::max(a.machines.w, b.machines.w),
                          .r = std::max(a.machines.r, b.machines.r),
                          .pw = std::max(a.machines.pw, b.machines.pw),
-                         .pr = std::max(a.machines.pr, b.machines.pr)}};
+                         .pr = std::max(a.machines.pr, b.machines.pr)},
+            .is_folded = a.is_folded};
   }
 
   bool IsOnMachineOf(PeerIndex peer, std::span<const PeerIndex> others) const {

@@ -34,11 +34,7 @@ PlaceMask RangePage::Lacking(PlaceMask places) const {
   const bool with_pending = range_.kind == Kind::kItems && coordination_.one_order;
   for (size_t list = 0; list < (with_pending ? placement.write_sets.size() : 1); ++list) {
     const Placement::WriteSet& set = placement.write_sets[list];
-    const PlaceMask own = places & set.places;
-    if (CountPlaces(own) < std::min<int>(set.r, CountPlaces(set.places)) ||
-        placement.MachinesOf(own) < set.machines.r) {
-      lacking |= set.places;
-    }
+    if (!placement.IsReadQuorumOf(set, places)) lacking |= set.places;
   }
   return lacking;
 }

@@ -214,6 +214,8 @@ class OutlineTest(KeyCase):
         return replies
 
     def assert_outlined(self, target, names):
+        # A replica that was late for the write gets the value as a hint too.
+        harness.wait_until(lambda: not json.loads(ctl("hints", "--json").stdout)["hints"], "the hints")
         ctl("repair", "--all", "--wait")
         whole = ask(n1, "GET", target)
         for reply in self.assert_moves_nothing("HEAD", target, {}, whole.status):

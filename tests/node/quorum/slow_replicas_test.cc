@@ -265,6 +265,27 @@ TEST(SlowStore, OfTheCoordinatorKeepsNoReadWaitingThatTheOthersCanAnswer) {
   EXPECT_EQ(others.TakeAsked(2) + others.TakeAsked(3), 10u) << "it asks itself first again";
 }
 
+TEST(SlowStore, OfTheCoordinatorStillSparesAReadOfAnOutlineTheValue) {
+  Bench bench(3, WithoutBackground());
+  Others others(&bench);
+  others.RunAll(10, GetOf("k"));
+  bench.HoldStore();
+  others.Run(GetOf("k"));
+  others.Pass(milliseconds(100));
+  bench.ReleaseStore();
+  others.RunAll(10, GetOf("k"));
+  wire::ClientRequest head = GetOf("k");
+  std::get<wire::GetAction>(head.action).wants_outline = true;
+  bench.Submit(head);
+  std::vector<bool> has_digest;
+  for (const uint64_t peer : {2U, 3U}) {
+    for (const auto& read : bench.Sent<wire::ReadRequest>(Bench::Peer(peer))) {
+      has_digest.push_back(read.have.has_value());
+    }
+  }
+  EXPECT_EQ(has_digest, std::vector{true});
+}
+
 TEST(SlowStore, OfTheCoordinatorLetsAnotherOwnerCoordinateWrites) {
   Bench bench(3, WithoutBackground());
   Others others(&bench);

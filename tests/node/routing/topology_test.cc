@@ -2,10 +2,13 @@
 // that it came with is the only one.
 #include "node/routing/topology.h"
 
+#include <array>
 #include <set>
+#include <vector>
 
 #include <gtest/gtest.h>
 
+#include "node/routing/placement_builder.h"
 #include "ring/planner.h"
 #include "tests/node/bench.h"
 
@@ -155,6 +158,29 @@ TEST_F(ReplicasChange, EveryOwnerIsFilledFromAllWhoWereOwners) {
     }
     EXPECT_TRUE(topology_.Sources(partition, ReplicaCount(3)).empty()) << "of other buckets";
   }
+}
+
+TEST(FoldedLists, HaveNoReadQuorumThatOneOfThemLacks) {
+  std::vector<PeerIndex> peer_of;
+  for (uint16_t i = 0; i < 8; ++i) peer_of.push_back({i});
+  const auto quorum_of = [](size_t /*machines*/) { return Placement::MachineQuorum(); };
+  Placement placement;
+  PlacementBuilder builder({}, &placement);
+  // The last list has one replica in common with the one before it.
+  for (const uint8_t first : std::to_array<uint8_t>({0, 1, 2, 3, 5})) {
+    std::vector<ring::MemberIndex> owners(3, {first});
+    owners[1].value += 1;
+    owners[2].value += 2;
+    if (first < 2) {
+      builder.AddList(owners, peer_of, {.w = 2, .r = 2}, quorum_of);
+    } else {
+      builder.FoldList(owners, peer_of, {.w = 2, .r = 2}, quorum_of);
+    }
+  }
+  const Placement::WriteSet& folded = placement.write_sets[Placement::kLayoutsMax - 1];
+  ASSERT_EQ(CountPlaces(folded.places), 1);
+  EXPECT_FALSE(placement.IsReadQuorumOf(folded, ~PlaceMask{0}));
+  EXPECT_TRUE(placement.IsReadQuorumOf(placement.write_sets[1], ~PlaceMask{0}));
 }
 
 }  // namespace
