@@ -122,6 +122,8 @@ inline constexpr uint32_t kFormatOfBlindAdditions = 20;
 inline constexpr uint32_t kFormatOfMetadata = 20;
 // Every coordinator waits for a second zone (node/quorum/second_zone.h).
 inline constexpr uint32_t kFormatOfSecondZones = 20;
+// Pipelined scripts of a cache share a request (node::kReserveMark), which older nodes refuse.
+inline constexpr uint32_t kFormatOfReservations = 20;
 // The log of layouts carries the orders that wait (node/cluster/order_book.h).
 inline constexpr uint32_t kFormatOfStoredOrders = 20;
 // More than four layouts may be live. This needs only members that read the format, because a dead

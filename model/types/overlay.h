@@ -61,6 +61,8 @@ class Overlay {
   // Short commands can add much, such as SETRANGE and COPY. The one that makes it more than
   // `bytes_max` takes everything back, and it and all later ones answer with `refusal`.
   void LimitGrowth(size_t bytes_max) { added_bytes_max_ = bytes_max; }
+  // By all commands so far. Negative if they have removed more.
+  int64_t added_bytes() const { return added_bytes_; }
   // An error with its code; empty: there is none.
   const std::string& refusal() const { return refusal_; }
   // For a caller that does not need `edits`.
@@ -141,7 +143,7 @@ class Overlay {
   std::vector<std::string> lacking_;
   std::vector<Edit> edits_;
   size_t edits_bytes_ = 0;
-  int64_t added_bytes_ = 0;  // negative if it has removed more
+  int64_t added_bytes_ = 0;
   size_t added_bytes_max_ = SIZE_MAX;
   std::string refusal_;
   bool keeps_edits_ = true;

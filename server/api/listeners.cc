@@ -21,6 +21,7 @@
 #include "server/monitor/monitor.h"
 #include "server/net/socket_address.h"
 #include "server/peers/peer_network.h"
+#include "storage/identity.h"
 #include "wire/port_switch.h"
 
 namespace eddy::server {
@@ -442,6 +443,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
 
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
+  resp_clients_.batch_limits.may_reserve = view.common_format >= storage::kFormatOfReservations;
   if (view.layouts) native_.SetCluster(view.layouts->origin());
 }
 

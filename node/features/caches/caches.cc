@@ -33,6 +33,20 @@ uint64_t ScriptBytes(const storage::KeyTotals& counted, const WriteCredit& credi
   return std::min(counted.bytes / counted.keys, std::max(part, kAlwaysChargedBytes));
 }
 
+// `bytes`: its charge as a write of one key.
+uint64_t ProgramBytes(const wire::ClientRequest& request, uint64_t bytes, uint64_t script_bytes) {
+  const auto words = UnpackWords(std::get<wire::EditAction>(request.action).words);
+  if (!words || words->size() < 3) return std::max(bytes, script_bytes);
+  // Its further keys follow its name, its bytes and its first key. Each may become a record.
+  bytes += (words->size() - 3) * kRecordOverheadBytes;
+  const auto lists = UnpackWords((*words)[1]);
+  const auto reserved = lists ? UnpackReservation(lists->back()) : std::nullopt;
+  if (!reserved) return std::max(bytes, script_bytes);
+  // Its last part may begin just below the limit. That is a script, or pads a string by no more
+  // than the reserved bytes.
+  return bytes + *reserved + std::max<uint64_t>(*reserved, script_bytes);
+}
+
 uint64_t ShareOf(uint64_t bytes, uint64_t part, uint64_t whole) {
   __extension__ using Wide = unsigned __int128;
   return static_cast<uint64_t>(Wide{bytes} * part / whole);
@@ -123,11 +137,8 @@ bool Caches::Admit(OpContext& context, const Origin& origin, wire::ClientRequest
             ValueBytesOf(*request) + PaddedBytesOf(*request);
   }
   if (bytes > 0 && RunsProgram(*request)) {
-    // Its further keys follow its name, its bytes and its first key. Each may become a record.
-    const auto words = UnpackWords(std::get<wire::EditAction>(request->action).words);
-    if (words && words->size() > 3) bytes += (words->size() - 3) * kRecordOverheadBytes;
-    bytes =
-        std::max(bytes, ScriptBytes(bucket.counted.value_or(storage::KeyTotals()), bucket.credit));
+    bytes = ProgramBytes(*request, bytes,
+                         ScriptBytes(bucket.counted.value_or(storage::KeyTotals()), bucket.credit));
   }
   // Only the writes of a connection have an order to keep, and evictions have no connection.
   if (bytes == 0 && request->connection == 0) return true;

@@ -1,6 +1,7 @@
 #include "node/features/commands/write_size.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -64,6 +65,18 @@ bool MayGrow(const wire::ClientRequest& request) {
 bool RunsProgram(const wire::ClientRequest& request) {
   const auto* const edit = std::get_if<wire::EditAction>(&request.action);
   return edit != nullptr && FirstWord(edit->words) == kProgramCommand;
+}
+
+std::string PackReservation(uint32_t bytes) {
+  const std::string number = std::to_string(bytes);
+  return PackWords(std::array<std::string_view, 2>{kReserveMark, number});
+}
+
+std::optional<uint32_t> UnpackReservation(std::string_view list) {
+  ByteReader words(list);
+  if (words.Bytes() != kReserveMark) return std::nullopt;
+  const int64_t bytes = types::ParseInteger(words.Bytes()).value_or(0);
+  return static_cast<uint32_t>(std::clamp<int64_t>(bytes, 0, UINT32_MAX));
 }
 
 bool ForbidGrowth(wire::ClientRequest* request) {

@@ -2,6 +2,10 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
 
 #include "wire/client_message.h"
 
@@ -18,6 +22,11 @@ bool MayGrow(const wire::ClientRequest& request);
 
 // Whether it brings a transaction or script (node/features/commands/programs/program.h).
 bool RunsProgram(const wire::ClientRequest& request);
+
+// The list of words with kReserveMark.
+std::string PackReservation(uint32_t bytes);
+// Nullopt: it is another list.
+std::optional<uint32_t> UnpackReservation(std::string_view list);
 
 // Marks a program with kNoGrowthMark. False: the request is no program.
 bool ForbidGrowth(wire::ClientRequest* request);

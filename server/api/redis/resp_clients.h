@@ -151,7 +151,7 @@ class RespClients {
   RespBatchLimits batch_limits;
   bool sends_read_runs = false;  // off where a test follows single reads
   CountingLimit counting_limit;
-  // Of a logged database. They live as long as this object.
+  // They live as long as this object.
   const RespBatchLimits* BatchingOf(uint32_t database) {
     return size_limits_.Of(database).evicts() ? BatchingOfCache(database) : &batch_limits;
   }

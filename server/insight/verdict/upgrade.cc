@@ -23,6 +23,7 @@ struct FormatFeature {
 constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {20, "additions to collections while none of a key's primary replicas can be reached"},
     {20, "settings and ACL rules that the previous release does not know"},
+    {20, "batches of pipelined scripts in a cache"},
     {20, "content types and metadata of values"},
     {20, "waiting changes of members and buckets that survive restarts"},
     {20, "the bucket property w_zones"},

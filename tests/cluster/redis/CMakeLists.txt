@@ -1,4 +1,5 @@
 eddy_python_test(bad_commands_test SCRIPT bad_commands_test.py)
+eddy_python_test(batching_test SCRIPT batching_test.py ARGS BatchingTest COST 8)
 eddy_python_test(busy_node_test SCRIPT busy_node_test.py COST 10 PROCESSORS 4)
 eddy_python_test(cache_limits_test SCRIPT cache_limits_test.py)
 eddy_python_test(cache_test SCRIPT cache_test.py COST 10)
@@ -38,6 +39,7 @@ eddy_python_test(tracking_test SCRIPT tracking_test.py)
 eddy_python_test(transactions_test SCRIPT transactions_test.py COST 15)
 eddy_python_test(types_test SCRIPT types_test.py)
 
+eddy_python_test(batching_sweep_test SCRIPT batching_test.py ARGS SweepTest TIMEOUT 900 COST 100 LONG)
 eddy_python_test(job_queues_test SCRIPT job_queues_test.py ARGS JobQueuesTest JobQueuesWhileConvertedTest JobQueuesAcrossRegionsTest
                  JobQueuesWhileUpgradedTest TIMEOUT 600 COST 60 LONG)
 eddy_python_test(job_queues_with_log_test SCRIPT job_queues_test.py ARGS -k WithLog TIMEOUT 600 COST 200 LONG)

@@ -27,6 +27,10 @@ namespace eddy::node {
 // over its size limit, or to spare a read the wait for room. A program that would add data must
 // then change nothing.
 inline constexpr std::string_view kNoGrowthMark = "EDDY.NOGROWTH";
+// Several commands or scripts in one program end with a list of this word and a number of bytes, if
+// their bucket is a cache. The runner begins no further one once they have added so much more than
+// the program's own size, so the program can take its credit like a single write.
+inline constexpr std::string_view kReserveMark = "EDDY.RESERVE";
 
 // A trial run is one whose result is not expected to count, for example because it lacks data. Its
 // scripts are stopped after this CPU time, so that only the run that counts takes their full time.

@@ -12,13 +12,14 @@
 #include "node/routing/bucket.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/resp_error.h"
+#include "storage/features/voted/outcomes.h"
 
 namespace eddy::server {
 
 namespace {
 
-// A batch stores its replies. For larger ones that costs more than the vote that it saves.
-constexpr size_t kBatchedReadBytesMax = 4096;
+// What a connection reserves in a cache after its first batch that has stopped early.
+constexpr size_t kFirstReservedBytes = size_t{64} << 10;
 
 // False: nothing was done, and the cause may be one of the parts, or their number.
 bool FailsEveryPart(const Error& error, size_t parts) {
@@ -90,8 +91,9 @@ bool RespOrder::SendNext() {
     if (next.is_plain_read()) SendRequest();
     return next.is_plain_read();
   }
-  // The leader does not record a batch of reads, so it could run again behind a successor.
-  const auto has_no_successor = [](const Batch& batch) { return batch.reply || !batch.writes; };
+  const auto has_no_successor = [](const Batch& batch) {
+    return batch.reply || !batch.may_be_followed;
+  };
   if (batches_.size() >= limits_->in_flight_max ||
       std::ranges::any_of(batches_, has_no_successor) || !host_.MaySend(0)) {
     return false;
@@ -117,13 +119,17 @@ bool RespOrder::SendNext() {
 size_t RespOrder::CountForBatch() const {
   size_t count = 0;
   size_t bytes = 0;
+  size_t reply_bytes = 0;
   bool only_reads = true;
   for (const Command& each : std::views::drop(commands_, static_cast<std::ptrdiff_t>(sent_))) {
     if (!each.may_batch || Refuses(each.place)) break;
-    if (each.is_plain_read() && pacer_.usual_bytes() > kBatchedReadBytesMax) break;
     only_reads &= each.is_plain_read() || (each.may_join_run && pacer_.KeysMax(each.place) > 1);
     bytes += each.bytes;
-    if (++count >= std::min(parts_max_, limits_->parts_max) || bytes >= limits_->bytes_max) break;
+    reply_bytes += ExpectedReplyBytes(each);
+    if (++count >= std::min(parts_max_, limits_->parts_max) || bytes >= limits_->bytes_max ||
+        bytes + reply_bytes >= RespBatchLimits::kBytesMax) {
+      break;
+    }
   }
   if (only_reads) return 0;
   if (count > 1) return count;
@@ -133,6 +139,24 @@ size_t RespOrder::CountForBatch() const {
   const bool has_company =
       only.overlaps || !batches_.empty() || (bytes >= limits_->bytes_max && commands_.size() > 1);
   return has_company || limits_->takes_all_writes ? 1 : 0;
+}
+
+size_t RespOrder::ExpectedReplyBytes(const Command& command) const {
+  return command.is_plain_read() ? pacer_.usual_bytes() : usual_reply_bytes_;
+}
+
+std::optional<uint32_t> RespOrder::ReservationFor(size_t count) const {
+  if (!limits_->is_cache || !limits_->may_reserve) return std::nullopt;
+  size_t padded_bytes = 0;
+  bool has_programs = false;
+  for (size_t i = sent_; i < sent_ + count; ++i) {
+    const Command& command = commands_[i];
+    padded_bytes = std::max(padded_bytes, command.padded_bytes);
+    has_programs |= command.program != nullptr && command.program->may_grow;
+  }
+  // The node knows how to charge a single script.
+  if (padded_bytes == 0 && (!has_programs || count == 1)) return std::nullopt;
+  return static_cast<uint32_t>(std::max(padded_bytes, reserved_bytes_));
 }
 
 bool RespOrder::SendRun() {
@@ -171,6 +195,7 @@ void RespOrder::SendBatch(size_t count) {
   RespProgram program;
   program.database = database_;
   program.parts.reserve(count);
+  program.reserved_bytes = ReservationFor(count);
   std::vector<std::string_view> keys;
   keys.reserve(count + 1);
   if (!batches_.empty()) {
@@ -179,10 +204,13 @@ void RespOrder::SendBatch(size_t count) {
     keys.emplace_back(batches_.back().first_key);
   }
   Batch batch{.id = host_.NewBatchId(), .place = commands_[sent_].place, .commands = count};
+  batch.reserves = program.reserved_bytes.has_value();
   bool needs_room = !limits_->is_cache;
+  size_t reply_bytes = 0;
   for (; count > 0; --count) {
     const Command& command = commands_[sent_++];
     batch.writes |= command.writes;
+    reply_bytes += ExpectedReplyBytes(command);
     if (command.program == nullptr) {
       program.parts.push_back(RespBatchPartOf(command.request));
       keys.emplace_back(command.request.key);
@@ -200,6 +228,8 @@ void RespOrder::SendBatch(size_t count) {
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   batch.first_key = keys.front();
   if (batch.writes) program.id = batch.id;
+  // The leader need not record a batch of reads or a long reply, and then refuses the successor.
+  batch.may_be_followed = batch.writes && reply_bytes <= storage::Outcomes::kCommandReplyBytesMax;
   wire::ClientRequest request = RespRequestOfViews(program, keys);
   if (!needs_room) node::ForbidGrowth(&request);
   host_.Send(batches_.emplace_back(std::move(batch)).place, std::move(request));
@@ -217,7 +247,7 @@ void RespOrder::OnReply(uint64_t place, wire::ClientReply&& reply) {
     Batch batch = std::move(batches_.front());
     batches_.erase(batches_.begin());
     // Whatever its reply says, it cannot have run if its predecessor has not run to its end.
-    if (!rewinds_) EndBatch(batch.commands, batch.writes, *std::move(batch.reply));
+    if (!rewinds_) EndBatch(batch, *std::move(batch.reply));
   }
   if (!is_idle()) return;
   sent_ = 0;
@@ -253,7 +283,8 @@ void RespOrder::EndRun(wire::ClientReply&& reply) {
   pacer_.NoteFailure(commands_[sent_ - 1].place);
 }
 
-void RespOrder::EndBatch(size_t count, bool writes, wire::ClientReply&& reply) {
+void RespOrder::EndBatch(const Batch& batch, wire::ClientReply&& reply) {
+  size_t count = batch.commands;
   const std::vector<std::string_view> results = RespRepliesInBatch(reply.result);
   const bool is_behind_failure = Refuses(commands_.front().place);
   if (is_behind_failure && !results.empty()) {
@@ -261,8 +292,8 @@ void RespOrder::EndBatch(size_t count, bool writes, wire::ClientReply&& reply) {
   }
   if (reply.error && reply.error->code == Code::kUnknownOutcome) {
     // Its reads too, because "nothing done" would promise that the writes behind them have not run.
-    for (; writes && count > 0; --count) SettleFirst({.error = reply.error});
-    if (writes) return;
+    for (; batch.writes && count > 0; --count) SettleFirst({.error = reply.error});
+    if (batch.writes) return;
     reply.error = Error{Code::kTimeout, "the read was not confirmed in time; try again"};
   }
   const size_t done = reply.error ? 0 : std::min(results.size(), count);
@@ -274,6 +305,11 @@ void RespOrder::EndBatch(size_t count, bool writes, wire::ClientReply&& reply) {
                 SentAs::kPartOfBatch);
   }
   if (done > 0) parts_max_ = 2 * (rewinds_ ? done : std::min(parts_max_, limits_->parts_max));
+  if (done > 0 && batch.reserves) {
+    const size_t wanted = rewinds_ ? std::max(4 * reserved_bytes_, kFirstReservedBytes)
+                                   : reserved_bytes_ - reserved_bytes_ / 8;
+    reserved_bytes_ = std::min(wanted, limits_->reserved_bytes_max());
+  }
   if (!rewinds_) return;
   if (Command& next = commands_.front(); next.program != nullptr && next.program->may_block) {
     next.may_batch = false;
@@ -291,10 +327,12 @@ void RespOrder::Unbatch(size_t count) {
 }
 
 void RespOrder::SettleFirst(wire::ClientReply&& reply, SentAs sent_as) {
+  const size_t bytes =
+      reply.siblings.empty() ? reply.result.size() : reply.siblings.front().value.size();
   if (commands_.front().is_plain_read()) {
-    const size_t bytes =
-        reply.siblings.empty() ? reply.result.size() : reply.siblings.front().value.size();
     pacer_.NoteReply(bytes);
+  } else {
+    usual_reply_bytes_ = (7 * usual_reply_bytes_ + bytes) / 8;
   }
   host_.Settle(commands_.front(), std::move(reply), sent_as);
   commands_.pop_front();

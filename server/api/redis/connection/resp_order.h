@@ -50,6 +50,7 @@ class RespOrder {
   struct Command {
     uint64_t place = 0;  // in the order of the replies
     size_t bytes = 0;
+    size_t padded_bytes = 0;  // in a cache, as in node::PaddedBytesOf
     bool writes = false;
     bool may_batch = false;
     bool may_join_run = false;         // it is a plain read or an MGET
@@ -126,6 +127,8 @@ class RespOrder {
     size_t commands = 0;
     std::string first_key = {};
     bool writes = false;
+    bool may_be_followed = false;  // by another batch, before its reply
+    bool reserves = false;         // RespProgram::reserved_bytes
     std::optional<wire::ClientReply> reply = {};
   };
   struct Failure {
@@ -139,13 +142,16 @@ class RespOrder {
   bool SendNext();
   // How many of the unsent commands leave as a batch; 0: the first one leaves by itself.
   size_t CountForBatch() const;
+  size_t ExpectedReplyBytes(const Command& command) const;
+  // For the next batch, which has so many commands. Nullopt: its size shows what it adds.
+  std::optional<uint32_t> ReservationFor(size_t count) const;
   // False: the first unsent command begins no run.
   bool SendRun();
   void SendRequest();
   void SendBatch(size_t count);
   void EndRequest(uint64_t place, wire::ClientReply&& reply);
   void EndRun(wire::ClientReply&& reply);
-  void EndBatch(size_t count, bool writes, wire::ClientReply&& reply);
+  void EndBatch(const Batch& batch, wire::ClientReply&& reply);
   // The first so many commands have not run as a batch, which may be due to any of them.
   void Unbatch(size_t count);
   void SettleFirst(wire::ClientReply&& reply, SentAs sent_as = SentAs::kRequest);
@@ -169,6 +175,9 @@ class RespOrder {
   // These two follow the numbers that get through.
   size_t parts_max_ = SIZE_MAX;
   size_t reads_max_ = kReadsMax;
+
+  size_t reserved_bytes_ = 0;     // rises when batches in a cache stop early
+  size_t usual_reply_bytes_ = 0;  // of the commands that are not plain reads
   ReadRunPacer pacer_;
 };
 

@@ -131,8 +131,9 @@ node::ProgramOutput RunRespBatch(const RespProgramHost& host, const node::Progra
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
   node::ProgramOutput output{.reply = std::string(kBatchReplyMark)};
+  const int64_t added_bytes_max = RespAddedBytesMax(input, batch);
   for (const std::string& part : batch.parts) {
-    if (output.took > kRespBatchTimeMax ||
+    if (output.took > kRespBatchTimeMax || input.keys->added_bytes() > added_bytes_max ||
         output.reply.size() > host.clients->batch_limits.reply_bytes_max) {
       return output;
     }

@@ -2,6 +2,7 @@
 // transactions and scripts of one connection. The leader runs them in order, and may stop between
 // two of them. It runs a batch that names a predecessor only if that has run to its end, and one
 // with RespProgram::watched only if EDDY.REVISION or EXISTS of each key still gives that state.
+// In a cache it also stops once it has added more than RespProgram::reserved_bytes allows.
 //
 //   part  = words(program) | words(key command)      in RespProgram::parts
 //   reply = "=" bytes*                               one reply for each part that has run
@@ -25,12 +26,16 @@ struct RespProgramHost;
 struct RespBatchLimits {
   // Each key of a program counts as this many bytes, which bounds the keys of a batch.
   static constexpr size_t kBytesOfKey = 256;
+  // Of the commands and their expected replies. Both are replicated, because a resent batch has to
+  // return what it saw the first time.
+  static constexpr size_t kBytesMax = size_t{1} << 20;
 
   size_t parts_max = 256;
-  size_t part_bytes_max = size_t{256} << 10;
+  // A larger command fills most of a vote by itself.
+  size_t part_bytes_max = 2 * kBytesMax;
   // The last part may exceed these two.
-  size_t bytes_max = size_t{1} << 20;
-  size_t reply_bytes_max = size_t{256} << 10;
+  size_t bytes_max = kBytesMax;
+  size_t reply_bytes_max = kBytesMax;
   size_t in_flight_max = 4;  // batches of one connection
 
   // For a database that evicts keys.
@@ -38,6 +43,10 @@ struct RespBatchLimits {
   size_t bytes_of_command = 0;  // besides its key and its words
   // Its leader publishes the keyspace events of batches only.
   bool takes_all_writes = false;
+  // All leaders know RespProgram::reserved_bytes (storage::kFormatOfReservations).
+  bool may_reserve = false;
+
+  size_t reserved_bytes_max() const { return bytes_max / 2; }
 };
 
 // The whole reply of a batch whose watched keys have changed.

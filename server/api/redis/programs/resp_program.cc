@@ -13,6 +13,7 @@
 #include "base/text/base64.h"
 #include "base/text/words.h"
 #include "model/types/reply.h"
+#include "node/features/commands/write_size.h"
 #include "node/routing/bucket.h"
 #include "ring/token.h"
 #include "server/api/redis/commands/resp_walk.h"
@@ -244,6 +245,8 @@ std::string RespProgram::Pack() const {
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
   words.insert(words.end(), commands.begin(), commands.end());
+  const std::string reservation = reserved_bytes ? node::PackReservation(*reserved_bytes) : "";
+  if (reserved_bytes) words.emplace_back(reservation);
   return PackWords(words);
 }
 
@@ -301,6 +304,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
     }
     if (command && command->size() == 1 && command->front() == node::kNoGrowthMark) {
       program.may_grow = false;
+      continue;
+    }
+    if (command && command->front() == node::kReserveMark) {
+      program.reserved_bytes = node::UnpackReservation((*words)[at]);
       continue;
     }
     if (command && command->front() == kPartsCommand) {

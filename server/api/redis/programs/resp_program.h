@@ -63,6 +63,9 @@ struct RespProgram {
   bool may_grow = true;                 // false by node::kNoGrowthMark, which Pack omits
   bool has_steps = false;               // its sender, of format 15, goes key by key after kTooLarge
   std::vector<std::string> parts = {};  // of a batch, which has no commands (resp_batch.h)
+  // In a cache, of a batch or of several scripts: what they may add beyond their own size. It is
+  // packed as node::kReserveMark.
+  std::optional<uint32_t> reserved_bytes = {};
   // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
   uint64_t id = 0;
   uint64_t after = 0;
@@ -97,6 +100,8 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
 // Its part for a program that is no batch, and whose turn has come.
 node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::ProgramInput& input,
                                     const RespProgram& program);
+// The Overlay::added_bytes at which a program that begins now has used up its reserved bytes.
+int64_t RespAddedBytesMax(const node::ProgramInput& input, const RespProgram& program);
 // The node does nothing else while it runs commands and scripts that have come together.
 inline constexpr Duration kRespBatchTimeMax = std::chrono::milliseconds(100);
 

@@ -524,6 +524,11 @@ bool RespSaysReplyIsTooLarge(std::string_view reply) {
           reply.substr(1).starts_with(types::ReplyTooLarge(kRecordBytesMax)));
 }
 
+int64_t RespAddedBytesMax(const node::ProgramInput& input, const RespProgram& program) {
+  if (!program.reserved_bytes) return INT64_MAX;
+  return input.keys->added_bytes() + std::ssize(input.program) + *program.reserved_bytes;
+}
+
 node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::ProgramInput& input) {
   const auto program = RespProgram::Unpack(input.program);
   if (!program) {
@@ -557,6 +562,7 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
     return node::ProgramOutput{.reply = std::string(reply)};
   };
   const bool is_batch = run.is_batch();
+  const int64_t added_bytes_max = RespAddedBytesMax(input, program);
   // The node's own clock stands still during a turn.
   const LuaInterpreter& lua = host.clients->lua();
   const MonotonicTime began = lua.now();
@@ -567,7 +573,8 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
     const size_t reply_bytes = output.reply.size() + reply.size();
     if (run.lacks_script()) return undone(is_batch ? kRespOneByOne : kRespLacksScript);
     if (is_batch && (input.keys->taken_back() || run.lacks_listed() || run.was_refused() ||
-                     reply_bytes > kValueBytesMax || lua.now() > began + kRespBatchTimeMax)) {
+                     input.keys->added_bytes() > added_bytes_max || reply_bytes > kValueBytesMax ||
+                     lua.now() > began + kRespBatchTimeMax)) {
       return undone(kRespOneByOne);
     }
     if (run.lacks_listed()) return undone(ReplyLacking(*run.lacks_listed()));

@@ -19,13 +19,13 @@ struct RespScriptBatch {
   RespProgram program;  // without commands
   std::vector<RespScriptCall> scripts = {};
   size_t bytes = 0;
+  bool is_for_cache = false;
   bool closes_on_unknown = false;  // the connection does
 };
 
 namespace {
 
 constexpr size_t kBatchScriptsMax = 64;
-constexpr size_t kBatchBytesMax = size_t{1} << 20;
 // Larger scripts run one at a time, so a connection holds few of them.
 constexpr size_t kBesideBytesMax = size_t{64} << 10;
 
@@ -77,6 +77,8 @@ RespSteps BringBatch(RespSteps::Way way, std::unique_ptr<RespScriptBatch> batch)
     keys.insert(keys.end(), script.keys.begin(), script.keys.end());
     program.commands.push_back(script.packed);
   }
+  // Scripts that add more than they bring come again one by one, each with its own credit.
+  if (batch->is_for_cache && batch->scripts.size() > 1) program.reserved_bytes = 0;
   wire::ClientRequest request = RespRequestOf(program, keys);
   program.commands = {};
   const auto replies = co_await way.Ask(std::move(request));
@@ -107,12 +109,11 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   const RespProgramHost host{&call.front, &call.clients, call.options.authority};
   const bool has_slot =
       !keys.empty() && call.clients.eventual_databases.contains(call.client.database);
-  // A batch would take the credit of one write (node/features/caches/write_credit.h), and overfill
-  // a cache.
-  const bool may_batch =
-      call.client.database != 0 && !call.clients.size_limits().Of(call.client.database).evicts();
+  const RespBatchLimits& limits = *call.clients.BatchingOf(call.client.database);
+  const bool may_batch = call.client.database != 0 && (!limits.is_cache || limits.may_reserve);
   if (!keys.empty() && may_batch && !call.pipeline.gathers()) {
     auto batch = std::make_unique<RespScriptBatch>(host, RespProgramOf(call, {}));
+    batch->is_for_cache = limits.is_cache;
     batch->closes_on_unknown = call.client.port == RespPort::kStandalone;
     call.client.batch = batch.get();
     call.pipeline.Gather(StepsOf(call, BringBatch, std::move(batch)));
@@ -122,7 +123,7 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
     batch.bytes += script.bytes();
     script.keys = std::move(keys);
     batch.scripts.push_back(std::move(script));
-    if (batch.scripts.size() == kBatchScriptsMax || batch.bytes >= kBatchBytesMax) {
+    if (batch.scripts.size() == kBatchScriptsMax || batch.bytes >= limits.bytes_max) {
       call.pipeline.EndGathering();
     }
     return;

@@ -3,15 +3,20 @@
 #include <array>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
 #include <utility>
+#include <variant>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/text/words.h"
 #include "node/features/commands/write_size.h"
 #include "node/features/log/messages/log_messages.h"
 #include "server/api/redis/programs/resp_program.h"
@@ -59,6 +64,34 @@ class RespOrderTest : public testing::Test {
     Send(commands);
     return front_.requests().size() - before;
   }
+  // The requests that have waited for an earlier reply, or were the first.
+  size_t RoundsFor(const std::string& commands) {
+    const auto begins_round = [](const wire::ClientRequest& request) {
+      return !node::RunsProgram(request) || ProgramOf(request).after == 0;
+    };
+    const size_t count = RequestsFor(commands);
+    return static_cast<size_t>(
+        std::ranges::count_if(std::span(front_.requests()).last(count), begins_round));
+  }
+  void SetLimit(uint64_t bytes) {
+    node::BucketTable buckets;
+    ASSERT_TRUE(buckets.Set("redis:0", {.bytes_max = bytes}));
+    clients_.size_limits().Follow(buckets, {}, {});
+    clients_.batch_limits.may_reserve = true;
+  }
+  static RespProgram ProgramOf(const wire::ClientRequest& request) {
+    const auto& edit = std::get<wire::EditAction>(request.action);
+    return RespProgram::Unpack(UnpackWords(edit.words).value()[1]).value();
+  }
+  static std::string Repeated(std::string_view text, size_t count) {
+    std::string all;
+    for (; count > 0; --count) all += text;
+    return all;
+  }
+
+  static constexpr const char* kSetScript = "redis.call('SET', KEYS[1], ARGV[1])";
+  static constexpr const char* kFillScript =
+      "redis.call('SET', KEYS[1], string.rep('x', 10000)) return 1";
 
   const std::string timeout_ = "-TIMEOUT late\r\n";
   const std::string refusal_ =
@@ -178,13 +211,74 @@ TEST_F(RespOrderTest, AReadThatOvertakesAnotherIsRepeated) {
   EXPECT_EQ(Answer(2, Value("new")), "$3\r\nnew\r\n");
 }
 
-TEST_F(RespOrderTest, LargeReadsStayOutOfBatchesAndWritesWaitForThem) {
+TEST_F(RespOrderTest, ExpectedRepliesEndABatchAndNothingFollowsIt) {
   Send(RespArray({"SET", "a", std::string(100'000, 'v')}));
-  Send("GET a\r\n");
+  for (int i = 0; i < 30; ++i) Send("GET a\r\n");
   front_.holds = true;
-  Send("GET a\r\nSET b 1\r\n");
-  EXPECT_EQ(front_.held.size(), 1U);
-  EXPECT_FALSE(front_.requests().back().IsWrite());
+  EXPECT_EQ(RequestsFor(Repeated("GET a\r\nSET b 1\r\n", 50)), 1U);
+  EXPECT_EQ(ProgramOf(front_.requests().back()).parts.size(), 21U) << "11 values fill it";
+}
+
+TEST_F(RespOrderTest, RoundsForEachByteDoNotJumpAtAnySize) {
+  for (const uint64_t limit : {uint64_t{0}, uint64_t{1} << 30}) {
+    SetLimit(limit);
+    for (const std::string_view kind : {"SET", "GET", "EVAL"}) {
+      connection_.Rest();  // it forgets the sizes of the last sweep
+      double last = 1;
+      for (const size_t size : {10U, 1'000U, 5'000U, 30'000U, 200'000U, 300'000U, 1'048'576U}) {
+        const size_t count = std::clamp<size_t>(2'000'000 / size, 3, 100);
+        const std::string value(size, 'v');
+        std::string step = "GET a\r\nEXPIRE a 900\r\n";
+        if (kind == "SET") step = RespArray({"SET", "a", value});
+        if (kind == "EVAL") step = RespArray({"EVAL", kSetScript, "1", "a", value});
+        Send(RespArray({"SET", "a", value}) + Repeated(step, 2));
+
+        const size_t rounds = RoundsFor(Repeated(step, count));
+
+        const double for_each_byte =
+            static_cast<double>(rounds) / static_cast<double>(count * size);
+        EXPECT_LE(rounds, 3 + count * size / 1'000'000) << kind << ' ' << size << ' ' << limit;
+        EXPECT_LE(for_each_byte, 2.1 * last) << kind << ' ' << size << ' ' << limit;
+        last = for_each_byte;
+      }
+    }
+  }
+}
+
+TEST_F(RespOrderTest, ScriptsAndPaddingCommandsShareABatchInACache) {
+  SetLimit(uint64_t{1} << 30);
+  EXPECT_EQ(RequestsFor(Repeated(RespArray({"EVAL", kSetScript, "1", "a", "v"}), 200)), 1U);
+  EXPECT_EQ(ProgramOf(front_.requests().back()).reserved_bytes, 0U);
+  EXPECT_EQ(RequestsFor(Repeated("SETBIT b 80000 1\r\n", 200)), 1U);
+  EXPECT_EQ(ProgramOf(front_.requests().back()).reserved_bytes, 10'000U);
+  EXPECT_EQ(RequestsFor(Repeated("SETBIT c 8000000 1\r\n", 2)), 2U) << "too much to reserve";
+}
+
+TEST_F(RespOrderTest, ABatchInACacheStopsAtItsReservedBytesAndTheNextOneReservesMore) {
+  SetLimit(uint64_t{1} << 30);
+  std::string scripts;
+  for (int i = 0; i < 6; ++i) scripts += RespArray({"EVAL", kFillScript, "1", std::to_string(i)});
+
+  EXPECT_EQ(Send(scripts), Repeated(":1\r\n", 6));
+
+  ASSERT_EQ(front_.requests().at(0).key, "0");
+  EXPECT_EQ(ProgramOf(front_.requests().at(0)).parts.size(), 6U);
+  EXPECT_EQ(front_.requests().at(1).key, "1") << "one script has added more than the batch's size";
+  EXPECT_GE(ProgramOf(front_.requests().at(1)).reserved_bytes, 20'000U);
+}
+
+TEST_F(RespOrderTest, ACacheWithoutALogBatchesOnlyScriptsThatAddLittle) {
+  SetLimit(uint64_t{1} << 30);
+  clients_.logged_databases.reset();
+  EXPECT_EQ(RequestsFor(Repeated(RespArray({"EVAL", kSetScript, "1", "a", "v"}), 10)), 1U);
+  EXPECT_EQ(RequestsFor(Repeated(RespArray({"EVAL", kFillScript, "1", "b"}), 10)), 11U);
+}
+
+TEST_F(RespOrderTest, ALeaderOfThePreviousReleaseGetsTheScriptsOfACacheOneByOne) {
+  SetLimit(uint64_t{1} << 30);
+  clients_.batch_limits.may_reserve = false;
+  EXPECT_EQ(RequestsFor(Repeated(RespArray({"EVAL", kSetScript, "1", "a", "v"}), 3)), 3U);
+  EXPECT_EQ(ProgramOf(front_.requests().back()).reserved_bytes, std::nullopt);
 }
 
 TEST_F(RespOrderTest, ARefusedWatchAbortsItsTransactionOnBothPorts) {
@@ -251,9 +345,7 @@ TEST_F(RespOrderTest, TheWritesOfAClientWithNoLoopShareABatch) {
 }
 
 TEST_F(RespOrderTest, ACacheTakesBatchesThatFitItsCredit) {
-  node::BucketTable buckets;
-  ASSERT_TRUE(buckets.Set("redis:0", {.bytes_max = 100'000}));
-  clients_.size_limits().Follow(buckets, {}, {});
+  SetLimit(100'000);
   front_.holds = true;
   std::string writes;
   for (int i = 0; i < 8; ++i) writes += "SET a 1\r\n";
