@@ -158,6 +158,8 @@ bool Store::ExecuteBatch(std::span<StoreVerb> verbs, std::span<Fetch> fetches,
   }
   bool lacks_rows = false;
   for (size_t i = 0; i < verbs.size(); ++i) {
+    // The caller has done this for the first ones.
+    if (i > 0 && i % kExpectedMax == 0) Expect(verbs.subspan(i));
     if (i == log) continue;
     const Step step = FindPlaceInBatch(call(i), &found[i]);
     if (step == Step::kRefused) return true;

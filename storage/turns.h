@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -169,7 +170,8 @@ class Turns {
     uint64_t batch = 0;  // in `batches_`; 0: none
     size_t part = 0;
   };
-  using Line = std::deque<Waiter>;
+  // Most lines have one waiter, for which a deque would allocate twice.
+  using Line = std::list<Waiter>;
 
   // Behind those that wait for the same record.
   void ExecuteNext(StoreVerb&& verb, std::vector<StoreResult>* results);

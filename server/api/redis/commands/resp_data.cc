@@ -2,12 +2,14 @@
 // (model/types/command.h); what only reads, or only writes, goes to any.
 #include <algorithm>
 #include <array>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "base/text/words.h"
 #include "model/types/expiry.h"
+#include "node/routing/bucket.h"
 #include "server/api/redis/programs/resp_atomic.h"
 #include "server/api/redis/resp_call.h"
 #include "server/api/redis/resp_handlers.h"
@@ -56,7 +58,21 @@ void SetWithExpiry(const RespCall& call, std::string_view value, types::ExpiryUn
   call.pipeline.Run(Command(call, key, PackWords(words)));
 }
 
-RespSteps PutAll(RespSteps::Way way, std::vector<wire::ClientRequest> puts) {
+std::vector<wire::ClientRequest> PutsOfPairs(uint32_t database,
+                                             std::span<const std::string_view> pairs) {
+  std::vector<wire::ClientRequest> puts(pairs.size() / 2);
+  for (size_t i = 0; i < puts.size(); ++i) {
+    puts[i].bucket = node::BucketTable::RedisBucket(database);
+    puts[i].key = pairs[2 * i];
+    puts[i].action = wire::PutAction{.value = std::string(pairs[2 * i + 1]), .context = {}};
+  }
+  return puts;
+}
+
+// These steps rarely run, so they keep the pairs packed.
+RespSteps PutAll(RespSteps::Way way, std::string pairs) {
+  std::vector<wire::ClientRequest> puts = PutsOfPairs(way.database(), *UnpackWords(pairs));
+  std::string().swap(pairs);
   const auto replies = co_await way.Ask(std::move(puts));
   if (!way.SomeFailed(replies)) way.Ok();
 }
@@ -113,13 +129,10 @@ static void RespRunSetEx(const RespCall& call) {
 static void RespRunMSet(const RespCall& call) {
   const auto pairs = call.arguments.subspan(1);
   if (pairs.size() % 2 != 0) return call.WrongArity();
-  std::vector<wire::ClientRequest> puts;
-  puts.reserve(pairs.size() / 2);
-  for (size_t at = 0; at < pairs.size(); at += 2)
-    puts.push_back(Put(call, pairs[at], pairs[at + 1]));
   if (RespCanRunAtomically(call)) {
-    return RunAtomically(call, PutAll, std::move(puts));
+    return RunAtomically(call, PutAll, PackWords(pairs));
   }
+  std::vector<wire::ClientRequest> puts = PutsOfPairs(call.client.database, pairs);
   if (call.pipeline.has_log() && puts.size() > 1) {
     return call.pipeline.RunAlone(call.pipeline.StepsOfParts(RespGather::kAll, std::move(puts)));
   }

@@ -57,11 +57,31 @@ bool NeedsSteps(const wire::ClientReply& reply, size_t keys, bool needs_no_room)
          (needs_no_room && error.code == Code::kInvalidArgument);
 }
 
-RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, size_t keys,
-                        bool needs_no_room, RespPipeline::Steps stepwise) {
-  const auto replies = co_await way.Ask(std::move(program));
+struct AtomicCommand {
+  RespProgram program;
+  std::vector<std::string> keys;
+  bool needs_no_room = false;
+  bool is_for_cache = false;
+};
+
+// Takes the command's words.
+wire::ClientRequest TakeRequestOf(AtomicCommand* command) {
+  wire::ClientRequest request = RespRequestOf(command->program, command->keys);
+  command->program.commands.clear();
+  if (command->keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
+  // It then takes no credit from the cache, and waits for no eviction.
+  if (command->needs_no_room && command->is_for_cache) node::ForbidGrowth(&request);
+  return request;
+}
+
+// Most pipelined commands run in a batch instead, so the request is built only here.
+RespSteps SendAsProgram(RespSteps::Way way, AtomicCommand command, RespPipeline::Steps stepwise) {
+  wire::ClientRequest request = TakeRequestOf(&command);
+  const auto replies = co_await way.Ask(std::move(request));
   const wire::ClientReply& reply = replies[0];
-  if (NeedsSteps(reply, keys, needs_no_room)) {
+  // A single key is that of a SORT, whose patterns can name any number.
+  const size_t keys_max = command.keys.size() == 1 ? SIZE_MAX : command.keys.size();
+  if (NeedsSteps(reply, keys_max, command.needs_no_room)) {
     stepwise(
         [own = std::move(way)](const RespPipeline::Write& write) mutable { own.Finish(write); });
   } else if (reply.error) {
@@ -73,16 +93,12 @@ RespSteps SendAsProgram(RespSteps::Way way, wire::ClientRequest program, size_t 
 
 void RunAsProgram(const RespCall& call, RespPipeline::Steps stepwise) {
   RespRunInOrder(call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),
-                 KeysOfCall(call),
-                 [&](const RespProgram& program, const std::vector<std::string>& keys) {
-                   wire::ClientRequest request = RespRequestOf(program, keys);
-                   if (keys.size() > kAtomicKeysMax) request.deadline = kDeadlineOfManyKeys;
-                   // It then takes no credit from the cache, and waits for no eviction.
-                   if (RespNeedsNoRoom(call) && CallIsForCache(call)) node::ForbidGrowth(&request);
-                   // A single key is that of a SORT, whose patterns can name any number.
-                   const size_t keys_max = keys.size() == 1 ? SIZE_MAX : keys.size();
-                   return StepsOf(call, SendAsProgram, std::move(request), keys_max,
-                                  RespNeedsNoRoom(call), std::move(stepwise));
+                 KeysOfCall(call), [&](RespProgram program, std::vector<std::string> keys) {
+                   AtomicCommand command{.program = std::move(program),
+                                         .keys = std::move(keys),
+                                         .needs_no_room = RespNeedsNoRoom(call),
+                                         .is_for_cache = CallIsForCache(call)};
+                   return StepsOf(call, SendAsProgram, std::move(command), std::move(stepwise));
                  });
 }
 
