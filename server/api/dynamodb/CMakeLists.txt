@@ -11,7 +11,8 @@ eddy_library(eddy_dynamodb_requests
   LINKS eddy_base eddy_expressions eddy_items eddy_insight fmt::fmt simdjson::simdjson)
 
 eddy_library(eddy_dynamodb
-  SOURCES api.cc authenticator.cc capacity.cc item_operations.cc operations.cc page_operations.cc table_description.cc
+  SOURCES api.cc authenticator.cc caller_identity.cc capacity.cc item_operations.cc missing_features.cc operations.cc
+          page_operations.cc table_description.cc
           table_operations.cc table_recovery.cc stream_description.cc stream_operations.cc statement_operations.cc
   LINKS eddy_dynamodb_requests eddy_tables eddy_authority eddy_password ZLIB::ZLIB)
 

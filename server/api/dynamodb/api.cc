@@ -12,6 +12,8 @@
 #include "base/hash.h"
 #include "base/text/text.h"
 #include "server/api/dynamodb/authenticator.h"
+#include "server/api/dynamodb/caller_identity.h"
+#include "server/api/dynamodb/missing_features.h"
 #include "server/api/dynamodb/operations.h"
 #include "server/api/dynamodb/requests/attribute_values.h"
 #include "server/api/dynamodb/requests/shape.h"
@@ -77,6 +79,11 @@ constexpr auto kOperations = std::to_array<OperationRow>({
     {"DescribeKinesisStreamingDestination", DescribeKinesisStreamingDestination, kDescribes},
     {"DescribeContributorInsights", DescribeContributorInsights, kDescribes},
     {"GetResourcePolicy", GetResourcePolicy, kDescribes},
+    {"ListBackups", ListBackups, kDescribes},
+    {"ListContributorInsights", ListContributorInsights, kDescribes},
+    {"ListExports", ListExports, kDescribes},
+    {"ListGlobalTables", ListGlobalTables, kDescribes},
+    {"ListImports", ListImports, kDescribes},
     {"EddyRebuildIndex", RebuildIndex, kChangesTable},
     {"ListStreams", ListStreams, kDescribes, kStreamsTargetPrefix},
     {"DescribeStream", DescribeStream, kDescribes, kStreamsTargetPrefix},
@@ -85,6 +92,12 @@ constexpr auto kOperations = std::to_array<OperationRow>({
 });
 // The row of all others.
 constexpr size_t kUnknownRow = kOperations.size();
+constexpr size_t kCallerIdentityRow = kUnknownRow + 1;
+
+std::string_view NameOfRow(size_t row) {
+  if (row == kCallerIdentityRow) return kCallerIdentityAction;
+  return row == kUnknownRow ? "other" : kOperations[row].name;
+}
 
 // Each outcome is that of the errors up to its last one, in the order of ErrorType.
 struct OutcomeRow {
@@ -175,6 +188,7 @@ class Api::State {
   }
 
   void Handle(const Request& request, Done done) {
+    if (!ActionOfForm(request).empty()) return done(ReplyToForm(request));
     const size_t row = RowOf(request.Header(kTargetHeader));
     Checked<Task<Answer>> task = Start(request, row);
     if (!task) return done(ReplyOf(row, std::unexpected(std::move(task.error()))));
@@ -190,8 +204,8 @@ class Api::State {
     for (size_t row = 0; row < counts_.size(); ++row) {
       for (size_t outcome = 0; outcome <= kFailures.size(); ++outcome) {
         if (counts_[row][outcome] == 0) continue;
-        count(row == kUnknownRow ? "other" : kOperations[row].name,
-              outcome == kFailures.size() ? "ok" : kFailures[outcome].name, counts_[row][outcome]);
+        count(NameOfRow(row), outcome == kFailures.size() ? "ok" : kFailures[outcome].name,
+              counts_[row][outcome]);
       }
     }
   }
@@ -254,14 +268,29 @@ class Api::State {
     co_return true;
   }
 
-  Reply ReplyOf(size_t row, Answer answer) {
+  Reply ReplyToForm(const Request& request) {
+    const std::string_view action = ActionOfForm(request);
+    const bool is_known = action == kCallerIdentityAction;
+    // Another action is signed for another service, so its signature cannot be checked.
+    const Checked<Identity> identity =
+        is_known ? authenticator_.Authenticate(request, parts_.front->now().wall) : Identity();
+    Answer answer =
+        identity ? AnswerForm(action, identity->user) : std::unexpected(identity.error());
+    return ReplyOf(is_known ? kCallerIdentityRow : kUnknownRow, std::move(answer), kXmlContentType);
+  }
+
+  Reply ReplyOf(size_t row, Answer answer, std::string_view type = kContentType) {
     const auto* const outcome =
         answer ? kFailures.end()
                : std::ranges::lower_bound(kFailures, answer.error().type, {}, &OutcomeRow::last);
     ++counts_[row][static_cast<size_t>(outcome - kFailures.begin())];
     Random& random = parts_.tables->context().random();
+    const auto body_of = [&](const ApiError& error) {
+      return type == kXmlContentType ? FormErrorBody(error) : error.Body();
+    };
     Reply reply{.status = answer ? 200 : answer.error().HttpStatus(),
-                .body = answer ? *std::move(answer) : answer.error().Body(),
+                .type = type,
+                .body = answer ? *std::move(answer) : body_of(answer.error()),
                 .request_id = IdToHex(random.Next(), random.Next())};
     reply.crc32 = static_cast<uint32_t>(
         crc32_z(0, reinterpret_cast<const Bytef*>(reply.body.data()), reply.body.size()));
@@ -272,8 +301,8 @@ class Api::State {
   std::array<std::string, kOperations.size()> commands_;  // as ACL rules name them
   Authenticator authenticator_;
   JsonParser parser_;
-  // By operation, and then by failure; the last of each are the others and the successes.
-  std::array<std::array<uint64_t, kFailures.size() + 1>, kOperations.size() + 1> counts_ = {};
+  // By operation, and then by failure; the last of those are the successes.
+  std::array<std::array<uint64_t, kFailures.size() + 1>, kCallerIdentityRow + 1> counts_ = {};
   Running running_;
   Running finished_;
 };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/dynamodb/caller_identity.h"
 #include "server/auth/acl/hashed/signature_v4.h"
 
 namespace eddy::dynamodb {
@@ -18,6 +19,11 @@ using SignedHeaders = std::vector<std::pair<std::string_view, std::string>>;
 constexpr std::string_view kTimeHeader = "x-amz-date";
 constexpr size_t kSignedHeadersMax = 100;
 constexpr size_t kRegionBytesMax = 64;
+
+// The service that the request must be signed for.
+std::string_view ServiceOf(const Request& request) {
+  return ActionOfForm(request).empty() ? "dynamodb" : "sts";
+}
 
 // What comes before the first `separator`, which is then removed from `text` too.
 std::string_view TakeUntil(std::string_view* text, char separator) {
@@ -135,6 +141,7 @@ Checked<SignedHeaders> ReadSignedHeaders(const Request& request, std::string_vie
   }
   // Without the target, an eavesdropper could replay a GetItem as a DeleteItem.
   for (const std::string_view name : {std::string_view("host"), kTargetHeader}) {
+    if (name == kTargetHeader && !ActionOfForm(request).empty()) continue;
     if (std::ranges::count(headers, name, &SignedHeaders::value_type::first) > 0) continue;
     return Refusal(ErrorType::kIncompleteSignature,
                    fmt::format("'{}' must be a 'SignedHeader' in the AWS Authorization.", name));
@@ -143,7 +150,8 @@ Checked<SignedHeaders> ReadSignedHeaders(const Request& request, std::string_vie
 }
 
 // SDKs recognize the texts about time, and correct their clocks by the reply's Date.
-Checked<void> CheckScope(const Authorization& given, std::string_view time, WallTime now) {
+Checked<void> CheckScope(const Authorization& given, std::string_view service,
+                         std::string_view time, WallTime now) {
   const auto invalid = [](std::string text) {
     return Refusal(ErrorType::kInvalidSignature, std::move(text));
   };
@@ -169,8 +177,9 @@ Checked<void> CheckScope(const Authorization& given, std::string_view time, Wall
   if (given.region.size() > kRegionBytesMax) {
     return invalid("Credential should be scoped to a valid region.");
   }
-  if (given.service != "dynamodb/aws4_request") {
-    return invalid("Credential should be scoped to correct service: 'dynamodb'.");
+  if (!given.service.starts_with(service) ||
+      given.service.substr(service.size()) != "/aws4_request") {
+    return invalid(fmt::format("Credential should be scoped to correct service: '{}'.", service));
   }
   return {};
 }
@@ -214,7 +223,7 @@ Checked<Identity> Authenticator::Authenticate(const Request& request, WallTime n
   if (authority_ == nullptr) return identity;
   const server::AccessKey* const key = authority_->FindAccessKey(given.access_key);
   if (key != nullptr) {
-    Checked<void> ok = CheckScope(given, TimeOfSigning(request), now);
+    Checked<void> ok = CheckScope(given, ServiceOf(request), TimeOfSigning(request), now);
     if (ok) ok = Verify(request, given, SigningKeyOf(given.access_key, key->secret, given.scope));
     if (!ok) {
       authority_->NoteBadSignature(key->user, request.from, "wrong or stale signature");

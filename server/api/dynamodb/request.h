@@ -14,6 +14,7 @@ namespace eddy::dynamodb {
 inline constexpr size_t kRequestBytesMax = 16 * 1024 * 1024;
 inline constexpr std::string_view kTargetHeader = "x-amz-target";
 inline constexpr std::string_view kContentType = "application/x-amz-json-1.0";
+inline constexpr std::string_view kXmlContentType = "text/xml";
 
 // Borrows its parts.
 struct Request {
@@ -37,6 +38,7 @@ struct Request {
 
 struct Reply {
   int status = 200;
+  std::string_view type = kContentType;
   std::string body;
   std::string request_id;
   uint32_t crc32 = 0;  // of the body

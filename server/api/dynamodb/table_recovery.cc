@@ -1,7 +1,6 @@
 #include "server/api/dynamodb/table_recovery.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <cstdint>
 #include <string_view>
@@ -108,33 +107,12 @@ std::string SayHowToRestore(Json request) {
       request[request["SourceTableName"] ? "SourceTableName" : "SourceTableArn"].text());
   const Json time = request["RestoreDateTime"];
   return fmt::format(
-      "Eddy restores a table from a backup, which may be made after that time. Run: eddyctl backup "
+      "Eddy does not support restores through this API. It restores a table from a backup, which "
+      "may be made after that time. Run: eddyctl backup "
       "create DIR && eddyctl backup restore DIR --table={} --as={}{}",
       ShellQuoted(source.empty() ? "SOURCE" : source),
       ShellQuoted(request["TargetTableName"].text()),
       time ? fmt::format(" --at={}", time.integer()) : "");
-}
-
-std::string SayOperationIsLeftOut(std::string_view target) {
-  constexpr auto kInstead = std::to_array<std::pair<std::string_view, std::string_view>>({
-      {".CreateBackup", "backup create DIR"},
-      {".ListBackups", "backup list DIR"},
-      {".DescribeBackup", "backup list DIR"},
-      {".DeleteBackup", "backup prune DIR --keep COUNT"},
-      {".RestoreTableFromBackup", "backup restore DIR --table SOURCE --as TARGET"},
-      {".ExportTableToPointInTime", "table export TABLE DIR"},
-      {".DescribeExport", "table export TABLE DIR"},
-      {".ListExports", "table export TABLE DIR"},
-      {".ImportTable", "table import TABLE DIR"},
-      {".DescribeImport", "table import TABLE DIR"},
-      {".ListImports", "table import TABLE DIR"},
-  });
-  std::string advice = "docs/develop/tables.md lists what it supports";
-  for (const auto& [operation, command] : kInstead) {
-    if (target.ends_with(operation))
-      advice = fmt::format("use 'eddyctl {}' instead; {}", command, advice);
-  }
-  return fmt::format("The operation {} is left out of Eddy: {}", Quoted(target), advice);
 }
 
 }  // namespace eddy::dynamodb

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "server/api/dynamodb/operations.h"
 #include "server/api/dynamodb/requests/table_requests.h"
@@ -20,9 +19,5 @@ server::Task<Answer> DescribeTableRecovery(server::TableService* service, std::s
 
 // The eddyctl commands that do what RestoreTableToPointInTime asks for.
 std::string SayHowToRestore(Json request);
-
-// The error text for an X-Amz-Target that Eddy lacks. It names the eddyctl command, if one does
-// that.
-std::string SayOperationIsLeftOut(std::string_view target);
 
 }  // namespace eddy::dynamodb

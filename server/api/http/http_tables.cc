@@ -5,6 +5,7 @@
 #include <fmt/core.h>
 
 #include "base/text/text.h"
+#include "server/api/dynamodb/caller_identity.h"
 #include "server/api/dynamodb/requests/api_error.h"
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/api/http/http_items.h"
@@ -13,8 +14,19 @@
 
 namespace eddy::server {
 
+namespace {
+
+bool IsAwsForm(const HttpRequest& request) {
+  const dynamodb::Request form{
+      .path = request.path(), .headers = request.headers, .body = request.body};
+  return !dynamodb::ActionOfForm(form).empty();
+}
+
+}  // namespace
+
 bool IsDynamoDbRequest(const HttpRequest& request) {
-  return request.method == HTTP_POST && request.Header(dynamodb::kTargetHeader) != nullptr;
+  return request.method == HTTP_POST &&
+         (request.Header(dynamodb::kTargetHeader) != nullptr || IsAwsForm(request));
 }
 
 HttpReply RefuseDynamoDbRequest(const HttpRequest& request, int status) {
@@ -28,6 +40,11 @@ HttpReply RefuseDynamoDbRequest(const HttpRequest& request, int status) {
           : fmt::format("This node does not know the name {}: use its address, or add the name to "
                         "http_names in [listeners]",
                         Quoted(request.host))};
+  if (IsAwsForm(request)) {
+    return {.status = status,
+            .type = dynamodb::kXmlContentType,
+            .body = dynamodb::FormErrorBody(error)};
+  }
   return {.status = status, .type = dynamodb::kContentType, .body = error.Body()};
 }
 
@@ -40,8 +57,7 @@ void HttpTables::Handle(const HttpRequest& request, Result<std::string> login,
                                .from = from,
                                .login = std::move(login)};
   api_.Handle(call, [done = std::move(done)](dynamodb::Reply reply) mutable {
-    HttpReply http{
-        .status = reply.status, .type = dynamodb::kContentType, .body = std::move(reply.body)};
+    HttpReply http{.status = reply.status, .type = reply.type, .body = std::move(reply.body)};
     http.headers.reserve(2);
     http.headers.emplace_back("x-amzn-RequestId", std::move(reply.request_id));
     http.headers.emplace_back("x-amz-crc32", std::to_string(reply.crc32));

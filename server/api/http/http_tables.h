@@ -13,6 +13,7 @@
 
 namespace eddy::server {
 
+// Also for a call of STS, which tools send to the same endpoint.
 bool IsDynamoDbRequest(const HttpRequest& request);
 // In the form that SDKs show: the request's Host is unknown (421), or its Origin not listed (403).
 HttpReply RefuseDynamoDbRequest(const HttpRequest& request, int status);

@@ -93,6 +93,12 @@ class AccessTest(unittest.TestCase):
         self.assert_denied(self.client("allkeys", "+@all", "-@dangerous").update_table, TableName="streamed",
                            StreamSpecification={"StreamEnabled": False})
 
+    def test_the_caller_identity_needs_a_signature_and_no_permission(self):
+        user = self.user()
+        self.assertEqual(support.client(self.node, user, SECRET, service="sts").get_caller_identity()["UserId"], user)
+        for key, secret, code in ((user, "wrong", "SignatureDoesNotMatch"), ("unknown", SECRET, "InvalidClientTokenId")):
+            self.assertEqual(error_of(support.client(self.node, key, secret, service="sts").get_caller_identity)["Error"]["Code"], code)
+
     def test_only_listed_origins_get_cors(self):
         for method, origin in itertools.product(("OPTIONS", "POST"), ("https://app.example", "https://app.example.other")):
             connection = http.client.HTTPConnection(self.node.address, harness.HTTP, timeout=60)

@@ -459,7 +459,7 @@ class TablesTest(TablesCase):
             (("TransactWriteItems", {"TransactItems": [{"Delete": key}] * 2}), "Validation", "Transaction request cannot include multiple"),
             (("TransactGetItems", {"TransactItems": [{"Get": {**key, "Key": {}}}]}), "TransactionCanceled", "Transaction cancelled"),
             (("UpdateTable", {"TableName": name, "ReplicaUpdates": []}), "Validation", "Eddy does not support"),
-            (("CreateBackup", {}), "UnknownOperation", "The operation 'DynamoDB_20120810.CreateBackup' is left out"),
+            (("CreateBackup", {}), "UnknownOperation", "Eddy does not support the operation"),
         ]
         for (operation, body), kind, beginning in cases:
             with self.subTest(operation=operation, beginning=beginning):

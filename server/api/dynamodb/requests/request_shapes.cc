@@ -237,12 +237,15 @@ constexpr Structure kSseChoices("SSESpecification", {{"Enabled", &kFlag},
 constexpr Structure kTag("Tag", {{"Key", &kTagKey, kRequired}, {"Value", &kTagValue, kRequired}});
 constexpr Shape kDefinitions = ListOf(kDefinition);
 constexpr Shape kKeyElements = ListOf(kKeyElement, 1, 2);
+// DynamoDB allows four attributes for each part of the key.
+constexpr Shape kGlobalKeyElements = ListOf(kKeyElement, 1, 8);
 constexpr Shape kTags = ListOf(kTag);
 constexpr Shape kTagKeys = ListOf(kTagKey, 0, 1000);
 
 constexpr Field kNamedTable{"TableName", &kTable, kNamedIfMissing};
 constexpr Field kNamedIndex{"IndexName", &kPlainName, kRequired};
 constexpr Field kKeySchema{"KeySchema", &kKeyElements, kRequired};
+constexpr Field kGlobalKeys{"KeySchema", &kGlobalKeyElements, kRequired};
 constexpr Field kIndexProjection{"Projection", &kProjected, kRequired};
 constexpr Field kProvisioned{"ProvisionedThroughput", &kProvisionedUnits};
 constexpr Field kOnDemand{"OnDemandThroughput", &kOnDemandUnits};
@@ -255,8 +258,9 @@ constexpr Field kProtection{"DeletionProtectionEnabled", &kFlag};
 constexpr Field kResource{"ResourceArn", &kArn, kRequired};
 
 constexpr Structure kLocalIndex("LocalSecondaryIndex", {kNamedIndex, kKeySchema, kIndexProjection});
-constexpr Structure kGlobalIndex("GlobalSecondaryIndex", {kNamedIndex, kKeySchema, kIndexProjection,
-                                                          kProvisioned, kOnDemand, kWarm});
+constexpr Structure kGlobalIndex("GlobalSecondaryIndex",
+                                 {kNamedIndex, kGlobalKeys, kIndexProjection, kProvisioned,
+                                  kOnDemand, kWarm});
 constexpr Shape kLocalIndexes = ListOf(kLocalIndex);
 constexpr Shape kGlobalIndexes = ListOf(kGlobalIndex);
 constexpr Field kAllDefinitions{"AttributeDefinitions", &kDefinitions, kRequired};
@@ -370,6 +374,11 @@ constexpr auto kRequests = std::to_array<Field>({
     {"DescribeKinesisStreamingDestination", &kAboutTable},
     {"DescribeContributorInsights", &kAboutIndex},
     {"GetResourcePolicy", &kAboutResource},
+    {"ListBackups", &kAboutNothing},
+    {"ListContributorInsights", &kAboutNothing},
+    {"ListExports", &kAboutNothing},
+    {"ListGlobalTables", &kAboutNothing},
+    {"ListImports", &kAboutNothing},
     {"EddyRebuildIndex", &kAboutIndex},
 });
 

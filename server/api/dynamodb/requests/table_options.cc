@@ -21,8 +21,11 @@ struct LeftOut {
 };
 constexpr auto kLeftOut = std::to_array<LeftOut>({
     {"ResourcePolicy", "use ACL rules"},
-    {"ReplicaUpdates", "create the table with the tag eddy:bucket, in a bucket with regions"},
-    {"GlobalTableSourceArn", "create the table with the tag eddy:bucket, in a bucket with regions"},
+    {"ReplicaUpdates", kInsteadOfReplicas},
+    {"GlobalTableSourceArn", kInsteadOfReplicas},
+    {"GlobalTableSettingsReplicationMode", kInsteadOfReplicas},
+    {"GlobalTableWitnessUpdates", kInsteadOfReplicas},
+    {"MultiRegionConsistency", kInsteadOfReplicas},
     {"VectorIndexes", "it has no vector search"},
     {"VectorIndexUpdates", "it has no vector search"},
 });

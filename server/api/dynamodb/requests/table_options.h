@@ -4,12 +4,16 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/api/dynamodb/requests/api_error.h"
 #include "server/api/dynamodb/requests/json.h"
 #include "server/api/dynamodb/requests/table_details.h"
 
 namespace eddy::dynamodb {
+
+inline constexpr std::string_view kInsteadOfReplicas =
+    "create the table with the tag eddy:bucket, in a bucket with regions";
 
 // What a request gives to a table or an index.
 struct Throughput {

@@ -125,6 +125,16 @@ TableIndex ReadLocalIndex(Json json, const Table& table, std::span<const KeyAttr
 
 TableIndex ReadGlobalIndex(Json json, std::span<const KeyAttribute> definitions,
                            Validation* validation) {
+  size_t partition_attributes = 0;
+  for (const Json element : json["KeySchema"].elements()) {
+    partition_attributes += element["KeyType"].text() == "HASH" ? 1U : 0U;
+  }
+  if (partition_attributes > 1 || json["KeySchema"].size() > 2) {
+    validation->Refuse(
+        "Eddy does not support a partition or sort key of several attributes, as in index {}: "
+        "join their values in one attribute",
+        json["IndexName"].text());
+  }
   TableIndex index{.name = std::string(json["IndexName"].text()),
                    .keys = ReadKeySchema(json["KeySchema"], definitions, validation)};
   ReadProjection(json["Projection"], &index, validation);
