@@ -33,6 +33,7 @@ import bench_redis_benchmark
 import bench_regions
 import bench_ring
 import bench_scaling
+import bench_scripts
 import bench_tables
 import bench_ycsb
 from bench_console import (check_programs, count, folder_of, list_of, parser_of, positive, run, say, show, show_json)
@@ -45,7 +46,8 @@ OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "-
           "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main, "--ranks": bench_ranks.main,
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
           "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main,
-          "--catch-up": bench_catch_up.main, "--fairness": bench_fairness.main, "--ycsb": bench_ycsb.main}
+          "--catch-up": bench_catch_up.main, "--fairness": bench_fairness.main, "--ycsb": bench_ycsb.main,
+          "--scripts": bench_scripts.main}
 
 
 def kinds_of(options, durability):
@@ -114,7 +116,7 @@ of an operation grows, --fault what clients notice when a node is slow, dies, co
 filled, --backup how fast import, backup and restore are, --large and --ranks what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
 --ring what many members cost, --catch-up how the replicas of a large logged database recover under writes,
---fairness how long a quiet client waits beside busy ones, --ycsb the latency with more data than memory,
+--scripts what each command costs inside a script, --fairness how long a quiet client waits beside busy ones, --ycsb the latency with more data than memory,
 --tables what DynamoDB tables cost, --redis-benchmark how Eddy compares with Redis and Kvrocks, and --cores what more cores give;
 each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")

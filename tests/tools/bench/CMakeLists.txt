@@ -10,6 +10,7 @@ eddy_python_test(latency_bench_test SCRIPT latency_bench_test.py COST 30 PROCESS
 eddy_python_test(moves_bench_test SCRIPT moves_bench_test.py COST 35 PROCESSORS 2 LONG)
 eddy_python_test(regions_bench_test SCRIPT regions_bench_test.py COST 25 PROCESSORS 2 LONG)
 eddy_python_test(scaling_bench_test SCRIPT scaling_bench_test.py COST 20 PROCESSORS 2 LONG)
+eddy_python_test(scripts_bench_test SCRIPT scripts_bench_test.py TIMEOUT 300 COST 10 LONG)
 eddy_python_test(soak_cache_test SCRIPT soak_cache_test.py TIMEOUT 900 COST 370 LONG)
 eddy_python_test(soak_checkers_test SCRIPT soak_checkers_test.py)
 eddy_python_test(soak_test SCRIPT soak_test.py TIMEOUT 600 COST 170 PROCESSORS 2 LONG)
