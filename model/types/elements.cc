@@ -33,6 +33,8 @@ constexpr auto kTags = std::to_array<std::pair<char, Type>>({{'h', Type::kHash},
 // So few elements are searched without a table. A string has one, and so have most views of a large
 // collection.
 constexpr size_t kSearchedElementsMax = 4;
+// Up to so many, a search finds the end of a list. A script can put far more into one view.
+constexpr size_t kUnorderedElementsMax = 256;
 // Until it has a dot.
 constexpr uint64_t kNewChain = UINT64_MAX;
 // Far longer than any write can be in flight.
@@ -427,7 +429,39 @@ auto Elements::OrderOf(const Element* element) const {
                     std::min(element->added, element->sum));
 }
 
+void Elements::TrimListOrder() const {
+  while (!list_order_->empty() && list_order_->front()->gone) list_order_->pop_front();
+  while (!list_order_->empty() && list_order_->back()->gone) list_order_->pop_back();
+}
+
+void Elements::AddToListOrder(const Element* element) {
+  TrimListOrder();
+  if (list_order_->empty() || OrderOf(list_order_->back()) < OrderOf(element)) {
+    list_order_->push_back(element);
+  } else if (OrderOf(element) < OrderOf(list_order_->front())) {
+    list_order_->push_front(element);
+  } else {
+    list_order_.reset();
+  }
+}
+
+int64_t Elements::Estimate() const {
+  const Element* const element = Find({});
+  if (element == nullptr) return 0;
+  if (!estimate_) estimate_ = Registers(element->value).Estimate();
+  return *estimate_;
+}
+
 const Elements::Element* Elements::End(bool left) const {
+  if (type_ == Type::kList && elements_.size() > kUnorderedElementsMax) {
+    if (!list_order_) {
+      const std::vector<const Element*> all = All();
+      list_order_.emplace(all.begin(), all.end());
+    }
+    TrimListOrder();
+    if (list_order_->empty()) return nullptr;
+    return left ? list_order_->front() : list_order_->back();
+  }
   const Element* end = nullptr;
   for (const Element& element : elements_) {
     if (element.gone) continue;
@@ -504,6 +538,7 @@ void Elements::Clear() {
   beyond_ = {};
   dropped_.assign(record_.siblings().size(), true);
   taken_back_.assign(added_.size(), true);
+  list_order_.reset();
   elements_.clear();
   slots_.clear();
   size_ = 0;
@@ -598,6 +633,8 @@ void Elements::Set(Type type, std::string_view name, std::string value, WallTime
   element.value = Keep(value);
   if (type == Type::kSortedSet) element.score = DecodeScore(value);
   sibling.value = std::move(value);
+  if (list_order_) AddToListOrder(&element);
+  estimate_.reset();
 }
 
 void Elements::Renew(const Element* element) {

@@ -164,6 +164,14 @@ class Elements {
   std::vector<const Element*> All() const;
   // The first or the last of those of a list; null: there is none.
   const Element* End(bool left) const;
+  // Of a list of which the view has only the matches of a search: the index of each of All in the
+  // whole list. Borrowed.
+  void SetListIndexes(std::span<const size_t> indexes) { list_indexes_ = indexes; }
+  size_t ListIndexOf(size_t seen) const {
+    return list_indexes_.empty() ? seen : list_indexes_[seen];
+  }
+  // The count of a HyperLogLog. Only the first call after a change reads the registers.
+  int64_t Estimate() const;
   // Another one after each change, by whomever.
   uint64_t state() const;
   // Likewise, but Renew leaves it the same.
@@ -245,6 +253,8 @@ class Elements {
   // Where the element is in `slots_`, or would be.
   size_t SlotOf(std::string_view name) const;
   auto OrderOf(const Element* element) const;
+  void TrimListOrder() const;
+  void AddToListOrder(const Element* element);
   Element* Seek(std::string_view name) const;
   void Index(size_t element);
 
@@ -311,6 +321,10 @@ class Elements {
   bool asked_for_consumers_ = false;
   bool asked_for_idle_consumer_ = false;
   Trim trim_;
+  std::span<const size_t> list_indexes_;
+  // Of a long list, once an end was asked for: its elements in order, and some that are gone.
+  mutable std::optional<std::deque<const Element*>> list_order_;
+  mutable std::optional<int64_t> estimate_;
 
   std::pmr::vector<uint8_t> dropped_{&arena_};  // by place: whether it is; empty: none yet
   std::vector<lattice::Sibling> added_;

@@ -148,12 +148,14 @@ Reach ReachBy(Scope scope, Words words, size_t size) {
       return EndsOf(static_cast<size_t>(kept.first), size - static_cast<size_t>(kept.last) - 1);
     }
     case Scope::kRemoval:
-      if (words.size() < 3 || number(0) == 0) return {};
-      return {.search = ListSearch{words[2], number(0) < 0, MagnitudeOf(number(0))}};
+      if (words.size() < 3) return {};
+      return {.search = ListSearch{words[2], number(0) < 0,
+                                   number(0) == 0 ? SIZE_MAX : MagnitudeOf(number(0))}};
     case Scope::kPosition:
       return words.size() < 2 ? Reach() : ReachOfPosition(words);
     case Scope::kPivot:
-      return words.size() < 3 ? Reach() : Reach{.search = ListSearch{words[2]}};
+      if (words.size() < 3) return {};
+      return {.search = ListSearch{.value = words[2], .needs_neighbours = true}};
     case Scope::kDraw: {
       const size_t count = arguments.empty() ? 1 : MagnitudeOf(number(0));
       return count >= size ? Reach() : Reach{.kind = Reach::Kind::kSome, .count = count};

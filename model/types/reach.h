@@ -53,6 +53,7 @@ struct ListSearch {
   bool from_right = false;
   size_t matches = 1;
   size_t elements = SIZE_MAX;
+  bool needs_neighbours = false;  // of its only match, which it searches from the left
 };
 
 struct Reach {
@@ -75,7 +76,7 @@ struct Reach {
   uint64_t cursor = 0;
   // Of a command that says by indexes which elements of a list it means: how many arguments do.
   size_t figures = 0;
-  std::optional<ListSearch> search = {};  // with kAll: an end may suffice
+  std::optional<ListSearch> search = {};  // with kAll: its matches suffice
 };
 
 // The command's name first. `size`: of the key. Of a command that is wrong, or unknown, anything.

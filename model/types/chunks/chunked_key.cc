@@ -291,7 +291,12 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   if (book_ == nullptr && (reach.kind != Reach::Kind::kNames || blind_siblings_ > 0)) {
     return std::nullopt;
   }
-  if (reach.search && !NarrowSearch(&reach)) return std::nullopt;
+  Matches matches;
+  if (reach.search) {
+    if (!GatherMatches(*reach.search, &matches)) return std::nullopt;
+    if (matches.is_too_far) return RefusalOf(TooLargeText(total));
+    reach = {.kind = Reach::Kind::kSize};
+  }
   if (reach.kind == Reach::Kind::kAll && levels_ > 0) {
     if (total.bytes > kWholeBytesMax) return RefusalOf(TooLargeText(total));
     if (auto listed = ListWithoutView(words, total)) return listed;
@@ -299,7 +304,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   if (reach.kind == Reach::Kind::kEntries) return RunOnEntries(words, random);
   if (reach.kind == Reach::Kind::kRanks && !HasOrder()) return std::nullopt;
   std::vector<std::string> for_view = SkipListEnds(words, &reach);
-  std::vector<Seen> seen;
+  std::vector<Seen> seen = std::move(matches.seen);
   const bool names_many = NoteElements(reach.names.size());
   if (!Gather(reach, random, &seen)) return std::nullopt;
   // What is not here may be all that there is, or of another type.
@@ -309,6 +314,7 @@ std::optional<std::string> ChunkedKey::Run(std::span<const std::string_view> wor
   terms_.random = random;
   terms_.dots = DotsFor(words);
   Elements key(view_, terms_, beyond_, next_page_);
+  key.SetListIndexes(matches.indexes);
   if (names_many && adds) key.Reserve(reach.names.size());
   if (reach.figures != 0) for_view = WordsForView(words, reach, skipped_);
   const std::vector<std::string_view> instead(for_view.begin(), for_view.end());

@@ -33,6 +33,7 @@
 
 namespace eddy::types {
 
+struct ListSearch;
 struct Reach;
 
 // As a command on such a key: what others have left of it is settled. Where the key is something
@@ -256,13 +257,20 @@ class ChunkedKey {
 
   // The elements that a command reaches for; false: something is lacking.
   bool Gather(const Reach& reach, uint64_t random, std::vector<Seen>* seen);
-  // Narrows a search to the end of the list that decides it, if there is one.
-  bool NarrowSearch(Reach* reach);
+  struct Matches {
+    std::vector<Seen> seen;
+    std::vector<size_t> indexes;  // of the matches in the list, ascending
+    bool is_too_far = false;      // the search would read more than kWholeBytesMax
+  };
+  // Reads a list from one end until the search is decided.
+  bool GatherMatches(const ListSearch& search, Matches* matches);
   bool GatherAll(std::vector<Seen>* seen);
-  bool GatherName(std::string_view name, std::vector<Seen>* seen);
+  bool GatherFewNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
   bool GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen);
   bool GatherEnds(size_t left, size_t right, std::vector<Seen>* seen);
   static void KeepEnds(size_t left, size_t right, std::vector<Seen>* list);
+  // Keeps the stretch and the neighbours that LSET needs. Returns how many before it are left out.
+  static size_t KeepStretch(size_t first, size_t count, std::vector<Seen>* list);
   bool GatherStretch(size_t first, size_t count, std::vector<Seen>* seen);
   bool GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen);
   bool GatherPage(size_t count, uint64_t cursor, std::vector<Seen>* seen);

@@ -1,6 +1,7 @@
 // What a command sees of a collection that lies in several records: the siblings that it reaches
 // for, put together as one record.
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <iterator>
 #include <map>
@@ -11,11 +12,10 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/hash_index.h"
-#include "base/inline_vector.h"
 #include "base/random.h"
-#include "base/text/short_less.h"
 #include "model/types/chunks/chunked_fields.h"
 #include "model/types/chunks/chunked_key.h"
+#include "model/types/chunks/list_walk.h"
 #include "model/types/reach.h"
 #include "model/types/renewal.h"
 
@@ -25,6 +25,9 @@ using lattice::Record;
 using lattice::Sibling;
 
 namespace {
+
+// So many names are looked up one by one, which leaves the other elements of their chunks unparsed.
+constexpr size_t kFewNamesMax = 16;
 
 // The elements that a command names, which it borrows. Every element of their chunks is looked
 // up, and a std::unordered_set would follow pointers for each.
@@ -115,30 +118,38 @@ const ChunkedKey::RootIndex& ChunkedKey::root_index() {
   return index;
 }
 
-bool ChunkedKey::GatherName(std::string_view name, std::vector<Seen>* seen) {
-  InlineVector<Rows::value_type*, kChunkLevelsMax> rows;
-  for (unsigned level = 1; level <= levels_; ++level) {
-    if (Rows::value_type* const row = Need(ChunkOf(name, level))) rows.push_back(row);
-  }
-  if (rows.size() < levels_) return false;
-  const auto take = [&](Rows::value_type* row) {
-    for (const Sibling& sibling : row->second.record().siblings()) {
-      if (HasName(sibling) && NameIn(sibling) == name) seen->push_back({&sibling, row});
-    }
+bool ChunkedKey::GatherFewNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
+  struct Place {
+    const std::string_view* name;
+    Rows::value_type* row;
   };
-  if (root_index().names.HasHash(Hash64(name))) take(own_row());
-  for (Rows::value_type* const row : rows) {
-    if (lattice::Excerpt& excerpt = row->second.excerpt; excerpt.MayHold(name)) {
-      excerpt.Read([&](const auto& sibling) { return sibling.field.substr(1) == name; });
+  std::array<Place, kFewNamesMax*(kChunkLevelsMax + 1)> room;
+  size_t count = 0;
+  for (const std::string_view& name : names) {
+    if (std::find(names.data(), &name, name) != &name) continue;
+    if (root_index().names.HasHash(Hash64(name))) room[count++] = {&name, own_row()};
+    for (unsigned level = 1; level <= levels_; ++level) {
+      room[count++] = {&name, Need(ChunkOf(name, level))};
     }
-    take(row);
+  }
+  const std::span places(room.data(), count);
+  if (std::ranges::count(places, nullptr, &Place::row) > 0) return false;
+  // Reading moves the siblings of a record, so none is taken before all are read.
+  for (const Place& place : places) {
+    lattice::Excerpt& excerpt = place.row->second.excerpt;
+    if (!excerpt.MayHold(*place.name)) continue;
+    excerpt.Read([&](const auto& sibling) { return sibling.field.substr(1) == *place.name; });
+  }
+  for (const auto& [name, row] : places) {
+    for (const Sibling& sibling : row->second.record().siblings()) {
+      if (HasName(sibling) && NameIn(sibling) == *name) seen->push_back({&sibling, row});
+    }
   }
   return true;
 }
 
 bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vector<Seen>* seen) {
-  if (names.empty()) return true;
-  if (names.size() == 1) return GatherName(names.front(), seen);
+  if (names.size() <= kFewNamesMax) return GatherFewNames(names, seen);
   std::vector<Rows::value_type*> rows = {own_row()};
   for (const std::string& chunk : ChunksOfNames(names, levels_)) rows.push_back(Need(chunk));
   if (std::ranges::count(rows, nullptr) > 0) return false;
@@ -156,8 +167,7 @@ bool ChunkedKey::GatherNames(std::span<const std::string_view> names, std::vecto
 void ChunkedKey::KeepEnds(size_t left, size_t right, std::vector<Seen>* list) {
   if (left + right >= list->size()) return;
   const auto precedes = [](const Seen& a, const Seen& b) {
-    if (ShortLess()(a.sibling->field, b.sibling->field)) return true;
-    return !ShortLess()(b.sibling->field, a.sibling->field) && a.sibling->dot < b.sibling->dot;
+    return PrecedesInList(*a.sibling, *b.sibling);
   };
   const auto follows = [&](const Seen& one, const Seen& other) { return precedes(other, one); };
   const auto bring_forward = [](auto begin, auto middle, auto end, auto order) {
@@ -195,40 +205,106 @@ bool ChunkedKey::GatherEnds(size_t left, size_t right, std::vector<Seen>* seen) 
   return true;
 }
 
-bool ChunkedKey::NarrowSearch(Reach* reach) {
+bool ChunkedKey::GatherMatches(const ListSearch& search, Matches* matches) {
   constexpr size_t kFirstSearched = 16;
   // Each step may wait for a read, and makes a script run again.
   constexpr size_t kSearchGrowth = 8;
-  // LINSERT needs the elements that share its pivot's position, and the next one.
-  constexpr size_t kPivotNeighbours = 16;
-  const ListSearch search = *reach->search;
-  const auto end_of = [&](size_t count) {
-    return Reach{.kind = Reach::Kind::kEnds,
-                 .left = search.from_right ? 0 : count,
-                 .right = search.from_right ? count : 0};
-  };
   const Contents total = Total();
   const size_t size = total.counts[Type::kList];
-  if (size == 0) *reach = end_of(0);
-  for (size_t count = kFirstSearched;
-       count < size && count * (total.bytes / size) <= kWholeBytesMax; count *= kSearchGrowth) {
-    std::vector<Seen> seen;
-    if (!Gather(end_of(count), 0, &seen)) return false;
-    const auto matches = std::ranges::count_if(
-        seen, [&](const Seen& one) { return one.sibling->value == search.value; });
-    if (count < search.elements && static_cast<size_t>(matches) < search.matches) continue;
-    *reach = end_of(count + kPivotNeighbours);
-    break;
+  const bool reads_all = search.matches == SIZE_MAX;
+  matches->is_too_far = reads_all && total.bytes > kWholeBytesMax;
+  if (matches->is_too_far) return true;
+  // The chunks that the walk has not reached.
+  auto begin = book_->chunks().lower_bound(ChunkAt(UINT64_MAX));
+  auto end = book_->chunks().end();
+  size_t bytes = root().contents.bytes;
+  const auto take_chunk = [&]() -> const ChunkBook::Chunks::value_type* {
+    while (begin != end) {
+      const auto& chunk = search.from_right ? *--end : *begin++;
+      if (chunk.second.counts[Type::kList] == 0) continue;
+      bytes += chunk.second.bytes;
+      return bytes <= kWholeBytesMax ? &chunk : nullptr;
+    }
+    return nullptr;
+  };
+  const auto read_ahead = [&](size_t walked, size_t elements) {
+    const size_t wanted = reads_all ? SIZE_MAX : std::max(kFirstSearched, kSearchGrowth * walked);
+    while (walked + elements < std::min(wanted, search.elements)) {
+      const auto* const chunk = take_chunk();
+      if (chunk == nullptr) break;
+      Need(chunk->first);
+      elements += chunk->second.counts[Type::kList];
+    }
+  };
+  ListWalk walk(root().record(), search.from_right);
+  Rows::value_type* row = nullptr;
+  Seen previous{};
+  bool is_done = false;
+  for (size_t walked = 0; walked < std::min(size, search.elements) && !is_done; ++walked) {
+    while (walk.needs_chunk()) {
+      const auto* const chunk = take_chunk();
+      matches->is_too_far = bytes > kWholeBytesMax;
+      if (matches->is_too_far) return true;
+      if (chunk == nullptr) break;
+      row = Need(chunk->first);
+      if (row == nullptr) {
+        read_ahead(walked, chunk->second.counts[Type::kList]);
+        return false;
+      }
+      walk.AddChunk(row->second.excerpt.ReadAll());
+    }
+    const auto [element, is_in_chunk] = walk.Next();
+    if (element == nullptr) break;
+    const Seen one{element, is_in_chunk ? row : own_row()};
+    if (matches->indexes.size() == search.matches) {
+      // The neighbours behind a match are those that share its position, and the next one.
+      matches->seen.push_back(one);
+      is_done = element->field != previous.sibling->field;
+    } else if (element->value == search.value) {
+      if (search.needs_neighbours && walked > 0) matches->seen.push_back(previous);
+      matches->seen.push_back(one);
+      matches->indexes.push_back(search.from_right ? size - 1 - walked : walked);
+      is_done = matches->indexes.size() == search.matches && !search.needs_neighbours;
+    }
+    previous = one;
   }
+  if (search.from_right) std::ranges::reverse(matches->indexes);
   return true;
+}
+
+size_t ChunkedKey::KeepStretch(size_t first, size_t count, std::vector<Seen>* list) {
+  if (count == 0 || first + count > list->size()) return 0;
+  const auto precedes = [](const Seen& a, const Seen& b) {
+    return PrecedesInList(*a.sibling, *b.sibling);
+  };
+  const size_t left_out = first - std::min<size_t>(first, 1);
+  const auto begin = list->begin() + static_cast<std::ptrdiff_t>(left_out);
+  const auto last = list->begin() + static_cast<std::ptrdiff_t>(first + count - 1);
+  std::nth_element(list->begin(), last, list->end(), precedes);
+  std::nth_element(list->begin(), begin, last, precedes);
+  auto end = std::partition(std::next(last), list->end(), [&](const Seen& one) {
+    return one.sibling->field == last->sibling->field;
+  });
+  if (end != list->end()) {
+    std::iter_swap(end, std::min_element(end, list->end(), precedes));
+    ++end;
+  }
+  *list = std::vector<Seen>(begin, end);
+  return left_out;
 }
 
 bool ChunkedKey::GatherStretch(size_t first, size_t count, std::vector<Seen>* seen) {
   // Those of the key's own record may all lie before the stretch, or all behind it.
   const size_t from = first - std::min(first, root().contents.counts[Type::kList]);
   std::set<std::string> chunks;
-  size_t before = skipped_ = 0;
+  size_t before = 0;
   auto next = book_->chunks().lower_bound(ChunkAt(UINT64_MAX));
+  // The nearer end has fewer chunks to count.
+  if (const size_t all = book_->totals().counts[Type::kList]; from > all / 2) {
+    next = book_->chunks().end();
+    for (before = all; before > from;) before -= (--next)->second.counts[Type::kList];
+  }
+  skipped_ = before;
   for (; next != book_->chunks().end() && before < first + count; ++next) {
     before += next->second.counts[Type::kList];
     if (before <= from) {
@@ -237,7 +313,9 @@ bool ChunkedKey::GatherStretch(size_t first, size_t count, std::vector<Seen>* se
       chunks.insert(next->first);
     }
   }
-  return GatherRows(chunks, true, seen, HasPosition);
+  if (!GatherRows(chunks, true, seen, HasPosition)) return false;
+  skipped_ += KeepStretch(first - skipped_, count, seen);
+  return true;
 }
 
 bool ChunkedKey::GatherSome(size_t count, uint64_t random, std::vector<Seen>* seen) {

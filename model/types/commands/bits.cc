@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cstring>
 #include <string>
 #include <utility>
 
@@ -79,6 +80,16 @@ std::optional<Range> ReadBitRange(const Call& call, size_t at, size_t bytes) {
   return range.size() == 0 ? Range() : Range{8 * range.first, 8 * range.last + 7};
 }
 
+constexpr int64_t kWordBits = 64;
+
+// The bits from `at` on, in any order; nullopt unless they are whole bytes within the range.
+std::optional<uint64_t> WordAt(std::string_view value, int64_t at, const Range& range) {
+  if (at % 8 != 0 || at + kWordBits - 1 > range.last) return std::nullopt;
+  uint64_t word = 0;
+  std::memcpy(&word, value.data() + at / 8, sizeof(word));
+  return word;
+}
+
 void RunBitCount(const Call& call) {
   if (!call.Is(Type::kString)) return;
   if (call.key.type() == Type::kNone) return call.reply.Integer(0);
@@ -88,7 +99,10 @@ void RunBitCount(const Call& call) {
   int64_t count = 0;
   for (int64_t at = range->first; at <= range->last;) {
     const auto offset = static_cast<size_t>(at);
-    if (offset % 8 == 0 && at + 7 <= range->last) {
+    if (const auto word = WordAt(value, at, *range)) {
+      count += std::popcount(*word);
+      at += kWordBits;
+    } else if (offset % 8 == 0 && at + 7 <= range->last) {
       count += std::popcount(static_cast<unsigned char>(value[offset / 8]));
       at += 8;
     } else {
@@ -112,8 +126,10 @@ void RunBitPos(const Call& call) {
   if (call.key.type() == Type::kNone) return call.reply.Integer(wanted ? -1 : 0);
   const auto range = ReadBitRange(call, 2, value.size());
   if (!range) return;
-  for (int64_t at = range->first; at <= range->last; ++at) {
+  const uint64_t without_match = wanted ? 0 : UINT64_MAX;
+  for (int64_t at = range->first; at <= range->last;) {
     if (BitAt(value, static_cast<size_t>(at)) == wanted) return call.reply.Integer(at);
+    at += WordAt(value, at, *range) == without_match ? kWordBits : 1;
   }
   // Behind the end there are zeros, unless an end was given.
   const bool ends = call.words.size() > 3;

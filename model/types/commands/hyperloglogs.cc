@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <utility>
 
 #include "model/types/run.h"
 #include "model/types/structures/registers.h"
@@ -24,15 +25,18 @@ Registers RegistersOf(const Elements& key) {
 
 void RunPfAdd(const Call& call) {
   if (!IsSketch(call)) return;
-  Registers registers = RegistersOf(call.key);
+  const Elements::Element* const before = call.key.Find({});
+  std::string encoded(before == nullptr ? std::string_view() : before->value);
   bool changes = call.key.type() == Type::kNone;
-  for (const std::string_view element : call.arguments()) changes |= registers.Add(element);
-  if (changes) call.key.Set(Type::kHyperLogLog, {}, registers.Encode());
+  for (const std::string_view element : call.arguments()) {
+    changes |= Registers::AddTo(&encoded, element);
+  }
+  if (changes) call.key.Set(Type::kHyperLogLog, {}, std::move(encoded));
   call.reply.Integer(changes ? 1 : 0);
 }
 
 void RunPfCount(const Call& call) {
-  if (IsSketch(call)) call.reply.Integer(RegistersOf(call.key).Estimate());
+  if (IsSketch(call)) call.reply.Integer(call.key.Estimate());
 }
 
 // Encoded registers of other keys.

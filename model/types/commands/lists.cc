@@ -135,8 +135,8 @@ void RunLInsert(const Call& call) {
   const bool before = WordIs(call.words[1], "BEFORE");
   if (!before && !WordIs(call.words[1], "AFTER")) return call.SyntaxError();
   if (!call.Is(Type::kList)) return;
+  if (call.key.size() == 0) return call.reply.Integer(0);
   const auto all = call.key.All();
-  if (all.empty()) return call.reply.Integer(0);
   const auto pivot = std::ranges::find(all, call.words[2], &Element::value);
   if (pivot == all.end()) return call.reply.Integer(-1);
   const auto next = before ? pivot : std::next(pivot);
@@ -220,8 +220,7 @@ void RunLPos(const Call& call) {
   for (int64_t i = 0; i < looked_at; ++i) {
     const int64_t at = rank < 0 ? size - 1 - i : i;
     if (all[static_cast<size_t>(at)]->value != call.words[1] || to_skip-- > 0) continue;
-    // The elements that it does not see are at the other end.
-    found.push_back(rank < 0 ? at + static_cast<int64_t>(call.key.unseen()) : at);
+    found.push_back(static_cast<int64_t>(call.key.ListIndexOf(static_cast<size_t>(at))));
     if (!count || std::cmp_equal(found.size(), *count)) break;
   }
   if (!count) return found.empty() ? call.reply.Null() : call.reply.Integer(found.front());
@@ -271,8 +270,8 @@ std::span<const Command> ListCommands() {
       {"LPOP", -2, kWrite | kFast | kShows | kSharesView, kOneKey, Scope::kPopLeft, kNoGrowth,
        Event('l', "lpop", kUnlessEmpty), RunLPop, "list", "1.0.0",
        "Pops elements from the head of a list."},
-      {"LPOS", -3, kReadOnly, kOneKey, Scope::kPosition, kNoGrowth, kNoEvent, RunLPos, "list",
-       "6.0.6", "Returns the index of an element."},
+      {"LPOS", -3, kReadOnly | kSharesView, kOneKey, Scope::kPosition, kNoGrowth, kNoEvent, RunLPos,
+       "list", "6.0.6", "Returns the index of an element."},
       {"LPUSH", -3, kStore | kFast | kSharesView, kOneKey, Scope::kPushLeft, kAddsElements,
        Event('l', "lpush", kAlways), RunLPush, "list", "1.0.0",
        "Pushes elements onto the head of a list."},

@@ -531,8 +531,10 @@ void RunXAutoClaim(const Call& call) {
   auto pending = group->pending.lower_bound(*start);
   // An entry that is not at hand counts as deleted, so it would ask for them a few at a time.
   auto ahead = pending;
-  for (int64_t left = looks; left > 0 && ahead != group->pending.end(); --left, ++ahead) {
+  for (int64_t left = looks, idle = 0; left > 0 && idle < count && ahead != group->pending.end();
+       --left, ++ahead) {
     call.key.AskFor({ahead->first, ahead->first});
+    if (IsIdleFor(call, ahead->second, claiming.idle_min)) ++idle;
   }
   while (pending != group->pending.end() && looks-- > 0 && count > 0) {
     const StreamId id = pending->first;

@@ -1,8 +1,10 @@
 #include "model/types/structures/registers.h"
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <limits>
+#include <ranges>
 
 #include "base/bytes.h"
 
@@ -60,36 +62,76 @@ double Tau(double x) {
   return sum / 3;
 }
 
+// An entry, or four registers of the dense form.
+size_t ThreeBytesAt(std::string_view encoded, size_t at) {
+  const auto byte = [&](size_t i) -> size_t { return static_cast<unsigned char>(encoded[at + i]); };
+  return byte(0) << 16 | byte(1) << 8 | byte(2);
+}
+
+std::string ThreeBytesOf(size_t three) {
+  return {static_cast<char>(three >> 16), static_cast<char>(three >> 8), static_cast<char>(three)};
+}
+
 }  // namespace
 
-bool Registers::Raise(size_t index, uint8_t value) {
+Registers::Register Registers::RegisterFor(std::string_view element) {
+  const uint64_t hash = ElementHash(element);
+  // The place of the first bit that is set, among those that did not choose the register.
+  const uint64_t rest = hash >> kIndexBits | uint64_t{1} << (64 - kIndexBits);
+  return {hash % kCount, static_cast<uint8_t>(std::countr_zero(rest) + 1)};
+}
+
+bool Registers::Add(std::string_view element) {
+  const auto [index, value] = RegisterFor(element);
   if (values_[index] >= value) return false;
   values_[index] = value;
   return true;
 }
 
-bool Registers::Add(std::string_view element) {
-  const uint64_t hash = ElementHash(element);
-  // The place of the first bit that is set, among those that did not choose the register.
-  const uint64_t rest = hash >> kIndexBits | uint64_t{1} << (64 - kIndexBits);
-  return Raise(hash % kCount, static_cast<uint8_t>(std::countr_zero(rest) + 1));
+bool Registers::AddTo(std::string* encoded, std::string_view element) {
+  const Register wanted = RegisterFor(element);
+  const auto raise = [&](size_t at, size_t shift) {
+    const size_t three = ThreeBytesAt(*encoded, at);
+    const size_t value = three >> shift & kValueMask;
+    if (value >= wanted.value) return false;
+    encoded->replace(at, kEntryBytes, ThreeBytesOf(three + ((wanted.value - value) << shift)));
+    return true;
+  };
+  if (encoded->size() == kDenseBytes) {
+    return raise(wanted.index / 4 * kEntryBytes, kValueBits * (3 - wanted.index % 4));
+  }
+  const size_t entries = encoded->size() / kEntryBytes;
+  const auto index_of = [&](size_t entry) {
+    return ThreeBytesAt(*encoded, entry * kEntryBytes) >> kValueBits;
+  };
+  const auto all = std::views::iota(uint32_t{0}, static_cast<uint32_t>(entries));
+  const auto entry =
+      static_cast<size_t>(std::ranges::lower_bound(all, wanted.index, {}, index_of) - all.begin());
+  if (entry < entries && index_of(entry) == wanted.index) return raise(entry * kEntryBytes, 0);
+  if (encoded->size() + kEntryBytes < kDenseBytes) {
+    encoded->insert(entry * kEntryBytes, ThreeBytesOf(wanted.index << kValueBits | wanted.value));
+    return true;
+  }
+  // One more entry would make it as long as the dense form.
+  Registers registers(*encoded);
+  registers.Add(element);
+  *encoded = registers.Encode();
+  return true;
 }
 
 void Registers::Join(std::string_view encoded) {
-  constexpr unsigned kValueMask = (1U << kValueBits) - 1;
-  const auto byte = [&](size_t at) { return static_cast<unsigned char>(encoded[at]); };
+  const auto raise = [&](size_t index, size_t bits) {
+    values_[index] = std::max(values_[index], static_cast<uint8_t>(bits & kValueMask));
+  };
   const bool dense = encoded.size() == kDenseBytes;
   for (size_t at = 0; at + kEntryBytes <= encoded.size(); at += kEntryBytes) {
-    const unsigned three = unsigned{byte(at)} << 16 | unsigned{byte(at + 1)} << 8 | byte(at + 2);
+    const size_t three = ThreeBytesAt(encoded, at);
     if (!dense) {
-      Raise((three >> kValueBits) % kCount, static_cast<uint8_t>(three & kValueMask));
+      raise((three >> kValueBits) % kCount, three);
       continue;
     }
     // Four registers.
-    for (size_t i = 0; i < 4; ++i) {
-      const auto value = static_cast<uint8_t>(three >> (kValueBits * (3 - i)) & kValueMask);
-      Raise(at / kEntryBytes * 4 + i, value);
-    }
+    for (size_t i = 0; i < 4; ++i) raise(at / kEntryBytes * 4 + i, three >> (kValueBits * (3 - i)));
   }
 }
 

@@ -24,6 +24,8 @@ class Registers {
 
   // Whether that changed a register.
   bool Add(std::string_view element);
+  // The same for what Encode has made, in place. It touches only the element's register.
+  static bool AddTo(std::string* encoded, std::string_view element);
   void Join(std::string_view encoded);
   int64_t Estimate() const;
   std::string Encode() const;
@@ -33,10 +35,15 @@ class Registers {
   static constexpr unsigned kIndexBits = 14;
   static constexpr size_t kCount = size_t{1} << kIndexBits;
   static constexpr unsigned kValueBits = 6;
+  static constexpr size_t kValueMask = (size_t{1} << kValueBits) - 1;
   static constexpr size_t kEntryBytes = 3;
   static constexpr size_t kDenseBytes = kCount * kValueBits / 8;
 
-  bool Raise(size_t index, uint8_t value);
+  struct Register {
+    size_t index;
+    uint8_t value;
+  };
+  static Register RegisterFor(std::string_view element);
 
   std::array<uint8_t, kCount> values_{};
 };

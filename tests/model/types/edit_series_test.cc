@@ -2,6 +2,7 @@
 #include "model/types/edit_series.h"
 
 #include <algorithm>
+#include <deque>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -133,6 +134,64 @@ TEST_F(EditSeriesTest, ChangesABitmapWithoutCopyingIt) {
     EXPECT_EQ(record.siblings().at(0).value.data(), bytes) << words[0];
   }
   EXPECT_TRUE(record.siblings().at(0).value.starts_with("\1xy"));
+}
+
+TEST_F(EditSeriesTest, KeepsTheEndsOfAListThatGrowsAndShrinksInOneView) {
+  using Views = std::vector<std::string_view>;
+  lattice::Record record;
+  EditSeries series(&record, TermsFrom(1));
+  std::deque<std::string> expected;
+  for (int step = 0; step < 4000; ++step) {
+    const std::string value = std::to_string(step);
+    const bool left = random_.Chance(1, 2);
+    if (expected.empty() || random_.Chance(step < 2000 ? 3 : 1, 4)) {
+      series.Run(Views{left ? "LPUSH" : "RPUSH", value}, 0);
+      expected.insert(left ? expected.begin() : expected.end(), value);
+    } else if (random_.Chance(1, 10)) {
+      const size_t index = random_.Below(expected.size());
+      series.Run(Views{"LSET", std::to_string(index), value}, 0);
+      expected[index] = value;
+    } else {
+      const std::string reply = series.Run(Views{left ? "LPOP" : "RPOP"}, 0);
+      ASSERT_EQ(ReplyReader(reply).Next()->text, left ? expected.front() : expected.back()) << step;
+      expected.erase(left ? expected.begin() : expected.end() - 1);
+    }
+  }
+}
+
+TEST_F(EditSeriesTest, CountsAHyperLogLogAgainAfterEachChange) {
+  using Views = std::vector<std::string_view>;
+  lattice::Record record;
+  EditSeries series(&record, TermsFrom(1));
+  for (int64_t added = 0; added < 5; ++added) {
+    for (int time = 0; time < 2; ++time) {
+      const std::string reply = series.Run(Views{"PFCOUNT"}, 0);
+      EXPECT_EQ(ReplyReader(reply).Next()->number, added);
+    }
+    series.Run(Views{"PFADD", std::to_string(added)}, 0);
+  }
+}
+
+TEST_F(EditSeriesTest, CountsAndFindsBitsOnBothSidesOfEachWord) {
+  using Views = std::vector<std::string_view>;
+  for (int64_t bit = 0; bit < 200; ++bit) {
+    for (const bool is_set : {true, false}) {
+      lattice::Record record;
+      EditSeries series(&record, TermsFrom(1));
+      const auto number_of = [&](const Views& words) {
+        const std::string reply = series.Run(words, 0);
+        return ReplyReader(reply).Next()->number;
+      };
+      const std::string_view wanted = is_set ? "1" : "0";
+      series.Run(Views{"SET", std::string(25, is_set ? '\0' : '\xff')}, 0);
+      series.Run(Views{"SETBIT", std::to_string(bit), wanted}, 0);
+      const bool is_within = bit >= 3 && bit <= 134;
+      const int64_t others = is_within ? 1 : 0;
+      EXPECT_EQ(number_of({"BITPOS", wanted}), bit);
+      EXPECT_EQ(number_of({"BITPOS", wanted, "3", "134", "BIT"}), is_within ? bit : -1);
+      EXPECT_EQ(number_of({"BITCOUNT", "3", "134", "BIT"}), is_set ? others : 132 - others);
+    }
+  }
 }
 
 TEST_F(EditSeriesTest, AnswersAndLeavesWhatTheCommandsDoAlone) {

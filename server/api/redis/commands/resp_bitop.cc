@@ -1,6 +1,8 @@
 // BITOP, which reads its sources one at a time and stores their combination.
 #include <algorithm>
 #include <array>
+#include <cstdint>
+#include <cstring>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,16 +35,31 @@ class BitCombiner {
       return;
     }
     const size_t size = std::max({bits_.size(), mask_.size(), next.size()});
-    for (std::string* each : {&bits_, &mask_, &next}) each->resize(size);
-    for (size_t i = 0; i < size; ++i) {
-      if (operation_ == kOne) mask_[i] = static_cast<char>(mask_[i] | (bits_[i] & next[i]));
-      bits_[i] = static_cast<char>(Combine(bits_[i], next[i], mask_[i]));
+    constexpr size_t kWordBytes = sizeof(uint64_t);
+    const size_t padded = (size + kWordBytes - 1) / kWordBytes * kWordBytes;
+    for (std::string* each : {&bits_, &mask_, &next}) each->resize(padded);
+    for (size_t at = 0; at < padded; at += kWordBytes) {
+      const uint64_t before = Load(bits_, at);
+      const uint64_t word = Load(next, at);
+      if (operation_ == kOne) Store(Load(mask_, at) | (before & word), &mask_, at);
+      Store(Combine(before, word, Load(mask_, at)), &bits_, at);
     }
+    bits_.resize(size);
+    mask_.resize(size);
   }
   const std::string& bits() const { return bits_; }
 
  private:
-  int Combine(char before, char next, char mask) const {
+  static uint64_t Load(const std::string& bytes, size_t at) {
+    uint64_t word = 0;
+    std::memcpy(&word, bytes.data() + at, sizeof(word));
+    return word;
+  }
+  static void Store(uint64_t word, std::string* bytes, size_t at) {
+    std::memcpy(bytes->data() + at, &word, sizeof(word));
+  }
+
+  uint64_t Combine(uint64_t before, uint64_t next, uint64_t mask) const {
     switch (operation_) {
       case BitOperation::kAnd:
         return before & next;

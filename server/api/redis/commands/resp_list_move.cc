@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "model/types/reply.h"
 #include "server/api/redis/programs/resp_atomic.h"
@@ -28,32 +27,22 @@ struct ListEnd {
   std::string Internal(std::string_view verb) const { return Named(verb, "EDDY."); }
 };
 
-// Only within a program, which stores both steps or neither.
+// Only within a program, which stores both steps or neither. Requires two different lists.
 RespSteps PopAndPush(RespSteps::Way way, ListEnd from, ListEnd to) {
-  std::vector<wire::ClientRequest> looks;
-  looks.push_back(way.Command(from.key, {"EXISTS"}));
-  looks.push_back(way.Command(to.key, {"LLEN"}));
-  const auto found = co_await way.Ask(std::move(looks));
-  if (!found[0].error && NumberIn(found[0]) == 0) {
+  wire::ClientRequest look = way.Command(to.key, {"LLEN"});
+  const auto target = co_await way.Ask(std::move(look));
+  if (IsFailedStep(target[0])) {
+    // Without a source, the type of the target does not matter.
+    wire::ClientRequest exists = way.Command(from.key, {"EXISTS"});
+    const auto source = co_await way.Ask(std::move(exists));
+    if (source[0].error || NumberIn(source[0]) != 0) co_return way.Answer(target[0]);
     co_return way.Finish([](RespWriter* writer) { writer->Null(); });
-  }
-  if (way.Failed(found)) co_return;
-  // A list that is rotated must not end in between, or it would lose its expiry and publish `del`.
-  const bool pushes_first = from.key == to.key && NumberIn(found[1]) == 1;
-  if (pushes_first) {
-    wire::ClientRequest look = way.Command(from.key, {"LINDEX", "0"});
-    const auto only = co_await way.Ask(std::move(look));
-    if (way.Failed(only)) co_return;
-    const std::string_view value = types::ReplyReader(only[0].result).Next()->text;
-    wire::ClientRequest push = way.Command(to.key, {to.Named("PUSH"), value});
-    const auto pushed = co_await way.Ask(std::move(push));
-    if (way.Failed(pushed)) co_return;
   }
   wire::ClientRequest pop = way.Command(from.key, {from.Named("POP")});
   const auto popped = co_await way.Ask(std::move(pop));
   if (way.Failed(popped)) co_return;
   const auto element = types::ReplyReader(popped[0].result).Next();
-  if (!pushes_first && element && element->kind == types::ReplyKind::kBulk) {
+  if (element && element->kind == types::ReplyKind::kBulk) {
     wire::ClientRequest push = way.Command(to.key, {to.Named("PUSH"), element->text});
     const auto pushed = co_await way.Ask(std::move(push));
     if (NumberIn(pushed[0]) == 0) {

@@ -44,6 +44,13 @@ struct RenameOptions {
 
 RespSteps Rename(Way way, std::string from, std::string to, RenameOptions options) {
   const bool if_absent = options.if_absent;
+  if (if_absent) {
+    // A refusal needs none of the source's elements.
+    std::vector<wire::ClientRequest> both = OfEach(&way, {from, to}, "EXISTS");
+    const auto exist = co_await way.Ask(std::move(both));
+    if (way.Failed(exist)) co_return;
+    if (NumberIn(exist[0]) != 0 && NumberIn(exist[1]) != 0) co_return way.Integer(0);
+  }
   const std::string_view look = if_absent || options.has_clearings ? "EXISTS" : "EDDY.DUMP";
   std::vector<wire::ClientRequest> looks = OfEach(&way, {from}, "EDDY.DUMP");
   looks.push_back(way.Command(to, {look}));
@@ -75,6 +82,13 @@ struct CopyOptions {
 };
 
 RespSteps Copy(Way way, std::string from, std::string to, CopyOptions options) {
+  if (!options.replace) {
+    // A refusal needs none of the source's elements.
+    wire::ClientRequest look = Way::Command(options.database, to, {"EXISTS"});
+    const auto exists = co_await way.Ask(std::move(look));
+    if (way.Failed(exists)) co_return;
+    if (NumberIn(exists[0]) != 0) co_return way.Integer(0);
+  }
   std::vector<wire::ClientRequest> looks = OfEach(&way, {from}, "EDDY.DUMP");
   looks.push_back(Way::Command(options.database, to, {"EXISTS"}));
   const auto found = co_await way.Ask(std::move(looks));
@@ -124,12 +138,13 @@ RespSteps SetAllIf(Way way, Keys pairs, SetAllOptions options) {
 RespSteps MoveMember(Way way, std::string from, std::string to, std::string member) {
   std::vector<wire::ClientRequest> looks;
   looks.push_back(way.Command(from, {"SISMEMBER", member}));
-  looks.push_back(way.Command(from, {"EXISTS"}));
   looks.push_back(way.Command(to, {"SCARD"}));
   const auto found = co_await way.Ask(std::move(looks));
-  if (!found[1].error && NumberIn(found[1]) == 0) {
-    way.Integer(0);
-    co_return;
+  if (IsFailedStep(found[1])) {
+    // Without a source, the type of the target does not matter.
+    wire::ClientRequest exists = way.Command(from, {"EXISTS"});
+    const auto source = co_await way.Ask(std::move(exists));
+    if (!source[0].error && NumberIn(source[0]) == 0) co_return way.Integer(0);
   }
   if (way.Failed(found)) co_return;
   if (NumberIn(found[0]) != 0 && from != to) {

@@ -114,6 +114,11 @@ int64_t NumberIn(const wire::ClientReply& reply) {
   return value ? value->number : 0;
 }
 
+bool IsFailedStep(const wire::ClientReply& reply) {
+  const auto first = types::ReplyReader(reply.result).Next();
+  return reply.error || (first && first->kind == types::ReplyKind::kError);
+}
+
 bool IsPlaceholderReply(const wire::ClientReply& reply) {
   const auto first = types::ReplyReader(reply.result).Next();
   return first && first->kind == types::ReplyKind::kStatus;

@@ -115,6 +115,8 @@ void RespListKeys(RespSteps::Way way, std::string pattern,
 
 // The number, or the text, of a reply that is one value.
 int64_t NumberIn(const wire::ClientReply& reply);
+// Whether the step has failed, or its command has answered with an error.
+bool IsFailedStep(const wire::ClientReply& reply);
 // While a program lacks chunks of a key, a step gets a status in place of its reply. The program
 // will run again, so further steps would only waste work. Not for steps that answer with a status.
 bool IsPlaceholderReply(const wire::ClientReply& reply);

@@ -38,6 +38,21 @@ TEST(Registers, AreKeptInEitherForm) {
   EXPECT_EQ(longest, 12'288u);
 }
 
+TEST(Registers, AddInPlaceToTheSameBytesInEitherForm) {
+  Registers registers;
+  std::string encoded;
+  for (int i = 0; i < 12'000; ++i) {
+    const std::string element = std::to_string(i % 11'000);
+    ASSERT_EQ(Registers::AddTo(&encoded, element), registers.Add(element)) << i;
+    const bool changes_form = encoded.size() > 12'270 && i < 4900;
+    if (i % 200 == 0 || changes_form) {
+      ASSERT_EQ(encoded, registers.Encode()) << i;
+    }
+  }
+  EXPECT_EQ(encoded.size(), 12'288u);
+  EXPECT_EQ(encoded, registers.Encode());
+}
+
 TEST(Registers, JoinWithoutRegardToOrder) {
   Registers a;
   Registers b;
@@ -53,7 +68,9 @@ TEST(Registers, JoinWithoutRegardToOrder) {
 
 TEST(Registers, TakesAnyBytes) {
   for (size_t size = 0; size < 20; ++size) {
-    EXPECT_GE(Registers(std::string(size, '\xff')).Estimate(), 0);
+    std::string damaged(size, '\xff');
+    EXPECT_GE(Registers(damaged).Estimate(), 0);
+    EXPECT_TRUE(Registers::AddTo(&damaged, "element"));
   }
   EXPECT_GE(Registers(std::string(12'288, '\xff')).Estimate(), 0);
 }
