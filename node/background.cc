@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/bytes.h"
 #include "node/features/listing/key_count.h"
 #include "node/tombstones/sweep.h"
 
@@ -46,8 +47,16 @@ void Background::Follow(OpContext& context) {
 
 void Background::FollowBuckets(OpContext& context) {
   Follow(context);
-  // Those that are known may have counted a record with others of its old number.
-  trees_.BuildAnew(context.now.monotonic);
+  // Otherwise the next comparison finds out which partitions have rows to move to other trees.
+  if (!running_ || errands_.full()) return;
+  errands_.Ask(
+      context, {.action = storage::BuildVerb{.step = storage::BuildVerb::Step::kListUnknown}},
+      [this](OpContext& later, const storage::StoreResult& result) {
+        for (ByteReader unknown(result.reply); !unknown.AtEnd();) {
+          trees_.Forgotten(later.now.monotonic, static_cast<uint32_t>(unknown.Varint()));
+        }
+      },
+      Errands::Lasts::kForAny);
 }
 
 void Background::FollowLimits(OpContext& context) {

@@ -262,7 +262,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                                 .slow = listeners_->slow_limits(),
                                 .shrink_cache = directory_.shrink_cache()},
                  self, cluster_->View(), BucketsOfCluster(context_, *cluster_, config_.buckets),
-                 std::move(claimed.identity), claimed.trees_are_kept, claimed.partition_bits,
+                 std::move(claimed.identity), claimed.revision, claimed.partition_bits,
                  random_.Fork());
   shard_->undo().Load(std::move(claimed.undo));
   UpdateUndoPolicy();

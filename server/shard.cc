@@ -18,7 +18,6 @@
 #include "server/evictions.h"
 #include "server/memory/allocator.h"
 #include "server/monitor/metrics/process_figures.h"
-#include "storage/trees/kept_trees.h"
 
 namespace eddy::server {
 
@@ -37,6 +36,7 @@ storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned 
 }
 
 std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage::TreeKeeper* trees,
+                                          storage::TreeJournal* journal,
                                           storage::ChangeLog* changes, storage::RecordSizes* sizes,
                                           const storage::Identity& identity) {
   const Config& config = *setting.config;
@@ -44,6 +44,7 @@ std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage
   auto store = std::make_unique<storage::Store>(
       setting.engine, identity.lease, trees, record_bytes,
       storage::HintLedger(config.hint_bytes_max, identity.hints), identity.damaged, changes);
+  store->JournalTreesIn(journal);
   store->ReportSizesTo(sizes);
   store->ReportTableRowsTo(std::bind_front(&ShardHost::TableRowChanged, setting.host));
   store->ReportEventsTo(std::bind_front(&ShardHost::TableEventsChanged, setting.host));
@@ -80,9 +81,9 @@ node::NodeOptions OptionsOf(const Config& config, const MemoryPlan& plan, unsign
   return options;
 }
 
-storage::Identity WithTrees(storage::Identity identity, storage::Engine* engine,
-                            storage::TreeKeeper* trees) {
-  identity.trees = storage::RestoreTrees(engine, trees);
+storage::Identity WithTrees(storage::Identity identity, storage::TreeJournal* journal,
+                            uint64_t revision) {
+  identity.trees = journal->Resume(revision);
   return identity;
 }
 
@@ -97,7 +98,7 @@ size_t CommandsAnsweredBy(const wire::ClientReply& reply, const OperationSketch&
 }  // namespace
 
 Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::View& view,
-             node::BucketTable buckets, storage::Identity identity, bool trees_are_kept,
+             node::BucketTable buckets, storage::Identity identity, uint64_t revision,
              unsigned partition_bits, Random random)
     : host_(*setting.host),
       config_(*setting.config),
@@ -116,16 +117,18 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
                               .shrink_cache = std::bind_front(&Shard::ShrinkCaches, this),
                               .keep_large_buffers = KeepLargeBuffers}),
       trees_(TreesOf(buckets_, partition_bits)),
+      tree_journal_(setting.engine, &trees_, {}),
       changes_({.bytes_max = plan_.changes}, random.Next()),
       store_(setting.loop, setting.engine,
-             MakeStore(setting, &trees_, &changes_, &sizes_, identity),
+             MakeStore(setting, &trees_, &tree_journal_, &changes_, &sizes_, identity),
              StoreRunnerOptions{.reader_threads = static_cast<unsigned>(config_.reader_threads),
                                 .limits = {.bytes_waiting_max = plan_.store_writes()},
                                 .bytes_read_max = plan_.store_reads()},
              [this] { arrived_ = true; }),
       node_(OptionsOf(config_, plan_, partition_bits), buckets_, self, view,
-            trees_are_kept ? WithTrees(std::move(identity), setting.engine, &trees_)
-                           : std::move(identity),
+            config_.engine == EngineKind::kMemory
+                ? std::move(identity)
+                : WithTrees(std::move(identity), &tree_journal_, revision),
             random),
       slow_(setting.slow),
       keys_(random.Fork()) {
@@ -366,14 +369,10 @@ void Shard::Follow(cluster::View view) {
 }
 
 void Shard::Follow(node::BucketTable buckets) {
-  // Whose trees count a record by another name from now on.
-  if (buckets.replicas_since() != buckets_.replicas_since() ||
-      buckets.replicas_from() != buckets_.replicas_from() ||
-      buckets.uses_regions() != buckets_.uses_regions()) {
-    trees_.ForgetAll();
-  }
+  auto former_trees = buckets_.TreeNamesReplacedBy(buckets);
   if (buckets.restore_locks().HasNewRunSince(buckets_.restore_locks())) restore_seen_at_ = clock();
   buckets_ = std::move(buckets);
+  store_.FollowBuckets(std::move(former_trees));
   node_.Follow(host_.now(), buckets_);
   ChooseReads();
   UnblockLockedClients();

@@ -89,9 +89,9 @@ class Shard final : AdmissionStage::Host {
     const SlowLimits* slow;
     std::function<void(size_t bytes)> shrink_cache;  // as RocksEngine::ShrinkCache
   };
-  // `trees_are_kept`: those of the last stop are good.
+  // `revision`: of the engine, before this start wrote anything.
   Shard(const Setting& setting, const ring::Member& self, const cluster::View& view,
-        node::BucketTable buckets, storage::Identity identity, bool trees_are_kept,
+        node::BucketTable buckets, storage::Identity identity, uint64_t revision,
         unsigned partition_bits, Random random);
 
   // As Front has it.
@@ -246,6 +246,7 @@ class Shard final : AdmissionStage::Host {
   std::set<uint64_t> verbs_without_room_;
   uint64_t replica_writes_refused_ = 0;
   storage::TreeKeeper trees_;
+  storage::TreeJournal tree_journal_;
   storage::ChangeLog changes_;
   bool has_groups_ = false;  // the node had at the end of the last turn
   bool arrived_ = false;

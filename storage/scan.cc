@@ -163,6 +163,11 @@ TokenSpan TokensOfScan(const StoreVerb& verb) {
   return {first, TokenOfKey(end) - (includes_token ? 0 : 1)};
 }
 
+TokenSpan SpanOfPartition(size_t partition, unsigned partition_bits) {
+  const uint64_t first = partition_bits == 0 ? 0 : uint64_t{partition} << (64 - partition_bits);
+  return {first, first | (UINT64_MAX >> partition_bits)};
+}
+
 std::vector<TokenSpan> SpansOfTable(std::string_view bucket, TokenSpan within) {
   const SlotShare share = SlotShareOf(bucket);
   std::vector<TokenSpan> spans;

@@ -19,6 +19,7 @@ bool IsKeyListing(const ScanVerb& scan);
 
 // Those that the rows of a scan of Space::kData can have.
 TokenSpan TokensOfScan(const StoreVerb& verb);
+TokenSpan SpanOfPartition(size_t partition, unsigned partition_bits);
 // Where a table's bucket can have rows among these tokens: its share of each hash slot.
 std::vector<TokenSpan> SpansOfTable(std::string_view bucket, TokenSpan within);
 

@@ -49,6 +49,7 @@
 #include "storage/records/record_codec.h"
 #include "storage/records/record_sizes.h"
 #include "storage/staged_writes.h"
+#include "storage/trees/tree_journal.h"
 #include "storage/trees/tree_keeper.h"
 #include "storage/verb.h"
 
@@ -133,6 +134,12 @@ class Store {
   // The newest disk format that may be written (node/cluster/common_format.h).
   void UseFormat(uint32_t common_format) { common_format_ = common_format; }
 
+  // Writes logged batches through `journal`, which must outlive the store.
+  void JournalTreesIn(TreeJournal* journal) { journal_ = journal; }
+  // The settings of buckets have just changed. `former`: how the trees were named until now; null
+  // if that is the same. Requires trees.
+  void FollowBuckets(TreeKeeper::Naming former);
+
   // Keeps `sizes` current from now on, which must outlive the store.
   void ReportSizesTo(RecordSizes* sizes) { sizes_ = sizes; }
   // Calls `observer` with each row of a table that is about to change, by a client's write or
@@ -148,7 +155,10 @@ class Store {
   // Verbs executed and not yet known durable: what a bound on memory is set on.
   size_t waiting() const { return pending_.size(); }
   // Something waits for Commit.
-  bool staged() const { return !turn_.empty() || pending_.has_staged(); }
+  bool staged() const {
+    return !turn_.empty() || pending_.has_staged() ||
+           (journal_ != nullptr && journal_->wants_write());
+  }
   void ShrinkCache(size_t bytes) { cache_.Shrink(bytes); }
   const RecordCache& cache() const { return cache_; }
   const HintLedger& hints() const { return hints_; }
@@ -284,6 +294,7 @@ class Store {
   void ExpectWrites(size_t first) const;
   void StageSummaries();
   Status WriteTurn();
+  Status WriteLogged();
   // Caches and seals the record, and makes the write a patch if it can be one.
   void FinishWrite(StagedWrite* staged);
   // How many more patches the engine's row can take after this one; nullopt: it cannot take this.
@@ -296,9 +307,12 @@ class Store {
 
   // The records that this turn writes, which a scan does not see yet.
   TreeKeeper::Changes StagedChanges() const;
+  // The reply to a step of a build (BuildVerb).
+  std::string SpansToMove(uint32_t partition) const;
 
   Engine* const engine_;
   TreeKeeper* const trees_;
+  TreeJournal* journal_ = nullptr;
   ChangeLog* const changes_;
   // Of Space::kData, as of the last commit.
   RecordCache cache_;

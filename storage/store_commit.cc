@@ -71,8 +71,7 @@ Status Store::WriteTurn() {
     if (batch.back().is_patch) NeedFormat(kFormatOfPatches);
   }
   turn_.Clear();
-  Status status;
-  if (!logged_batch_.empty()) status = engine_->Write(logged_batch_, Logging::kLogged);
+  Status status = WriteLogged();
   if (writes_undo) undo_.Written(status.has_value());
   if (status.has_value()) Book(Logging::kLogged);
   if (status.has_value() && !unlogged_batch_.empty()) {
@@ -91,6 +90,15 @@ Status Store::WriteTurn() {
   logged_batch_.clear();
   unlogged_batch_.clear();
   return status;
+}
+
+Status Store::WriteLogged() {
+  if (journal_ == nullptr) {
+    return logged_batch_.empty() ? Status() : engine_->Write(logged_batch_, Logging::kLogged);
+  }
+  if (!unlogged_batch_.empty()) journal_->End();
+  // On a full disk the trees would take space that is reserved for deletes.
+  return journal_->Write(&logged_batch_, /*has_room=*/!refuse_new_values_);
 }
 
 // The hints of this class of the turn's writes are written.

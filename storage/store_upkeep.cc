@@ -61,11 +61,38 @@ TreeKeeper::Changes Store::StagedChanges() const {
   return changes;
 }
 
+void Store::FollowBuckets(TreeKeeper::Naming former) {
+  if (former) {
+    const std::vector<bool> affected = census_.PartitionsWith([&](std::string_view bucket) {
+      return former(bucket) != trees_->options().replicas_of(bucket);
+    });
+    trees_->Rename(std::move(former), affected);
+  }
+  if (journal_ != nullptr) journal_->FollowBuckets();
+}
+
+std::string Store::SpansToMove(uint32_t partition) const {
+  if (!trees_->IsMoving(partition)) return {};
+  const TokenSpan all = SpanOfPartition(partition, trees_->options().partition_bits);
+  const auto moves = [&](std::string_view bucket) { return trees_->Moves(partition, bucket); };
+  std::vector<TokenSpan> spans = census_.SpansWhere(moves, all).value_or(std::vector{all});
+  // The build ends with a page, even if the rows have gone meanwhile.
+  if (spans.empty()) spans.push_back({all.last, all.last});
+  return EncodeSpans(spans);
+}
+
 bool Store::Execute(const Call& call, const BuildVerb* build) {
   if (trees_ == nullptr) return call.Refuse(NoTrees());
   StoreResult result{call.verb->id, Stage::kApplied, std::string()};
+  if (build->step == BuildVerb::Step::kListUnknown) {
+    for (uint32_t partition = 0; partition < trees_->size(); ++partition) {
+      if (!trees_->IsKnown(partition)) AppendVarint(&result.reply, partition);
+    }
+    return call.Answer(std::move(result));
+  }
   if (build->step == BuildVerb::Step::kBegin) {
     trees_->Begin(build->partition, StagedChanges());
+    result.reply = SpansToMove(build->partition);
     return call.Answer(std::move(result));
   }
   std::vector<TreeKeeper::Row> rows;
@@ -80,6 +107,7 @@ bool Store::Execute(const Call& call, const BuildVerb* build) {
   }
   if (auto cut = trees_->Feed(build->partition, rows, build->next, StagedChanges())) {
     result.next = *std::move(cut);
+    result.reply = SpansToMove(build->partition);
   } else {
     result.record = Fail(Code::kBusy, "corruption or a failed write has interrupted the build");
   }
@@ -126,6 +154,14 @@ static StoreResult DroppedPage(uint64_t id) {
 std::optional<StoreResult> Store::PrepareScan(StoreVerb* verb) const {
   auto& scan = std::get<ScanVerb>(verb->action);
   if (scan.is_strict && census_.IsDroppedBucket(scan.bucket)) return DroppedPage(verb->id);
+  if (!scan.unwanted_trees.empty() && trees_ != nullptr) {
+    const auto is_wanted = [&](std::string_view bucket) {
+      return std::ranges::count(scan.unwanted_trees, trees_->options().replicas_of(bucket)) == 0;
+    };
+    auto spans = census_.SpansWhere(is_wanted, TokensOfScan(*verb));
+    if (spans && spans->empty()) return StoreResult{.id = verb->id, .record = std::string()};
+    if (spans) scan.spans = *std::move(spans);
+  }
   if (scan.bucket.empty()) return std::nullopt;
   scan.skips_tombstones = BucketDirectory::IsColocated(scan.bucket);
   const TokenSpan tokens = TokensOfScan(*verb);

@@ -194,6 +194,9 @@ struct ScanVerb {
   bool descends = false;
   // The store sets it for the `bucket` of a colocated database, from kFormatOfLiveListings on.
   bool skips_tombstones = false;
+  // For a range within one partition: the rows that these Merkle trees count are not wanted, so
+  // the store may leave them out.
+  std::vector<uint64_t> unwanted_trees = {};
 };
 
 // The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied,
@@ -209,9 +212,11 @@ struct TreeVerb {
 
 // A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, or a page
 // of its scan. Result: kApplied, with `next` if the page must be read again from that key on; kBusy
-// when the build was given up and must begin anew.
+// when the build was given up and must begin anew. If the build only moves rows to other trees,
+// `reply` has the tokens that the next page must cover (EncodeSpans), and is empty otherwise.
 struct BuildVerb {
-  enum class Step : uint8_t { kBegin, kFeed };
+  // kListUnknown is no step of a build. Its `reply` has the partitions without trees, as varints.
+  enum class Step : uint8_t { kBegin, kFeed, kListUnknown };
   Step step = Step::kBegin;
   uint32_t partition = 0;
   std::vector<ScannedRow> rows;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/census/census_verb.h"
 #include "storage/records/key.h"
 
 namespace eddy::node {
@@ -79,6 +80,7 @@ std::optional<ScanConsumer::Verbs> TreeBuild::Join(MonotonicTime now, uint32_t p
   building_ = partition;
   began_at_ = now;
   token_ = 0;
+  spans_.clear();
   return Verbs{{.action = BuildVerb{.step = BuildVerb::Step::kBegin, .partition = partition}}};
 }
 
@@ -93,33 +95,32 @@ ScanConsumer::Verbs TreeBuild::Feed(OpContext& /*context*/, std::vector<storage:
   return verbs;
 }
 
+bool TreeBuild::Continues(const storage::StoreResult& result) {
+  if (!result.reply.empty()) spans_ = storage::DecodeSpans(result.reply);
+  return true;
+}
+
 void TreeBuild::End(OpContext& context, bool is_complete) {
-  if (is_complete) context.counters.Add(Count::kTreesBuilt);
+  const bool has_moved = !spans_.empty();
+  if (is_complete && !has_moved) context.counters.Add(Count::kTreesBuilt);
   const MonotonicTime now = context.now.monotonic;
   const uint32_t partition = *std::exchange(building_, std::nullopt);
   State& state = states_[partition];
   if (is_complete && !std::exchange(state.known, true)) ++known_;
   state.failures = is_complete ? 0 : state.failures + 1;
-  state.due = std::exchange(for_nothing_, false) ? now
-              : !is_complete                     ? now + kPause
-              : again_after_ == Duration{}       ? MonotonicTime::max()
-                                                 : now + again_after_;
+  state.due = !is_complete                 ? now + kPause
+              : has_moved                  ? std::max(now, state.due_when_known)
+              : again_after_ == Duration{} ? MonotonicTime::max()
+                                           : now + again_after_;
   if (state.wanted) queue_.emplace(state.due, partition);
   if (is_complete) anti_entropy_.TreeBuilt(now, partition);
-}
-
-void TreeBuild::BuildAnew(MonotonicTime now) {
-  old_.clear();
-  for_nothing_ = building_.has_value();
-  for (uint32_t partition = 0; partition < states_.size(); ++partition) {
-    if (building_ != partition) Postpone(partition, now);
-  }
 }
 
 void TreeBuild::Forgotten(MonotonicTime now, uint32_t partition) {
   State& state = states_[partition];
   if (!std::exchange(state.known, false)) return;  // and so it is queued, or being built
   --known_;
+  state.due_when_known = state.due;
   if (building_ != partition) Postpone(partition, now);
 }
 

@@ -1,6 +1,7 @@
 // Makes the hash trees of this node's partitions known (storage/trees/tree_keeper.h): after a
 // start, when the store has forgotten them, and now and then anew, since what is only kept up can
-// drift. A partition whose scan fails is tried again later.
+// drift. After a change of settings it reads only the rows that move to other trees, as far as
+// the store knows where they are. A partition whose scan fails is tried again later.
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,8 @@ class TreeBuild final : public ScanConsumer {
   std::optional<Verbs> Join(MonotonicTime now, uint32_t partition) override;
   Verbs Feed(OpContext& context, std::vector<storage::ScannedRow> rows,
              const std::string& next) override;
+  bool Continues(const storage::StoreResult& result) override;
+  std::vector<storage::TokenSpan> spans() const override { return spans_; }
   void End(OpContext& context, bool is_complete) override;
 
   // From now on these partitions, ascending. Trees that are known stay so.
@@ -36,9 +39,6 @@ class TreeBuild final : public ScanConsumer {
 
   // And this one, until the next Follow.
   void Want(MonotonicTime now, uint32_t partition);
-
-  // All of them as soon as may be. Trees that are known stay so meanwhile.
-  void BuildAnew(MonotonicTime now);
 
   // The store said that it does not know this one.
   void Forgotten(MonotonicTime now, uint32_t partition);
@@ -61,6 +61,7 @@ class TreeBuild final : public ScanConsumer {
     bool known = false;
     uint32_t failures = 0;  // of its builds, in a row
     MonotonicTime due;
+    MonotonicTime due_when_known;  // moving rows between trees does not make them younger
   };
 
   void Postpone(uint32_t partition, MonotonicTime due);
@@ -76,8 +77,9 @@ class TreeBuild final : public ScanConsumer {
 
   std::optional<uint32_t> building_;
   MonotonicTime began_at_;
-  uint64_t token_ = 0;        // that its scan has reached
-  bool for_nothing_ = false;  // it is to be built anew at once
+  uint64_t token_ = 0;  // that its scan has reached
+  // Not empty: the store only moves rows to other trees, and they have these tokens.
+  std::vector<storage::TokenSpan> spans_;
 };
 
 }  // namespace eddy::node

@@ -179,6 +179,7 @@ void Handover::Start(OpContext& context) {
 }
 
 void Handover::Follow(const std::vector<ReplicaCount>& counts) {
+  counts_ = counts;
   foreign_.assign(ring::PartitionCount(partition_bits_), false);
   todo_.clear();
   for (uint32_t partition = 0; partition < foreign_.size(); ++partition) {
@@ -246,7 +247,13 @@ std::optional<storage::StoreVerb> Handover::NextScan(OpContext& context) {
     from_.clear();
   }
   scanning_ = true;
-  return PartitionPage(*reading_, partition_bits_, from_, kPageRows, kPageBytes);
+  storage::StoreVerb verb = PartitionPage(*reading_, partition_bits_, from_, kPageRows, kPageBytes);
+  for (const ReplicaCount n : counts_) {
+    const auto owners = setting_.topology.Owners(ring::PartitionId{*reading_}, n);
+    if (std::ranges::find(owners, kSelf) == owners.end()) continue;
+    std::get<storage::ScanVerb>(verb.action).unwanted_trees.push_back(n.tree());
+  }
+  return verb;
 }
 
 void Handover::OnScanned(OpContext& context, storage::StoreResult result) {

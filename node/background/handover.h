@@ -153,6 +153,7 @@ class Handover final : public Activity {
 
   const Setting setting_;
   const unsigned partition_bits_;
+  std::vector<ReplicaCount> counts_;
   size_t rows_ = 0;            // under way, of whatever topology
   std::vector<bool> foreign_;  // by partition: not ours for some number of replicas
   std::set<uint32_t> todo_;    // partitions to be looked at

@@ -77,6 +77,12 @@ void PartitionScan::ScanPage(OpContext& context) {
   scan.digests_only = !needs(ScanConsumer::Rows::kRecords);
   if (needs(ScanConsumer::Rows::kDigestsAndSummaries))
     scan.summaries = storage::ScanVerb::Summaries::kToo;
+  if (joined_.size() == 1) scan.spans = joined_.front()->spans();
+  if (!scan.spans.empty()) {
+    const uint64_t first = storage::TokenOfKey(verb.key);
+    std::erase_if(scan.spans, [&](const storage::TokenSpan& span) { return span.last < first; });
+    if (scan.spans.empty()) scan.spans.push_back({first, first});
+  }
   awaits_store_ = true;
   setting_.errands.Ask(
       context, std::move(verb),

@@ -37,6 +37,8 @@ class ScanConsumer {
                      const std::string& next) = 0;
   // One of its verbs has succeeded. False: it needs no more of this pass.
   virtual bool Continues(const storage::StoreResult& /*result*/) { return true; }
+  // The tokens that its next page must cover, ascending; empty: all.
+  virtual std::vector<storage::TokenSpan> spans() const { return {}; }
   // `is_complete`: every page was fed, and all its verbs have succeeded.
   virtual void End(OpContext& context, bool is_complete) = 0;
 

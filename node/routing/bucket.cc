@@ -447,6 +447,32 @@ Digest BucketTable::ReplicasDigest() const {
   return Hash128(counts);
 }
 
+std::function<uint64_t(std::string_view)> BucketTable::TreeNamesReplacedBy(
+    const BucketTable& next) const {
+  const auto is_covered = [](const BucketTable& one, const BucketTable& other) {
+    const auto is_same = [&](const auto& ours, const auto& theirs) {
+      return std::ranges::all_of(ours, [&](const auto& each) {
+        const auto found = theirs.find(each.first);
+        const BucketProperties& their = found == theirs.end() ? other.transactions_ : found->second;
+        return each.second.replicas() == their.replicas();
+      });
+    };
+    const auto is_same_bucket = [&](const auto& each) {
+      return each.second.replicas() == other.Find(each.first).replicas();
+    };
+    return std::ranges::all_of(one.named_, is_same_bucket) &&
+           is_same(one.transactions_of_, other.transactions_of_) &&
+           is_same(one.tables_of_, other.tables_of_);
+  };
+  if (default_.replicas() == next.default_.replicas() &&
+      database_.replicas() == next.database_.replicas() &&
+      transactions_.replicas() == next.transactions_.replicas() && is_covered(*this, next) &&
+      is_covered(next, *this)) {
+    return nullptr;
+  }
+  return [table = *this](std::string_view bucket) { return table.Find(bucket).replicas().tree(); };
+}
+
 std::vector<std::string> BucketTable::Counted() const {
   std::set<std::string> names;
   for (uint32_t database = 0; database <= kStandaloneDatabase; ++database) {

@@ -257,6 +257,9 @@ class BucketTable {
   [[nodiscard]] Status CheckTable(std::string_view bucket, uint64_t known_id = UINT64_MAX) const;
   // Tells tables apart in which some bucket has another number of replicas or consistency.
   Digest ReplicasDigest() const;
+  // Which Merkle tree counts the rows of each bucket in this table, as a function with a copy of
+  // it. Null if `next` says the same of every bucket.
+  std::function<uint64_t(std::string_view)> TreeNamesReplacedBy(const BucketTable& next) const;
   // The buckets whose keys the stores count, ascending: Redis's databases and those below.
   std::vector<std::string> Counted() const;
   // Those with a size limit.

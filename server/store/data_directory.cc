@@ -89,7 +89,7 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
     return Fail(error.code, fmt::format("data directory {}: {}", config.data_dir, error.text));
   };
   const auto before = storage::PeekIdentity(engine());
-  const bool trees_are_kept = storage::TreesAreKept(engine());
+  const uint64_t revision = engine()->Revision();
   auto identity =
       storage::OpenIdentity(engine(), {.cluster = config.cluster, .name = config.name}, random);
   if (!identity) return fail(identity.error());
@@ -97,7 +97,7 @@ Result<DataDirectory::Claimed> DataDirectory::Claim(const MemoryPlan& memory, Ra
   if (!undo) return fail(undo.error());
   Claimed claimed{.identity = *std::move(identity),
                   .partition_bits = config.partition_bits,
-                  .trees_are_kept = trees_are_kept,
+                  .revision = revision,
                   .crashed = before && !before->clean,
                   .expiries = TakeExpiries(engine()),
                   .undo = *std::move(undo)};

@@ -27,7 +27,7 @@ class DataDirectory {
   struct Claimed {
     storage::Identity identity;
     unsigned partition_bits = 0;  // of the stored layout, or else of the configuration
-    bool trees_are_kept = false;  // the Merkle trees of the last stop are valid
+    uint64_t revision = 0;        // of the engine, before this start wrote anything
     bool crashed = false;         // the last stop was not clean
     std::string expiries = {};    // as given to Release at the last stop
     storage::UndoState undo = {};

@@ -57,6 +57,9 @@ class StoreRunner {
     turns_.RefuseForRoom(std::move(error), spares_caches);
   }
   void UseFormat(uint32_t common_format) { turns_.UseFormat(common_format); }
+  void FollowBuckets(storage::TreeKeeper::Naming former) {
+    turns_.FollowBuckets(std::move(former));
+  }
   storage::UndoLog& undo() { return turns_.undo(); }
   void ShrinkCache(size_t bytes) { turns_.ShrinkCache(bytes); }
   std::string Peek(std::string_view key, storage::Tier tier) { return turns_.Peek(key, tier); }

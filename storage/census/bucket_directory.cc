@@ -47,9 +47,10 @@ void BucketDirectory::Replace(std::string_view key, const BucketTally::Row& befo
     if (!is_table && !lists_all_) return;
     is_exact_ &= !was_there;
     if (was_there) return;
-    bucket = buckets_.insert(
-        bucket, {.hash = hash, .is_large = !has_room, .name = std::string(is_table ? name : "")});
+    bucket =
+        buckets_.insert(bucket, {.hash = hash, .is_large = !has_room, .name = std::string(name)});
   }
+  is_exact_ &= bucket->name == name;
   if (is_table && was_there && before.lifetime.visible_until == Lifetime::kNever) {
     bucket->items -= std::min<uint64_t>(bucket->items, 1);
     bucket->item_bytes -= std::min<uint64_t>(bucket->item_bytes, before.bytes);
@@ -128,6 +129,20 @@ std::optional<std::vector<TokenSpan>> BucketDirectory::LiveSpansOf(std::string_v
   const Bucket* const all = Find(bucket);
   const bool is_sparse = live <= kFewRows || (all != nullptr && all->rows > kRowsPerSeek * live);
   return is_sparse ? tokens->second.Spans(within) : SpansOf(bucket, within);
+}
+
+std::optional<std::vector<TokenSpan>> BucketDirectory::SpansWhere(const BucketFilter& matches,
+                                                                  TokenSpan within) const {
+  if (!is_exact_) return std::nullopt;
+  std::vector<TokenSpan> spans;
+  for (const Bucket& bucket : buckets_) {
+    if (!matches(bucket.name)) continue;
+    const std::optional<std::vector<TokenSpan>> own = SpansOf(bucket.name, within);
+    if (!own) return std::nullopt;
+    spans.insert(spans.end(), own->begin(), own->end());
+  }
+  NormalizeSpans(&spans);
+  return spans;
 }
 
 KeyTotals BucketDirectory::TotalsOfTable(std::string_view bucket) const {

@@ -38,6 +38,13 @@ class BucketDirectory {
   // Likewise, but they may leave out tombstones. Requires IsColocated.
   std::optional<std::vector<TokenSpan>> LiveSpansOf(std::string_view bucket,
                                                     TokenSpan within) const;
+  // Likewise for all listed buckets that match. Tombstones count as rows.
+  using BucketFilter = std::function<bool(std::string_view bucket)>;
+  std::optional<std::vector<TokenSpan>> SpansWhere(const BucketFilter& matches,
+                                                   TokenSpan within) const;
+  bool Lists(std::string_view bucket) const { return Find(bucket) != nullptr; }
+  // False: buckets that are not listed may have rows too.
+  bool lists_all() const { return lists_all_; }
   // Of its live items.
   KeyTotals TotalsOfTable(std::string_view bucket) const;
   // The names of some of those that have rows here.
@@ -48,15 +55,15 @@ class BucketDirectory {
     uint64_t token = 0;
     uint64_t rows = 0;
   };
-  // Two buckets with the same hash share one, which then lists too much.
+  // Two buckets with the same hash share one, and the directory is no longer exact.
   struct Bucket {
     uint64_t hash = 0;
     uint64_t rows = 0;
     uint64_t slots = 0;  // a bit for each hash slot, modulo 64, in which it has had a row
     bool is_large = false;
     std::vector<Place> places = {};  // ascending; empty if it is large
-    // Only of a table.
     std::string name = {};
+    // Only of a table.
     uint64_t items = 0;
     uint64_t item_bytes = 0;
   };

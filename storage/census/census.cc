@@ -11,6 +11,7 @@
 #include "base/text/short_less.h"
 #include "storage/records/key.h"
 #include "storage/records/lifetime.h"
+#include "storage/scan.h"
 
 namespace eddy::storage {
 
@@ -65,6 +66,44 @@ void Census::Count(PartitionCounts* counts, std::string_view key, std::optional<
   list_bytes_ -= counts->list_bytes();
   counts->Apply({key, bucket, is_cache, before, after}, room);
   list_bytes_ += counts->list_bytes();
+  const BucketDirectory& directory = counts->directory();
+  if (!directory.lists_all() && before.bytes == 0 && !directory.Lists(BucketIn(key))) {
+    NoteUnlisted(BucketIn(key));
+  }
+}
+
+void Census::NoteUnlisted(std::string_view bucket) {
+  constexpr size_t kNodeBytes = 80;
+  if (unlisted_bytes_ > kUnlistedBytesMax || unlisted_.contains(bucket)) return;
+  unlisted_.emplace(bucket);
+  unlisted_bytes_ += kNodeBytes + bucket.size();
+  if (unlisted_bytes_ > kUnlistedBytesMax) unlisted_.clear();
+}
+
+bool Census::MayBeUnlisted(const BucketFilter& matches) const {
+  return unlisted_bytes_ > kUnlistedBytesMax || std::ranges::any_of(unlisted_, std::cref(matches));
+}
+
+std::optional<std::vector<TokenSpan>> Census::SpansWhere(const BucketFilter& matches,
+                                                         TokenSpan within) const {
+  const uint32_t partition = PartitionOf(within.first);
+  if (!counts_[partition] || PartitionOf(within.last) != partition) return std::nullopt;
+  const BucketDirectory& directory = counts_[partition]->directory();
+  if (!directory.lists_all() && MayBeUnlisted(matches)) return std::nullopt;
+  return directory.SpansWhere(matches, within);
+}
+
+std::vector<bool> Census::PartitionsWith(const BucketFilter& matches) const {
+  const bool may_be_unlisted = MayBeUnlisted(matches);
+  std::vector<bool> partitions(counts_.size(), true);
+  for (size_t partition = 0; partition < counts_.size(); ++partition) {
+    if (!counts_[partition]) continue;
+    const BucketDirectory& directory = counts_[partition]->directory();
+    if (!directory.lists_all() && may_be_unlisted) continue;
+    const auto spans = directory.SpansWhere(matches, SpanOfPartition(partition, partition_bits_));
+    partitions[partition] = !spans || !spans->empty();
+  }
+  return partitions;
 }
 
 bool Census::IsInCache(std::string_view key) const {
@@ -190,7 +229,12 @@ void Census::FollowBuckets(const std::vector<CensusSettings::Bucket>& buckets) {
   for (size_t is = 0; is < buckets.size(); ++is) {
     const std::optional<size_t> was = IndexOfBucket(before, buckets[is].name);
     if (!was && uncounted_.test(UncountedBitOf(buckets[is].name))) {
-      for_each_partition([&](PartitionCounts& counts) { counts.AddIncomplete(is); });
+      const std::vector<bool> has_rows =
+          PartitionsWith([&](std::string_view bucket) { return bucket == buckets[is].name; });
+      for (size_t partition = 0; partition < counts_.size(); ++partition) {
+        if (counts_[partition] && has_rows[partition]) counts_[partition]->AddIncomplete(is);
+      }
+      if (recount_ && has_rows[recount_->partition]) recount_->counts.AddIncomplete(is);
     } else if (was && before[*was].is_cache != buckets[is].is_cache) {
       for_each_partition(
           [&](PartitionCounts& counts) { counts.SetListsKeys(is, buckets[is].is_cache); });

@@ -14,7 +14,9 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -66,6 +68,12 @@ class Census {
   // Where the bucket has rows among these tokens of one partition, ascending; nullopt: anywhere.
   std::optional<std::vector<TokenSpan>> SpansOf(std::string_view bucket, TokenSpan within,
                                                 bool skips_tombstones = false) const;
+  // Likewise for all buckets that match, with their tombstones.
+  using BucketFilter = BucketDirectory::BucketFilter;
+  std::optional<std::vector<TokenSpan>> SpansWhere(const BucketFilter& matches,
+                                                   TokenSpan within) const;
+  // By partition, whether it may have a row of such a bucket.
+  std::vector<bool> PartitionsWith(const BucketFilter& matches) const;
 
   // Returns the verb's reply, and for a page what ScanCursor::Advance does. kBusy: the partition
   // has to be read again from Begin on.
@@ -73,6 +81,7 @@ class Census {
 
  private:
   static constexpr size_t kUncountedBits = 64 * 1024;
+  static constexpr size_t kUnlistedBytesMax = size_t{1} << 20;
 
   struct Recount {
     uint32_t partition = 0;
@@ -85,6 +94,8 @@ class Census {
   static size_t UncountedBitOf(std::string_view bucket);
   void Count(PartitionCounts* counts, std::string_view key, std::optional<size_t> bucket,
              const BucketTally::Row& before, const BucketTally::Row& after);
+  void NoteUnlisted(std::string_view bucket);
+  bool MayBeUnlisted(const BucketFilter& matches) const;
   // Keeps the counts of all buckets that were counted before.
   void FollowBuckets(const std::vector<CensusSettings::Bucket>& buckets);
   void Schedule(std::string_view key, const BucketTally::Row& row, std::optional<size_t> bucket,
@@ -115,6 +126,10 @@ class Census {
   // By a hash of their names, the buckets that have had rows and are not counted. Any other bucket
   // is known to be empty, so it can be counted without a scan.
   std::bitset<kUncountedBits> uncounted_;
+  // The buckets that have had rows for which a partition's directory had no room. Beyond
+  // kUnlistedBytesMax, such a partition may have rows of any bucket.
+  std::set<std::string, std::less<>> unlisted_;
+  size_t unlisted_bytes_ = 0;
 };
 
 }  // namespace eddy::storage

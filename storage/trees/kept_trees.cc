@@ -164,21 +164,44 @@ TreeKeeper::Subtrees ReadSubtrees(Engine* engine, uint32_t partition, unsigned p
 
 }  // namespace
 
+size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, bool with_subtrees,
+                      WriteBatch* batch) {
+  Write write{Space::kMeta, RowKey(partition), Encode(*trees.Whole(partition))};
+  SealRow(write.key, &*write.value);
+  size_t bytes = batch->emplace_back(std::move(write)).value->size();
+  if (with_subtrees && !trees.subtrees(partition).empty()) {
+    bytes += batch->emplace_back(SubtreesRow(trees, partition)).value->size();
+  }
+  return bytes;
+}
+
+Digest XorOfRoots(const TreeKeeper::Trees& trees) {
+  Digest roots;
+  for (const auto& [n, tree] : trees) roots ^= tree.root();
+  return roots;
+}
+
+bool RestorePartition(Engine* engine, uint32_t partition, const Digest& roots, TreeKeeper* trees) {
+  const std::string key = RowKey(partition);
+  std::string row;
+  const Result<Presence> presence = engine->Get(Space::kMeta, key, Tier::kDisk, &row);
+  if (presence != Presence::kFound || !UnsealRow(key, &row)) return false;
+  std::optional<TreeKeeper::Trees> whole = Decode(row);
+  if (!whole || XorOfRoots(*whole) != roots) return false;
+  return trees->Restore(partition, *std::move(whole),
+                        ReadSubtrees(engine, partition, trees->options().partition_bits));
+}
+
 Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
   const bool keeps_subtrees = FormatOf(engine).value_or(0) >= kFormatOfSubtrees;
   WriteBatch batch;
   size_t bytes = 0;
   for (uint32_t partition = 0; partition < trees.size(); ++partition) {
-    // Where nothing is known now, there must be no older row either.
-    Write write{Space::kMeta, RowKey(partition), std::nullopt};
-    if (const TreeKeeper::Trees* whole = trees.Whole(partition)) {
-      write.value = Encode(*whole);
-      SealRow(write.key, &*write.value);
-      bytes += write.value->size();
-    }
-    batch.push_back(std::move(write));
-    if (keeps_subtrees && !trees.subtrees(partition).empty()) {
-      bytes += batch.emplace_back(SubtreesRow(trees, partition)).value->size();
+    if (trees.Whole(partition) != nullptr) {
+      bytes += AppendTreeRows(trees, partition, keeps_subtrees, &batch);
+    } else {
+      // Where nothing is known now, there must be no older row either.
+      batch.push_back({Space::kMeta, RowKey(partition), std::nullopt});
     }
     if (bytes < kBatchBytes && partition + 1 < trees.size()) continue;
     const Status written = engine->Write(batch, Logging::kLogged);
@@ -197,10 +220,11 @@ Status KeepTrees(Engine* engine, const TreeKeeper& trees) {
   return written.has_value() ? engine->Sync() : written;
 }
 
-bool TreesAreKept(Engine* engine) {
-  const std::optional<Head> head = ReadHead(engine);
-  return head.has_value() && head->revision == engine->Revision();
+std::optional<uint64_t> RevisionOfKeptTrees(Engine* engine) {
+  return ReadHead(engine).transform([](const Head& head) { return head.revision; });
 }
+
+bool TreesAreKept(Engine* engine) { return RevisionOfKeptTrees(engine) == engine->Revision(); }
 
 std::vector<uint32_t> RestoreTrees(Engine* engine, TreeKeeper* trees) {
   std::vector<uint32_t> restored;

@@ -1,9 +1,7 @@
-// The hash trees over a clean stop, so that a node which is started again compares at once and
-// need not read all that it holds. They are written last of all, with the revision that the
-// directory has then (Engine::Revision), and are believed only while it has that still: after a
-// crash, or when anybody else has written to the directory, they are built from what is there
-// (storage/trees/tree_keeper.h). Nothing has to be removed for that: the first write of a start is
-// enough.
+// Saved Merkle trees, so that a restarted node can be compared without reading all its data. A
+// clean stop writes them last of all, with the directory's revision (Engine::Revision), and they
+// are trusted while it still has that revision. A running node overwrites the rows of single
+// partitions, and its journal says which of them are valid (storage/trees/tree_journal.h).
 //
 // Rows of Space::kMeta, sealed:
 //
@@ -15,7 +13,9 @@
 //   digest = u64 high, u64 low
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/status.h"
@@ -28,6 +28,8 @@ namespace eddy::storage {
 // directory is closed. An error costs the next start some reading, and nothing else.
 [[nodiscard]] Status KeepTrees(Engine* engine, const TreeKeeper& trees);
 
+// The revision at which KeepTrees ended; nullopt: it never did.
+std::optional<uint64_t> RevisionOfKeptTrees(Engine* engine);
 // Whether nothing was written since KeepTrees. To be asked before a start writes anything.
 bool TreesAreKept(Engine* engine);
 
@@ -35,5 +37,12 @@ bool TreesAreKept(Engine* engine);
 // and buckets; returns which, ascending. What cannot be read is left to be built. A partition
 // that lacks only its subtrees becomes known, but is not returned, so that it is built soon.
 std::vector<uint32_t> RestoreTrees(Engine* engine, TreeKeeper* trees);
+
+// Adds the rows of one partition, which must be TreeKeeper::Whole. Returns their bytes.
+size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, bool with_subtrees,
+                      WriteBatch* batch);
+Digest XorOfRoots(const TreeKeeper::Trees& trees);
+// As RestoreTrees for one partition, if its saved trees have this XorOfRoots.
+bool RestorePartition(Engine* engine, uint32_t partition, const Digest& roots, TreeKeeper* trees);
 
 }  // namespace eddy::storage

@@ -24,20 +24,77 @@ bool TreeKeeper::IsFine(uint32_t partition, uint32_t leaf) const {
 }
 
 uint32_t TreeKeeper::PartitionOf(std::string_view key) const {
-  if (options_.partition_bits == 0) return 0;
-  return static_cast<uint32_t>(TokenOfKey(key) >> (64 - options_.partition_bits));
+  return options_.partition_bits == 0 ? 0 : PartitionOf(TokenOfKey(key));
 }
 
-void TreeKeeper::Toggle(Trees* trees, Subtrees* subtrees, std::string_view key,
-                        const Digest& bound) const {
+void TreeKeeper::Toggle(Trees* trees, Subtrees* subtrees, const LeafChange& change) const {
   const unsigned bits = options_.partition_bits;
-  const uint64_t token = TokenOfKey(key);
-  const uint64_t n = ReplicasOf(key);
+  const auto& [token, n, digest] = change;
   const uint32_t leaf = LeafOf(token, bits);
-  (*trees)[n].Toggle(leaf, bound);
-  if (subtrees == nullptr || !IsFine(PartitionOf(key), leaf)) return;
+  (*trees)[n].Toggle(leaf, digest);
+  if (subtrees == nullptr || !IsFine(PartitionOf(token), leaf)) return;
   const auto subtree = subtrees->try_emplace({n, leaf}, size_t{1} << SubtreeBits(bits)).first;
-  subtree->second[FineLeafOf(token, bits)] ^= bound;
+  subtree->second[FineLeafOf(token, bits)] ^= digest;
+}
+
+void TreeKeeper::ToggleInBuild(Partition* partition, std::string_view key,
+                               const Digest& bound) const {
+  Build& build = *partition->build;
+  const LeafChange change{TokenOfKey(key), ReplicasOf(key), bound};
+  if (build.moves) {
+    const uint64_t former = formers_.at(*partition->former)(BucketIn(key));
+    if (former == change.tree) return;
+    Toggle(&build.trees, &build.subtrees, {change.token, former, bound});
+  }
+  Toggle(&build.trees, &build.subtrees, change);
+}
+
+void TreeKeeper::Replay(const LeafChange& change) {
+  Partition& partition = partitions_[PartitionOf(change.token)];
+  Toggle(&partition.trees, partition.has_subtrees ? &partition.subtrees : nullptr, change);
+}
+
+void TreeKeeper::RecordUpdates(bool records) {
+  records_updates_ = records;
+  updates_ = {};
+}
+
+void TreeKeeper::TakeUpdates(Updates* updates) {
+  updates->changes.clear();
+  updates->replaced.clear();
+  std::swap(*updates, updates_);
+}
+
+void TreeKeeper::NoteReplaced(const Partition& partition) {
+  if (!records_updates_) return;
+  updates_.replaced.insert(static_cast<uint32_t>(&partition - partitions_.data()));
+}
+
+void TreeKeeper::Rename(Naming former, const std::vector<bool>& affected) {
+  formers_.emplace(++renames_, std::move(former));
+  std::set<uint64_t> used;
+  for (size_t index = 0; index < partitions_.size(); ++index) {
+    Partition& partition = partitions_[index];
+    if (affected[index]) {
+      partition.build.reset();
+      // A move would not notice that a corrupt row, which no tree counts, reads well again.
+      if (!partition.rotten.empty()) Forget(&partition);
+      if (partition.is_current()) {
+        partition.former = renames_;
+        NoteReplaced(partition);
+      }
+    }
+    if (partition.former) used.insert(*partition.former);
+  }
+  std::erase_if(formers_, [&](const auto& each) { return !used.contains(each.first); });
+}
+
+bool TreeKeeper::IsMoving(uint32_t partition) const {
+  return partitions_[partition].build && partitions_[partition].build->moves;
+}
+
+bool TreeKeeper::Moves(uint32_t partition, std::string_view bucket) const {
+  return formers_.at(*partitions_[partition].former)(bucket) != options_.replicas_of(bucket);
 }
 
 uint64_t TreeKeeper::ReplicasOf(std::string_view key) const {
@@ -75,20 +132,27 @@ void TreeKeeper::Change(std::string_view key, std::optional<Digest> before,
   if (before.has_value()) change ^= TreeDigest(key_digest, *before);
   if (after.has_value()) change ^= TreeDigest(key_digest, *after);
   if (partition.known) {
-    Toggle(&partition.trees, partition.has_subtrees ? &partition.subtrees : nullptr, key, change);
+    const Naming& naming = partition.former ? formers_.at(*partition.former) : options_.replicas_of;
+    const LeafChange leaf{TokenOfKey(key), naming(BucketIn(key)), change};
+    Toggle(&partition.trees, partition.has_subtrees ? &partition.subtrees : nullptr, leaf);
+    if (records_updates_ && change != Digest()) updates_.changes.push_back(leaf);
   }
-  if (build) Toggle(&partition.build->trees, &partition.build->subtrees, key, change);
+  if (build) ToggleInBuild(&partition, key, change);
 }
 
 bool TreeKeeper::Readable(Partition* partition, std::string_view key) {
   const auto rotten = partition->rotten.find(key);
   if (rotten == partition->rotten.end()) return false;
   partition->rotten.erase(rotten);
+  if (partition->known && partition->rotten.empty()) NoteReplaced(*partition);
   return true;
 }
 
 void TreeKeeper::ForgetAll() {
-  for (Partition& partition : partitions_) partition = Partition();
+  for (Partition& partition : partitions_) {
+    if (partition.known) NoteReplaced(partition);
+    partition = Partition();
+  }
 }
 
 void TreeKeeper::FoundRotten(std::string_view key) {
@@ -96,6 +160,7 @@ void TreeKeeper::FoundRotten(std::string_view key) {
   if (partition.rotten.contains(key)) return;
   const bool is_listed = partition.rotten.size() < kRottenMax;
   if (is_listed) partition.rotten.emplace(key);
+  if (partition.former) partition.build.reset();
   Forget(&partition);
   // A build that has not counted the row goes on, or each corrupt row would cost another pass.
   if (is_listed && partition.build && !partition.build->cursor.HasPassed(key)) {
@@ -106,7 +171,9 @@ void TreeKeeper::FoundRotten(std::string_view key) {
 }
 
 void TreeKeeper::Forget(Partition* partition) {
+  if (partition->known) NoteReplaced(*partition);
   partition->known = partition->has_subtrees = false;
+  partition->former.reset();
   partition->trees.clear();
   partition->subtrees.clear();
 }
@@ -118,7 +185,9 @@ void TreeKeeper::NoteChanging(uint32_t partition, const Changes& changing) {
 }
 
 void TreeKeeper::Begin(uint32_t partition, const Changes& changing) {
-  partitions_[partition].build = Build{ScanCursor<std::optional<Digest>>(options_.changed_max)};
+  partitions_[partition].build =
+      Build{.cursor = ScanCursor<std::optional<Digest>>(options_.changed_max),
+            .moves = partitions_[partition].former.has_value()};
   NoteChanging(partition, changing);
 }
 
@@ -128,7 +197,7 @@ std::optional<std::string> TreeKeeper::Feed(uint32_t partition, const std::vecto
   if (!fed.build) return std::nullopt;
   Build& build = *fed.build;
   const auto add = [&](std::string_view key, const std::optional<Digest>& record) {
-    if (record) Toggle(&build.trees, &build.subtrees, key, TreeDigest(key, *record));
+    if (record) ToggleInBuild(&fed, key, TreeDigest(key, *record));
   };
   for (const Row& row : rows) {
     if (PartitionOf(row.key) != partition || !build.cursor.Accepts(row.key)) continue;
@@ -138,23 +207,47 @@ std::optional<std::string> TreeKeeper::Feed(uint32_t partition, const std::vecto
   }
   std::string cut = build.cursor.Advance(next, add);
   if (next.empty() && cut.empty()) {
-    fed.trees = std::move(build.trees);
-    fed.subtrees = std::move(build.subtrees);
-    fed.known = fed.has_subtrees = true;
-    fed.build.reset();
+    FinishBuild(&fed);
+    NoteReplaced(fed);
   } else {
     NoteChanging(partition, changing);
   }
   return cut;
 }
 
+void TreeKeeper::FinishBuild(Partition* partition) {
+  Build build = *std::exchange(partition->build, std::nullopt);
+  partition->former.reset();
+  if (!build.moves) {
+    partition->trees = std::move(build.trees);
+    partition->subtrees = std::move(build.subtrees);
+    partition->known = partition->has_subtrees = true;
+    return;
+  }
+  for (const auto& [n, moved] : build.trees) {
+    HashTree& tree = partition->trees[n];
+    for (uint32_t leaf = 0; leaf < HashTree::kLeaves; ++leaf) {
+      tree.Toggle(leaf, moved.leaves()[leaf]);
+    }
+  }
+  // A tree that has lost all its rows would only take memory.
+  std::erase_if(partition->trees, [](const auto& each) { return each.second.root() == Digest(); });
+  if (!partition->has_subtrees) return;
+  for (const auto& [name, moved] : build.subtrees) {
+    std::vector<Digest>& leaves = partition->subtrees.try_emplace(name, moved.size()).first->second;
+    for (size_t leaf = 0; leaf < moved.size(); ++leaf) leaves[leaf] ^= moved[leaf];
+  }
+  std::erase_if(partition->subtrees,
+                [&](const auto& each) { return !partition->trees.contains(each.first.first); });
+}
+
 size_t TreeKeeper::known() const {
-  return static_cast<size_t>(std::ranges::count(partitions_, true, &Partition::known));
+  return static_cast<size_t>(std::ranges::count_if(partitions_, &Partition::is_current));
 }
 
 const HashTree* TreeKeeper::Find(uint32_t partition, uint64_t n) const {
   const Partition& found = partitions_[partition];
-  if (!found.known) return nullptr;
+  if (!found.is_current()) return nullptr;
   const auto tree = found.trees.find(n);
   return tree == found.trees.end() ? &empty_ : &tree->second;
 }
@@ -171,7 +264,7 @@ std::vector<Digest> TreeKeeper::SubtreeOf(uint32_t partition, uint64_t n, uint32
 
 const TreeKeeper::Trees* TreeKeeper::Whole(uint32_t partition) const {
   const Partition& found = partitions_[partition];
-  return found.known && found.rotten.empty() ? &found.trees : nullptr;
+  return found.is_current() && found.rotten.empty() ? &found.trees : nullptr;
 }
 
 bool TreeKeeper::Restore(uint32_t partition, Trees trees, Subtrees subtrees) {

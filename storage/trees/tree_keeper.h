@@ -5,7 +5,12 @@
 //   Begin ── scan a page ── Feed ── scan a page ── Feed ... ── known
 //
 // One pass is enough at any rate of writes (storage/scan_cursor.h). Known trees stay known and
-// current while they are built again. Part of the store, on its thread; deterministic.
+// current while they are built again.
+//
+// When a setting gives a bucket's rows to another tree, the same steps only move those rows, and
+// the scan may leave out all others. The partition is unknown until then.
+//
+// Part of the store, on its thread; deterministic.
 #pragma once
 
 #include <array>
@@ -34,11 +39,25 @@ class TreeKeeper {
   // By key, the record that it has now; nullopt: none.
   using Changes = std::map<std::string, std::optional<Digest>, std::less<>>;
 
+  // The tree that counts the rows of a bucket.
+  using Naming = std::function<uint64_t(std::string_view bucket)>;
+
+  struct LeafChange {
+    uint64_t token = 0;
+    uint64_t tree = 0;
+    Digest digest;
+  };
+  // What has happened to known trees.
+  struct Updates {
+    std::vector<LeafChange> changes;
+    std::set<uint32_t> replaced;  // partitions that were built, forgotten, or changed otherwise
+  };
+
   struct Options {
     unsigned partition_bits = 8;
     // How many replicas the keys of a bucket have, and in which regions
     // (node/routing/replica_count.h).
-    std::function<uint64_t(std::string_view bucket)> replicas_of;
+    Naming replicas_of;
     // Of what replicas_of says: another one where it says anything else.
     std::function<Digest()> replicas_digest = [] { return Digest(); };
     // Changes that a scan remembers while it reads one page.
@@ -62,6 +81,13 @@ class TreeKeeper {
   // of more than kRottenMax in a partition those beyond do that until others are mended.
   void FoundRotten(std::string_view key);
 
+  // Options::replicas_of has just changed from `former`. `affected`: by partition, whether it may
+  // have a row for which the two differ.
+  void Rename(Naming former, const std::vector<bool>& affected);
+  // Whether the build that is under way only moves rows, and whether it moves this bucket's.
+  bool IsMoving(uint32_t partition) const;
+  bool Moves(uint32_t partition, std::string_view bucket) const;
+
   // Building. `changing`: keys whose newest change a scan may not see yet.
   void Begin(uint32_t partition, const Changes& changing);
   struct Row {
@@ -75,7 +101,11 @@ class TreeKeeper {
 
   // Of the key's bucket.
   uint64_t ReplicasOf(std::string_view key) const;
-  bool IsKnown(uint32_t partition) const { return partitions_[partition].known; }
+  uint32_t PartitionOf(uint64_t token) const {
+    const unsigned bits = options_.partition_bits;
+    return bits == 0 ? 0 : static_cast<uint32_t>(token >> (64 - bits));
+  }
+  bool IsKnown(uint32_t partition) const { return partitions_[partition].is_current(); }
   size_t known() const;
   size_t size() const { return partitions_.size(); }
   // Null unless known.
@@ -94,11 +124,19 @@ class TreeKeeper {
   bool Restore(uint32_t partition, Trees trees, Subtrees subtrees);
   const Options& options() const { return options_; }
 
+  // For the journal (storage/trees/tree_journal.h). Updates pile up until they are taken.
+  void RecordUpdates(bool records);
+  void TakeUpdates(Updates* updates);
+  bool has_replaced() const { return !updates_.replaced.empty(); }
+  // Requires that the token's partition is known.
+  void Replay(const LeafChange& change);
+
  private:
   struct Build {
     ScanCursor<std::optional<Digest>> cursor;
     Trees trees = {};
     Subtrees subtrees = {};
+    bool moves = false;  // its trees are only the difference from the partition's
   };
   struct Partition {
     bool known = false;
@@ -107,15 +145,21 @@ class TreeKeeper {
     Subtrees subtrees;
     std::optional<Build> build;
     std::set<std::string, std::less<>> rotten;  // left out of the trees
+    std::optional<uint64_t> former;  // the key in formers_ by which its trees are still named
+
+    bool is_current() const { return known && !former; }
   };
 
   uint32_t PartitionOf(std::string_view key) const;
   // The row of this key is not rotten, or not any more. True: it was, so no tree has counted it.
-  static bool Readable(Partition* partition, std::string_view key);
-  static void Forget(Partition* partition);
-  // A record of this key came or went: by its TreeDigest, or those of several.
+  bool Readable(Partition* partition, std::string_view key);
+  void Forget(Partition* partition);
+  void NoteReplaced(const Partition& partition);
   // `subtrees` may be null.
-  void Toggle(Trees* trees, Subtrees* subtrees, std::string_view key, const Digest& bound) const;
+  void Toggle(Trees* trees, Subtrees* subtrees, const LeafChange& change) const;
+  // A record of this key came or went: by its TreeDigest, or those of several.
+  void ToggleInBuild(Partition* partition, std::string_view key, const Digest& bound) const;
+  static void FinishBuild(Partition* partition);
   bool IsFine(uint32_t partition, uint32_t leaf) const;
   void NoteChanging(uint32_t partition, const Changes& changing);
 
@@ -126,6 +170,10 @@ class TreeKeeper {
   // By the slot in which a leaf begins: whether it has a subtree.
   std::bitset<size_t{1} << kTokenRangeBits> fine_;
   std::vector<Partition> partitions_;
+  std::map<uint64_t, Naming> formers_;
+  uint64_t renames_ = 0;
+  bool records_updates_ = false;
+  Updates updates_;
 };
 
 }  // namespace eddy::storage

@@ -139,7 +139,7 @@ class RepairTest(unittest.TestCase):
             self.assertEqual(done["replica_writes"], 0)
             self.assertLess(done["peer_bytes_written"] / rounds, 1 << 20)
 
-    def test_hash_trees_are_kept_over_a_stop_and_built_anew_after_a_crash(self):
+    def test_hash_trees_are_kept_over_a_stop_and_a_crash(self):
         with harness.Cluster(3) as cluster:
             n1, _, n3 = cluster.nodes
             self.repair(n1)
@@ -157,11 +157,7 @@ class RepairTest(unittest.TestCase):
                 n3.wait_ready()
                 # It has its hints before anybody compares.
                 self.repair(n1)
-                built = self.counters([n3], "trees_built")
-                if end == n3.stop:
-                    self.assertEqual(built, 0)
-                else:
-                    self.assertEqual(built, 256)
+                self.assertEqual(self.counters([n3], "trees_built"), 0)
 
     def test_status_and_mistakes(self):
         with harness.Cluster(3) as cluster:

@@ -45,6 +45,7 @@ enum class PlantedBug : uint16_t {
   kTreeMissed,          // now and then a hash tree is not told of a change
   kTreeSameAlways,      // a replica says that its tree is the same without looking
   kTreesOutlive,        // the hash trees of an older stop are believed after a crash
+  kJournalIgnoresGap,   // the trees' journal is replayed although others have written since
   kSubtreeSameAlways,   // a replica says that the fine leaves of a colocated database are equal
   kRepairAwaitsRest,    // a replica has no Merkle tree while clients write
   kBuildForgetsStaged,  // the build of a tree forgets writes that its next page does not show
@@ -326,6 +327,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "tree-missed",
                         "tree-same-always",
                         "trees-outlive",
+                        "journal-ignores-gap",
                         "subtree-same-always",
                         "repair-awaits-rest",
                         "build-forgets-staged",
@@ -597,23 +599,23 @@ constexpr bool IsOfRegions(PlantedBug bug) {
 
 // Too few seeds expose these, so a scenario names each after "fails with".
 inline constexpr std::array kBugsOfScenarios = {
-    PlantedBug::kRemovalsUntold,      PlantedBug::kZonesIgnored,
-    PlantedBug::kHeldUntold,          PlantedBug::kSubtreeSameAlways,
-    PlantedBug::kForgetHistory,       PlantedBug::kHintUnacked,
-    PlantedBug::kHintAsOwn,           PlantedBug::kDamageForgotten,
-    PlantedBug::kScriptUnvoted,       PlantedBug::kHolderHidden,
-    PlantedBug::kReservedForEver,     PlantedBug::kResignationUntold,
-    PlantedBug::kAddSkipsPresent,     PlantedBug::kReceiptsDropped,
-    PlantedBug::kRevocationUntold,    PlantedBug::kResendUnnamed,
-    PlantedBug::kFallbackAtOnce,      PlantedBug::kGroupUnrecorded,
-    PlantedBug::kGenerationUnchecked, PlantedBug::kRoundFloorLost,
-    PlantedBug::kLeaveAwaited,        PlantedBug::kReconnectionTrusted,
-    PlantedBug::kReturnsAtOnce,       PlantedBug::kBeaconVouchesForDisk,
-    PlantedBug::kAckBeforeSync,       PlantedBug::kLeadsByOwnView,
-    PlantedBug::kLogUnsynced,         PlantedBug::kLogReadUnconfirmed,
-    PlantedBug::kLeaveUnheard,        PlantedBug::kGroupRepeats,
-    PlantedBug::kLogReadTorn,         PlantedBug::kLogDroppedAtOnce,
-    PlantedBug::kFormatUntold};
+    PlantedBug::kRemovalsUntold,       PlantedBug::kZonesIgnored,
+    PlantedBug::kJournalIgnoresGap,    PlantedBug::kHeldUntold,
+    PlantedBug::kSubtreeSameAlways,    PlantedBug::kForgetHistory,
+    PlantedBug::kHintUnacked,          PlantedBug::kHintAsOwn,
+    PlantedBug::kDamageForgotten,      PlantedBug::kScriptUnvoted,
+    PlantedBug::kHolderHidden,         PlantedBug::kReservedForEver,
+    PlantedBug::kResignationUntold,    PlantedBug::kAddSkipsPresent,
+    PlantedBug::kReceiptsDropped,      PlantedBug::kRevocationUntold,
+    PlantedBug::kResendUnnamed,        PlantedBug::kFallbackAtOnce,
+    PlantedBug::kGroupUnrecorded,      PlantedBug::kGenerationUnchecked,
+    PlantedBug::kRoundFloorLost,       PlantedBug::kLeaveAwaited,
+    PlantedBug::kReconnectionTrusted,  PlantedBug::kReturnsAtOnce,
+    PlantedBug::kBeaconVouchesForDisk, PlantedBug::kAckBeforeSync,
+    PlantedBug::kLeadsByOwnView,       PlantedBug::kLogUnsynced,
+    PlantedBug::kLogReadUnconfirmed,   PlantedBug::kLeaveUnheard,
+    PlantedBug::kGroupRepeats,         PlantedBug::kLogReadTorn,
+    PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

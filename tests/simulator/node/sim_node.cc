@@ -84,8 +84,12 @@ bool SimNode::Start() {
   CHECK(!running());
   ++life_;
   if (undo_) undo_->history().ForgetLostWrites();
-  const bool trees_are_kept =
-      storage::TreesAreKept(&engine_) || setting_.bug == PlantedBug::kTreesOutlive;
+  uint64_t revision = engine_.Revision();
+  if (setting_.bug == PlantedBug::kTreesOutlive) {
+    revision = storage::RevisionOfKeptTrees(&engine_).value_or(revision);
+  } else if (setting_.bug == PlantedBug::kJournalIgnoresGap) {
+    revision = storage::EndOfTreeJournal(&engine_).value_or(revision);
+  }
   auto identity = storage::OpenIdentity(
       &engine_, {.cluster = std::string(kClusterName), .node = member_.id}, &random_);
   if (!identity) {
@@ -116,7 +120,16 @@ bool SimNode::Start() {
       .changed_max = setting_.plan->scan_changes_max,
       .fine_slots = ring::ColocatedSlots()});
   built_trees_.clear();
-  if (trees_are_kept) identity->trees = storage::RestoreTrees(&engine_, &*trees_);
+  // So small that a run reuses the rows, and crashes while only some partitions are saved.
+  tree_journal_.emplace(&engine_, &*trees_,
+                        storage::TreeJournal::Options{.half_bytes = 4096, .saved_bytes_max = 256});
+  identity->trees = tree_journal_->Resume(revision);
+  for (uint32_t partition = 0; partition < trees_->size(); ++partition) {
+    if (TreesMatchRows(partition)) continue;
+    setting_.listener->CheckerFailed(setting_.index,
+                                     "tree: a restored Merkle tree differs from the rows");
+    break;
+  }
   changes_.emplace(storage::ChangeLog::Options{}, Random(life_).Next());
   // Some bugs are planted in the engine, where a cache would hide them. But patches need one.
   const bool loses_bases = setting_.bug == PlantedBug::kPatchBaseLost;
@@ -126,6 +139,7 @@ bool SimNode::Start() {
       &engine_, identity->lease, &*trees_, has_cache ? kRecordCacheBytes : 0,
       storage::HintLedger(setting_.plan->hint_bytes_max, identity->hints), identity->damaged,
       &*changes_);
+  store->JournalTreesIn(&*tree_journal_);
   store->ReportTableRowsTo([this](std::string_view key, std::string_view record) {
     if (tables_) tables_->service().RowChanged(key, record);
   });
@@ -572,11 +586,10 @@ void SimNode::TakeView() {
   News news = std::move(views_.front());
   views_.pop_front();
   if (news.buckets) {
-    const bool moves = news.buckets->replicas_since() != buckets_.replicas_since() ||
-                       news.buckets->replicas_from() != buckets_.replicas_from() ||
-                       news.buckets->uses_regions() != buckets_.uses_regions();
-    if (moves && setting_.bug != PlantedBug::kTreesMiscount) trees_->ForgetAll();
+    auto former_trees = buckets_.TreeNamesReplacedBy(*news.buckets);
+    if (setting_.bug == PlantedBug::kTreesMiscount) former_trees = nullptr;
     buckets_ = *std::move(news.buckets);
+    turns_->FollowBuckets(std::move(former_trees));
     if (setting_.bug == PlantedBug::kCancelMiscounts) buckets_.SetReplicasFrom(0);
     SetTablesOf(settings(), setting_.bug, &buckets_);
     node_->Follow(ProcessNow(), buckets_);

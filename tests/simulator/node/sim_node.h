@@ -315,6 +315,8 @@ class SimNode {
   void CheckHints(const std::map<NodeId, storage::HintUsage>& before);
   void AfterBuildStep(const storage::BuildVerb& build, const storage::StoreResult& result);
   void CheckBuiltTrees();
+  // True also if they are not known, or if a row cannot be read.
+  bool TreesMatchRows(uint32_t partition) const;
   void TellReaped(const storage::StoreVerb& verb);
   void TakeVerb(storage::StoreVerb verb);
   void ScheduleTurn();
@@ -399,6 +401,7 @@ class SimNode {
   node::BucketTable buckets_;   // that the node goes by
   cluster::Report report_;
   std::optional<storage::TreeKeeper> trees_;
+  std::optional<storage::TreeJournal> tree_journal_;
   std::vector<uint32_t> built_trees_;  // partitions, since the last commit
   std::optional<WatchedTurns> turns_;
   uint64_t layout_changes_ = 0;

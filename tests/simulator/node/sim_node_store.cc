@@ -212,6 +212,7 @@ void SimNode::CheckHints(const std::map<NodeId, storage::HintUsage>& before) {
 }
 
 void SimNode::AfterBuildStep(const storage::BuildVerb& build, const storage::StoreResult& result) {
+  if (build.step == storage::BuildVerb::Step::kListUnknown) return;
   const bool begins = build.step == storage::BuildVerb::Step::kBegin;
   const std::string& next = result.next.empty() ? build.next : result.next;
   if (!begins && next.empty()) {
@@ -222,25 +223,33 @@ void SimNode::AfterBuildStep(const storage::BuildVerb& build, const storage::Sto
   }
 }
 
+bool SimNode::TreesMatchRows(uint32_t partition) const {
+  const storage::TreeKeeper::Trees* const known = trees_->Whole(partition);
+  if (known == nullptr) return true;
+  const unsigned bits = setting_.plan->partition_bits;
+  const auto tokens = ring::TokensOf({partition}, bits);
+  storage::TreeKeeper::Trees rest = *known;
+  bool is_readable = true;
+  engine_.PeekRange(storage::Space::kData, storage::FirstKeyOf(tokens.first.value),
+                    storage::FirstKeyAfter(tokens.last.value),
+                    [&](std::string_view key, std::string_view stored) {
+                      if (storage::IsSummaryKey(key)) return true;
+                      std::string record(stored);
+                      is_readable = storage::UnsealRecord(key, &record).has_value();
+                      rest[buckets_.Find(storage::BucketIn(key)).replicas().tree()].Toggle(
+                          storage::LeafOf(storage::TokenOfKey(key), bits),
+                          storage::TreeDigest(key, storage::RecordDigest(record)));
+                      return is_readable;
+                    });
+  return !is_readable || std::ranges::all_of(rest, [](const auto& each) {
+    return std::ranges::count(each.second.leaves(), Digest()) == storage::HashTree::kLeaves;
+  });
+}
+
 // Trees that were built under writes add up to the stored rows.
 void SimNode::CheckBuiltTrees() {
   for (const uint32_t partition : std::exchange(built_trees_, {})) {
-    const storage::TreeKeeper::Trees* const built = trees_->Whole(partition);
-    if (built == nullptr) continue;
-    const auto tokens = ring::TokensOf({partition}, setting_.plan->partition_bits);
-    Digest rest;
-    for (const auto& [n, tree] : *built) rest ^= tree.root();
-    bool is_readable = true;
-    engine_.PeekRange(storage::Space::kData, storage::FirstKeyOf(tokens.first.value),
-                      storage::FirstKeyAfter(tokens.last.value),
-                      [&](std::string_view key, std::string_view stored) {
-                        if (storage::IsSummaryKey(key)) return true;
-                        std::string record(stored);
-                        is_readable = storage::UnsealRecord(key, &record).has_value();
-                        rest ^= storage::TreeDigest(key, storage::RecordDigest(record));
-                        return is_readable;
-                      });
-    if (!is_readable || rest == Digest()) continue;
+    if (TreesMatchRows(partition)) continue;
     setting_.listener->CheckerFailed(setting_.index,
                                      "tree: a new Merkle tree differs from the rows");
   }
