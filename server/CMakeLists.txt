@@ -33,7 +33,7 @@ eddy_library(eddy_resp
           api/redis/resp_clients.cc api/redis/control/resp_cluster.cc api/redis/resp_command.cc api/redis/control/resp_connection.cc
           api/redis/commands/resp_data.cc
           api/redis/programs/resp_batch.cc api/redis/connection/resp_lanes.cc api/redis/connection/resp_order.cc
-          api/redis/pubsub/leader_watch.cc
+          api/redis/pubsub/leader_watch.cc api/redis/pubsub/subscription_queue.cc
           api/redis/programs/resp_atomic.cc api/redis/commands/resp_list_move.cc
           api/redis/pubsub/shard_interest.cc api/redis/pubsub/subscriber_counts.cc api/redis/pubsub/field_expiries.cc
           api/redis/events/field_timers.cc api/redis/events/spilled_timers.cc api/redis/events/timer_queue.cc

@@ -129,6 +129,8 @@ inline constexpr uint32_t kFormatOfStoredOrders = 20;
 // More than four layouts may be live. This needs only members that read the format, because a dead
 // member keeps the common format from rising.
 inline constexpr uint32_t kFormatOfManyLayouts = 20;
+// Subscriptions have a place in a log (server/api/redis/pubsub/subscription_queue.h).
+inline constexpr uint32_t kFormatOfSubscriptionOrder = 20;
 // Rounds of tombstone removal have numbers (node/tombstones/removal_rounds.h), and share fences.
 inline constexpr uint32_t kFormatOfRemovalRounds = 20;
 

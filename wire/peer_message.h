@@ -496,7 +496,10 @@ struct Publication {
     kLogged,
     kLoggedAck,
     kTimers,
-    kMissed  // never sent: this node has missed messages of a log, the last one `op` ms ago
+    kMissed,  // never sent: this node has missed messages of a log, the last one `op` ms ago
+    kLeaseWanted,
+    kLease,
+    kCountsAck
   };
   // A replicated log publishes its database's name on this sharded channel with each flush.
   static constexpr std::string_view kFlushChannel = "__eddy__:flush";

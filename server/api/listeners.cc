@@ -443,6 +443,7 @@ void Listeners::Follow(const cluster::Settings& settings) {
 
 void Listeners::Follow(const cluster::View& view) {
   view_ = view;
+  resp_clients_.common_format = view.common_format;
   resp_clients_.batch_limits.may_reserve = view.common_format >= storage::kFormatOfReservations;
   if (view.layouts) native_.SetCluster(view.layouts->origin());
 }
@@ -490,12 +491,9 @@ void Listeners::NoteMessage(NodeId from, const wire::Publication& publication) {
 
 void Listeners::RunWoken() {
   tcp_.RunWoken();
-  for (const wire::Send& send : shard_interest().Review(context_.monotonic())) {
+  resp_clients_.SendNotices(context_.monotonic(), [this](const wire::Send& send) {
     backend_.peers->transport().Send(send.to, send.message, send.also_to);
-  }
-  for (const wire::Send& send : subscriber_counts().TakeSends()) {
-    backend_.peers->transport().Send(send.to, send.message, send.also_to);
-  }
+  });
 }
 
 void Listeners::Broadcast(wire::Publication publication) {

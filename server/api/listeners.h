@@ -125,6 +125,7 @@ class Listeners {
   const CountingLimit& counting_limit() const { return resp_clients_.counting_limit; }
   const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
   const RespTurns& turns() const { return resp_clients_.turns(); }
+  const SubscriptionQueue& subscriptions() const { return resp_clients_.subscriptions(); }
   KeyWatch& key_watch() { return key_watch_; }
   const KeyWatch& key_watch() const { return key_watch_; }
 

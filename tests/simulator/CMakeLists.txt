@@ -31,6 +31,7 @@ eddy_library(eddy_sim
           checkers/redis/cache_judge.cc
           checkers/redis/range_judge.cc
           checkers/redis/connection_judge.cc checkers/redis/listener_checker.cc checkers/redis/register_checker.cc
+          checkers/redis/subscription_checker.cc
           redis/connection_faults.cc redis/connection_plan.cc
           bugs/read_run_bugs.cc
           checkers/redis/expiry_judge.cc checkers/redis/history_judge.cc checkers/redis/token_judge.cc checkers/redis/worker_judge.cc

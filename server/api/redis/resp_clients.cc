@@ -29,7 +29,19 @@ void RespClients::Tick(Front* front) {
   statistics_.Sample(now, commands_total_);
 }
 
+void RespClients::SendNotices(MonotonicTime now,
+                              const std::function<void(const wire::Send&)>& send) {
+  subscriptions_.Announce(now);
+  for (const wire::Send& notice : channels_.interest().Review(now)) send(notice);
+  for (const wire::Send& notice : channels_.counts().TakeSends(now)) send(notice);
+  // The leader has to get a group's announcement before the request for its place.
+  subscriptions_.Advance(now);
+}
+
 void RespClients::Deliver(const wire::Publication& publication) {
+  if (publication.sharded && publication.channel == SubscriptionQueue::kChannel) {
+    return subscriptions_.TakeMarker(publication);
+  }
   if (publication.sharded && publication.channel == RespScripts::kLoadChannel) {
     scripts_.Add(publication.message);
     return;

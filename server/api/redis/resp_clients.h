@@ -28,6 +28,7 @@
 #include "server/api/redis/pubsub/resp_events.h"
 #include "server/api/redis/pubsub/resp_monitors.h"
 #include "server/api/redis/pubsub/resp_tracking.h"
+#include "server/api/redis/pubsub/subscription_queue.h"
 #include "server/api/redis/resp_pause.h"
 #include "server/api/redis/resp_port.h"
 #include "server/api/redis/resp_size_limits.h"
@@ -88,6 +89,7 @@ class RespClients {
   // Gives the client its id; it stays where it is until Remove.
   void Add(RespClient* client);
   void Remove(RespClient* client) {
+    subscriptions_.Leave(*client);
     channels_.Leave(client);
     monitors_.Remove(client);
     replica_waits_.Remove(client);
@@ -97,6 +99,8 @@ class RespClients {
 
   // Ends a CLIENT PAUSE or WAIT, reports a new master to Sentinel clients, and takes samples.
   void Tick(Front* front);
+  // Once a turn, after the sessions have run: tells the peers about subscribers.
+  void SendNotices(MonotonicTime now, const std::function<void(const wire::Send&)>& send);
   // What another node, or a script, has published.
   void Deliver(const wire::Publication& publication);
   // A message of that time is lost. Only closing tells subscribers and tracking clients.
@@ -112,6 +116,8 @@ class RespClients {
 
   RespChannels& channels() { return channels_; }
   const RespChannels& channels() const { return channels_; }
+  SubscriptionQueue& subscriptions() { return subscriptions_; }
+  const SubscriptionQueue& subscriptions() const { return subscriptions_; }
   RespScripts& scripts() { return scripts_; }
   const RespScripts& scripts() const { return scripts_; }
   RespLibraries& libraries() { return libraries_; }
@@ -148,6 +154,7 @@ class RespClients {
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> unsynced_databases;
   // Those that accept only reads and deletes. Their logs take no messages either.
   std::bitset<node::BucketTable::kStandaloneDatabase + 1> closed_databases;
+  uint32_t common_format = 0;  // as in cluster::View
   RespBatchLimits batch_limits;
   bool sends_read_runs = false;  // off where a test follows single reads
   CountingLimit counting_limit;
@@ -189,6 +196,7 @@ class RespClients {
   RespTimes times_;
   RespTurns turns_;
   RespTracking tracking_{&clients_, &channels_};
+  SubscriptionQueue subscriptions_{this};
   LeaderWatch leader_watch_{this};
   std::map<uint32_t, RespBatchLimits> cache_batch_limits_;
   RespEvents events_;

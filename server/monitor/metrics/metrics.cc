@@ -63,6 +63,8 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"log_disk_fallbacks",
      "Reads of a log's leader from its own disk that had to be repeated, mostly from a quorum, "
      "because of damage, an error, a late disk or a new term."},
+    {"subscriptions_unordered",
+     "Changes of subscriptions that took effect without a place in their database's log."},
     {"message_gaps",
      "Times this node had missed messages, and closed its subscribers and tracking clients."},
     {"busy_connection_turns",

@@ -289,6 +289,8 @@ enum class PlantedBug : uint16_t {
   kRunHidesUnread,       // a key that a run has not read counts as absent
   kMessageGapIgnored,    // subscribers stay connected after their node has missed messages
   kInvalidationLate,     // invalidations take a slower path than messages
+  kMarkerLate,           // a subscription takes effect later than its place in the log
+  kLeaseIgnored,         // a subscription does not wait for the nodes that hold a lease
   kLeaderUnwatched,      // subscribers stay connected to a node that is cut off
   // Of admission (tests/simulator/node/sim_admission.h).
   kWaitsExpireLate,  // requests that have waited too long are refused only every five seconds
@@ -562,6 +564,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "run-hides-unread",
                         "message-gap-ignored",
                         "invalidation-late",
+                        "marker-late",
+                        "lease-ignored",
                         "leader-unwatched",
                         "waits-expire-late",
                         "reply-lost"};

@@ -236,6 +236,11 @@ void SimNode::MakeServer() {
                              [this](NodeId to, AdminMessage message) {
                                setting_.listener->SentAdmin(setting_.index, to, std::move(message));
                              },
+                         .send_notice =
+                             [this](wire::Send notice) {
+                               setting_.listener->Sent(setting_.index, notice.to,
+                                                       std::move(notice.message));
+                             },
                          .table_faults = &*table_faults_,
                          .stream_bugs = &*stream_bugs_,
                          .plan = setting_.plan,
@@ -481,6 +486,9 @@ void SimNode::Receive(NodeId from, wire::PeerMessage&& message) {
     }
   } else if (server_->admission() && std::holds_alternative<wire::ForwardRequest>(message)) {
     server_->admission()->Receive(from, std::get<wire::ForwardRequest>(std::move(message)));
+  } else if (const auto* const notice = std::get_if<wire::Publication>(&message);
+             notice != nullptr && !notice->is_of_log()) {
+    server_->ReceiveNotice(from, *notice);
   } else {
     node_->Receive(ProcessNow(), from, std::move(message));
   }
@@ -502,6 +510,7 @@ void SimNode::PeerUp(NodeId peer) {
     now.monotonic -= seconds(2);
   }
   node_->PeerUp(now, peer);
+  server_->PeerUp(peer);
   region_bugs_.NoteConnection(peer, false);
   Perform();
 }
@@ -511,6 +520,7 @@ void SimNode::PeerDown(NodeId peer, bool closed) {
   cluster_->PeerDown(peer);
   if (SimAdmission* admission = server_->admission()) admission->PeerDown(peer);
   node_->PeerDown(ProcessNow(), peer, closed);
+  server_->PeerDown(peer);
   region_bugs_.NoteConnection(peer, closed);
   Perform();
 }
@@ -595,6 +605,7 @@ void SimNode::TakeView() {
     node_->Follow(ProcessNow(), buckets_);
   }
   turns_->UseFormat(news.view.common_format);
+  if (server_) server_->UseFormat(news.view.common_format);
   node_->Follow(ProcessNow(), std::move(news.view));
   Perform();
 }

@@ -132,12 +132,15 @@ void SimServer::HangUp(const SimSocket* socket) {
 
 bool SimServer::Serve() {
   if (admission_ && admission_->Serve()) called_node_ = true;
-  while (std::exchange(woken_, false)) {
-    for (auto& connection : connections_) {
-      if (!connection->Serve()) connection.reset();
+  do {
+    while (std::exchange(woken_, false)) {
+      for (auto& connection : connections_) {
+        if (!connection->Serve()) connection.reset();
+      }
+      std::erase(connections_, nullptr);
     }
-    std::erase(connections_, nullptr);
-  }
+    if (setting_.plan->connections) clients_.SendNotices(now().monotonic, setting_.send_notice);
+  } while (woken_);
   return std::exchange(called_node_, false);
 }
 
@@ -150,7 +153,7 @@ void SimServer::Tick() {
   if (admission_) admission_->Tick();
   if (connection_faults_) {
     connection_faults_->Tick();
-    for (const auto& late : std::exchange(late_invalidations_, {})) clients_.Deliver(late);
+    for (const auto& late : std::exchange(late_messages_, {})) clients_.Deliver(late);
     if (setting_.bug != PlantedBug::kLeaderUnwatched && !stopping_)
       clients_.leader_watch().Tick(this);
   }
@@ -236,12 +239,28 @@ void SimServer::Deliver(const wire::Publication& published) {
     if (setting_.bug == PlantedBug::kMessageGapIgnored) return;
     clients_.CloseSubscribers(now().monotonic -
                               std::chrono::milliseconds(static_cast<int64_t>(published.op)));
-  } else if (setting_.bug == PlantedBug::kInvalidationLate &&
-             published.channel.starts_with(node::kInvalidationPrefix)) {
-    late_invalidations_.push_back(published);
+  } else if ((setting_.bug == PlantedBug::kInvalidationLate &&
+              published.channel.starts_with(node::kInvalidationPrefix)) ||
+             (setting_.bug == PlantedBug::kMarkerLate &&
+              published.channel == server::SubscriptionQueue::kChannel)) {
+    late_messages_.push_back(published);
   } else {
     clients_.Deliver(published);
   }
+}
+
+void SimServer::PeerUp(NodeId peer) {
+  if (setting_.plan->connections) clients_.channels().counts().PeerUp(peer, now().monotonic);
+}
+
+void SimServer::PeerDown(NodeId peer) { clients_.channels().counts().PeerDown(peer); }
+
+void SimServer::ReceiveNotice(NodeId from, const wire::Publication& notice) {
+  // A lease that was granted so long ago makes no subscription wait.
+  const bool backdates = setting_.bug == PlantedBug::kLeaseIgnored &&
+                         notice.kind == wire::Publication::Kind::kLeaseWanted;
+  const Duration ago = backdates ? 2 * server::SubscriberCounts::kLease : Duration();
+  clients_.channels().counts().Receive(from, notice, now().monotonic - ago);
 }
 
 wire::NodeStatus SimServer::Status() {

@@ -40,6 +40,7 @@ class SimServer final : public server::Front, server::ChangeHost {
     node::LocalReader read_replica;  // for injected bugs
     std::function<Now()> now;
     std::function<void(NodeId to, AdminMessage message)> send;
+    std::function<void(wire::Send notice)> send_notice;
     TableFaults* table_faults = nullptr;
     StreamBugs* stream_bugs = nullptr;
     const Plan* plan = nullptr;
@@ -69,6 +70,12 @@ class SimServer final : public server::Front, server::ChangeHost {
   void Answer(uint64_t ticket, wire::ClientReply reply);
   void Receive(NodeId from, AdminMessage message);
   void Deliver(const wire::Publication& published);
+  // Only with Plan::connections do the nodes tell each other about their subscribers.
+  void PeerUp(NodeId peer);
+  void PeerDown(NodeId peer);
+  void ReceiveNotice(NodeId from, const wire::Publication& notice);
+  void UseFormat(uint32_t common_format) { clients_.common_format = common_format; }
+  const server::RespClients& clients() const { return clients_; }
   node::ProgramOutput RunProgram(const node::ProgramInput& input);
   server::ChangeHub& change_hub() { return change_hub_; }
   TableBugs& table_bugs() { return table_bugs_; }
@@ -120,7 +127,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   bool gone_ = false;
 
   std::optional<ConnectionFaults> connection_faults_;  // with Plan::connections
-  std::vector<wire::Publication> late_invalidations_;  // by PlantedBug::kInvalidationLate
+  std::vector<wire::Publication> late_messages_;  // by kInvalidationLate and kMarkerLate
   TableBugs table_bugs_;
   std::vector<std::pair<wire::ClientRequest, Done>> held_back_;  // by PlantedBug::kWriteBehind
   std::map<std::string, wire::ClientRequest> first_puts_;        // for PlantedBug::kEvictedReturns

@@ -151,6 +151,8 @@ class RespSession final : public Session {
   // The rest of an RDB file is of use to nobody.
   bool outlasts_client() const override { return client_.on_resume == nullptr; }
   void BeforeSend() override {
+    // An UNSUBSCRIBE may have taken effect.
+    if (state_share_.bytes() > 0) state_share_.Set(StateBytes());
     const uint64_t answered = pipeline_.places() - pipeline_.unanswered();
     turn_.NoteReplies(answered - std::exchange(answered_, answered), outlet_->unsent_bytes());
     ReviewTurn();
@@ -201,6 +203,11 @@ class RespSession final : public Session {
   bool MayFollow(const RespCommand* command, std::span<const std::string_view> words,
                  bool has_log) {
     if (has_log != pipeline_.has_log()) return false;
+    // A waiting subscription decides what other commands answer, and no message may precede its
+    // confirmation.
+    const bool is_subscription = command != nullptr && command->name.ends_with("SUBSCRIBE");
+    const bool has_subscription = clients_->subscriptions().IsWaiting(client_);
+    if (is_subscription || has_subscription) return is_subscription && has_subscription;
     if (!has_log) return !pipeline_.has_slots() || IsScript(command);
     return command == nullptr || pipeline_.order().MayFollow(*command) ||
            RespIsQueued(client_, *command) ||
@@ -295,7 +302,8 @@ class RespSession final : public Session {
   }
 
   size_t StateBytes() const {
-    return RespTransactionBytes(client_) + clients_->channels().BytesOf(&client_);
+    return RespTransactionBytes(client_) + clients_->channels().BytesOf(&client_) +
+           clients_->subscriptions().BytesOf(client_);
   }
 
   // At the limit only connections that hold much are refused, and all of them at twice the limit.

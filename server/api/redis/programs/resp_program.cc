@@ -36,6 +36,7 @@ constexpr std::string_view kListedCommand = "EDDY.LISTED";
 constexpr std::string_view kListingCommand = "EDDY.LISTING";  // of the list before it
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
 constexpr std::string_view kOrderCommand = "EDDY.ORDER";
+constexpr std::string_view kSubscriptionsCommand = "EDDY.SUBSCRIPTIONS";
 constexpr std::string_view kPartsCommand = "EDDY.PARTS";
 // Nodes of format 15 add it to commands such as MGET.
 constexpr std::string_view kSmallKeysCommand = "EDDY.SMALL";
@@ -241,6 +242,11 @@ std::string RespProgram::Pack() const {
     AppendBigEndian64(&ids, after);
     lists.push_back(PackWords(std::array<std::string_view, 2>{kOrderCommand, ids}));
   }
+  if (subscriptions != 0) {
+    std::string group;
+    AppendBigEndian64(&group, subscriptions);
+    lists.push_back(PackWords(std::array<std::string_view, 2>{kSubscriptionsCommand, group}));
+  }
   if (may_block) lists.push_back(PackWords(std::array{kMayBlockCommand}));
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
@@ -292,6 +298,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
       ByteReader ids((*command)[1]);
       program.id = ids.BigEndian64();
       program.after = ids.BigEndian64();
+      continue;
+    }
+    if (command && command->front() == kSubscriptionsCommand) {
+      program.subscriptions = ByteReader(command->back()).BigEndian64();
       continue;
     }
     if (command && command->front() == kMayBlockCommand) {

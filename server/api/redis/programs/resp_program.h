@@ -69,6 +69,8 @@ struct RespProgram {
   // With a replicated log, as in node::ProgramOutput::id. It runs only if the program `after` has.
   uint64_t id = 0;
   uint64_t after = 0;
+  // Not 0: it only gives this group a place (server/api/redis/pubsub/subscription_queue.h).
+  uint64_t subscriptions = 0;
   // The script that its only command names. It stays on the client's node.
   std::shared_ptr<const RespCachedScript> named = {};
   // Of a transaction that changes more than keys, so that later commands must wait for it. The

@@ -537,6 +537,13 @@ node::ProgramOutput RunRespProgram(const RespProgramHost& host, const node::Prog
   if (program->after != 0 && !(input.has_run && input.has_run(program->after))) {
     return {.reply = std::string(kRespTooEarly)};
   }
+  if (program->subscriptions != 0) {
+    // The messages that follow in the log count the group, although its vote is still to come.
+    host.clients->channels().counts().NotePlaced(program->subscriptions);
+    node::ProgramOutput placed{.reply = "+OK\r\n"};
+    placed.published.push_back(SubscriptionQueue::MarkerOf(program->subscriptions));
+    return placed;
+  }
   if (!program->parts.empty()) return RunRespBatch(host, input, *program);
   node::ProgramOutput output = RunRespCommands(host, input, *program);
   if (program->has_steps && RespSaysReplyIsTooLarge(output.reply)) {

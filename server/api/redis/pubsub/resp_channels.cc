@@ -117,6 +117,12 @@ size_t RespChannels::CountOf(const RespClient* client, Kind kind) const {
   return mine == of.end() ? 0 : mine->second.size();
 }
 
+bool RespChannels::Has(const RespClient* client, Kind kind, const std::string& name) const {
+  const auto& of = of_[static_cast<size_t>(kind)];
+  const auto mine = of.find(client);
+  return mine != of.end() && mine->second.contains(name);
+}
+
 size_t RespChannels::BytesOf(const RespClient* client) const {
   const auto mine = bytes_of_.find(client);
   return mine == bytes_of_.end() ? 0 : mine->second;
@@ -140,19 +146,21 @@ int64_t RespChannels::Receivers(std::string_view channel, bool sharded) const {
   return static_cast<int64_t>(receivers);
 }
 
+bool RespChannels::CountsAllNodes(const RespClient& client) {
+  // A script's leader knows only the database of its client, and Redis Cluster has only database 0.
+  return client.port == RespPort::kStandalone || (client.is_forwarded && client.database != 0);
+}
+
 int64_t RespChannels::RemoteReceivers(const RespClient& by, std::string_view channel,
                                       bool sharded) const {
-  // A script's leader knows only the database of its client, and Redis Cluster has only database 0.
-  const bool is_one_server =
-      by.port == RespPort::kStandalone || (by.is_forwarded && by.database != 0);
-  return is_one_server ? counts_.CountRemote(channel, sharded) : 0;
+  return CountsAllNodes(by) ? counts_.CountRemote(channel, sharded) : 0;
 }
 
 bool RespChannels::IsReserved(std::string_view channel, bool sharded) {
   if (!sharded) return RespSentinel::IsEventChannel(channel);
   return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel ||
          channel == SentinelNames::kChannel || channel == wire::Publication::kFlushChannel ||
-         channel == node::kTrackingChannel || channel.starts_with(node::kInvalidationPrefix);
+         channel == SubscriptionQueue::kChannel || channel == node::kTrackingChannel || channel.starts_with(node::kInvalidationPrefix);
 }
 
 std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {
@@ -214,18 +222,25 @@ int64_t RespChannels::DeliverTo(const Audience& audience, std::string_view chann
   return receivers;
 }
 
-std::vector<std::string> RespChannels::Matching(std::string_view pattern, Kind kind) const {
+std::vector<std::string> RespChannels::Matching(std::string_view pattern, Kind kind,
+                                                bool of_all_nodes) const {
+  std::set<std::string_view> names;
+  if (of_all_nodes) names = counts_.RemoteNames(kind);
+  for (const auto& [name, clients] : names_[static_cast<size_t>(kind)]) names.insert(name);
   std::vector<std::string> matching;
-  for (const auto& [name, clients] : names_[static_cast<size_t>(kind)]) {
-    if (GlobMatches(pattern, name)) matching.push_back(name);
+  for (const std::string_view name : names) {
+    const bool matches = pattern == "*" || GlobMatches(pattern, name);
+    if (matches && Subscribers(name, kind, of_all_nodes) > 0) matching.emplace_back(name);
   }
   return matching;
 }
 
-size_t RespChannels::Subscribers(std::string_view name, Kind kind) const {
+size_t RespChannels::Subscribers(std::string_view name, Kind kind, bool of_all_nodes) const {
   const Names& names = names_[static_cast<size_t>(kind)];
   const auto found = names.find(name);
-  return found == names.end() ? 0 : found->second.size();
+  const int64_t local = found == names.end() ? 0 : std::ssize(found->second);
+  const int64_t remote = of_all_nodes ? counts_.CountRemoteOf(kind, name) : 0;
+  return static_cast<size_t>(std::max<int64_t>(local + remote, 0));
 }
 
 }  // namespace eddy::server

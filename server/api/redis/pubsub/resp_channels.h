@@ -51,13 +51,16 @@ class RespChannels {
     return CountOf(client, Kind::kChannel) + CountOf(client, Kind::kPattern) +
            CountOf(client, Kind::kSharded);
   }
+  bool Has(const RespClient* client, Kind kind, const std::string& name) const;
   // The memory that its subscriptions take, about.
   size_t BytesOf(const RespClient* client) const;
   std::vector<std::string> Of(const RespClient* client, Kind kind) const;
 
   // How many Deliver would tell.
   int64_t Receivers(std::string_view channel, bool sharded) const;
-  // Those at other nodes, as far as this client's PUBLISH counts them: Redis Cluster does not.
+  // Whether this client's PUBLISH and PUBSUB count other nodes, which Redis Cluster does not.
+  static bool CountsAllNodes(const RespClient& client);
+  // What such a PUBLISH adds to Receivers.
   int64_t RemoteReceivers(const RespClient& by, std::string_view channel, bool sharded) const;
   // Tells the subscribers; to how many it went.
   int64_t Deliver(std::string_view channel, std::string_view message, bool sharded);
@@ -68,8 +71,8 @@ class RespChannels {
 
   // Channels that have subscribers, by pattern; how many a channel has; how many patterns there
   // are.
-  std::vector<std::string> Matching(std::string_view pattern, Kind kind) const;
-  size_t Subscribers(std::string_view name, Kind kind) const;
+  std::vector<std::string> Matching(std::string_view pattern, Kind kind, bool of_all_nodes = false) const;
+  size_t Subscribers(std::string_view name, Kind kind, bool of_all_nodes = false) const;
   size_t channels() const { return names_[static_cast<size_t>(Kind::kChannel)].size(); }
   size_t patterns() const { return names_[static_cast<size_t>(Kind::kPattern)].size(); }
   ShardInterest& interest() { return interest_; }

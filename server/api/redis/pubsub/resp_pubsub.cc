@@ -1,22 +1,19 @@
 // Publish and subscribe. A message takes its place in the log of its client's database, or goes
 // straight to the other nodes (docs/internals/decisions/connection-order.md#messages).
-#include <algorithm>
 #include <array>
-#include <optional>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-
 #include "base/text/words.h"
+#include "node/features/commands/write_size.h"
 #include "server/api/redis/programs/resp_program.h"
 #include "server/api/redis/pubsub/resp_channels.h"
-#include "server/api/redis/resp_access.h"
 #include "server/api/redis/resp_call.h"
 #include "server/api/redis/resp_error.h"
 #include "server/api/redis/resp_handlers.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -31,102 +28,33 @@ Kind KindOf(const RespCommand& command) {
   return sharded && command.name != "SUBSCRIBE" ? Kind::kSharded : Kind::kChannel;
 }
 
-// What stands behind a subscription: how many there are, of both kinds where they are counted
-// together.
-int64_t CountAll(const RespCall& call, Kind kind) {
-  const RespChannels& channels = call.clients.channels();
-  if (kind == Kind::kSharded) {
-    return static_cast<int64_t>(channels.CountOf(&call.client, Kind::kSharded));
-  }
-  return static_cast<int64_t>(channels.CountOf(&call.client, Kind::kChannel) +
-                              channels.CountOf(&call.client, Kind::kPattern));
-}
-
-void Tell(const RespCall& call, Kind kind, std::optional<std::string_view> name) {
-  RespWriter writer = call.pipeline.Answer();
-  writer.Push(3);
-  writer.Bulk(call.command.LowerName());
-  name ? writer.Bulk(*name) : writer.Null();
-  writer.Integer(CountAll(call, kind));
-}
-
-// SSUBSCRIBE of channels that other nodes do not send here yet: it takes effect once they do.
-void SubscribeWhenAnnounced(const RespCall& call) {
-  // The client is touched only while its pipeline is there to take the reply.
-  const auto subscribe = [client = &call.client, channels = &call.clients.channels(),
-                          command = &call.command, authority = call.options.authority](
-                             const std::vector<std::string>& words, RespWriter* writer) {
-    const std::vector<std::string_view> views(words.begin(), words.end());
-    const std::string denied = RespDenial(authority, RespAskerOf(*client), *command, views);
-    if (!denied.empty()) return writer->Error(denied);
-    for (const std::string& name : std::span(words).subspan(1)) {
-      channels->Subscribe(client, Kind::kSharded, name);
-      writer->Push(3);
-      writer->Bulk("ssubscribe");
-      writer->Bulk(name);
-      writer->Integer(static_cast<int64_t>(channels->CountOf(client, Kind::kSharded)));
-    }
-  };
-  call.pipeline.RunAlone(
-      [subscribe, front = &call.front, interest = &call.clients.channels().interest(),
-       words = std::vector<std::string>(call.arguments.begin(), call.arguments.end())](
-          RespPipeline::Finish finish) {
-        for (const std::string& name : std::span(words).subspan(1)) interest->Add(name);
-        interest->WhenAnnounced(front->now().monotonic,
-                                [subscribe, interest, words, reply = std::move(finish)] mutable {
-                                  reply([&](RespWriter* writer) { subscribe(words, writer); });
-                                  for (const std::string& name : std::span(words).subspan(1))
-                                    interest->Remove(name);
-                                });
-      });
-}
-
 void RespRunSubscribe(const RespCall& call) {
-  const Kind kind = KindOf(call.command);
-  const auto arrives = [&](std::string_view name) {
-    return call.clients.channels().interest().Receives(name);
-  };
-  if (kind == Kind::kSharded && !std::ranges::all_of(call.arguments.subspan(1), arrives)) {
-    return SubscribeWhenAnnounced(call);
-  }
-  for (const std::string_view name : call.arguments.subspan(1)) {
-    call.clients.channels().Subscribe(&call.client, kind, name);
-    call.clients.sentinel().NoteSubscription(&call.front, name);
-    Tell(call, kind, name);
-  }
+  call.clients.subscriptions().Run(call, KindOf(call.command), /*subscribes=*/true);
 }
 
 void RespRunUnsubscribe(const RespCall& call) {
-  const Kind kind = KindOf(call.command);
-  RespChannels& channels = call.clients.channels();
-  for (const std::string_view name : call.arguments.subspan(1)) {
-    channels.Unsubscribe(&call.client, kind, name);
-    Tell(call, kind, name);
-  }
-  if (call.arguments.size() > 1) return;
-  const std::vector<std::string> all = channels.Of(&call.client, kind);
-  if (all.empty()) return Tell(call, kind, std::nullopt);
-  for (const std::string& name : all) {
-    channels.Unsubscribe(&call.client, kind, name);
-    Tell(call, kind, name);
-  }
+  call.clients.subscriptions().Run(call, KindOf(call.command), /*subscribes=*/false);
 }
 
-// Whether a subscriber could tell if the message went past the log.
-bool PublishNeedsLog(const RespCall& call, bool sharded) {
-  if (!call.pipeline.has_log() || call.clients.closed_databases[call.client.database]) return false;
-  if (call.pipeline.Awaits()) return true;
-  const std::string bucket = node::BucketTable::RedisBucket(call.client.database);
+bool MessagesUseLog(const RespCall& call) {
+  return call.pipeline.has_log() && !call.clients.closed_databases[call.client.database];
+}
+
+// Whether no subscriber could tell if this node alone handled the message.
+bool PublishStaysHere(const RespCall& call, bool sharded) {
   RespChannels& channels = call.clients.channels();
   const std::string_view channel = call.arguments[1];
-  const bool is_only_local =
-      channels.counts().connected_peers() + 1 >= call.front.layout().members().size() &&
-      channels.counts().CountRemote(channel, sharded) == 0;
-  if (is_only_local && (channels.Receivers(channel, sharded) == 0 || call.front.Leads(bucket))) {
-    return false;
-  }
-  // As in Redis Cluster, the other ports publish without a majority.
-  return call.client.port == RespPort::kStandalone || call.front.HasQuorum(bucket);
+  return !call.pipeline.Awaits() &&
+         (channels.Receivers(channel, sharded) == 0 ||
+          call.front.Leads(node::BucketTable::RedisBucket(call.client.database))) &&
+         channels.counts().ProvesNoneRemote(channel, sharded, call.front.layout(),
+                                            call.front.now().monotonic);
+}
+
+// As in Redis Cluster, the other ports publish without a majority.
+bool PublishNeedsLog(const RespCall& call) {
+  return call.pipeline.Awaits() || call.client.port == RespPort::kStandalone ||
+         call.front.HasQuorum(node::BucketTable::RedisBucket(call.client.database));
 }
 
 void RespRunPublish(const RespCall& call) {
@@ -134,12 +62,16 @@ void RespRunPublish(const RespCall& call) {
   if (RespChannels::IsReserved(call.arguments[1], sharded)) {
     return call.Error(RespChannels::kReservedError);
   }
-  if (PublishNeedsLog(call, sharded)) {
+  const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
+  const std::string_view message = call.arguments[2];
+  if (MessagesUseLog(call) && PublishStaysHere(call, sharded)) {
+    const int64_t receivers = call.clients.channels().Deliver(channel, message, sharded);
+    return call.pipeline.Answer().Integer(receivers);
+  }
+  if (MessagesUseLog(call) && PublishNeedsLog(call)) {
     return RespRunProgram(call, {.commands = {PackWords(call.arguments)}},
                           {std::string(kRespAnyKey)});
   }
-  const std::string channel = RespChannels::PublishedAs(call.client, call.arguments[1]);
-  const std::string_view message = call.arguments[2];
   const int64_t remote =
       call.clients.channels().RemoteReceivers(call.client, call.arguments[1], sharded);
   // A subscriber of one Redis server finds what the publisher has written before.
@@ -165,28 +97,58 @@ void RespRunPublish(const RespCall& call) {
                                  call.clients.channels().Deliver(channel, message, sharded));
 }
 
-// PUBSUB CHANNELS, SHARDCHANNELS, NUMSUB, SHARDNUMSUB and NUMPAT: of this node.
-void RespRunPubSub(const RespCall& call) {
-  const RespChannels& channels = call.clients.channels();
-  const bool sharded = call.command.name.find("|SHARD") != std::string_view::npos;
-  const Kind kind = sharded ? Kind::kSharded : Kind::kChannel;
-  RespWriter writer = call.pipeline.Answer();
-  if (call.command.name == "PUBSUB|NUMPAT") {
-    return writer.Integer(static_cast<int64_t>(channels.patterns()));
+// PUBSUB CHANNELS, SHARDCHANNELS, NUMSUB, SHARDNUMSUB and NUMPAT, by what this node knows.
+void WritePubSubReply(const RespChannels& channels, const RespCommand& command,
+                      std::span<const std::string_view> words, bool of_all_nodes,
+                      RespWriter* writer) {
+  if (command.name == "PUBSUB|NUMPAT") {
+    return writer->Integer(std::ssize(channels.Matching("*", Kind::kPattern, of_all_nodes)));
   }
-  if (call.command.name.ends_with("NUMSUB")) {
-    const auto names = call.arguments.subspan(2);
-    writer.Array(2 * names.size());
-    for (const std::string_view name : names) {
-      writer.Bulk(name);
-      writer.Integer(static_cast<int64_t>(channels.Subscribers(name, kind)));
+  const Kind kind = command.name.contains("|SHARD") ? Kind::kSharded : Kind::kChannel;
+  if (command.name.ends_with("NUMSUB")) {
+    writer->Array(2 * (words.size() - 2));
+    for (const std::string_view name : words.subspan(2)) {
+      writer->Bulk(name);
+      writer->Integer(static_cast<int64_t>(channels.Subscribers(name, kind, of_all_nodes)));
     }
     return;
   }
-  const auto matching =
-      channels.Matching(call.arguments.size() > 2 ? call.arguments[2] : "*", kind);
-  writer.Array(matching.size());
-  for (const std::string& name : matching) writer.Bulk(name);
+  const auto matching = channels.Matching(words.size() > 2 ? words[2] : "*", kind, of_all_nodes);
+  writer->Array(matching.size());
+  for (const std::string& name : matching) writer->Bulk(name);
+}
+
+// Only the leader is sure to know of every confirmed subscription. A client that cannot reach it
+// gets this node's answer, because PUBSUB needs no majority.
+RespSteps AskLeaderForPubSub(RespSteps::Way way, const RespChannels* channels,
+                             RespProgram program) {
+  wire::ClientRequest request = RespRequestOfViews(program, {&kRespAnyKey, 1});
+  node::ForbidGrowth(&request);
+  const auto replies = co_await way.Ask(std::move(request));
+  way.Finish([&](RespWriter* writer) {
+    if (!replies[0].error) return writer->Raw(replies[0].result);
+    const std::vector<std::string_view> words = *UnpackWords(program.commands[0]);
+    WritePubSubReply(*channels, *FindRespCommand(words), words, /*of_all_nodes=*/true, writer);
+  });
+}
+
+void RespRunPubSub(const RespCall& call) {
+  const RespChannels& channels = call.clients.channels();
+  const bool is_standalone = call.client.port == RespPort::kStandalone;
+  if (is_standalone && MessagesUseLog(call) &&
+      call.clients.common_format >= storage::kFormatOfSubscriptionOrder &&
+      call.front.HasQuorum(node::BucketTable::RedisBucket(call.client.database))) {
+    return RespRunInOrder(
+        call, RespProgramOf(call, {.commands = {PackWords(call.arguments)}}),
+        {std::string(kRespAnyKey)},
+        [&](RespProgram program, const std::vector<std::string>& /*keys*/) {
+          return StepsOf(call, AskLeaderForPubSub, &channels, std::move(program));
+        },
+        /*prefers_alone=*/true);
+  }
+  RespWriter writer = call.pipeline.Answer();
+  WritePubSubReply(channels, call.command, call.arguments, RespChannels::CountsAllNodes(call.client),
+                   &writer);
 }
 
 }  // namespace
@@ -199,17 +161,17 @@ std::span<const RespCommand> RespPubSubCommands() {
       {"PUBLISH", 3, kDoor | kFast, kNoKeys, RespRunPublish, "pubsub", "2.0.0",
        "Publishes a message to subscribers on all nodes."},
       {"PUBSUB", -2, kNoFlags, kNoKeys, nullptr, "pubsub", "2.8.0",
-       "Inspects subscriptions on this node."},
+       "Inspects subscriptions."},
       {"PUBSUB|CHANNELS", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
-       "Lists the channels with subscribers on this node."},
+       "Lists the channels with subscribers."},
       {"PUBSUB|NUMPAT", 2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
-       "Counts the pattern subscriptions on this node."},
+       "Counts the pattern subscriptions."},
       {"PUBSUB|NUMSUB", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
-       "Counts the subscribers of channels on this node."},
+       "Counts the subscribers of channels."},
       {"PUBSUB|SHARDCHANNELS", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "7.0.0",
-       "Lists the shard channels with subscribers on this node."},
+       "Lists the shard channels with subscribers."},
       {"PUBSUB|SHARDNUMSUB", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "7.0.0",
-       "Counts the subscribers of shard channels on this node."},
+       "Counts the subscribers of shard channels."},
       {"PUNSUBSCRIBE", -1, kDoor, kNoKeys, RespRunUnsubscribe, "pubsub", "2.0.0",
        "Unsubscribes from patterns."},
       {"SPUBLISH", 3, kDoor | kFast, kNoKeys, RespRunPublish, "pubsub", "7.0.0",

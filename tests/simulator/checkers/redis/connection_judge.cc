@@ -6,6 +6,7 @@
 // - EXEC aborts after a WATCH that has failed.
 // - Of the clients that MOVE a key, one succeeds at most, and a concurrent write is not lost.
 // - Subscribers and caches are as ListenerChecker demands, and reads as RegisterChecker does.
+// - Clients that subscribe and unsubscribe while messages flow are as SubscriptionChecker demands.
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -21,6 +22,7 @@
 #include "tests/simulator/checkers/redis/redis_judge.h"
 #include "tests/simulator/checkers/redis/register_checker.h"
 #include "tests/simulator/checkers/redis/sequence_history.h"
+#include "tests/simulator/checkers/redis/subscription_checker.h"
 #include "tests/simulator/redis/connection_plan.h"
 
 namespace eddy::sim {
@@ -30,11 +32,12 @@ namespace {
 class ConnectionJudge final : public RedisJudge {
  public:
   explicit ConnectionJudge(RedisContext* context)
-      : context_(*context), random_(context->random()), listeners_(context), registers_(context) {}
+      : context_(*context), random_(context->random()), listeners_(context), registers_(context), subscriptions_(context) {}
 
   void Step() override {
     listeners_.Step();
     registers_.Step();
+    subscriptions_.Step();
     PublishDirectly();
     if (!audits_.empty()) SendAudit();
     const uint64_t kind = random_.Below(16);
@@ -202,6 +205,7 @@ class ConnectionJudge final : public RedisJudge {
   Random& random_;
   ListenerChecker listeners_;
   RegisterChecker registers_;
+  SubscriptionChecker subscriptions_;
   SequenceHistory history_;
   uint64_t names_ = 0;
   std::deque<Audit> audits_;

@@ -14,7 +14,7 @@ class SubscriberCountsTest : public testing::Test {
 
   void Pass(SubscriberCounts* from, SubscriberCounts* to) {
     now_ += std::chrono::seconds(1);
-    for (const wire::Send& send : from->TakeSends()) {
+    for (const wire::Send& send : from->TakeSends(now_)) {
       to->Receive(kOtherNode, std::get<wire::Publication>(send.message), now_);
     }
   }
@@ -47,7 +47,7 @@ TEST_F(SubscriberCountsTest, FollowAPeerUntilItsConnectionEnds) {
 
 TEST_F(SubscriberCountsTest, RecoverFromALostMessage) {
   subscriber_.Change(SubscriptionKind::kChannel, "news", -1);
-  EXPECT_EQ(subscriber_.TakeSends().size(), 1U);
+  EXPECT_EQ(subscriber_.TakeSends(now_).size(), 1U);
   subscriber_.Change(SubscriptionKind::kChannel, "other", 1);
   Exchange();
   Exchange();
