@@ -131,6 +131,8 @@ inline constexpr uint32_t kFormatOfStoredOrders = 20;
 inline constexpr uint32_t kFormatOfManyLayouts = 20;
 // Subscriptions have a place in a log (server/api/redis/pubsub/subscription_queue.h).
 inline constexpr uint32_t kFormatOfSubscriptionOrder = 20;
+// Leaders tell tracking clients when fields expire, and which keys a script has read.
+inline constexpr uint32_t kFormatOfTrackedReads = 20;
 // Rounds of tombstone removal have numbers (node/tombstones/removal_rounds.h), and share fences.
 inline constexpr uint32_t kFormatOfRemovalRounds = 20;
 

@@ -130,6 +130,8 @@ class Elements {
   // It has elements that All does not show, and Find does not find.
   bool has_more() const { return unseen() > 0; }
   size_t unseen() const { return beyond_.counts[type_]; }
+  // When the first of the unseen elements expires. In the past: one has just expired.
+  WallTime unseen_expiry() const { return beyond_.until; }
   // What a command on a stream does is right only if these entries are not among the unseen.
   void AskFor(const StreamRange& range) {
     if (has_more()) asked_for_.push_back(range);

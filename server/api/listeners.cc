@@ -225,6 +225,7 @@ Listeners::Listeners(const ProcessContext& context, Options options)
             return backend_.shard->node().LoggedEventsOf(bucket);
           }) {
   resp_clients_.channels().is_master_of = [this](std::string_view key) { return IsMasterOf(key); };
+  resp_clients_.tracking().set_bytes_max(options_.memory->tracked_keys());
   resp_clients_.warn = [this](const std::string& text) {
     context_.log.Log(LogLevel::kWarning, text);
   };

@@ -126,6 +126,7 @@ class Listeners {
   const ScriptTimeLimit& script_time() const { return resp_clients_.script_time(); }
   const RespTurns& turns() const { return resp_clients_.turns(); }
   const SubscriptionQueue& subscriptions() const { return resp_clients_.subscriptions(); }
+  const RespTracking& tracking() const { return resp_clients_.tracking(); }
   KeyWatch& key_watch() { return key_watch_; }
   const KeyWatch& key_watch() const { return key_watch_; }
 

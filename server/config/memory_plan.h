@@ -52,6 +52,7 @@ struct MemoryPlan {
   size_t command_chunks() const;                        // that one command touches
   size_t score_orders() const { return limit / 4; }
   size_t cache_lists() const { return limit / 16; }  // the names of the keys of cache buckets
+  size_t tracked_keys() const { return limit / 8; }  // for client-side caches
   size_t client_buffers() const;                     // server/net/client_memory.h
   size_t client_state() const;                       // open transactions and subscriptions
   size_t parcels() const;                            // batches between regions

@@ -357,6 +357,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("expiry_timers_dropped", timers.dropped);
   add("now_expiry_timer_file_bytes", timers.file_bytes);
   add("dbsize_walks", parts_.listeners.counting_limit().exceeded);
+  add("tracked_keys_evicted", parts_.listeners.tracking().evictions());
   add("subscriptions_unordered", parts_.listeners.subscriptions().unordered());
   add("busy_connection_turns", parts_.listeners.turns().turns_taken());
   const ScriptTimeLimit& scripts = parts_.listeners.script_time();

@@ -180,6 +180,15 @@ void ChunkBook::TakeBack() {
   }
 }
 
+WallTime ChunkBook::NextExpiry(WallTime now) const {
+  if (now < expiry_noted_at_ + std::chrono::seconds(1)) return expiry_noted_at_;
+  WallTime first = lattice::Sibling::kNever;
+  for (const std::string& chunk : expiring_) {
+    first = std::min(first, chunks_.find(chunk)->second.until);
+  }
+  return first;
+}
+
 std::vector<std::string> ChunkBook::Outdated(WallTime now) const {
   std::vector<std::string> chunks;
   for (const std::string& chunk : expiring_) {

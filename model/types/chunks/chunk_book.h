@@ -100,6 +100,10 @@ class ChunkBook {
   std::map<std::string, std::vector<uint32_t>>& suspects() { return suspects_; }
   // Those in which elements have expired since they were counted.
   std::vector<std::string> Outdated(WallTime now) const;
+  // Such a chunk is counted again, which leaves no other trace of its expired elements.
+  void NoteExpiry(WallTime now) { expiry_noted_at_ = now; }
+  // When the first element expires. For a second after NoteExpiry, the time of that call.
+  WallTime NextExpiry(WallTime now) const;
 
   struct Place {
     std::string chunk;
@@ -159,6 +163,7 @@ class ChunkBook {
   ScoreOrder order_;
   std::optional<ChunkRanks> ranks_;  // from the first PlaceOf on
   std::set<std::string> expiring_;   // those with elements that do
+  WallTime expiry_noted_at_;
   std::set<std::string> doubled_;
   std::map<std::string, std::vector<uint32_t>> suspects_;
   // Of a stream: those with entries that belong to a later chunk, which another replica began.

@@ -153,6 +153,7 @@ bool ChunkedKey::HasCounts() {
   const Reached by_commands = reached_;
   bool has = true;
   for (const std::string& chunk : book_->Outdated(terms_.now)) {
+    book_->NoteExpiry(terms_.now);
     Rows::value_type* const row = Need(chunk);
     if (row != nullptr) Recount(row);
     has = has && row != nullptr;

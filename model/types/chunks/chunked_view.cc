@@ -420,6 +420,7 @@ void ChunkedKey::View(std::vector<Seen> seen, const std::optional<std::string>& 
   beyond_ = Total();
   if (levels_ > 0) beyond_.state += root_index().renewals;
   beyond_.Subtract(ContentsOf(view_.siblings(), terms_.now));
+  if (book_ != nullptr) beyond_.until = std::min(beyond_.until, book_->NextExpiry(terms_.now));
 }
 
 }  // namespace eddy::types

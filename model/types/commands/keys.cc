@@ -35,6 +35,20 @@ void RunExpired(const Call& call) {
   call.reply.Integer(expired_at ? expired_at->time_since_epoch().count() : 0);
 }
 
+// EDDY.NEXTEXPIRY since: the first time after that at which the key or one of its fields expires or
+// has expired. Both are in milliseconds since 1970; 0: there is none.
+void RunNextExpiry(const Call& call) {
+  const auto since_ms = call.Integer(call.words[1]);
+  if (!since_ms) return;
+  WallTime next = call.key.unseen_expiry();
+  for (const lattice::Sibling& sibling : call.key.record().siblings()) {
+    if (sibling.expires_at.time_since_epoch().count() > *since_ms) {
+      next = std::min(next, sibling.expires_at);
+    }
+  }
+  call.reply.Integer(next == kNever ? 0 : next.time_since_epoch().count());
+}
+
 void RunType(const Call& call) { call.reply.Status(NameOf(call.key.type())); }
 
 // In milliseconds since `origin`, or one of the two answers above.
@@ -337,6 +351,7 @@ std::span<const Command> KeyCommands() {
   static constexpr auto kCommands = std::to_array<Command>({
       Step("DEL", 1, kWrite, Scope::kSize, kNoGrowth, Event('g', "del", kUnlessZero), RunDel),
       Step("EDDY.EXPIRED", 1, kReadOnly, Scope::kWhole, kNoGrowth, kNoEvent, RunExpired),
+      Step("EDDY.NEXTEXPIRY", 2, kReadOnly, Scope::kSize, kNoGrowth, kNoEvent, RunNextExpiry),
       Step("EXISTS", 1, kReadOnly | kSharesView, Scope::kSize, kNoGrowth, kNoEvent, RunExists),
       {"EXPIRE", -3, kWrite | kFast, kOneKey, Scope::kSize, kNoGrowth,
        Event('g', "expire", kUnlessZero), RunExpire, "generic", "1.0.0",

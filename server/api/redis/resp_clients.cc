@@ -47,7 +47,7 @@ void RespClients::Deliver(const wire::Publication& publication) {
     return;
   }
   if (publication.sharded && publication.channel == wire::Publication::kFlushChannel) {
-    return tracking().ForgetAll();
+    return tracking_.Flushed(publication.message);
   }
   if (publication.sharded && publication.channel.starts_with(node::kInvalidationPrefix)) {
     const auto database = tracking_.LogNamed(

@@ -139,6 +139,7 @@ class RespClients {
   RespTimes& times() { return times_; }
   const RespTimes& times() const { return times_; }
   RespTracking& tracking() { return tracking_; }
+  const RespTracking& tracking() const { return tracking_; }
   RespTurns& turns() { return turns_; }
   const RespTurns& turns() const { return turns_; }
   LeaderWatch& leader_watch() { return leader_watch_; }
@@ -195,7 +196,7 @@ class RespClients {
   StreamFailures stream_failures_;
   RespTimes times_;
   RespTurns turns_;
-  RespTracking tracking_{&clients_, &channels_};
+  RespTracking tracking_{&clients_, &channels_, &common_format};
   SubscriptionQueue subscriptions_{this};
   LeaderWatch leader_watch_{this};
   std::map<uint32_t, RespBatchLimits> cache_batch_limits_;

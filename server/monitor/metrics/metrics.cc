@@ -63,6 +63,7 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"log_disk_fallbacks",
      "Reads of a log's leader from its own disk that had to be repeated, mostly from a quorum, "
      "because of damage, an error, a late disk or a new term."},
+    {"tracked_keys_evicted", "Keys that clients had to drop because the tracking table was full."},
     {"subscriptions_unordered",
      "Changes of subscriptions that took effect without a place in their database's log."},
     {"message_gaps",

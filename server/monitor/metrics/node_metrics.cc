@@ -249,6 +249,7 @@ void AddMemoryAccounts(MetricsPage* page, const MonitoredParts& parts) {
       {"store_writes", turns.bytes_waiting(), plan.store_writes()},
       {"score_orders", shard.node().Describe().score_order_bytes, plan.score_orders()},
       {"timers", parts.listeners.key_watch().usage().memory_bytes, plan.timers()},
+      {"tracked_keys", parts.listeners.tracking().bytes(), plan.tracked_keys()},
       {"client_buffers", parts.listeners.tcp().client_memory->bytes(), plan.client_buffers()},
       {"client_state", parts.listeners.state_memory().bytes(), plan.client_state()}};
   page->Family("eddy_memory_account_bytes", "gauge",

@@ -127,7 +127,7 @@ class SimServer final : public server::Front, server::ChangeHost {
   bool gone_ = false;
 
   std::optional<ConnectionFaults> connection_faults_;  // with Plan::connections
-  std::vector<wire::Publication> late_messages_;  // by kInvalidationLate and kMarkerLate
+  std::vector<wire::Publication> late_messages_;       // by kInvalidationLate and kMarkerLate
   TableBugs table_bugs_;
   std::vector<std::pair<wire::ClientRequest, Done>> held_back_;  // by PlantedBug::kWriteBehind
   std::map<std::string, wire::ClientRequest> first_puts_;        // for PlantedBug::kEvictedReturns

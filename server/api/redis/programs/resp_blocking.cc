@@ -170,8 +170,17 @@ void RespWaitFor(const RespCall& call, const std::vector<std::string>& keys, Dur
         ->Begin(follow_up);
   };
   // An invalidation follows the reads that were parsed before it, so they must not be blocked.
-  if (!call.pipeline.has_log() || !call.pipeline.is_pipelined() ||
-      call.clients.tracking().ModeOf(call.client) != nullptr) {
+  if (RespTracking* const tracking = &call.clients.tracking(); tracking->ModeOf(call.client)) {
+    tracking->BeginWait(call.client);
+    return call.pipeline.RunAlone(
+        [tracking, id = call.client.id, own = std::move(wait)](RespFinish finish) mutable {
+          own([tracking, id, answer = std::move(finish)](const RespPipeline::Write& write) mutable {
+            answer(write);
+            tracking->EndWait(id);
+          });
+        });
+  }
+  if (!call.pipeline.has_log() || !call.pipeline.is_pipelined()) {
     return call.pipeline.RunAlone(std::move(wait));
   }
   RespRunInOrder(

@@ -35,6 +35,7 @@ constexpr std::string_view kMayBlockCommand = "EDDY.MAYBLOCK";
 constexpr std::string_view kListedCommand = "EDDY.LISTED";
 constexpr std::string_view kListingCommand = "EDDY.LISTING";  // of the list before it
 constexpr std::string_view kDigestedCommand = "EDDY.DIGESTED";
+constexpr std::string_view kTrackedCommand = "EDDY.TRACKED";
 constexpr std::string_view kOrderCommand = "EDDY.ORDER";
 constexpr std::string_view kSubscriptionsCommand = "EDDY.SUBSCRIPTIONS";
 constexpr std::string_view kPartsCommand = "EDDY.PARTS";
@@ -44,6 +45,9 @@ constexpr std::string_view kSmallKeysCommand = "EDDY.SMALL";
 // A script cannot forge it (RespQuoteScriptReply).
 constexpr std::string_view kDigestsLine = "-EDDYDIGESTS ";
 constexpr size_t kDigestedKeysMax = 256;
+constexpr std::string_view kReadsLine = "-EDDYREADS ";
+// Beyond this the line names no keys, and the client empties its cache.
+constexpr size_t kReadsLineBytesMax = size_t{1} << 20;
 
 // Null: the client hears of its own writes.
 const RespTrackingMode* NoLoopModeOf(const RespCall& call) {
@@ -80,15 +84,28 @@ void BeginOwnWrites(const RespProgramHost& host, const RespProgram& program) {
   }
 }
 
-// Removes the digests from the reply.
-void EndOwnWrites(const RespProgramHost& host, const RespProgram& program, std::string* reply) {
-  std::string packed;
-  if (reply->starts_with(kDigestsLine)) {
-    const size_t end = reply->find("\r\n");
-    const auto line = std::string_view(*reply).substr(0, end).substr(kDigestsLine.size());
-    packed = DecodeBase64(line, Base64::kStandard).value_or("");
-    reply->erase(0, end + 2);
+// Removes the line from the start of the reply, and returns its packed words.
+std::optional<std::string> TakeLineOfReply(std::string_view start, std::string* reply) {
+  if (!reply->starts_with(start)) return std::nullopt;
+  const size_t end = reply->find("\r\n");
+  const auto line = std::string_view(*reply).substr(0, end).substr(start.size());
+  std::string packed = DecodeBase64(line, Base64::kStandard).value_or("");
+  reply->erase(0, end + 2);
+  return packed;
+}
+
+bool ReportsToTracking(const RespProgram& program) {
+  return program.tracked || !program.digested.keys.empty();
+}
+
+// Removes the keys that were read and the digests from the reply, and passes them on.
+void EndTracked(const RespProgramHost& host, const RespProgram& program, std::string* reply) {
+  if (const auto read = TakeLineOfReply(kReadsLine, reply); read && program.tracked) {
+    host.clients->tracking().EndScript(
+        *program.tracked, program.database,
+        UnpackWords(*read).value_or(std::vector<std::string_view>()));
   }
+  const std::string packed = TakeLineOfReply(kDigestsLine, reply).value_or("");
   std::vector<std::string_view> digests =
       UnpackWords(packed).value_or(std::vector<std::string_view>());
   const std::vector<std::string>& keys = program.digested.keys;
@@ -108,6 +125,7 @@ class BatchedOwnWrites {
       : host_{&call.front, &call.clients, call.options.authority} {
     program_.database = program.database;
     program_.digested = program.digested;
+    program_.tracked = program.tracked;
     BeginOwnWrites(host_, program_);
   }
   ~BatchedOwnWrites() {
@@ -118,7 +136,7 @@ class BatchedOwnWrites {
   BatchedOwnWrites& operator=(const BatchedOwnWrites&) = delete;
 
   void End(std::string* reply) {
-    if (!std::exchange(has_ended_, true)) EndOwnWrites(host_, program_, reply);
+    if (!std::exchange(has_ended_, true)) EndTracked(host_, program_, reply);
   }
 
  private:
@@ -197,7 +215,7 @@ RespSteps RespBringProgram(RespSteps::Way way, RespProgramHost host, RespProgram
   BeginOwnWrites(host, program);
   // Whether they must lie together the node knows.
   auto replies = co_await way.Ask(RespRequestOf(program, keys));
-  if (!program.digested.keys.empty()) EndOwnWrites(host, program, &replies[0].result);
+  if (ReportsToTracking(program)) EndTracked(host, program, &replies[0].result);
   if (replies[0].error) {
     if (replies[0].error->reason == Reason::kCrossSlot) {
       way.Error(kRespCrossSlot);
@@ -247,6 +265,7 @@ std::string RespProgram::Pack() const {
     AppendBigEndian64(&group, subscriptions);
     lists.push_back(PackWords(std::array<std::string_view, 2>{kSubscriptionsCommand, group}));
   }
+  if (tracked) lists.push_back(PackWords(std::array{kTrackedCommand}));
   if (may_block) lists.push_back(PackWords(std::array{kMayBlockCommand}));
   if (peeks) lists.push_back(PackWords(std::array{kPeekCommand}));
   words.insert(words.end(), lists.begin(), lists.end());
@@ -304,6 +323,10 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
       program.subscriptions = ByteReader(command->back()).BigEndian64();
       continue;
     }
+    if (command && command->front() == kTrackedCommand) {
+      program.tracked = RespTracking::ScriptStart();
+      continue;
+    }
     if (command && command->front() == kMayBlockCommand) {
       program.may_block = true;
       continue;
@@ -341,6 +364,12 @@ std::optional<RespProgram> RespProgram::Unpack(std::string_view packed) {
 std::string RespDigestsLine(std::span<const std::string> digests) {
   const std::vector<std::string_view> words(digests.begin(), digests.end());
   return fmt::format("{}{}\r\n", kDigestsLine, EncodeBase64(PackWords(words), Base64::kStandard));
+}
+
+std::string RespReadsLine(const std::set<std::string>& keys) {
+  std::string packed = PackWords(std::vector<std::string_view>(keys.begin(), keys.end()));
+  if (packed.size() > kReadsLineBytesMax) packed.clear();
+  return fmt::format("{}{}\r\n", kReadsLine, EncodeBase64(packed, Base64::kStandard));
 }
 
 bool RespIsScript(const RespCommand& command) {
@@ -406,6 +435,13 @@ wire::ClientRequest RespRequestOfViews(const RespProgram& program,
 void RespRunProgram(const RespCall& call, RespProgram program, std::vector<std::string> keys) {
   program = RespProgramOf(call, std::move(program));
   program.digested = DigestedFor(call, program, keys);
+  const auto is_script = [](const std::string& packed) {
+    return RespIsScript(*FindRespCommand(*UnpackWords(packed)));
+  };
+  RespTracking& tracking = call.clients.tracking();
+  if (tracking.ModeOf(call.client) != nullptr && std::ranges::any_of(program.commands, is_script)) {
+    program.tracked = tracking.BeginScript(call);
+  }
   const RespProgramHost host{
       .front = &call.front, .clients = &call.clients, .authority = call.options.authority};
   RespRunInOrder(call, std::move(program), std::move(keys),
@@ -419,9 +455,9 @@ void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::
                     const RespStepsOfProgram& alone, bool prefers_alone) {
   size_t bytes = keys.size() * RespBatchLimits::kBytesOfKey;
   for (const std::string& command : program.commands) bytes += command.size();
-  const bool has_digests = !program.digested.keys.empty();
+  const bool reports = ReportsToTracking(program);
   if (!call.pipeline.MayBatch(bytes) || program.on_commit ||
-      (has_digests && !call.pipeline.is_pipelined())) {
+      (reports && !call.pipeline.is_pipelined())) {
     return call.pipeline.RunAlone(alone(std::move(program), std::move(keys)));
   }
   // One without keys may need no leader.
@@ -431,7 +467,7 @@ void RespRunInOrder(const RespCall& call, RespProgram program, std::vector<std::
                              .prefers_steps = prefers_alone || keys.empty(),
                              .may_block = program.may_block,
                              .may_grow = !RespNeedsNoRoom(call)};
-  if (has_digests) {
+  if (reports) {
     ordered.on_reply = [writes = std::make_unique<BatchedOwnWrites>(call, program)](
                            std::string* reply) { writes->End(reply); };
   }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -58,6 +59,8 @@ struct RespProgram {
   std::vector<std::string> commands = {};  // packed
   std::vector<RespListed> listed = {};
   RespDigested digested = {};
+  // For a tracking client: the reply begins with RespReadsLine. The value stays on its node.
+  std::optional<RespTracking::ScriptStart> tracked = {};
   bool peeks = false;                   // answers as it would, and changes nothing
   bool may_block = false;               // its batch stops before it if it would have to wait
   bool may_grow = true;                 // false by node::kNoGrowthMark, which Pack omits
@@ -121,6 +124,9 @@ std::optional<std::string> RespPatternLackingIn(std::string_view reply);
 
 // The start of a reply: for each digested key, what kDigestCommand answered before and after.
 std::string RespDigestsLine(std::span<const std::string> digests);
+
+// The start of a reply, before that: the keys that scripts have read without declaring them.
+std::string RespReadsLine(const std::set<std::string>& keys);
 
 // Of the client of this call.
 RespProgram RespProgramOf(const RespCall& call, RespProgram program);

@@ -222,6 +222,8 @@ class ProgramRun final : LuaHost {
 
   // Several scripts that are no transaction. If one is stopped, each comes again by itself.
   bool is_batch() const { return !program_.is_transaction && program_.commands.size() > 1; }
+  // Only with RespProgram::tracked.
+  const std::set<std::string>& undeclared_reads() const { return undeclared_reads_; }
   bool timed_out() const { return timed_out_; }
   bool was_refused() const { return door_.was_refused(); }
   std::vector<wire::Publication> TakePublished() { return door_.TakePublished(); }
@@ -403,6 +405,9 @@ class ProgramRun final : LuaHost {
     LuaResult result = lua.Run(script, program_.version, this);
     if (program_.is_transaction) scripts_took_ += lua.cpu_now() - began;
     timed_out_ = result.timed_out;
+    if (program_.tracked) {
+      for (const std::string_view key : script.keys) undeclared_reads_.erase(std::string(key));
+    }
     client_.database = program_.database;
     if (result.stopped) keys_.TakeBack();
     return std::move(result.reply);
@@ -458,6 +463,9 @@ class ProgramRun final : LuaHost {
     const std::string why_not = WhyNot(command, words);
     if (why_not.empty()) {
       ++calls_[command];
+      if (program_.tracked && (command->flags & RespCommand::kReadOnly) != 0) {
+        for (const RespKey& key : RespKeysOf(*command, words)) undeclared_reads_.emplace(key.key);
+      }
       return RunCommand(*command, words, version);
     }
     door_.pipeline().Answer().Error(why_not);
@@ -478,6 +486,7 @@ class ProgramRun final : LuaHost {
   RespClient client_;
   RespOptions options_;
   std::optional<std::string> lacks_listed_;
+  std::set<std::string> undeclared_reads_;
   std::map<std::string, std::multimap<uint64_t, std::string>> scans_;  // by pattern and cursor
   std::map<const RespCommand*, size_t> calls_;                         // by scripts
   Duration scripts_took_{};    // CPU time of those that have ended
@@ -603,6 +612,9 @@ node::ProgramOutput RunRespCommands(const RespProgramHost& host, const node::Pro
   RespQuoteScriptReply(&output.reply);
   AppendDigests(program, input.keys, &digests);
   if (!digests.empty()) output.reply.insert(0, RespDigestsLine(digests));
+  if (!run.undeclared_reads().empty()) {
+    output.reply.insert(0, RespReadsLine(run.undeclared_reads()));
+  }
   output.took = lua.now() - began;
   output.id = program.id;
   output.published = run.TakePublished();

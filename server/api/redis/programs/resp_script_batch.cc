@@ -101,7 +101,8 @@ void RespRunScript(const RespCall& call, std::string packed, std::vector<std::st
   // Libraries pass the empty key as a placeholder, which must not choose the hash slot. A script
   // that does use it gets it like any undeclared key.
   std::erase(keys, "");
-  if (call.pipeline.has_log()) {
+  // Only a program of its own tells a tracking client which keys it has read.
+  if (call.pipeline.has_log() || call.clients.tracking().ModeOf(call.client) != nullptr) {
     return RespRunProgram(
         call, {.commands = {std::move(script.packed)}, .named = std::move(script.named)},
         std::move(keys));

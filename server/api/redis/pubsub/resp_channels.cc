@@ -160,7 +160,8 @@ bool RespChannels::IsReserved(std::string_view channel, bool sharded) {
   if (!sharded) return RespSentinel::IsEventChannel(channel);
   return channel == RespScripts::kLoadChannel || channel == RespSentinel::kReferralChannel ||
          channel == SentinelNames::kChannel || channel == wire::Publication::kFlushChannel ||
-         channel == SubscriptionQueue::kChannel || channel == node::kTrackingChannel || channel.starts_with(node::kInvalidationPrefix);
+         channel == SubscriptionQueue::kChannel || channel == node::kTrackingChannel ||
+         channel.starts_with(node::kInvalidationPrefix);
 }
 
 std::string RespChannels::PublishedAs(const RespClient& by, std::string_view channel) {

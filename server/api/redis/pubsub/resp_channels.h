@@ -71,7 +71,8 @@ class RespChannels {
 
   // Channels that have subscribers, by pattern; how many a channel has; how many patterns there
   // are.
-  std::vector<std::string> Matching(std::string_view pattern, Kind kind, bool of_all_nodes = false) const;
+  std::vector<std::string> Matching(std::string_view pattern, Kind kind,
+                                    bool of_all_nodes = false) const;
   size_t Subscribers(std::string_view name, Kind kind, bool of_all_nodes = false) const;
   size_t channels() const { return names_[static_cast<size_t>(Kind::kChannel)].size(); }
   size_t patterns() const { return names_[static_cast<size_t>(Kind::kPattern)].size(); }

@@ -147,8 +147,8 @@ void RespRunPubSub(const RespCall& call) {
         /*prefers_alone=*/true);
   }
   RespWriter writer = call.pipeline.Answer();
-  WritePubSubReply(channels, call.command, call.arguments, RespChannels::CountsAllNodes(call.client),
-                   &writer);
+  WritePubSubReply(channels, call.command, call.arguments,
+                   RespChannels::CountsAllNodes(call.client), &writer);
 }
 
 }  // namespace
@@ -160,8 +160,7 @@ std::span<const RespCommand> RespPubSubCommands() {
        "Subscribes to channels that match patterns."},
       {"PUBLISH", 3, kDoor | kFast, kNoKeys, RespRunPublish, "pubsub", "2.0.0",
        "Publishes a message to subscribers on all nodes."},
-      {"PUBSUB", -2, kNoFlags, kNoKeys, nullptr, "pubsub", "2.8.0",
-       "Inspects subscriptions."},
+      {"PUBSUB", -2, kNoFlags, kNoKeys, nullptr, "pubsub", "2.8.0", "Inspects subscriptions."},
       {"PUBSUB|CHANNELS", -2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",
        "Lists the channels with subscribers."},
       {"PUBSUB|NUMPAT", 2, kDoor, kNoKeys, RespRunPubSub, "pubsub", "2.8.0",

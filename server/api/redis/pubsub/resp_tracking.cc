@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/hash.h"
 #include "base/text/words.h"
 #include "node/features/log/messages/log_messages.h"
 #include "server/api/redis/control/resp_settings.h"
 #include "server/api/redis/programs/resp_steps.h"
 #include "server/api/redis/programs/resp_transaction.h"
 #include "server/api/redis/resp_access.h"
+#include "storage/identity.h"
 
 namespace eddy::server {
 
@@ -19,6 +21,7 @@ constexpr size_t kKeptKeyBytes = 192;
 constexpr size_t kReaderBytes = 48;
 // A read may show what has expired so long ago by this node's clock.
 constexpr std::chrono::milliseconds kExpiredLately{1000};
+constexpr size_t kChangeHashes = 4096;
 
 bool HasPrefixOf(const RespTrackingMode& mode, std::string_view key) {
   return std::ranges::any_of(mode.prefixes,
@@ -42,9 +45,10 @@ bool MayKeep(const RespTrackingMode& mode, std::string_view key) {
 }  // namespace
 
 RespTracking::RespTracking(const std::map<uint64_t, RespClient*>* clients,
-                           const RespChannels* channels)
+                           const RespChannels* channels, const uint32_t* common_format)
     : clients_(*clients),
       channels_(*channels),
+      common_format_(*common_format),
       own_writes_(std::bind_front(&RespTracking::ReadDigest, this),
                   std::bind_front(&RespTracking::TellOfOthersWrite, this)) {}
 
@@ -96,6 +100,7 @@ wire::ClientRequest RespTracking::RequestForInvalidations(uint32_t database) {
 void RespTracking::FollowLog(uint32_t database, bool follows) {
   if (follows == FollowsLog(database)) return;
   logs_ ^= 1U << database;
+  last_change_of_all_ = ++changes_;
   // A change that is still on its way from the former source is ignored.
   for (const auto& [id, tracker] : trackers_) {
     if (tracker.databases == 0 || tracker.begun) continue;
@@ -135,6 +140,7 @@ void RespTracking::Note(const RespCall& call) {
   const auto found = trackers_.find(call.client.id);
   if (found == trackers_.end() || call.command.name == "CLIENT|CACHING") return;
   Tracker& tracker = found->second;
+  const bool may_block = std::exchange(tracker.begins_wait, false);
   const RespTransaction* const transaction = call.client.transaction.get();
   if (transaction != nullptr && transaction->spoilt) return;
   const bool reads_only = (call.command.flags & RespCommand::kReadOnly) != 0;
@@ -156,14 +162,58 @@ void RespTracking::Note(const RespCall& call) {
   for (const Touch& touch : touched) {
     if (!touch.reads || !MayKeep(tracker.mode, touch.key)) continue;
     tracker.databases |= 1U << call.client.database;
-    tracker.read_places = call.pipeline.places();
+    if (!may_block) tracker.read_places = call.pipeline.places();
     Remember(call.client.id, call.client.database, touch.key);
+    if (may_block) tracker.awaited.emplace(touch.key, false);
   }
   tracker.mode.opted = false;
 }
 
-void RespTracking::Remember(uint64_t id, uint32_t database, const std::string& key) {
-  while (bytes_ > kBytesMax) {
+void RespTracking::BeginWait(const RespClient& client) {
+  const auto tracker = trackers_.find(client.id);
+  if (tracker == trackers_.end()) return;
+  tracker->second.begins_wait = true;
+  tracker->second.awaited.clear();
+}
+
+void RespTracking::EndWait(uint64_t id) {
+  const auto tracker = trackers_.find(id);
+  if (tracker == trackers_.end()) return;
+  // The client would keep a reply that has come after the invalidation of its key.
+  for (const auto& [key, was_told] : std::exchange(tracker->second.awaited, {})) {
+    if (was_told) Tell(id, key);
+  }
+}
+
+std::optional<RespTracking::ScriptStart> RespTracking::BeginScript(const RespCall& call) {
+  const auto found = trackers_.find(call.client.id);
+  if (found == trackers_.end() || common_format_ < storage::kFormatOfTrackedReads) return {};
+  Tracker& tracker = found->second;
+  const bool is_broadcast = tracker.mode.keys == RespTrackingMode::Keys::kBroadcast;
+  if (!is_broadcast && !MayKeep(tracker.mode, {})) return {};
+  // The script is about to get the next place.
+  tracker.read_places = call.pipeline.places() + 1;
+  last_changes_.resize(kChangeHashes);
+  return ScriptStart{.client = call.client.id, .changes = changes_, .at = call.front.now().wall};
+}
+
+void RespTracking::EndScript(const ScriptStart& start, uint32_t database,
+                             std::span<const std::string_view> keys) {
+  const auto tracker = trackers_.find(start.client);
+  if (tracker == trackers_.end()) return;
+  if (keys.empty() || last_change_of_all_ > start.changes) return Tell(start.client, std::nullopt);
+  const RespTrackingMode& mode = tracker->second.mode;
+  for (const std::string_view key : keys) {
+    if (mode.keys == RespTrackingMode::Keys::kBroadcast && !HasPrefixOf(mode, key)) continue;
+    Remember(start.client, database, std::string(key), start.at);
+    if (last_changes_[Hash64(key) % kChangeHashes] > start.changes) Tell(start.client, key);
+  }
+}
+
+void RespTracking::Remember(uint64_t id, uint32_t database, const std::string& key,
+                            std::optional<WallTime> read_at) {
+  while (bytes_ > bytes_max_) {
+    ++evictions_;
     const auto next = kept_.upper_bound(key);
     const std::string other = (next == kept_.end() ? kept_.begin() : next)->first;
     for (const uint64_t reader : Forget(other)) Tell(reader, other);
@@ -175,12 +225,22 @@ void RespTracking::Remember(uint64_t id, uint32_t database, const std::string& k
   const uint32_t bit = 1U << database;
   if ((kept.databases & bit) != 0) return;
   kept.databases |= bit;
-  LookForExpiry(trackers_.at(id).front, database, key);
+  Front* const front = trackers_.at(id).front;
+  LookForExpiry(front, database, key, read_at.value_or(front->now().wall));
 }
 
-// No store changes when a key expires, so nobody would tell.
-void RespTracking::LookForExpiry(Front* front, uint32_t database, const std::string& key) {
-  const WallTime read_at = front->now().wall;
+// No store changes when a key or a field expires, so nobody would tell.
+void RespTracking::LookForExpiry(Front* front, uint32_t database, const std::string& key,
+                                 WallTime read_at) {
+  if (common_format_ >= storage::kFormatOfTrackedReads) {
+    const std::string since = std::to_string((read_at - kExpiredLately).time_since_epoch().count());
+    return front->Submit(RespSteps::Way::Command(database, key, {"EDDY.NEXTEXPIRY", since}),
+                         [this, key, read_at](const wire::ClientReply& reply) {
+                           if (reply.error) return Expires(key, read_at);
+                           const std::chrono::milliseconds next(NumberIn(reply));
+                           if (next.count() > 0) Expires(key, WallTime(next));
+                         });
+  }
   const auto take = [this, key, read_at](const wire::ClientReply& reply) {
     const WallTime at =
         reply.error ? read_at : WallTime(std::chrono::milliseconds(NumberIn(reply)));
@@ -218,7 +278,21 @@ std::set<uint64_t> RespTracking::Forget(const std::string& key) {
   return std::move(gone.mapped().readers);
 }
 
+void RespTracking::Flushed(std::string_view bucket) {
+  uint32_t bit = 0;
+  for (uint32_t database = 0; database <= node::BucketTable::kStandaloneDatabase; ++database) {
+    if (node::BucketTable::RedisBucket(database) == bucket) bit = 1U << database;
+  }
+  const auto has_used = [bit](const auto& each) { return (each.second.databases & bit) != 0; };
+  if (bit == 0 || std::ranges::all_of(trackers_, has_used)) return ForgetAll();
+  last_change_of_all_ = ++changes_;
+  for (const auto& each : trackers_) {
+    if (has_used(each) && !each.second.begun) Tell(each.first, std::nullopt);
+  }
+}
+
 void RespTracking::ForgetAll() {
+  last_change_of_all_ = ++changes_;
   expiries_.clear();
   kept_.clear();
   bytes_ = 0;
@@ -228,6 +302,7 @@ void RespTracking::ForgetAll() {
 }
 
 void RespTracking::Changed(const std::string& key, std::optional<uint32_t> database) {
+  if (!last_changes_.empty()) last_changes_[Hash64(key) % kChangeHashes] = ++changes_;
   const auto kept = kept_.find(key);
   const uint32_t read_in = kept == kept_.end() ? 0 : kept->second.databases;
   std::set<uint64_t> told = Forget(key);
@@ -297,6 +372,7 @@ void RespTracking::DisconnectAll() {
 void RespTracking::Tell(uint64_t id, std::optional<std::string_view> key) {
   const auto tracker = trackers_.find(id);
   if (tracker == trackers_.end()) return;
+  for (auto& [awaited, was_told] : tracker->second.awaited) was_told |= !key || awaited == *key;
   const uint64_t redirect = tracker->second.mode.redirect;
   const auto told = clients_.find(redirect == 0 ? id : redirect);
   if (told == clients_.end()) {

@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,12 +41,16 @@ struct RespTrackingMode {
 
 class RespTracking {
  public:
-  // Of the keys that are remembered. Beyond it clients are told to forget some.
-  static constexpr size_t kBytesMax = size_t{16} << 20;
   static constexpr std::string_view kChannel = "__redis__:invalidate";
 
-  // Of the door; both outlive this.
-  RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels);
+  // Of the door; all outlive this.
+  RespTracking(const std::map<uint64_t, RespClient*>* clients, const RespChannels* channels,
+               const uint32_t* common_format);
+
+  // Of the keys that are remembered. Beyond it clients are told to forget some.
+  void set_bytes_max(size_t bytes) { bytes_max_ = bytes; }
+  size_t bytes() const { return bytes_; }
+  uint64_t evictions() const { return evictions_; }
 
   // Answers the call once no change can escape.
   void Begin(const RespCall& call, RespTrackingMode mode);
@@ -57,6 +62,23 @@ class RespTracking {
   bool empty() const { return trackers_.empty(); }
   // After each command of any client, queued or begun.
   void Note(const RespCall& call);
+
+  // Before Note: the command may block, so no invalidation waits for its reply.
+  void BeginWait(const RespClient& client);
+  // After its reply.
+  void EndWait(uint64_t id);
+
+  // A script's undeclared keys are known only with its reply, and may have changed by then.
+  struct ScriptStart {
+    uint64_t client = 0;
+    uint64_t changes = 0;
+    WallTime at = {};
+  };
+  // For a call that runs scripts. Nullopt: its client keeps no keys that they read.
+  std::optional<ScriptStart> BeginScript(const RespCall& call);
+  // Before the reply is written. No keys: they were too many to be named.
+  void EndScript(const ScriptStart& start, uint32_t database,
+                 std::span<const std::string_view> keys);
 
   OwnWrites& own_writes() { return own_writes_; }
 
@@ -73,6 +95,8 @@ class RespTracking {
 
   // `database`: where its log or the change feed has reported it.
   void Changed(const std::string& key, std::optional<uint32_t> database = {});
+  // Tells the clients that have used this database to empty their caches.
+  void Flushed(std::string_view bucket);
   // Tells every client to empty its cache.
   void ForgetAll();
   void Expire(Now now);
@@ -97,6 +121,9 @@ class RespTracking {
     // Of its pipeline after its last read. That reply may show what has changed since, and would be
     // kept for ever if it came after the word of that.
     uint64_t read_places = 0;
+    bool begins_wait = false;
+    // The keys of its blocked read, and whether it has been told of each meanwhile.
+    std::map<std::string, bool, std::less<>> awaited = {};
     uint32_t databases = 0;  // as in DatabasesOf; 0: it has not begun
     std::move_only_function<void()> begun = nullptr;
   };
@@ -111,8 +138,10 @@ class RespTracking {
   void Enter(const RespCall& call, Entered then);
   // Whether the client is not told of this change now, because it may be its own.
   bool Hides(const OwnWrites::Key& key);
-  void Remember(uint64_t id, uint32_t database, const std::string& key);
-  void LookForExpiry(Front* front, uint32_t database, const std::string& key);
+  // `read_at`: by default, now.
+  void Remember(uint64_t id, uint32_t database, const std::string& key,
+                std::optional<WallTime> read_at = {});
+  void LookForExpiry(Front* front, uint32_t database, const std::string& key, WallTime read_at);
   void Expires(const std::string& key, WallTime at);
   // Returns who has read it.
   std::set<uint64_t> Forget(const std::string& key);
@@ -123,12 +152,19 @@ class RespTracking {
 
   const std::map<uint64_t, RespClient*>& clients_;
   const RespChannels& channels_;
+  const uint32_t& common_format_;
   std::map<uint64_t, Tracker> trackers_;
   std::set<uint64_t> broadcast_;  // of them
   std::map<std::string, Kept> kept_;
   std::set<std::pair<WallTime, std::string_view>> expiries_;  // borrows the names from kept_
   OwnWrites own_writes_;
   size_t bytes_ = 0;
+  size_t bytes_max_ = SIZE_MAX;
+  uint64_t evictions_ = 0;
+  // Changes are numbered. The last one of all keys, and by a hash of the key from the first script.
+  uint64_t changes_ = 0;
+  uint64_t last_change_of_all_ = 0;
+  std::vector<uint64_t> last_changes_;
   bool fed_ = false;
   uint32_t logs_ = 0;  // a bit for each database whose log is followed
 };

@@ -157,8 +157,8 @@ void SubscriptionQueue::Announce(MonotonicTime now) {
     if (std::ranges::any_of(group.changes, &Change::subscribes)) {
       group.announcement = channels.counts().Announce(now);
     }
-    group.awaits_interest =
-        std::ranges::any_of(group.changes, [this](const auto& each) { return LacksInterest(each); });
+    group.awaits_interest = std::ranges::any_of(
+        group.changes, [this](const auto& each) { return LacksInterest(each); });
     if (!group.awaits_interest) continue;
     channels.interest().WhenAnnounced(now, [this, in = number, id = group.id] {
       if (Group* const announced = Current(in, id)) announced->awaits_interest = false;
@@ -190,18 +190,18 @@ void SubscriptionQueue::RequestPlace(uint32_t database) {
   program.subscriptions = group.id;
   wire::ClientRequest request = RespRequestOf(program, {std::string(kRespAnyKey)});
   node::ForbidGrowth(&request);
-  front->Submit(std::move(request),
-                [this, front, database, id = group.id](const wire::ClientReply& reply) {
-                  // The marker precedes the reply, so a group that is still here has got none.
-                  Group* const failed = Current(database, id);
-                  if (failed == nullptr) return;
-                  if (reply.error && (!RespIsTemporary(*reply.error) ||
-                                      reply.error->reason == Reason::kDiskFull)) {
-                    return Finish(database, /*has_place=*/false);
-                  }
-                  failed->is_requested = false;
-                  failed->retries_at = front->now().monotonic + kPlaceRetryPause;
-                });
+  front->Submit(
+      std::move(request), [this, front, database, id = group.id](const wire::ClientReply& reply) {
+        // The marker precedes the reply, so a group that is still here has got none.
+        Group* const failed = Current(database, id);
+        if (failed == nullptr) return;
+        if (reply.error &&
+            (!RespIsTemporary(*reply.error) || reply.error->reason == Reason::kDiskFull)) {
+          return Finish(database, /*has_place=*/false);
+        }
+        failed->is_requested = false;
+        failed->retries_at = front->now().monotonic + kPlaceRetryPause;
+      });
 }
 
 wire::Publication SubscriptionQueue::MarkerOf(uint64_t group) {

@@ -66,7 +66,7 @@ class SubscriptionQueue {
     const RespCommand* command = nullptr;
     SubscriptionKind kind = SubscriptionKind::kChannel;
     bool subscribes = false;
-    std::vector<std::string> names = {};  // none: all that it has of this kind
+    std::vector<std::string> names = {};      // none: all that it has of this kind
     std::vector<std::string> announced = {};  // those that make a difference
     size_t bytes = 0;
     RespFinish finish = nullptr;

@@ -32,7 +32,11 @@ namespace {
 class ConnectionJudge final : public RedisJudge {
  public:
   explicit ConnectionJudge(RedisContext* context)
-      : context_(*context), random_(context->random()), listeners_(context), registers_(context), subscriptions_(context) {}
+      : context_(*context),
+        random_(context->random()),
+        listeners_(context),
+        registers_(context),
+        subscriptions_(context) {}
 
   void Step() override {
     listeners_.Step();
