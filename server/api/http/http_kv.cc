@@ -135,6 +135,7 @@ Status ReadParameter(std::string_view name, std::string_view text, Parameters* i
 }
 
 Result<Parameters> ReadParameters(const HttpRequest& request) {
+  if (request.query().empty()) return Parameters();
   const auto pairs = ReadQueryPairs(request, NamesFor(request.method));
   if (!pairs) return std::unexpected(pairs.error());
   Parameters parameters;
@@ -169,14 +170,18 @@ std::optional<HttpReply> RefuseHeaders(const HttpRequest& request) {
 
 // Null where there is none. `name` as it is shown; headers are kept in small letters.
 Result<const std::string*> ReadOnce(const HttpRequest& request, std::string_view name) {
-  const std::string kept = LowerCase(name);
-  const auto count = std::ranges::count(
-      request.headers, kept, [](const auto& header) { return std::string_view(header.first); });
+  const std::string* value = nullptr;
+  size_t count = 0;
+  for (const auto& header : request.headers) {
+    if (!WordIs(header.first, name)) continue;
+    value = &header.second;
+    ++count;
+  }
   if (count > 1) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{} is given {} times: pass that of one reply", name, count));
   }
-  return request.Header(kept);
+  return value;
 }
 
 Result<std::string> ReadContext(const HttpRequest& request) {
@@ -432,7 +437,7 @@ void AllowOutline(HttpMethod method, KvCall* call) {
 }
 
 std::pair<std::string_view, std::string> TagOf(std::string_view version) {
-  return {"ETag", fmt::format("\"{}\"", version)};
+  return {"ETag", std::string("\"").append(version).append("\"")};
 }
 
 HttpReply NotAsWanted(std::string_view version) {

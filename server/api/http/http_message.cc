@@ -113,17 +113,24 @@ std::string HttpDate(WallTime at) {
 
 std::string FormatHttp(const HttpReply& reply, bool keep_alive, bool head_only,
                        std::string_view date) {
-  std::string text = fmt::format("HTTP/1.1 {} {}\r\n", reply.status, ReasonOf(reply.status));
+  // Without fmt, which would take a sixth of the instructions of a GET.
+  constexpr size_t kUsualHeadBytes = 512;
+  std::string text;
+  text.reserve(kUsualHeadBytes + (head_only ? 0 : reply.body.size()));
+  const auto add_header = [&text](std::string_view name, std::string_view value) {
+    text.append(name).append(": ").append(value).append("\r\n");
+  };
+  text.append("HTTP/1.1 ").append(std::to_string(reply.status)).append(" ");
+  text.append(ReasonOf(reply.status)).append("\r\n");
   if (!reply.type.empty()) {
-    text +=
-        fmt::format("Content-Type: {}\r\nContent-Length: {}\r\n", reply.type, reply.body.size());
+    add_header("Content-Type", reply.type);
+    add_header("Content-Length", std::to_string(reply.body.size()));
   }
-  if (!date.empty()) text += fmt::format("Date: {}\r\n", date);
-  for (const auto& [name, value] : reply.headers) text += fmt::format("{}: {}\r\n", name, value);
-  for (const auto& [name, value] : reply.user_headers) {
-    text += fmt::format("{}: {}\r\n", name, value);
-  }
-  text += fmt::format("Connection: {}\r\n\r\n", keep_alive ? "keep-alive" : "close");
+  if (!date.empty()) add_header("Date", date);
+  for (const auto& [name, value] : reply.headers) add_header(name, value);
+  for (const auto& [name, value] : reply.user_headers) add_header(name, value);
+  add_header("Connection", keep_alive ? "keep-alive" : "close");
+  text.append("\r\n");
   if (!head_only) text += reply.body;
   return text;
 }
