@@ -24,6 +24,7 @@ import bench_commands
 import bench_cores
 import bench_fairness
 import bench_fault
+import bench_http
 import bench_large
 import bench_limits
 import bench_moves
@@ -43,11 +44,12 @@ from bench_servers import Eddy, Floor, Redis, settle
 # Measurements of another kind, each with options of its own.
 OTHERS = {"--commands": bench_commands.main, "--scaling": bench_scaling.main, "--fault": bench_fault.main, "--ring": bench_ring.main,
           "--moves": bench_moves.main, "--cores": bench_cores.main, "--one-order": bench_order.main,
-          "--against": bench_against.main, "--backup": bench_backup.main, "--large": bench_large.main, "--ranks": bench_ranks.main,
+          "--backup": bench_backup.main, "--large": bench_large.main, "--ranks": bench_ranks.main,
           "--limits": bench_limits.main, "--apps": bench_apps.main, "--regions": bench_regions.main,
           "--cache": bench_cache.main, "--tables": bench_tables.main, "--redis-benchmark": bench_redis_benchmark.main,
           "--catch-up": bench_catch_up.main, "--fairness": bench_fairness.main, "--ycsb": bench_ycsb.main,
-          "--scripts": bench_scripts.main}
+          "--scripts": bench_scripts.main, "--http": bench_http.main,
+          "--against": bench_against.main}  # last, because some of the others take it as an option
 
 
 def kinds_of(options, durability):
@@ -115,8 +117,9 @@ def parse_options(arguments):
 of an operation grows, --fault what clients notice when a node is slow, dies, comes back, or joins, --moves how fast a node that joins is
 filled, --backup how fast import, backup and restore are, --large and --ranks what large collections cost, --limits whether memory, disk and
 time stay bounded, --cache how a cache compares with Redis, --apps how fast job queues run, --regions what a second region costs,
---ring what many members cost, --catch-up how the replicas of a large logged database recover under writes,
---scripts what each command costs inside a script, --fairness how long a quiet client waits beside busy ones, --ycsb the latency with more data than memory,
+--ring what many members cost, --catch-up how the replicas of a large database or table recover under writes,
+--scripts what each command costs inside a script, --http what GET and PUT on /kv cost,
+--fairness how long a quiet client waits beside busy ones, --ycsb the latency with more data than memory,
 --tables what DynamoDB tables cost, --redis-benchmark how Eddy compares with Redis and Kvrocks, and --cores what more cores give;
 each has its own --help.""")
     parser.add_argument("--rounds", type=positive, help="how often each cell is measured [3]")

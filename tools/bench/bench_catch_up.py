@@ -1,14 +1,14 @@
-"""How the replicas of a large logged database catch up while a client overwrites random keys at a fixed rate. Three nodes run on
-default settings, apart from memory_limit. Each phase prints its result when it ends.
+"""How the replicas of a large logged database, spread bucket or table catch up while a client overwrites random keys at a fixed
+rate. Three nodes run on default settings, apart from memory_limit. Each phase prints its result when it ends.
 
   load     writes every key once
   healthy  measures what the nodes read and write for each of the client's writes
-  crash    kills a follower, starts it again, and waits for its Merkle trees and for `eddyctl repair --all --wait`
-  replace  kills the other follower, replaces it with an empty node, and also waits for the transfer
+  crash    kills a node that does not serve the client, starts it again, and waits for its Merkle trees and for `eddyctl repair --all --wait`
+  replace  kills the other such node, replaces it with an empty node, and also waits for the transfer
   check    stops the client and the third node, and reads the keys from the two nodes that had to catch up
 
 Times count from the node's start. Bytes and disk reads are summed over the nodes, and compactions are listed separately.
-The exit code is 10 if an acknowledged write is lost or a phase does not end in time."""
+The exit code is 10 if an acknowledged write is lost or a phase does not end in time; the build of --against does not count."""
 
 import argparse
 import concurrent.futures
@@ -19,18 +19,22 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show_json
+from bench_console import check_programs, fail, folder_of, parser_of, positive, say, show, show_json
 from bench_servers import settle
 from soak import BROKEN, DATA_BYTES_MAX, MIB, Cluster, bytes_of, check_room, size
 from soak_parts.soak_costs import Usage, metrics_of, usage_of
 from soak_parts.soak_database import LOADED_VERSION, Database, Strings
+from soak_parts.soak_items import VALUE_BYTES_MAX, Items
 
 POLL_SECONDS, PROGRESS_SECONDS, SETTLE_SECONDS = 0.25, 20, 120
 WRITE_EVERY_SECONDS = 0.01
 PIPELINE_MAX = 1000
+KINDS: dict[str, Callable[[list[str]], Database]] = {
+    "logged": Database, "spread": lambda hosts: Database(hosts, "spread bucket", 0), "table": Items}
+COMPARED = ("seconds", "read_mib", "node_read_mib", "written_mib", "compaction_written_mib")
 
 Row = dict[str, Any]
 
@@ -54,6 +58,11 @@ def writing(strings: Strings, rate: int) -> Iterator[None]:
         finally:
             stop.set()
         writer.result()
+
+
+def read_by_loop(metrics: dict[str, float]) -> Usage:
+    """What usage_of leaves out. Before version 0.6, the event loop read no files."""
+    return Usage(read=int(metrics.get("engine_page_cache_read_bytes_total", 0)))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -91,14 +100,14 @@ class CatchUp:
 
     def totals(self) -> Totals:
         nodes = self.metrics().values()
-        return Totals(time.monotonic(), usage_of(process.pid for process in self.cluster.processes),
+        return Totals(time.monotonic(), sum(map(read_by_loop, nodes), usage_of(process.pid for process in self.cluster.processes)),
                       int(sum(node["store_disk_reads_total"] for node in nodes)),
                       int(sum(node["sync_pulled_total"] + node["sync_pushed_total"] for node in nodes)),
                       self.database.operations, self.database.failures)
 
     def use_leader(self) -> int:
-        """Sends the client to the database's leader, and returns that node."""
-        leader: int = self.cluster.wait_for_leader()
+        """Sends the client to the database's leader, or else to the first running node, and returns that node."""
+        leader: int = self.cluster.wait_for_leader() if self.options.kind == "logged" else min(self.metrics())
         self.database.host = self.cluster.host(leader)
         return leader
 
@@ -178,8 +187,9 @@ class CatchUp:
             fail(self.late[-1])
         used = self.totals() - before
         beyond_writes = max(used.disk_reads - self.disk_reads_per_write * used.operations, 0)
+        of_node = usage_of([cluster.running[k].pid]) + read_by_loop(self.metrics()[k])
         self.finish("replace" if replaces else "crash", {
-            **row, **used.row(), "node_read_mib": round(usage_of([cluster.running[k].pid]).read / MIB, 1),
+            **row, **used.row(), "node_read_mib": round(of_node.read / MIB, 1),
             "records_copied": used.records_copied, "disk_reads_per_record": round(used.disk_reads / len(self.strings.keys), 2),
             "disk_reads_per_record_beyond_healthy": round(beyond_writes / len(self.strings.keys), 2)})
 
@@ -217,6 +227,8 @@ class CatchUp:
 
 def parse_options(arguments: list[str]) -> argparse.Namespace:
     parser: argparse.ArgumentParser = parser_of("./dev bench --catch-up", __doc__)
+    parser.add_argument("--kind", choices=KINDS, default="logged", help="a logged database, a spread bucket or a DynamoDB table [logged]")
+    parser.add_argument("--against", metavar="OTHER", help="afterwards measure the eddyd and eddyctl in this folder, and compare")
     parser.add_argument("--data", type=bytes_of, metavar="SIZE", help="of all values, such as 2.5G [256M]")
     parser.add_argument("--value-bytes", type=positive, default=2000, metavar="N", help="of each value [2000]")
     parser.add_argument("--memory", type=bytes_of, default=256 * MIB, metavar="SIZE", help="memory_limit of each node [256M]")
@@ -234,25 +246,46 @@ def parse_options(arguments: list[str]) -> argparse.Namespace:
     options.down_seconds = options.down_seconds or (1 if options.quick else 5)
     if not MIB <= options.data <= DATA_BYTES_MAX:
         parser.error(f"--data must be {size(MIB)} to {size(DATA_BYTES_MAX)}")
-    if options.value_bytes > MIB:
-        parser.error(f"--value-bytes must be at most {MIB}")
+    value_bytes_max = VALUE_BYTES_MAX if options.kind == "table" else MIB
+    if options.value_bytes > value_bytes_max:
+        parser.error(f"--value-bytes must be at most {value_bytes_max}")
     check_programs(options, "eddyd", "eddyctl")
+    options.other = options.against and argparse.Namespace(**{**vars(options), "bin": options.against})
+    if options.other:
+        check_programs(options.other, "eddyd", "eddyctl")
     return options
+
+
+def measure(options: argparse.Namespace) -> Row:
+    with folder_of(options) as folder:
+        check_room(options, folder)
+        with Cluster(options, folder) as cluster, contextlib.closing(KINDS[options.kind](list(cluster.hosts().values()))) as database:
+            say(options, f"{options.bin}: nodes on {', '.join(cluster.hosts().values())}, with data and logs in {folder}")
+            if isinstance(database, Items):
+                database.create()
+            benchmark = CatchUp(options, cluster, database)
+            benchmark.run()
+    broken = benchmark.late + database.complaints
+    if not options.json:
+        print("\n".join(f"BROKEN: {text}" for text in broken) or "KEPT: both nodes caught up, and no checked key has lost a write")
+    return {"kept": not broken, "broken": broken, "phases": benchmark.rows}
+
+
+def show_comparison(this: Row, other: Row) -> None:
+    show(["phase", "", "this build", "the other", "ratio"],
+         [[ours["phase"], name, str(ours[name]), str(theirs[name]), f"{ours[name] / theirs[name]:.2f}" if theirs[name] else ""]
+          for ours, theirs in zip(this["phases"], other["phases"]) for name in COMPARED if name in ours])
 
 
 def main(arguments: list[str]) -> None:
     options = parse_options(arguments)
-    with folder_of(options) as folder:
-        check_room(options, folder)
-        with Cluster(options, folder) as cluster, contextlib.closing(Database(list(cluster.hosts().values()))) as database:
-            say(options, f"nodes on {', '.join(cluster.hosts().values())}, with data and logs in {folder}")
-            benchmark = CatchUp(options, cluster, database)
-            benchmark.run()
-    broken = benchmark.late + database.complaints
+    result = measure(options)
+    if options.other:
+        result["other"] = measure(options.other)
     if options.json:
-        show_json({"kept": not broken, "broken": broken, "data_bytes": options.data, "value_bytes": options.value_bytes,
-                   "memory_limit_bytes": options.memory, "rate": options.rate, "phases": benchmark.rows})
-    else:
-        print("\n".join(f"BROKEN: {text}" for text in broken) or "KEPT: both nodes caught up, and no checked key has lost a write")
-    if broken:
+        show_json({"kind": options.kind, "data_bytes": options.data, "value_bytes": options.value_bytes,
+                   "memory_limit_bytes": options.memory, "rate": options.rate, **result})
+    elif options.other:
+        show_comparison(result, result["other"])
+    if not result["kept"]:
         sys.exit(BROKEN)

@@ -29,6 +29,16 @@ class CatchUpBenchTest(unittest.TestCase):
             self.assertGreater(row["records_copied"], 0, row)
         self.assertEqual((check["keys"], check["wrong"]), (load["keys"], 0))
 
+    def test_a_spread_bucket_and_a_table_and_another_build(self):
+        for kind, more in (("spread", ("--against", os.environ["EDDY_BIN"])), ("table", ())):
+            done = bench("--quick", "--json", "--data", "1M", "--rate", "100", "--kind", kind, *more)
+            self.assertEqual(done.returncode, 0, done.stderr[-3000:] + done.stdout[-3000:])
+            result = json.loads(done.stdout)
+            for build in (result, result["other"]) if more else (result,):
+                load, healthy, _, _, check = build["phases"]
+                self.assertGreater(healthy["ops_per_s"], 0)
+                self.assertEqual((check["keys"], check["wrong"]), (load["keys"], 0))
+
     def test_bad_input_is_refused(self):
         for words in (("--data", "0"), ("--rate", "0"), ("--value-bytes", "2000000")):
             refused = bench(*words)

@@ -67,8 +67,9 @@ class Client:
 class Database(Client):
     """Sends pipelines to `host`, and moves on to the next node when the connection fails."""
 
-    def __init__(self, hosts: Sequence[str]) -> None:
-        super().__init__("logged database")
+    def __init__(self, hosts: Sequence[str], name: str = "logged database", number: int = DATABASE) -> None:
+        super().__init__(name)
+        self._number = number
         self._hosts = itertools.cycle(hosts)
         self._connections: dict[str, Connection] = {}
         self.host = next(self._hosts)
@@ -83,13 +84,12 @@ class Database(Client):
     def _connect(self) -> Connection:
         if self.host not in self._connections:
             connection = self._connections[self.host] = Connection(self.host)
-            connection.send([(b"SELECT", b"%d" % DATABASE)])
+            connection.send([(b"SELECT", b"%d" % self._number)])
             if (reply := connection.receive()) != b"OK":
                 raise ConnectionError(reply)
         return self._connections[self.host]
 
-    def ask(self, commands: Sequence[Command]) -> list[Any]:
-        """One reply for each command, which may be a Refused or a Lost."""
+    def _exchange(self, commands: Sequence[Command]) -> list[Any]:
         replies: list[Any] = []
         missing: Exception = Refused("UNSENT the node takes no connection")
         try:
@@ -102,7 +102,11 @@ class Database(Client):
             if self.host in self._connections:
                 self._connections.pop(self.host).close()
             self.use_next_node()
-        replies += [missing] * (len(commands) - len(replies))
+        return replies + [missing] * (len(commands) - len(replies))
+
+    def ask(self, commands: Sequence[Command]) -> list[Any]:
+        """One reply for each command, which may be a Refused or a Lost."""
+        replies = self._exchange(commands)
         for reply in replies:
             if isinstance(reply, Exception):
                 self.note_failure(str(reply))
