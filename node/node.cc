@@ -128,6 +128,8 @@ void Node::NoRoom(bool refused, bool caches_too) {
   core_->background.caches().NoRoom(refused, caches_too);
 }
 
+void Node::SetBackgroundRate(uint64_t bytes_per_second) { core_->budget.SetRate(bytes_per_second); }
+
 bool Node::OthersHaveRoom() const {
   const auto& others = core_->topology.others();
   return !others.empty() && std::ranges::none_of(others, [&](PeerIndex other) {

@@ -110,6 +110,8 @@ class Node {
   // owner, which finds a stand-in for this one, and this node resigns as a key leader.
   // Caches stop growing then; they shrink if the store refuses `caches_too`.
   void NoRoom(bool refused, bool caches_too = false);
+  // Replaces the rate limit for background work that the options gave.
+  void SetBackgroundRate(uint64_t bytes_per_second);
   // False if there is no other member, or one of them has said that its disk is full.
   bool OthersHaveRoom() const;
   // Whether that member, which may be this node, has said that its disk is full.

@@ -112,6 +112,7 @@ eddy_library(eddy_server
           admin/settings/settings_sync.cc admin/settings/settings_waits.cc admin/settings/previous_release.cc
           admin/settings/database_use.cc admin/settings/table_checks.cc process_tables.cc
           api/changes/cache_feed.cc
+          config/background_rate.cc
           config/cluster_buckets.cc config/command_line.cc config/config.cc config/config_environment.cc config/config_file.cc
           config/config_show.cc config/file_plan.cc config/machine_memory.cc config/memory_plan.cc config/seed.cc
           config/database_guards.cc config/service_variables.cc

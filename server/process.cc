@@ -14,6 +14,7 @@
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_undo.h"
 #include "server/api/native/announcement.h"
+#include "server/config/background_rate.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
 #include "server/config/file_plan.h"
@@ -264,6 +265,7 @@ void Process::MakeNode(DataDirectory::Claimed claimed, MonotonicTime started_at)
                  self, cluster_->View(), BucketsOfCluster(context_, *cluster_, config_.buckets),
                  std::move(claimed.identity), claimed.revision, claimed.partition_bits,
                  random_.Fork());
+  shard_->node().SetBackgroundRate(BackgroundRateOfCore(config_, cluster_->settings()));
   shard_->undo().Load(std::move(claimed.undo));
   UpdateUndoPolicy();
   peers_->transport().SendTicksOf(&shard_->undo().state().clock);
@@ -391,6 +393,7 @@ void Process::ExchangeViews() {
       settings_version_ != settings.version()) {
     settings_version_ = settings.version();
     shard_->Follow(BucketsOfCluster(context_, *cluster_, shard_->buckets()));
+    shard_->node().SetBackgroundRate(BackgroundRateOfCore(config_, settings));
     UpdateUndoPolicy();
     listeners_->Follow(settings);
     log_.Log(LogLevel::kInfo, fmt::format("version {} of the cluster's settings, by {}",

@@ -41,6 +41,8 @@ class BackgroundBudget {
     if (options_.bytes_per_second > 0) credit_ -= static_cast<int64_t>(bytes);
   }
 
+  void SetRate(uint64_t bytes_per_second) { options_.bytes_per_second = bytes_per_second; }
+
   // A client's request was answered after this long.
   void OnForeground(Duration latency) { answered_.Add(static_cast<uint64_t>(latency.count())); }
   // Another node was given what it copies from here.
@@ -96,7 +98,7 @@ class BackgroundBudget {
   // The p99 beyond which clients feel the work.
   Duration Bearable(MonotonicTime now) const;
 
-  const Options options_;
+  Options options_;
   size_t bytes_in_flight_ = 0;
   size_t items_in_flight_ = 0;
   uint64_t share_ = kWhole;

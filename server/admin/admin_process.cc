@@ -18,6 +18,7 @@
 #include "server/admin/admin_backups.h"
 #include "server/admin/admin_calls.h"
 #include "server/admin/crowded_slot.h"
+#include "server/admin/settings/admin_settings.h"
 #include "server/admin/settings/previous_release.h"
 #include "server/api/dynamodb/tables/table_service.h"
 #include "server/config/cluster_buckets.h"
@@ -137,7 +138,7 @@ AdminAnswer ShowSettings(const ProcessSubject& process, const Json& /*none*/) {
              !PreviousReleaseHasBucketProperty(setting.value("key", ""));
     });
   }
-  shown["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
+  shown["not_obeyed"] = OverriddenConfig(process);
   if (process.config.partitions_given &&
       process.config.partition_bits != process.node.layout().partition_bits()) {
     shown["ignored_partitions"] = ring::PartitionCount(process.config.partition_bits);

@@ -11,6 +11,7 @@
 #include "base/text/size_text.h"
 #include "ring/layout.h"
 #include "server/api/redis/programs/script_time_limit.h"
+#include "server/config/background_rate.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/config_fields.h"
 #include "server/config/cores.h"
@@ -362,7 +363,7 @@ std::vector<Section> SectionsOf(Config* config) {
         NumberField("pipeline_max", 1, 1'000'000, &config->pipeline_max),
         NumberField("operations_max", 1, 10'000'000, &config->operations_max)}},
       {"background",
-       {BytesField("bytes_per_second", 64 << 10, uint64_t{1} << 40,
+       {BytesField("bytes_per_second", kBackgroundRateMin, kBackgroundRateMax,
                    &config->background_bytes_per_second),
         NumberField("foreground_p99_ms", 1, 60'000, &config->foreground_p99_max),
         NumberField("anti_entropy_seconds", 0, 30 * 24 * 3600, &config->anti_entropy_period),

@@ -3,6 +3,7 @@ eddy_test(server_test IN server_test
          
           store/backup_keeper_test.cc api/changes/change_desk_test.cc api/changes/change_tail_test.cc net/client_memory_test.cc
           admin/cluster_answers_test.cc admin/order_waits_test.cc
+          config/background_rate_test.cc
           config/cluster_buckets_test.cc config/command_line_test.cc config/config_test.cc monitor/disk_monitor_test.cc net/exposure_test.cc
           peers/fault_table_test.cc
           config/file_plan_test.cc peers/gossip_door_test.cc api/http/http_changes_test.cc api/http/http_door_test.cc net/input_age_test.cc

@@ -26,6 +26,7 @@
 #include "server/auth/access_key_settings.h"
 #include "server/auth/authority.h"
 #include "server/auth/door_access.h"
+#include "server/config/background_rate.h"
 #include "server/config/cluster_buckets.h"
 #include "server/config/database_guards.h"
 #include "server/insight/settings/leaders.h"
@@ -131,7 +132,8 @@ Result<SettingsChange> ReadChange(const Json& json) {
                          change.name.starts_with(insight::kTableSettingPrefix) ||
                          change.name.starts_with(insight::kStreamSettingPrefix);
   const bool of_keys = change.name.starts_with(kAccessKeyPrefixName);
-  if (!of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_scripts &&
+  const bool of_rate = change.name == kBackgroundRateSetting;
+  if (!of_rate && !of_tables && !of_keys && !of_buckets && !of_users && !of_events && !of_scripts &&
       !of_library && !of_regions && change.name != insight::kLeadersSetting &&
       change.name != insight::kUndoHoursSetting &&
       !change.name.starts_with(Settings::kRecordPrefix)) {
@@ -153,6 +155,11 @@ Result<SettingsChange> ReadChange(const Json& json) {
   if (of_scripts && !wanted.is_null() && !ScriptTimeLimit::Parse(wanted.dump())) {
     return Fail(Code::kInvalidArgument, fmt::format("{} takes milliseconds from 1 to {}",
                                                     change.name, ScriptTimeLimit::kMost.count()));
+  }
+  if (of_rate && !wanted.is_null()) {
+    if (const auto rate = ParseBackgroundRate(wanted.dump()); !rate) {
+      return std::unexpected(rate.error());
+    }
   }
   if (of_users && std::ranges::any_of(change.name, [](unsigned char c) { return c <= ' '; })) {
     return Fail(Code::kInvalidArgument, "a user's name has no spaces or control characters");
@@ -503,6 +510,14 @@ Status PlaceOrder(const ProcessSubject& process, SettingsOrder order, const Sett
 
 }  // namespace
 
+Json OverriddenConfig(const ProcessSubject& process) {
+  Json overridden = BucketsNotObeyed(process.config, process.buckets);
+  if (const auto rate = OverriddenBackgroundRate(process.config, process.cluster.settings())) {
+    overridden.push_back(*rate);
+  }
+  return overridden;
+}
+
 AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& arguments) {
   const Settings& settings = process.cluster.settings();
   Json answer = {{"version", settings.version()}};
@@ -520,7 +535,7 @@ AdminAnswer ShowClusterSettings(const ProcessSubject& process, const Json& argum
     answer["values"] = ShowValues(process, arguments.value("passwords", Json()) != false);
   }
   answer["made"] = std::move(made);
-  if (awaited.empty()) answer["not_obeyed"] = BucketsNotObeyed(process.config, process.buckets);
+  if (awaited.empty()) answer["not_obeyed"] = OverriddenConfig(process);
   if (!awaited.empty()) {
     const auto is_awaited = [&](const auto& each) {
       const cluster::AcceptedOrder& accepted = each.second;

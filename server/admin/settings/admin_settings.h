@@ -6,6 +6,9 @@
 
 namespace eddy::server {
 
+// Sentences about the keys of this node's configuration that the settings override.
+nlohmann::ordered_json OverriddenConfig(const ProcessSubject& process);
+
 AdminAnswer ShowClusterSettings(const ProcessSubject& process,
                                 const nlohmann::ordered_json& arguments);
 AdminAnswer ChangeClusterSettings(const ProcessSubject& process,

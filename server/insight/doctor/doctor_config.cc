@@ -103,12 +103,13 @@ void ExamineIgnoredSettings(Diagnosis* diagnosis, const ReportedConfig& reported
   std::map<NodeNames, std::vector<std::string>> by_nodes;
   for (const auto& [text, names] : reported.not_obeyed) by_nodes[names].push_back(text);
   for (const auto& [names, texts] : by_nodes) {
+    const bool of_rate = texts.front().starts_with("background.");
     diagnosis->Warning(
         fmt::format("the configuration of {} is not obeyed: {}", Listed(names),
                     SaySomeSettings(texts)),
         {"the cluster-wide setting overrides it; remove it from the node's configuration, or "
          "apply it to the whole cluster with '{}'",
-         Command("eddyctl bucket set")});
+         of_rate ? Command("eddyctl settings set") : Command("eddyctl bucket set")});
   }
   for (const auto& [text, names] : reported.wrong_partitions) {
     diagnosis->Warning(fmt::format("on {}, {}", Listed(names), text),

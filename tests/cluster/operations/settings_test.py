@@ -156,6 +156,26 @@ class SettingsTest(unittest.TestCase):
         self.assertIn('the configuration of n1, n2 and n3 is not obeyed: bucket.old.conflict = "lww"', self.ask(self.n1, "doctor"))
         self.assertIn('n3  bucket.old.conflict = "lww"', self.ask(self.n1, "settings", "diff"))
 
+    def test_the_background_rate_changes_everywhere_without_a_restart(self):
+        name = "background.bytes_per_second"
+
+        def wait_for_rates(*mebibytes):
+            harness.wait_until(lambda: [node.admin("cluster.transfers")["bytes_per_second"] for node in self.cluster.nodes]
+                               == [each << 20 for each in mebibytes], f"rates of {mebibytes} MiB")
+
+        self.assertIn("128MiB", self.ask(self.n1, "settings", "set", f"{name}=fast", code=USAGE))
+        self.assertIn("within 64KiB to 1TiB", self.ask(self.n1, "settings", "set", f"{name}=0", code=USAGE))
+        self.assertEqual(json.loads(self.ask(self.n1, "settings", "set", f"{name}=", "--json")), {name: None, "version": 0})
+        self.assertEqual(json.loads(self.ask(self.n1, "settings", "set", f"{name}=200MiB", "--json")), {name: 200 << 20, "version": 1})
+        wait_for_rates(200, 200, 200)
+        self.n3.kill()
+        self.n3.environment = {"EDDY_BACKGROUND_BYTES_PER_SECOND": "8MiB"}
+        self.n3.restart()
+        wait_for_rates(200, 200, 200)
+        self.assertIn(f"overridden in this node's configuration: {name} = 8", self.ask(self.n3, "settings", "show"))
+        self.ask(self.n3, "settings", "set", f"{name}=")
+        wait_for_rates(64, 64, 8)
+
     def test_a_dropped_bucket_leaves_nothing_and_its_name_is_free(self):
         self.assertIn("--yes", self.ask(self.n1, "bucket", "drop", "carts", code=USAGE))
         lines = b"".join(b'{"bucket":"carts","key":"i%d","value":"v"}\n' % number for number in range(2000))

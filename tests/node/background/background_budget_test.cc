@@ -25,6 +25,15 @@ size_t BytesIn(BackgroundBudget* budget, seconds from) {
   return bytes;
 }
 
+TEST(BackgroundBudget, FollowsANewRate) {
+  BackgroundBudget budget({.bytes_per_second = 1'000'000});
+  BytesIn(&budget, seconds(1));
+  budget.SetRate(100'000);
+  EXPECT_EQ((BytesIn(&budget, seconds(2)) + 5'000) / 10'000, 10U);
+  budget.SetRate(4'000'000);
+  EXPECT_EQ((BytesIn(&budget, seconds(3)) + 50'000) / 100'000, 40U);
+}
+
 TEST(BackgroundBudget, KeepsToItsRate) {
   BackgroundBudget budget({.bytes_per_second = 1'000'000});
   BytesIn(&budget, seconds(1));

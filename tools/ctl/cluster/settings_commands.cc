@@ -1,7 +1,9 @@
 // settings show, diff, history, set: what all members go by, and who has changed it.
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <fmt/format.h>
@@ -9,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text/figures.h"
+#include "base/text/size_text.h"
 #include "base/text/table.h"
 #include "tools/ctl/admin_json.h"
 #include "tools/ctl/cluster/member_calls.h"
@@ -23,6 +26,8 @@ namespace eddy::tools {
 namespace {
 
 using Json = nlohmann::ordered_json;
+
+constexpr std::string_view kRateSettingName = "background.bytes_per_second";
 
 std::string MomentOf(const Json& made) {
   return FormatWallTime(WallTime(std::chrono::milliseconds(made.at("at_ms").get<int64_t>())));
@@ -130,7 +135,7 @@ bool MayShortenHistory(const GlobalOptions& global, const Json& hours) {
   return !shown || hours < shown->value("undo_hours", Json());
 }
 
-ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions& options) {
+ExitCode SetUndoHours(const GlobalOptions& global, const SetSettingOptions& options) {
   const Output& output = global.output;
   const std::string name = "undo_hours";
   const Json hours = options.assignment.starts_with(name + "=")
@@ -138,7 +143,8 @@ ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions&
                          : Json();
   if (!hours.is_number_unsigned()) {
     return output.Fail({Code::kInvalidArgument,
-                        "give a number of hours, as in undo_hours=72. Buckets and users have their "
+                        "give a number of hours, as in undo_hours=72, or a rate, as in "
+                        "background.bytes_per_second=128MiB. Buckets and users have their "
                         "own commands: 'eddyctl bucket set' and 'eddyctl user set'"});
   }
   const auto settings = AskSettings(global);
@@ -167,6 +173,40 @@ ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions&
   return ExitCode::kOk;
 }
 
+// An empty size removes the setting.
+ExitCode SetBackgroundRate(const GlobalOptions& global, std::string_view size) {
+  const Output& output = global.output;
+  const std::string name(kRateSettingName);
+  const std::optional<uint64_t> rate = ParseTypedSize(size);
+  if (!rate && !size.empty()) {
+    return output.Fail({Code::kInvalidArgument,
+                        fmt::format("give a size, as in {0}=128MiB, or nothing, as in {0}=, to let "
+                                    "each node use its own configuration",
+                                    name)});
+  }
+  const auto settings = AskSettings(global);
+  if (!settings) return output.Fail(settings.error());
+  const SettingSeen seen = FindSetting(*settings, name);
+  const Json value = rate ? Json(*rate) : Json();
+  Result<uint64_t> version = settings->at("version").get<uint64_t>();
+  if (rate || seen.there) version = ChangeSetting(global, name, seen, value);
+  if (!version) return output.Fail(version.error());
+  if (output.json()) {
+    output.Json({{name, value}, {"version", *version}});
+  } else if (rate) {
+    output.Line(fmt::format("{} = {} on each node", name, SizeForNodes(*rate)));
+  } else {
+    output.Line(fmt::format("{} is not set: each node uses its own configuration", name));
+  }
+  return ExitCode::kOk;
+}
+
+ExitCode SetClusterSetting(const GlobalOptions& global, const SetSettingOptions& options) {
+  const std::string prefix = fmt::format("{}=", kRateSettingName);
+  if (!options.assignment.starts_with(prefix)) return SetUndoHours(global, options);
+  return SetBackgroundRate(global, std::string_view(options.assignment).substr(prefix.size()));
+}
+
 }  // namespace
 
 void AddSettingsCommands(Verb app) {
@@ -180,8 +220,11 @@ void AddSettingsCommands(Verb app) {
   settings.Add("history", "Show who changed which setting, and when").Does(ShowHistory);
   const auto options = std::make_shared<SetSettingOptions>();
   const Verb set = settings.Add("set", "Change a cluster-wide setting");
-  set.Take("SETTING", &options->assignment,
-           "undo_hours=N: how long buckets with point_in_time keep their history [48]")
+  set.Take(
+         "SETTING", &options->assignment,
+         "undo_hours=N: how long buckets with point_in_time keep their history [48]. "
+         "background.bytes_per_second=SIZE: each node's rate limit for repair and data transfers; "
+         "without SIZE, the node's configuration applies again")
       .Value(" ")
       .Required();
   set.Flag("--yes", &options->yes, "Do not ask before history is deleted");
