@@ -146,6 +146,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
 // --- A turn
 
 void Shard::BeginTurn() {
+  store_.BeginTurn();
   undo().Advance(host_.now().wall);
   admission_.BeginWaiting(clock());
   AnswerRefused();

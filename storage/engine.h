@@ -25,7 +25,8 @@ using UndoImageFilter = std::function<bool(uint64_t tick, const UndoImage&)>;
 enum class Space : uint8_t { kData = 0, kHints = 1, kMeta = 2, kUndo = 3 };
 inline constexpr int kSpaces = 4;
 
-// How far a read may go: kCache answers from memory alone or says kNotCached.
+// How far a read may go: kCache answers from memory alone, which can include the kernel's page
+// cache, or says kNotCached.
 enum class Tier { kCache, kDisk };
 enum class Presence { kFound, kAbsent, kNotCached };
 
@@ -73,6 +74,7 @@ struct EngineUsage {
   uint64_t flushes = 0;           // under way
   uint64_t deleted_bytes = 0;     // of deleted files, and not free yet
   uint64_t deletion_overflows = 0;
+  uint64_t page_cache_read_bytes = 0;  // by reads with Tier::kCache, since it was opened
 };
 
 class Engine {
@@ -83,6 +85,10 @@ class Engine {
   // "absent".
   [[nodiscard]] virtual Result<Presence> Get(Space space, std::string_view key, Tier tier,
                                              std::string* value) = 0;
+
+  // Lets some more reads with Tier::kCache use the kernel's page cache. The event loop calls it
+  // once in each iteration, which bounds the time that they take from its other work.
+  virtual void RenewPageCacheReads() {}
 
   // All of the batch or nothing. Visible to Get at once; durable only after a Sync that began
   // later.

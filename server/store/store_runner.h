@@ -49,6 +49,8 @@ class StoreRunner {
   StoreRunner(const StoreRunner&) = delete;
   StoreRunner& operator=(const StoreRunner&) = delete;
 
+  // Once in each iteration of the event loop.
+  void BeginTurn() { engine_->RenewPageCacheReads(); }
   // These four as storage::Turns has them.
   void Execute(std::vector<storage::StoreVerb>* verbs, std::vector<storage::StoreResult>* results);
   void ExecuteBackground(std::vector<storage::StoreResult>* results);

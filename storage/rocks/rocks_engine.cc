@@ -21,10 +21,12 @@
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_options.h"
 #include "storage/rocks/rocks_read_ahead.h"
+#include "storage/rocks/rocks_table_files.h"
 #include "storage/rocks/rocks_table_format.h"
 #include "storage/rocks/salvage/rocks_salvage.h"
 #include "storage/rocks/space/rocks_compactor.h"
 #include "storage/rocks/space/rocks_deletion.h"
+#include "storage/rocks/space/rocks_level_sizes.h"
 #include "storage/rocks/wal/rocks_log_padding.h"
 #include "storage/rocks/wal/rocks_log_sizes.h"
 
@@ -118,13 +120,14 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                             "least {}",
                             options.memory_limit_bytes, kMemoryLimitBytesMin));
   }
-  const auto deletion =
-      std::make_shared<GradualDeletion>(MakeLogSizesFileSystem(options.path),
-                                        GradualDeletion::OptionsFor(options.sizes.open_tables_max));
+  const auto table_files = std::make_shared<TableFiles>(MakeLogSizesFileSystem(options.path));
+  const auto deletion = std::make_shared<GradualDeletion>(
+      table_files, GradualDeletion::OptionsFor(options.sizes.open_tables_max));
   std::unique_ptr<rocksdb::Env> env = MakeLogPaddingEnv(deletion);
   std::shared_ptr<Watch> watch;
   std::shared_ptr<RocksRecovery> recovery;
   const auto rewriter = std::make_shared<TableRewriter>();
+  const auto level_sizer = std::make_shared<LevelSizer>(options.sizes);
   auto undo_remover = std::make_unique<UndoPageRemover>();
   const auto make_options = [&] {
     RocksOptions rocks = MakeRocksOptions(options.memory_limit_bytes, options.draw, options.sizes);
@@ -138,6 +141,7 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
     watch = std::make_shared<Watch>();
     recovery = std::make_shared<RocksRecovery>();
     rocks.database.listeners.push_back(watch);
+    rocks.database.listeners.push_back(level_sizer);
     RocksRecovery::Prepare(recovery, &rocks.database);
     return rocks;
   };
@@ -154,10 +158,11 @@ Result<std::unique_ptr<RocksEngine>> RocksEngine::Open(const RocksEngineOptions&
                                                       *std::move(synced), mended->news));
   engine->env_ = std::move(env);
   engine->deletion_ = deletion.get();
+  engine->table_files_ = table_files.get();
   engine->undo_remover_ = std::move(undo_remover);
   if (options.with_compactor) {
-    engine->compactor_ =
-        std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(), recovery.get());
+    engine->compactor_ = std::make_unique<RocksCompactor>(engine->families_.get(), rewriter.get(),
+                                                          recovery.get(), level_sizer.get());
   }
   return engine;
 }
@@ -217,14 +222,40 @@ Result<Presence> RocksEngine::Get(Space space, std::string_view key, Tier tier,
   const rocksdb::Status status = db_->Get(options, HandleOf(space), ToSlice(key), &row);
   // Of a table that is not open the cache tier says that it has the row, and that the row is empty:
   // that it may have it.
-  if (status.ok() && tier == Tier::kCache && row.empty()) return Presence::kNotCached;
+  if (status.ok() && tier == Tier::kCache && row.empty()) {
+    page_cache_reads_left_ = 0;  // a reader is about to open it
+    return Presence::kNotCached;
+  }
   // What is in the cache of blocks is borrowed from there.
   if (status.ok() && value != nullptr && row.IsPinned()) value->assign(row.data(), row.size());
   if (status.ok()) return Presence::kFound;
   if (status.IsNotFound()) return Presence::kAbsent;
-  if (status.IsIncomplete() && tier == Tier::kCache) return Presence::kNotCached;
+  if (status.IsIncomplete() && tier == Tier::kCache) return GetFromPageCache(space, key, value);
   watch_->OnReadError(ToError(status));
   return std::unexpected(ToError(status));
+}
+
+// The first refusal ends these reads until they are renewed. So cold data costs one vain attempt
+// in each iteration of the loop, and the readers that get the other rows are awake anyway.
+Presence RocksEngine::GetFromPageCache(Space space, std::string_view key, std::string* value) {
+  const int reads_left = std::exchange(page_cache_reads_left_, 0);
+  if (reads_left == 0) return Presence::kNotCached;
+  std::string none;
+  rocksdb::PinnableSlice row(value != nullptr ? value : &none);
+  rocksdb::Status status;
+  const bool is_read = table_files_->ReadWithoutWaiting(
+      [&] { status = db_->Get(rocksdb::ReadOptions(), HandleOf(space), ToSlice(key), &row); });
+  // A reader meets the same error, and reports it.
+  if (!is_read || !(status.ok() || status.IsNotFound())) return Presence::kNotCached;
+  // A small block can hold a large row that compresses well.
+  if (row.size() <= TableFiles::kBlockBytesMax) page_cache_reads_left_ = reads_left - 1;
+  if (status.IsNotFound()) return Presence::kAbsent;
+  if (value != nullptr && row.IsPinned()) value->assign(row.data(), row.size());
+  return Presence::kFound;
+}
+
+void RocksEngine::RenewPageCacheReads() {
+  if (table_files_ != nullptr) page_cache_reads_left_ = kPageCacheReadsMax;
 }
 
 Status RocksEngine::Write(const WriteBatch& batch, Logging logging) {
@@ -438,13 +469,17 @@ EngineUsage RocksEngine::Usage() {
           .compactions = one(Properties::kNumRunningCompactions),
           .flushes = one(Properties::kNumRunningFlushes),
           .deleted_bytes = deletion_ == nullptr ? 0 : deletion_->pending_bytes(),
-          .deletion_overflows = deletion_ == nullptr ? 0 : deletion_->overflows()};
+          .deletion_overflows = deletion_ == nullptr ? 0 : deletion_->overflows(),
+          .page_cache_read_bytes =
+              table_files_ == nullptr ? 0 : table_files_->bytes_read_without_waiting()};
 }
 
 bool RocksEngine::NearsStall() {
   using Properties = rocksdb::DB::Properties;
-  // RocksDB slows writes down from 20 tables in level 0, or 3 full memtables.
-  constexpr uint64_t kFirstLevelTablesMax = kFirstLevelTablesUsualMax + 3;
+  // More tables arrive in level 0 while it is compacted. RocksDB slows writes down from
+  // kFirstLevelTablesOfSlowdown, or from 3 full memtables.
+  constexpr uint64_t kFirstLevelTablesMax =
+      (kFirstLevelTablesUsualMax + kFirstLevelTablesOfSlowdown) / 2;
   constexpr uint64_t kFullMemtablesMax = 1;
   std::string tables = "0";
   uint64_t memtables = 0;

@@ -1,8 +1,8 @@
 // The engine on disk: RocksDB, one instance a shard, one column family a space. How it is tuned is
 // in storage/rocks/rocks_options.h.
 //
-// Threads: one writes; Get, Scan, Sync, Health and Checkpoint may be called from others at the same
-// time.
+// Threads: one writes; Get with Tier::kDisk, Scan, Sync, Health and Checkpoint may be called from
+// others at the same time.
 #pragma once
 
 #include <atomic>
@@ -28,6 +28,7 @@
 namespace eddy::storage {
 
 class GradualDeletion;
+class TableFiles;
 
 struct RocksEngineOptions {
   std::string path;                               // of the data directory
@@ -41,6 +42,8 @@ struct RocksEngineOptions {
 class RocksEngine final : public Engine {
  public:
   static constexpr size_t kMemoryLimitBytesMin = size_t{32} << 20;
+  // Rows, after each RenewPageCacheReads.
+  static constexpr int kPageCacheReadsMax = 64;
 
   // Recovers what the log holds. The error's text names the directory and says what to do:
   // kConflict when another process has it open; kInvalidArgument when it is no directory, holds
@@ -60,6 +63,7 @@ class RocksEngine final : public Engine {
   RocksEngine& operator=(const RocksEngine&) = delete;
 
   Result<Presence> Get(Space space, std::string_view key, Tier tier, std::string* value) override;
+  void RenewPageCacheReads() override;
   Status Write(const WriteBatch& batch, Logging logging) override;
   Status Sync() override;
   Status Flush() override;
@@ -103,9 +107,12 @@ class RocksEngine final : public Engine {
               std::unique_ptr<SyncedMark> synced, std::string news);
 
   rocksdb::ColumnFamilyHandle* HandleOf(Space space) const { return families_->Of(space); }
+  // For a row that is not in the block cache. It never fails, but says kNotCached.
+  Presence GetFromPageCache(Space space, std::string_view key, std::string* value);
 
   std::unique_ptr<rocksdb::Env> env_;              // null where nothing is written
   const GradualDeletion* deletion_ = nullptr;      // of env_
+  TableFiles* table_files_ = nullptr;              // of env_
   std::unique_ptr<UndoPageRemover> undo_remover_;  // null like env_
   const std::unique_ptr<Families> families_;
   rocksdb::DB* const db_;                            // of families_
@@ -120,6 +127,7 @@ class RocksEngine final : public Engine {
   std::atomic<uint64_t> logged_{0};  // the last row that went to the log
 
   size_t cache_bytes_ = 0;  // its full size, once it has been shrunk
+  int page_cache_reads_left_ = 0;
 
   rocksdb::WriteBatch batch_;  // scratch
   std::vector<rocksdb::Slice> data_keys_;

@@ -17,15 +17,6 @@ namespace {
 // Older versions print the name.
 constexpr std::string_view kPatchesFamily = "needs Eddy 0.3 or later";
 
-std::optional<Space> SpaceOf(std::string_view family) {
-  for (size_t space = 0; space < kSpaces; ++space) {
-    if (family == kSpaceNames[space] || family == OtherFamilyName(kSpaceNames[space])) {
-      return static_cast<Space>(space);
-    }
-  }
-  return std::nullopt;
-}
-
 // Those that there are, RocksDB's own excepted; none where there is no database.
 Result<std::vector<std::string>> ListFamilies(const std::string& path,
                                               const rocksdb::DBOptions& options) {
@@ -47,6 +38,15 @@ Result<std::vector<std::string>> ListFamilies(const std::string& path,
 }  // namespace
 
 std::string OtherFamilyName(std::string_view space) { return std::string(space) + ".b"; }
+
+std::optional<Space> SpaceOf(std::string_view family) {
+  for (size_t space = 0; space < kSpaces; ++space) {
+    if (family == kSpaceNames[space] || family == OtherFamilyName(kSpaceNames[space])) {
+      return static_cast<Space>(space);
+    }
+  }
+  return std::nullopt;
+}
 
 Error ToError(const rocksdb::Status& status) {
   const std::string text = status.ToString();

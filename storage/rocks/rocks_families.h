@@ -7,6 +7,7 @@
 #include <array>
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,9 @@ Error ToError(const rocksdb::Status& status);
 // Whether the error says that bytes on the disk are wrong, missing or unreadable. Others, such as
 // that no more files can be opened, say nothing of them.
 bool IsRot(const rocksdb::Status& status);
+
+// Of the column family with this name; nullopt: it holds no space.
+std::optional<Space> SpaceOf(std::string_view family);
 
 // Closes the database when it goes.
 class Families {

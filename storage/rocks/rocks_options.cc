@@ -24,7 +24,9 @@ constexpr size_t kMiB = size_t{1} << 20;
 
 // The larger it is, the fewer files are written and compacted, and the more keys were written again
 // before that. Searches do not get longer (storage/rocks/rocks_memtable.h).
-constexpr size_t kDataMemtableBytesMax = 32 * kMiB;
+constexpr size_t kDataMemtableBytesMax = 64 * kMiB;
+// Beyond this size, memtables take a smaller share of the memory, and leave more to the cache.
+constexpr size_t kDataMemtableBytesUsual = 32 * kMiB;
 constexpr size_t kHintsMemtableBytes = 4 * kMiB;
 // A key leader rewrites a row of its journal in every event-loop iteration.
 constexpr size_t kMetaMemtableBytesMax = 4 * kMiB;
@@ -32,17 +34,23 @@ constexpr size_t kMetaMemtableBytesMax = 4 * kMiB;
 constexpr int kMemtablesMax = 4;
 
 size_t DataMemtableBytes(size_t memory_limit_bytes, const FileSizes& sizes) {
-  return std::min({memory_limit_bytes / 8, kDataMemtableBytesMax, 4 * sizes.table_bytes});
+  const size_t bytes_max =
+      std::clamp(memory_limit_bytes / 32, kDataMemtableBytesUsual, kDataMemtableBytesMax);
+  return std::min({memory_limit_bytes / 8, bytes_max, 4 * sizes.table_bytes});
 }
 
-// By default RocksDB compacts level 0 at four tables, however small. But a flush drops the old rows
-// of a replicated log, which are at least half of a memtable. So the bytes of four full memtables
-// start a compaction, and the number of tables only bounds the cost of reads.
-void CompactFirstLevelBySize(size_t memtable_bytes, rocksdb::ColumnFamilyOptions* options) {
-  constexpr uint64_t kMemtablesPerCompaction = 4;
-  options->max_bytes_for_level_base = std::min<uint64_t>(options->max_bytes_for_level_base,
-                                                         kMemtablesPerCompaction * memtable_bytes);
+// Keys are spread evenly, so a compaction rewrites all of the next level that lies in its range.
+// That costs least with few, large compactions of level 0, a small factor between levels, and
+// tables that are much smaller than a level. storage/rocks/space/rocks_level_sizes.h adjusts the
+// sizes to the load.
+void SizeLevelsOfRecords(rocksdb::ColumnFamilyOptions* options) {
+  const uint64_t memtable_bytes = options->write_buffer_size;
   options->level0_file_num_compaction_trigger = kFirstLevelTablesUsualMax;
+  options->level0_slowdown_writes_trigger = kFirstLevelTablesOfSlowdown;
+  options->level0_stop_writes_trigger = kFirstLevelTablesOfSlowdown + kFirstLevelTablesUsualMax;
+  options->max_bytes_for_level_base = kFirstLevelTablesUsualMax * memtable_bytes;
+  options->max_bytes_for_level_multiplier = 5;
+  options->target_file_size_base = std::min(options->target_file_size_base, memtable_bytes);
 }
 
 // A seek passes every delete marker before the next row, and an idle node would keep those of a
@@ -163,7 +171,7 @@ RocksOptions MakeRocksOptions(size_t memory_limit_bytes, uint64_t draw, const Fi
   const size_t memtable_bytes = DataMemtableBytes(memory_limit_bytes, sizes) / kSizes *
                                 (kSizes - draw % (kSizes * 3 / 8 + 1));
   space(Space::kData) = MakeSpaceOptions(memtable_bytes, sizes, cache, /*holds_records=*/true);
-  CompactFirstLevelBySize(DataMemtableBytes(memory_limit_bytes, sizes), &space(Space::kData));
+  SizeLevelsOfRecords(&space(Space::kData));
   options.data_memtables = std::make_shared<TokenMemtables>();
   space(Space::kData).memtable_factory = options.data_memtables;
   // A false positive costs little in these memtables, and every write updates the filter, so it is

@@ -20,8 +20,10 @@ using SpaceOptions = std::array<rocksdb::ColumnFamilyOptions, kSpaces>;  // by S
 // Beyond this size RocksDB begins a new manifest.
 inline constexpr size_t kManifestBytesMax = size_t{16} << 20;
 
-// So many tables of records in level 0 are compacted, even if they are small.
+// So many tables of records in level 0 are compacted together.
 inline constexpr int kFirstLevelTablesUsualMax = 10;
+// From so many on, RocksDB slows writes down.
+inline constexpr int kFirstLevelTablesOfSlowdown = 3 * kFirstLevelTablesUsualMax;
 
 struct RocksOptions {
   rocksdb::DBOptions database;
@@ -32,8 +34,7 @@ struct RocksOptions {
 // How large files become. Tests make them tiny, and so live through hundreds of them and through
 // all levels in a second.
 struct FileSizes {
-  // Of a table. Four of them are the most that a memtable or the first level holds; each level
-  // holds ten times what the one above it does.
+  // Of the largest table. A memtable holds at most four of them.
   size_t table_bytes = size_t{64} << 20;
   // Tables that are open at a time.
   int open_tables_max = 512;

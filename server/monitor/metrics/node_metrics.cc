@@ -52,6 +52,10 @@ void AddEngine(MetricsPage* page, storage::Engine* engine) {
                 "Deleted files that were freed at once instead of in steps, because too many were "
                 "waiting or the disk was nearly full.",
                 usage.deletion_overflows);
+  page->Counter("eddy_engine_page_cache_read_bytes_total",
+                "Bytes that the event loop has read from the kernel's page cache, without a "
+                "reader thread.",
+                usage.page_cache_read_bytes);
   page->Gauge("eddy_engine_compaction_pending_bytes",
               "Bytes that RocksDB's compactions still have to rewrite.", usage.compaction_bytes);
   page->Gauge("eddy_engine_compactions_running", "RocksDB compactions in progress.",

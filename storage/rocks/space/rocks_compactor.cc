@@ -37,11 +37,12 @@ std::filesystem::space_info SpaceOfDisk(const std::string& directory) {
 }  // namespace
 
 RocksCompactor::RocksCompactor(const Families* families, TableRewriter* rewriter,
-                               RocksRecovery* recovery)
+                               RocksRecovery* recovery, LevelSizer* level_sizer)
     : families_(*families),
       db_(families->db()),
       rewriter_(*rewriter),
       recovery_(*recovery),
+      level_sizer_(*level_sizer),
       ballast_(db_->GetName()),
       thread_([this] { Run(); }) {}
 
@@ -78,6 +79,7 @@ CompactionProgress RocksCompactor::Progress() const {
 void RocksCompactor::Run() {
   do {
     WatchSpace();
+    if (!recovery_.failing()) level_sizer_.Adjust(db_, families_.Of(Space::kData));
     std::unique_lock lock(mutex_);
     if (!std::exchange(wanted_, false)) continue;
     progress_ = {.running = true};

@@ -27,6 +27,7 @@
 #include "storage/rocks/rocks_families.h"
 #include "storage/rocks/salvage/rocks_recovery.h"
 #include "storage/rocks/space/rocks_ballast.h"
+#include "storage/rocks/space/rocks_level_sizes.h"
 #include "storage/rocks/space/rocks_obsolete_rows.h"
 
 namespace eddy::storage {
@@ -34,7 +35,8 @@ namespace eddy::storage {
 class RocksCompactor final : public Compactor {
  public:
   // The arguments outlive it.
-  RocksCompactor(const Families* families, TableRewriter* rewriter, RocksRecovery* recovery);
+  RocksCompactor(const Families* families, TableRewriter* rewriter, RocksRecovery* recovery,
+                 LevelSizer* level_sizer);
   // Waits for the flush or the table in progress, unless background work has been cancelled.
   ~RocksCompactor() override;
   RocksCompactor(const RocksCompactor&) = delete;
@@ -71,6 +73,7 @@ class RocksCompactor final : public Compactor {
   rocksdb::DB* const db_;
   TableRewriter& rewriter_;
   RocksRecovery& recovery_;
+  LevelSizer& level_sizer_;
 
   // Used by thread_ only.
   Ballast ballast_;

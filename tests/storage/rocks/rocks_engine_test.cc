@@ -327,13 +327,16 @@ TEST(RocksOptions, BoundMemoryByOneCache) {
   }
 }
 
-TEST(RocksOptions, FlushesThatDropHalfOfAMemtableAreCompactedByTheirBytes) {
-  const RocksOptions options = MakeRocksOptions(100 << 20);
-  const rocksdb::ColumnFamilyOptions& data = options.spaces[static_cast<size_t>(Space::kData)];
-  EXPECT_EQ(data.max_bytes_for_level_base, 4 * data.write_buffer_size);
-  const auto tables = static_cast<size_t>(data.level0_file_num_compaction_trigger);
-  EXPECT_GE(tables * data.write_buffer_size / 2, data.max_bytes_for_level_base);
-  EXPECT_LE(2 * data.level0_file_num_compaction_trigger, data.level0_slowdown_writes_trigger);
+TEST(RocksOptions, MemtablesGrowWithTheMemoryAndStayWithinHalfOfIt) {
+  for (const auto& [limit_mib, memtable_mib] :
+       {std::pair<size_t, size_t>{32, 4}, {256, 32}, {1024, 32}, {1536, 48}, {65'536, 64}}) {
+    const RocksOptions options = MakeRocksOptions(limit_mib << 20);
+    const rocksdb::ColumnFamilyOptions& data = options.spaces[static_cast<size_t>(Space::kData)];
+    EXPECT_EQ(data.write_buffer_size, memtable_mib << 20);
+    EXPECT_LE(options.database.write_buffer_manager->buffer_size(), limit_mib << 19);
+    EXPECT_EQ(data.target_file_size_base, data.write_buffer_size);
+    EXPECT_EQ(data.max_bytes_for_level_base, 10 * data.write_buffer_size);
+  }
 }
 
 TEST(RocksOptions, NodesFillMemtablesOfDifferentSizes) {
