@@ -4,7 +4,7 @@ eddy_library(eddy_node
           readiness.cc request_router.cc request_steps.cc tombstone_witness.cc write_notes.cc
           anti_entropy/anti_entropy.cc anti_entropy/mender.cc anti_entropy/segment.cc anti_entropy/sync_exchange.cc
           anti_entropy/sync_page.cc anti_entropy/sync_row.cc anti_entropy/sync_server.cc anti_entropy/syncing.cc anti_entropy/tree_build.cc
-          anti_entropy/tree_comparison.cc
+          anti_entropy/tree_comparison.cc anti_entropy/narrowing.cc
           background/background_budget.cc background/errand.cc background/handover.cc background/parcel.cc background/partition_scan.cc
           background/scrubber.cc
           health/link_monitor.cc health/node_health.cc health/peers.cc health/stall_window.cc

@@ -26,13 +26,15 @@ static_assert(cluster::Cluster::IsMine(node::kClusterIds));
 namespace {
 
 // `buckets` outlives them.
-storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned partition_bits) {
+storage::TreeKeeper::Options TreesOf(const node::BucketTable& buckets, unsigned partition_bits,
+                                     const MemoryPlan& plan) {
   return {
       .partition_bits = partition_bits,
       .replicas_of =
           [&buckets](std::string_view bucket) { return buckets.Find(bucket).replicas().tree(); },
       .replicas_digest = [&buckets] { return buckets.ReplicasDigest(); },
-      .fine_slots = ring::ColocatedSlots()};
+      .fine_slots = ring::ColocatedSlots(),
+      .filter_bytes = plan.tree_filters()};
 }
 
 std::unique_ptr<storage::Store> MakeStore(const Shard::Setting& setting, storage::TreeKeeper* trees,
@@ -116,7 +118,7 @@ Shard::Shard(const Setting& setting, const ring::Member& self, const cluster::Vi
                               .return_freed = ReturnFreedMemory,
                               .shrink_cache = std::bind_front(&Shard::ShrinkCaches, this),
                               .keep_large_buffers = KeepLargeBuffers}),
-      trees_(TreesOf(buckets_, partition_bits)),
+      trees_(TreesOf(buckets_, partition_bits, plan_)),
       tree_journal_(setting.engine, &trees_, {}),
       changes_({.bytes_max = plan_.changes}, random.Next()),
       store_(setting.loop, setting.engine,

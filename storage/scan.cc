@@ -223,8 +223,11 @@ StoreResult ScanPage(Engine* engine, const StoreVerb& verb) {
     scanned = engine->Scan(hints ? Space::kHints : Space::kData, from, to, visit);
   }
   for (const TokenSpan& span : scan.spans) {
-    scanned = engine->Scan(Space::kData, std::max(from, FirstKeyOf(span.first)),
-                           FirstKeyAfter(span.last), visit);
+    const std::string span_from = std::max(from, FirstKeyOf(span.first));
+    std::string span_to = FirstKeyAfter(span.last);
+    if (span_to.empty() || (!to.empty() && to < span_to)) span_to = to;
+    if (!span_to.empty() && span_from >= span_to) continue;
+    scanned = engine->Scan(Space::kData, span_from, span_to, visit);
     if (!scanned.has_value() || !page.next.empty()) break;
   }
   if (!scanned.has_value()) {

@@ -36,10 +36,13 @@ bool Store::Execute(const Call& call, const TreeVerb* asked) {
     result.hashes.insert(result.hashes.end(), below.begin(), below.end());
     return call.Answer(std::move(result));
   };
-  const auto [partition, n, inner, leaf] = *asked;
+  const auto [partition, n, inner, leaf, filter_part] = *asked;
   const HashTree* const tree = trees_->Find(partition, n);
   if (tree == nullptr || (leaf && !trees_->HasSubtree(partition, *leaf))) {
     return call.Answer(std::move(result));
+  }
+  if (filter_part != 0) {
+    return answer(tree->root(), trees_->filters().Part(partition, n, tree->root(), filter_part));
   }
   if (leaf) return answer(tree->leaves()[*leaf], trees_->SubtreeOf(partition, n, *leaf));
   if (!inner) return answer(tree->root(), tree->inner());

@@ -202,12 +202,14 @@ struct ScanVerb {
 // The hashes of a tree (storage/trees/hash_tree.h), if the partition's are known. Result: kApplied,
 // with the root and the 32 nodes below it; or with inner node `inner` and the 32 leaves below it,
 // and in `reply` a u32 with a bit for each of those that has a subtree; or with `leaf` and its
-// subtree. None: not known yet.
+// subtree; or with the root and a `filter_part`, if there is one (storage/trees/tree_filters.h).
+// None: not known yet.
 struct TreeVerb {
   uint32_t partition = 0;
   uint64_t n = 0;
   std::optional<uint32_t> inner;
   std::optional<uint32_t> leaf = {};
+  uint32_t filter_part = 0;
 };
 
 // A step of building the trees of a partition (storage/trees/tree_keeper.h): the first, or a page

@@ -199,6 +199,9 @@ struct TreeRequest {
   // Set: a notice without a reply. Both replicas have all that either had so long ago.
   std::optional<uint64_t> verified_ms_ago = {};
   uint32_t question = 0;  // counts from 1 within one op
+  // Not 0: asks for this part of the filter (storage/trees/invertible_filter.h). The reply has its
+  // cells as hashes, or none.
+  uint32_t filter_part = 0;
 
   friend bool operator==(const TreeRequest&, const TreeRequest&) = default;
 };
@@ -211,6 +214,7 @@ struct TreeReply {
   uint32_t subtrees = 0;       // a bit for each of these leaves that has a subtree
   bool is_filling = false;     // the sender is a new replica, and copies the partition itself
   uint32_t question = 0;       // as in the request; 0 from version 0.4
+  bool offers_filter = false;  // the sender understands `filter_part` and `spans`
 
   friend bool operator==(const TreeReply&, const TreeReply&) = default;
 };
@@ -242,9 +246,13 @@ struct SegmentRequest {
   // Without `records`: small records, and sketches of the others (storage/records/record_sketch.h).
   // Version 0.4 sends only digests.
   bool types = false;
+  // Not empty: only the tokens from the first to the second of each pair, which ascend.
+  std::vector<std::pair<uint64_t, uint64_t>> spans = {};
 
   friend bool operator==(const SegmentRequest&, const SegmentRequest&) = default;
 };
+// Each span costs a seek.
+inline constexpr size_t kSegmentSpansMax = 64;
 
 struct SegmentRow {
   std::string key;

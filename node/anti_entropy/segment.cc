@@ -30,15 +30,17 @@ Segment Segment::Of(uint32_t partition, unsigned partition_bits, ReplicaCount n,
 
 wire::SegmentRequest Segment::Request(uint64_t op) const {
   const bool from_the_beginning = !storage::DecodeKey(from);
-  return {.op = op,
-          .partition = partition,
-          .n = n.tree(),
-          .first_leaf = first_leaf,
-          .last_leaf = last_leaf,
-          .from = from_the_beginning ? std::string() : from,
-          .bucket = bucket,
-          .first_token = tokens.first,
-          .last_token = tokens.last};
+  wire::SegmentRequest request{.op = op,
+                               .partition = partition,
+                               .n = n.tree(),
+                               .first_leaf = first_leaf,
+                               .last_leaf = last_leaf,
+                               .from = from_the_beginning ? std::string() : from,
+                               .bucket = bucket,
+                               .first_token = tokens.first,
+                               .last_token = tokens.last};
+  for (const auto& [first, last] : spans) request.spans.emplace_back(first, last);
+  return request;
 }
 
 bool Segment::IsPage(const wire::SegmentReply& reply, const BucketTable& buckets) const {

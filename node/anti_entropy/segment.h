@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "node/routing/bucket.h"
+#include "storage/census/token_schedule.h"
 #include "storage/trees/hash_tree.h"
 #include "wire/peer_message.h"
 
@@ -21,6 +23,7 @@ struct Segment {
   std::string from;  // where the next page begins: a record key, or what is before all of them
   std::string end;   // what all keys are before; empty: there is nothing behind them
   storage::LeafTokens tokens = {0, UINT64_MAX};  // only these of the leaves
+  std::vector<storage::TokenSpan> spans = {};    // not empty: only these of the tokens
 
   static Segment Of(uint32_t partition, unsigned partition_bits, ReplicaCount n,
                     uint32_t first_leaf, uint32_t last_leaf);

@@ -30,6 +30,38 @@ void SyncExchange::ContinueComparing(OpContext& context) {
     return;
   }
   ranges_ = trees_.Ranges(FineGapMax());
+  BeginNarrowing(context);
+}
+
+void SyncExchange::BeginNarrowing(OpContext& context) {
+  if (has_given_up_narrowing_ ||
+      std::ranges::all_of(ranges_, &TreeComparison::Range::is_empty_here)) {
+    return BeginReading(context);
+  }
+  if (!peer_offers_filter_) return GiveUpNarrowing(context);
+  narrowing_.emplace();
+  ContinueNarrowing(context);
+}
+
+void SyncExchange::ContinueNarrowing(OpContext& context) {
+  if (const auto part = narrowing_->Next()) {
+    const storage::TreeVerb tree{setting_.partition, setting_.n.tree(), {}, {}, *part};
+    context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
+    return;
+  }
+  ranges_ = narrowing_->Apply(ranges_);
+  poor_pages_.reset();
+  BeginReading(context);
+}
+
+void SyncExchange::GiveUpNarrowing(OpContext& context) {
+  context.counters.Add(Count::kSyncsUnnarrowed);
+  has_given_up_narrowing_ = true;
+  BeginReading(context);
+}
+
+void SyncExchange::BeginReading(OpContext& context) {
+  narrowing_.reset();
   ranges_begun_ = 0;
   NextRange();
   EndIfComplete(context);
@@ -42,16 +74,22 @@ Progress SyncExchange::OnStore(OpContext& context, storage::StoreResult result) 
     return progress();
   }
   below_.assign(result.hashes.begin() + 1, result.hashes.end());
+  if (narrowing_ && below_.empty()) {
+    GiveUpNarrowing(context);
+    return progress();
+  }
   subtrees_ = ByteReader(result.reply).U32();
   answer_by_ = context.now.monotonic + kAnswerMax;
-  const TreeComparison::TreeNode node = *trees_.Next();
-  context.Send(setting_.peer, wire::TreeRequest{.op = id(),
-                                                .partition = setting_.partition,
-                                                .n = setting_.n.tree(),
-                                                .inner = node.inner,
-                                                .hash = result.hashes.front(),
-                                                .leaf = node.leaf,
-                                                .question = ++questions_});
+  const TreeComparison::TreeNode node = narrowing_ ? TreeComparison::TreeNode() : *trees_.Next();
+  context.Send(setting_.peer,
+               wire::TreeRequest{.op = id(),
+                                 .partition = setting_.partition,
+                                 .n = setting_.n.tree(),
+                                 .inner = node.inner,
+                                 .hash = result.hashes.front(),
+                                 .leaf = node.leaf,
+                                 .question = ++questions_,
+                                 .filter_part = narrowing_ ? *narrowing_->Next() : 0});
   return progress();
 }
 
@@ -67,6 +105,12 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
   context.peers.Answered(setting_.peer);
   answer_by_.reset();
   if (!reply.known) return End(Outcome::kUnknownThere);
+  if (narrowing_) {
+    if (reply.hashes.size() != below_.size()) return GiveUpNarrowing(context);
+    narrowing_->Compare(below_, reply.hashes);
+    return ContinueNarrowing(context);
+  }
+  peer_offers_filter_ = reply.offers_filter;
   if (!reply.same && reply.hashes.size() != below_.size()) return End(Outcome::kFailed);
   const bool is_root = trees_.Next()->is_root();
   if (reply.same && is_root) {
@@ -80,7 +124,7 @@ void SyncExchange::TreeAnswered(OpContext& context, const wire::TreeReply& reply
   if (is_root && setting_.catches_up && trees_.pending() > kInnerAskedMax) {
     ranges_ = {{.tokens = trees_.PendingTokens()}};
     poor_pages_ = 0;
-    return NextRange();
+    return BeginNarrowing(context);
   }
   ContinueComparing(context);
 }
@@ -96,8 +140,9 @@ uint64_t SyncExchange::FineGapMax() const {
 void SyncExchange::NextRange() {
   has_read_all_ = ranges_begun_ == ranges_.size();
   if (has_read_all_) return;
-  segment_ = Segment::Of(setting_.partition, setting_.partition_bits, setting_.n,
-                         ranges_[ranges_begun_++].tokens);
+  const TreeComparison::Range& range = ranges_[ranges_begun_++];
+  segment_ = Segment::Of(setting_.partition, setting_.partition_bits, setting_.n, range.tokens);
+  segment_.spans = range.spans;
   segment_open_ = true;
 }
 
@@ -157,8 +202,9 @@ void SyncExchange::OnPageRead(OpContext& context, SyncPage::Findings findings) {
     if (row.need != SyncRow::Need::kPush || !peer_is_filling_) rows_.push_back(std::move(row));
   }
   // A short range says too little about the next one.
-  wants_records_ = findings.is_mostly_missing && !setting_.catches_up &&
-                   (wants_records_ || !findings.next.empty());
+  const bool is_long = !findings.next.empty() || segment_.spans.size() == wire::kSegmentSpansMax;
+  wants_records_ =
+      findings.is_mostly_missing && !setting_.catches_up && (wants_records_ || is_long);
   if (findings.next.empty()) return NextRange();
   if (poor_pages_) poor_pages_ = rows_.size() < rows_before + kPoorPageRows ? *poor_pages_ + 1 : 0;
   if (poor_pages_ == kPoorPagesMax) {

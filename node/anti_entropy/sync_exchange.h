@@ -2,8 +2,9 @@
 // trees level by level, then the records of those leaves alone that differ.
 //
 //   compare the trees (node/anti_entropy/tree_comparison.h) ── no leaf differs ──▶ equal
-//      └── each range that differs, page after page as a SyncPage
-//             └── each record that differs, and has not come with its page, by a SyncRow
+//      └── narrow those leaves to tokens, if both can (node/anti_entropy/narrowing.h)
+//          └── each range that differs, page after page as a SyncPage
+//              └── each record that differs, and has not come with its page, by a SyncRow
 //
 // Whatever changes meanwhile is at worst brought level twice.
 //
@@ -19,6 +20,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "node/anti_entropy/narrowing.h"
 #include "node/anti_entropy/segment.h"
 #include "node/anti_entropy/sync_page.h"
 #include "node/anti_entropy/sync_row.h"
@@ -115,6 +117,11 @@ class SyncExchange final : public Errand {
   void TreeAnswered(OpContext& context, const wire::TreeReply& reply);
   // Asks about the next node, waits for a recheck, or begins to read.
   void ContinueComparing(OpContext& context);
+  // Of `ranges_`.
+  void BeginNarrowing(OpContext& context);
+  void ContinueNarrowing(OpContext& context);
+  void GiveUpNarrowing(OpContext& context);
+  void BeginReading(OpContext& context);
   uint64_t FineGapMax() const;
   void NextRange();
   bool ShouldRecheckRepairs() const;
@@ -133,6 +140,10 @@ class SyncExchange final : public Errand {
   std::optional<MonotonicTime> recheck_at_;
   bool had_equal_roots_ = false;
   bool peer_is_filling_ = false;
+
+  std::optional<Narrowing> narrowing_;  // while it is under way
+  bool peer_offers_filter_ = false;
+  bool has_given_up_narrowing_ = false;
 
   std::vector<TreeComparison::Range> ranges_;
   size_t ranges_begun_ = 0;

@@ -43,7 +43,8 @@ Progress SyncPage::OnSegmentReply(OpContext& context, PeerIndex from, wire::Segm
       .action = storage::ScanVerb{.end = theirs_.next.empty() ? segment_.end : theirs_.next,
                                   .rows_max = kScanRows,
                                   .bytes_max = kScanBytes,
-                                  .digests_only = true}});
+                                  .digests_only = true,
+                                  .spans = segment_.spans}});
   return Progress::kUnderWay;
 }
 

@@ -29,7 +29,8 @@ class SyncServer::Tree final : public Errand {
       : server_(server), from_(from), request_(request) {}
 
   void Begin(OpContext& context) {
-    const storage::TreeVerb tree{request_.partition, request_.n, request_.inner, request_.leaf};
+    const storage::TreeVerb tree{request_.partition, request_.n, request_.inner, request_.leaf,
+                                 request_.filter_part};
     context.effects.verbs.push_back(storage::StoreVerb{.id = id(), .key = {}, .action = tree});
   }
   Progress OnStore(OpContext& context, storage::StoreResult result) override {
@@ -41,7 +42,8 @@ class SyncServer::Tree final : public Errand {
       server_.trees_.Want(now, request_.partition);
     } else if (result.record) {
       reply.known = true;
-      reply.same = result.hashes.front() == request_.hash;
+      reply.offers_filter = true;
+      reply.same = request_.filter_part == 0 && result.hashes.front() == request_.hash;
       if (!reply.same) reply.hashes.assign(result.hashes.begin() + 1, result.hashes.end());
       reply.subtrees = ByteReader(result.reply).U32();
       reply.is_filling =
@@ -77,6 +79,7 @@ class SyncServer::Segment final : public Errand {
                            .rows_max = rows_max,
                            .bytes_max = request_.records ? wire::kSegmentPageBytes : kPageBytes,
                            .digests_only = !request_.records};
+    for (const auto& [first, last] : request_.spans) scan.spans.push_back({first, last});
     if (request_.chunks) {
       scan.end = storage::KeyBehindChunks(storage::KeyWithoutChunk(request_.from));
       scan.summaries = storage::ScanVerb::Summaries::kInstead;
@@ -184,6 +187,7 @@ void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::TreeReq
 
 bool SyncServer::IsValid(const wire::SegmentRequest& request) const {
   const ring::Layout& layout = setting_.topology.layout();
+  if (!request.spans.empty() && (!request.bucket.empty() || request.chunks)) return false;
   if (!request.end.empty()) {
     return IsOrderedBucket(request.bucket) && !request.chunks && request.from < request.end &&
            std::min(request.from.size(), request.end.size()) >= sizeof(uint64_t) &&

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "storage/census/token_schedule.h"
 #include "storage/trees/hash_tree.h"
 
 namespace eddy::node {
@@ -29,6 +30,7 @@ class TreeComparison {
   struct Range {
     storage::LeafTokens tokens{};
     bool is_empty_here = false;
+    std::vector<storage::TokenSpan> spans = {};  // not empty: only these of the tokens differ
   };
 
   // `only_sends`: what is empty here is no difference.

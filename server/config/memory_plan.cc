@@ -27,6 +27,9 @@ constexpr uint64_t kLimitDefaultMin = 256 * kMiB;
 
 }  // namespace
 
+// They are saved with the trees, so larger ones would lengthen the journal that a start replays.
+size_t MemoryPlan::tree_filters() const { return std::min<size_t>(limit / 64, 16 * kMiB); }
+
 size_t MemoryPlan::command_chunks() const { return std::max<size_t>(limit / 8, 64 * kMiB); }
 
 size_t MemoryPlan::client_buffers() const {

@@ -40,6 +40,7 @@ struct MemoryPlan {
   size_t record_sizes() const { return limit / 128; }
   // server/api/redis/events/key_watch.h, in `process`
   size_t timers() const { return limit / 32; }
+  size_t tree_filters() const;  // storage/trees/tree_filters.h, in `process`
   size_t script_growth() const { return requests / 8; }
   size_t peer_queues() const { return peers / 2; }
   size_t store_writes() const { return peers / 2; }    // that wait for the engine

@@ -172,7 +172,7 @@ size_t AppendTreeRows(const TreeKeeper& trees, uint32_t partition, bool with_sub
   if (with_subtrees && !trees.subtrees(partition).empty()) {
     bytes += batch->emplace_back(SubtreesRow(trees, partition)).value->size();
   }
-  return bytes;
+  return bytes + trees.filters().AppendRow(partition, batch);
 }
 
 Digest XorOfRoots(const TreeKeeper::Trees& trees) {
@@ -188,6 +188,7 @@ bool RestorePartition(Engine* engine, uint32_t partition, const Digest& roots, T
   if (presence != Presence::kFound || !UnsealRow(key, &row)) return false;
   std::optional<TreeKeeper::Trees> whole = Decode(row);
   if (!whole || XorOfRoots(*whole) != roots) return false;
+  trees->filters().Load(engine, partition);
   return trees->Restore(partition, *std::move(whole),
                         ReadSubtrees(engine, partition, trees->options().partition_bits));
 }
@@ -241,6 +242,7 @@ std::vector<uint32_t> RestoreTrees(Engine* engine, TreeKeeper* trees) {
           return true;
         }
         if (auto whole = Decode(row)) {
+          trees->filters().Load(engine, partition);
           auto subtrees = ReadSubtrees(engine, partition, trees->options().partition_bits);
           if (trees->Restore(partition, *std::move(whole), std::move(subtrees))) {
             restored.push_back(partition);

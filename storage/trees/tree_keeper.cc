@@ -27,18 +27,21 @@ uint32_t TreeKeeper::PartitionOf(std::string_view key) const {
   return options_.partition_bits == 0 ? 0 : PartitionOf(TokenOfKey(key));
 }
 
-void TreeKeeper::Toggle(Trees* trees, Subtrees* subtrees, const LeafChange& change) const {
+void TreeKeeper::Toggle(Trees* trees, Subtrees* subtrees, const LeafChange& change) {
   const unsigned bits = options_.partition_bits;
   const auto& [token, n, digest] = change;
   const uint32_t leaf = LeafOf(token, bits);
-  (*trees)[n].Toggle(leaf, digest);
-  if (subtrees == nullptr || !IsFine(PartitionOf(token), leaf)) return;
+  const uint32_t partition = PartitionOf(token);
+  HashTree& tree = (*trees)[n];
+  const bool is_being_built = trees != &partitions_[partition].trees;
+  filters_.Toggle({partition, n, is_being_built}, tree.root(), token, digest);
+  tree.Toggle(leaf, digest);
+  if (subtrees == nullptr || !IsFine(partition, leaf)) return;
   const auto subtree = subtrees->try_emplace({n, leaf}, size_t{1} << SubtreeBits(bits)).first;
   subtree->second[FineLeafOf(token, bits)] ^= digest;
 }
 
-void TreeKeeper::ToggleInBuild(Partition* partition, std::string_view key,
-                               const Digest& bound) const {
+void TreeKeeper::ToggleInBuild(Partition* partition, std::string_view key, const Digest& bound) {
   Build& build = *partition->build;
   const LeafChange change{TokenOfKey(key), ReplicasOf(key), bound};
   if (build.moves) {
@@ -188,6 +191,7 @@ void TreeKeeper::Begin(uint32_t partition, const Changes& changing) {
   partitions_[partition].build =
       Build{.cursor = ScanCursor<std::optional<Digest>>(options_.changed_max),
             .moves = partitions_[partition].former.has_value()};
+  filters_.BeginBuild(partition);
   NoteChanging(partition, changing);
 }
 
@@ -207,6 +211,7 @@ std::optional<std::string> TreeKeeper::Feed(uint32_t partition, const std::vecto
   }
   std::string cut = build.cursor.Advance(next, add);
   if (next.empty() && cut.empty()) {
+    filters_.FinishBuild(partition, build.moves);
     FinishBuild(&fed);
     NoteReplaced(fed);
   } else {

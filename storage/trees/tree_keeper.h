@@ -28,6 +28,7 @@
 #include "storage/damage.h"
 #include "storage/scan_cursor.h"
 #include "storage/trees/hash_tree.h"
+#include "storage/trees/tree_filters.h"
 
 namespace eddy::storage {
 
@@ -64,6 +65,8 @@ class TreeKeeper {
     size_t changed_max = kScanChangesMax;
     // The hash slots whose leaves have subtrees.
     std::vector<uint16_t> fine_slots = {};
+    // For the invertible filters of all trees; 0: they have none.
+    size_t filter_bytes = 0;
   };
 
   explicit TreeKeeper(Options options);
@@ -122,6 +125,8 @@ class TreeKeeper {
   // They are known again. Requires that they are the trees of what is stored. False: the subtrees
   // do not add up to them, so the partition has none until it is built again.
   bool Restore(uint32_t partition, Trees trees, Subtrees subtrees);
+  const TreeFilters& filters() const { return filters_; }
+  TreeFilters& filters() { return filters_; }
   const Options& options() const { return options_; }
 
   // For the journal (storage/trees/tree_journal.h). Updates pile up until they are taken.
@@ -156,9 +161,9 @@ class TreeKeeper {
   void Forget(Partition* partition);
   void NoteReplaced(const Partition& partition);
   // `subtrees` may be null.
-  void Toggle(Trees* trees, Subtrees* subtrees, const LeafChange& change) const;
+  void Toggle(Trees* trees, Subtrees* subtrees, const LeafChange& change);
   // A record of this key came or went: by its TreeDigest, or those of several.
-  void ToggleInBuild(Partition* partition, std::string_view key, const Digest& bound) const;
+  void ToggleInBuild(Partition* partition, std::string_view key, const Digest& bound);
   static void FinishBuild(Partition* partition);
   bool IsFine(uint32_t partition, uint32_t leaf) const;
   void NoteChanging(uint32_t partition, const Changes& changing);
@@ -170,6 +175,7 @@ class TreeKeeper {
   // By the slot in which a leaf begins: whether it has a subtree.
   std::bitset<size_t{1} << kTokenRangeBits> fine_;
   std::vector<Partition> partitions_;
+  TreeFilters filters_{partitions_.size(), options_.filter_bytes};
   std::map<uint64_t, Naming> formers_;
   uint64_t renames_ = 0;
   bool records_updates_ = false;

@@ -44,7 +44,7 @@ class Bench {
                  uint16_t peer_port = 0)
       : Bench(LayoutOf(members, peer_port), options, std::move(buckets)) {}
   // Self() must be one of its members.
-  Bench(ring::Layout layout, NodeOptions options, BucketTable buckets)
+  Bench(ring::Layout layout, NodeOptions options, BucketTable buckets, size_t filter_bytes = 0)
       : layout_(std::move(layout)) {
     Random random(7);
     auto identity = storage::OpenIdentity(&engine_, {.cluster = "test", .node = Self()}, &random);
@@ -54,7 +54,8 @@ class Bench {
         .partition_bits = layout_.partition_bits(),
         .replicas_of =
             [buckets](std::string_view bucket) { return buckets.Find(bucket).replicas().tree(); },
-        .fine_slots = ring::ColocatedSlots()});
+        .fine_slots = ring::ColocatedSlots(),
+        .filter_bytes = filter_bytes});
     store_.emplace(&engine_, lease_, &*trees_);
     identity->layouts = ring::LayoutHistory(layout_).Encode();
     const ring::Member& self = *layout_.Find(Self());

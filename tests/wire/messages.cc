@@ -262,6 +262,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       if (op % 3 == 0) request.leaf = static_cast<uint16_t>(op % kTreeLeaves);
       if (op % 5 == 0) request.verified_ms_ago = op / 5;
       request.question = static_cast<uint32_t>(op % 7);
+      request.filter_part = static_cast<uint32_t>(op % 11);
       return request;
     }
     case 9: {
@@ -272,6 +273,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                       static_cast<uint32_t>(op),
                       op % 2 == 0,
                       static_cast<uint32_t>(op % 7)};
+      reply.offers_filter = op % 3 == 0;
       const size_t hashes = random->Chance(1, 2) ? kTreeFan : 0;
       for (size_t i = 0; i < hashes; ++i) reply.hashes.push_back(MakeDigest(random));
       return reply;
@@ -292,7 +294,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
                             op % 3 == 0,
                             op / 2,
                             op,
-                            op % 7 < 3};
+                            op % 7 < 3,
+                            std::vector(op % 2, std::pair(op / 2, op))};
     case 12: {
       JoinRequest request{op, {}, MakeText(random), random->Chance(1, 2)};
       request.member.id = random->NextId<NodeId>();

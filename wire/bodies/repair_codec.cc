@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -16,7 +17,7 @@ Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& 
                                    : flatbuffers::Optional<uint8_t>(flatbuffers::nullopt);
   return flat::CreateTreeRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                  inner, &hash, request.n >> 8, request.leaf,
-                                 request.verified_ms_ago, request.question);
+                                 request.verified_ms_ago, request.question, request.filter_part);
 }
 
 Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& reply) {
@@ -25,18 +26,24 @@ Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& repl
   const auto flat_hashes = hashes.empty() ? Offset<flatbuffers::Vector<const flat::Digest*>>()
                                           : builder->CreateVectorOfStructs(hashes);
   return flat::CreateTreeReply(*builder, reply.known, reply.same, flat_hashes, reply.subtrees,
-                               reply.is_filling, reply.question);
+                               reply.is_filling, reply.question, reply.offers_filter);
 }
 
 Offset<flat::SegmentRequest> ToBody(FlatBufferBuilder* builder, const SegmentRequest& request) {
   const auto from = ToBytes(builder, request.from);
   const auto bucket = ToBytes(builder, request.bucket);
   const auto end = ToBytes(builder, request.end);
+  std::string bounds;
+  for (const auto& [first, last] : request.spans) {
+    AppendU64(&bounds, first);
+    AppendU64(&bounds, last);
+  }
+  const auto spans = ToBytes(builder, bounds);
   return flat::CreateSegmentRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                     request.first_leaf, request.last_leaf, from, request.records,
                                     request.durable, request.rows_max, bucket, request.chunks,
                                     request.n >> 8, end, request.descends, request.first_token,
-                                    request.last_token, request.types);
+                                    request.last_token, request.types, spans);
 }
 
 Offset<flat::SegmentReply> ToBody(FlatBufferBuilder* builder, const SegmentReply& reply) {
@@ -112,7 +119,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
                       .hash = FromDigest(flat.hash()),
                       .leaf = flat.leaf(),
                       .verified_ms_ago = flat.verified_ms_ago(),
-                      .question = flat.question()};
+                      .question = flat.question(),
+                      .filter_part = flat.filter_part()};
   if (request.leaf >= kTreeLeaves) return Malformed("tree request");
   if (flat.inner()) request.inner = *flat.inner();
   if (request.inner && *request.inner >= kTreeFan) return Malformed("tree request");
@@ -126,7 +134,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeReply& flat) {
                   .hashes = {},
                   .subtrees = flat.subtrees(),
                   .is_filling = flat.is_filling(),
-                  .question = flat.question()};
+                  .question = flat.question(),
+                  .offers_filter = flat.offers_filter()};
   const size_t count = flat.hashes() == nullptr ? 0 : flat.hashes()->size();
   if (count != 0 && (!std::has_single_bit(count) || count < kTreeFan / 2 || count > kTreeLeaves ||
                      !IsAligned(*flat.hashes()))) {
@@ -145,6 +154,16 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
   if (std::max(from.size(), end.size()) > kRecordKeyBytesMax || bucket.size() > kBucketBytesMax) {
     return Malformed("segment request");
   }
+  std::vector<std::pair<uint64_t, uint64_t>> spans;
+  for (ByteReader reader(FromBytes(flat.spans())); !reader.AtEnd();) {
+    const uint64_t first = reader.U64();
+    const uint64_t last = reader.U64();
+    const bool ascends = first <= last && (spans.empty() || spans.back().second < first);
+    if (!reader.ok() || !ascends || spans.size() == kSegmentSpansMax) {
+      return Malformed("segment request");
+    }
+    spans.emplace_back(first, last);
+  }
   return SegmentRequest{.op = op,
                         .partition = flat.partition(),
                         .n = flat.spread() << 8 | flat.n(),
@@ -160,7 +179,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentRequest& flat) {
                         .descends = flat.descends(),
                         .first_token = flat.first_token(),
                         .last_token = flat.last_token(),
-                        .types = flat.types()};
+                        .types = flat.types(),
+                        .spans = std::move(spans)};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::SegmentReply& flat) {

@@ -138,6 +138,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
     {"sync_equal_bytes",
      "Bytes that anti-entropy read and found equal, because they share a Merkle tree leaf with a "
      "difference."},
+    {"syncs_unnarrowed",
+     "Anti-entropy comparisons that read whole Merkle tree leaves, because too many keys differed "
+     "or a replica had no filter."},
     {"scan_pages_repeated",
      "Pages that a scrub or the build of a Merkle tree had to read again, because the node was "
      "busy."},

@@ -13,7 +13,8 @@ class LargePartition : public testing::Test {
   static constexpr int kKeys = 2'000;
   static constexpr size_t kValueBytes = 4'000;
 
-  explicit LargePartition(const NodeOptions& options = {}) : here_(2, options), there_(2) {
+  explicit LargePartition(const NodeOptions& options = {}, size_t filter_bytes = 0)
+      : here_(LayoutOf(2), options, {}, filter_bytes), there_(LayoutOf(2), {}, {}, filter_bytes) {
     here_.GrantLeases();
     there_.GrantLeases();
     Run(std::chrono::seconds(2));
@@ -155,6 +156,59 @@ TEST_F(LargePartition, ANewReplicaIsLeftToCopyThePartitionItself) {
   Repair();
   EXPECT_EQ(Counter("sync_pushed"), 0U);
   EXPECT_FALSE(IsVerified(&here_));
+}
+
+// Without subtrees, a leaf has 125 keys. The filter has four blocks.
+class NarrowedLargePartition : public LargePartition {
+ protected:
+  NarrowedLargePartition() : LargePartition({}, 4 * storage::InvertibleFilter::kBlockBytes) {
+    edit_reply_ = [](wire::TreeReply* reply) { reply->subtrees = 0; };
+  }
+  void ExpectRepaired(int keys) {
+    for (int i = 0; i < keys; ++i) ASSERT_EQ(here_.Stored(KeyOf(i)), there_.Stored(KeyOf(i))) << i;
+    EXPECT_TRUE(IsVerified(&here_));
+  }
+};
+
+TEST_F(NarrowedLargePartition, NoEqualRecordIsReadAlthoughOnePartCannotNameAllDifferences) {
+  Load();
+  for (int i = 0; i < 400; ++i) Write(i % 2 == 0 ? &here_ : &there_, i, 2);
+  Repair();
+  ExpectRepaired(400);
+  EXPECT_EQ(Counter("sync_equal_bytes"), 0U);
+  EXPECT_EQ(Counter("syncs_unnarrowed"), 0U);
+}
+
+TEST_F(NarrowedLargePartition, MissingRecordsComeWithTheirPages) {
+  Load();
+  for (int i = kKeys; i < kKeys + 400; ++i) Write(&there_, i, 1);
+  Repair();
+  ExpectRepaired(kKeys + 400);
+  EXPECT_EQ(Counter("sync_pulled"), 400U);
+  EXPECT_EQ(Counter("sync_pushed") + Counter("sync_equal_bytes"), 0U);
+  EXPECT_LT(single_reads_, 100U);
+}
+
+TEST_F(NarrowedLargePartition, MoreDifferencesThanTheFilterCanNameAreFoundInWholeLeaves) {
+  Load();
+  for (int i = 0; i < 1000; ++i) Write(&there_, i, 2);
+  Repair();
+  Run(std::chrono::seconds(2));
+  ExpectRepaired(1000);
+  EXPECT_EQ(Counter("syncs_unnarrowed"), 1U);
+}
+
+TEST_F(NarrowedLargePartition, APeerThatOffersNoFilterIsNotAskedForOne) {
+  Load();
+  Write(&there_, 0, 2);
+  edit_reply_ = [](wire::TreeReply* reply) {
+    EXPECT_LE(reply->hashes.size(), storage::HashTree::kFan);
+    reply->subtrees = 0;
+    reply->offers_filter = false;
+  };
+  Repair();
+  ExpectRepaired(1);
+  EXPECT_EQ(Counter("syncs_unnarrowed"), 1U);
 }
 
 class ThrottledLargePartition : public LargePartition {

@@ -47,6 +47,7 @@ enum class PlantedBug : uint16_t {
   kTreesOutlive,        // the hash trees of an older stop are believed after a crash
   kJournalIgnoresGap,   // the trees' journal is replayed although others have written since
   kSubtreeSameAlways,   // a replica says that the fine leaves of a colocated database are equal
+  kFilterLooksEmpty,    // every invertible filter is read as empty, so narrowing finds no token
   kRepairAwaitsRest,    // a replica has no Merkle tree while clients write
   kBuildForgetsStaged,  // the build of a tree forgets writes that its next page does not show
   kTreeKeepsOld,        // a hash tree is not told when a write takes the place of others
@@ -331,6 +332,7 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "trees-outlive",
                         "journal-ignores-gap",
                         "subtree-same-always",
+                        "filter-looks-empty",
                         "repair-awaits-rest",
                         "build-forgets-staged",
                         "tree-keeps-old",
@@ -619,7 +621,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLeadsByOwnView,       PlantedBug::kLogUnsynced,
     PlantedBug::kLogReadUnconfirmed,   PlantedBug::kLeaveUnheard,
     PlantedBug::kGroupRepeats,         PlantedBug::kLogReadTorn,
-    PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold};
+    PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold,
+    PlantedBug::kFilterLooksEmpty};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

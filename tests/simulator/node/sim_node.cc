@@ -118,7 +118,11 @@ bool SimNode::Start() {
           },
       .replicas_digest = [this] { return buckets_.ReplicasDigest(); },
       .changed_max = setting_.plan->scan_changes_max,
-      .fine_slots = ring::ColocatedSlots()});
+      .fine_slots = ring::ColocatedSlots(),
+      // Too little for all trees of some runs. Every third start has none, like an older version.
+      .filter_bytes = life_ % 3 == 0 ? 0
+                                     : 2 * storage::InvertibleFilter::kBlockBytes
+                                           << setting_.plan->partition_bits});
   built_trees_.clear();
   // So small that a run reuses the rows, and crashes while only some partitions are saved.
   tree_journal_.emplace(&engine_, &*trees_,

@@ -61,6 +61,11 @@ bool SimNode::PlantInVerb(storage::StoreVerb* verb) {
     case PlantedBug::kDropHint:
       if (join != nullptr && verb->hint_owner) join->record.clear();
       return true;
+    case PlantedBug::kFilterLooksEmpty:
+      if (auto* tree = std::get_if<storage::TreeVerb>(&verb->action); tree && tree->filter_part) {
+        tree->n = 0;
+      }
+      return true;
     case PlantedBug::kDeleteAsksNobody:
       if (join != nullptr && storage::ConsultsForDelete(*join)) join->overwrites = false;
       return true;

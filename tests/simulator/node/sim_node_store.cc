@@ -229,6 +229,7 @@ bool SimNode::TreesMatchRows(uint32_t partition) const {
   const unsigned bits = setting_.plan->partition_bits;
   const auto tokens = ring::TokensOf({partition}, bits);
   storage::TreeKeeper::Trees rest = *known;
+  std::map<uint64_t, storage::InvertibleFilter> filters;
   bool is_readable = true;
   engine_.PeekRange(storage::Space::kData, storage::FirstKeyOf(tokens.first.value),
                     storage::FirstKeyAfter(tokens.last.value),
@@ -236,12 +237,22 @@ bool SimNode::TreesMatchRows(uint32_t partition) const {
                       if (storage::IsSummaryKey(key)) return true;
                       std::string record(stored);
                       is_readable = storage::UnsealRecord(key, &record).has_value();
-                      rest[buckets_.Find(storage::BucketIn(key)).replicas().tree()].Toggle(
-                          storage::LeafOf(storage::TokenOfKey(key), bits),
-                          storage::TreeDigest(key, storage::RecordDigest(record)));
+                      const uint64_t n = buckets_.Find(storage::BucketIn(key)).replicas().tree();
+                      const uint64_t token = storage::TokenOfKey(key);
+                      const Digest digest = storage::TreeDigest(key, storage::RecordDigest(record));
+                      rest[n].Toggle(storage::LeafOf(token, bits), digest);
+                      filters.try_emplace(n, size_t{1}).first->second.Toggle(token, digest);
                       return is_readable;
                     });
-  return !is_readable || std::ranges::all_of(rest, [](const auto& each) {
+  if (!is_readable) return true;
+  // A tree may lack its filter, but must not offer a wrong one.
+  for (const auto& [n, filter] : filters) {
+    const Digest& root = trees_->Find(partition, n)->root();
+    const auto part = storage::InvertibleFilter::kWholePart;
+    const std::vector<Digest> offered = trees_->filters().Part(partition, n, root, part);
+    if (!offered.empty() && offered != filter.Part(part)) return false;
+  }
+  return std::ranges::all_of(rest, [](const auto& each) {
     return std::ranges::count(each.second.leaves(), Digest()) == storage::HashTree::kLeaves;
   });
 }
