@@ -14,7 +14,7 @@ import re
 import subprocess
 import sys
 import tempfile
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -146,16 +146,47 @@ def help_texts(bin_dir: Path, *words: str) -> Iterator[tuple[tuple[str, ...], st
         yield from help_texts(bin_dir, *words, name)
 
 
+def with_names_only(help_text: str) -> str:
+    """Lists subcommands without their descriptions, because the section of each begins with the same text. Aliases follow a slash."""
+    def names(match: re.Match[str]) -> str:
+        entries = re.findall(r"^  ([a-z][-a-z]*(?:, [-a-z]+)*)", match[2], re.MULTILINE)
+        return f"{match[1]} {', '.join(entry.replace(', ', '/') for entry in entries)}\n"
+
+    return re.sub(r"^(\S.*commands:)\n((?:  .*\n)+)", names, help_text, flags=re.MULTILINE)
+
+
+def argument_lines(help_text: str) -> list[str]:
+    """The options and positionals that a help text describes in a single line, except those that refer to the line above."""
+    return re.findall(r"^  [-A-Z]\S*(?: \S+)*  +(?!Likewise)\S.*$(?!\n   )", help_text, re.MULTILINE)
+
+
+def shared_arguments(texts: Iterable[str]) -> list[str]:
+    """The lines that several help texts have, positionals first. Of different lines for one argument, only the most frequent counts."""
+    counts = Counter(line for text in texts for line in argument_lines(text))
+    most_frequent = {line.split()[0]: line for line, _ in reversed(counts.most_common())}
+    shared = [line for line, count in counts.items() if count > 1 and line in most_frequent.values()]
+    return sorted(shared, key=lambda line: line.startswith("  -"))
+
+
 def eddyctl(bin_dir: Path) -> list[str]:
     (_, overview), *commands = help_texts(bin_dir)
     if not commands:
         raise GenerationError("'eddyctl help' lists no subcommands: adapt subcommands() to its format")
     # Lines that every subcommand repeats, such as --help, say nothing about any one of them.
     repeated = set.intersection(*(set(text.splitlines()) for _, text in commands)) - {"", "Options:"}
-    sections = [fenced("## Global options and commands", overview)]
-    for words, text in commands:
-        own = "".join(f"{line}\n" for line in text.splitlines() if line not in repeated)
-        own = re.sub(r"\n{3,}", "\n\n", re.sub(r"^Options:\n(?! )", "", own, flags=re.MULTILINE))
+    texts = {words: "".join(f"{line}\n" for line in text.splitlines() if line not in repeated) for words, text in commands}
+    shared = {parent: shared_arguments(text for words, text in texts.items() if words[:-1] == parent) for parent in texts}
+    sections = [fenced("## Global options and commands", with_names_only(overview))]
+    for words, text in texts.items():
+        inherited = [line for line in argument_lines(text) if line in shared.get(words[:-1], [])]
+        own = with_names_only("".join(f"{line}\n" for line in text.splitlines() if line not in inherited))
+        # Without positionals, the usage only repeats the heading.
+        own = re.sub(r"^Usage: .* \[OPTIONS\]\n", "", own, flags=re.MULTILINE)
+        if shared[words]:
+            own += "\nShared by several subcommands:\n" + "".join(f"{line}\n" for line in shared[words])
+        if options := [line.split()[0] for line in inherited if line.startswith("  -")]:
+            own += f"\nShared options: {' '.join(options)}\n"
+        own = re.sub(r"\n{3,}", "\n\n", re.sub(r"^(?:Options|Positionals):\n(?! )", "", own, flags=re.MULTILINE))
         sections.append(fenced(f"{'#' * (len(words) + 1)} eddyctl {' '.join(words)}", own))
     return sections
 
