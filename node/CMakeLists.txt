@@ -8,7 +8,7 @@ eddy_library(eddy_node
           background/background_budget.cc background/errand.cc background/handover.cc background/parcel.cc background/partition_scan.cc
           background/scrubber.cc
           health/link_monitor.cc health/node_health.cc health/peers.cc health/stall_window.cc
-          hinted_handoff/fallbacks.cc hinted_handoff/hint_delivery.cc
+          hinted_handoff/fallbacks.cc hinted_handoff/hint_delivery.cc hinted_handoff/hint_notices.cc
           quorum/actor_lease.cc quorum/batch_write.cc quorum/disk_generation.cc quorum/get_answer.cc quorum/get_op.cc quorum/lease_keeper.cc
           quorum/overwrite.cc quorum/put_op.cc quorum/read_repair.cc quorum/recent_requests.cc quorum/second_zone.cc quorum/served_op.cc quorum/shown_record.cc
           quorum/write_context.cc quorum/writes.cc

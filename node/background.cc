@@ -142,6 +142,11 @@ void Background::Receive(OpContext& context, PeerIndex from, const wire::CountRe
        [&](Errand& errand) { return errand.OnCountReply(context, from, reply); });
 }
 
+void Background::Receive(OpContext& context, PeerIndex from, const wire::HintNotice& notice) {
+  awaited_hints_.Receive(context.now.monotonic, from, notice);
+  anti_entropy_.AwaitHints(awaited_hints_.Any(context));
+}
+
 void Background::CountKeys(OpContext& context, const Origin& origin, std::string bucket,
                            MonotonicTime deadline, NodeId complete_replica) {
   if (errands_.full()) {
@@ -163,6 +168,7 @@ void Background::CountKeys(OpContext& context, const Origin& origin, std::string
 
 void Background::PeerDown(OpContext& context, PeerIndex peer) {
   reaper_.OnPeerDown(peer);
+  awaited_hints_.PeerDown(peer);
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnPeerDown(context, peer); });
 }
 
@@ -180,6 +186,8 @@ void Background::Tick(OpContext& context) {
   };
   context.budget.SetRepairOverdue(is_overdue(trees_.missing_build_began_at()) ||
                                   is_overdue(syncing_.RepairsSince()));
+  hints_.announcer().Tick(context);
+  anti_entropy_.AwaitHints(awaited_hints_.Any(context));
   caches_.Tick(context);
   errands_.ForEach(context, [&](Errand& errand) { return errand.OnTick(context); });
 }

@@ -75,11 +75,13 @@ class Background {
   void Receive(OpContext& context, PeerIndex /*from*/, wire::CacheNotice notice) {
     caches_.Receive(context, std::move(notice));
   }
+  void Receive(OpContext& context, PeerIndex from, const wire::HintNotice& notice);
   // For a client (node/features/listing/key_count.h).
   void CountKeys(OpContext& context, const Origin& origin, std::string bucket,
                  MonotonicTime deadline, NodeId complete_replica);
   void PeerUp(OpContext& context, PeerIndex peer) {
     anti_entropy_.PeerUp(context.now.monotonic, peer);
+    hints_.announcer().PeerUp(context, peer);
   }
   void PeerDown(OpContext& context, PeerIndex peer);
   void Tick(OpContext& context);
@@ -135,6 +137,7 @@ class Background {
   TreeBuild trees_;
   Handover handover_;
   HintDelivery hints_;
+  AwaitedHints awaited_hints_;
   Scrubber scrubber_;
   Syncing syncing_;
   Mender mender_;

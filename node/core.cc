@@ -175,8 +175,9 @@ bool Node::Core::MayBeHintedFor(NodeId owner) const {
 std::vector<NodeId> Node::Core::HintOwnersOf(const OpContext& context,
                                              const storage::RecordKey& key) const {
   if (hints.empty()) return {};
-  const auto placed = topology.Place(ring::Token{key.token}, buckets.Find(key.bucket), {});
-  return placed ? context.HintOwners(placed->placement) : std::vector<NodeId>();
+  const BucketProperties& bucket = buckets.Find(key.bucket);
+  const auto placed = topology.Place(ring::Token{key.token}, bucket, {});
+  return placed ? context.HintOwners(placed->placement, bucket.one_order()) : std::vector<NodeId>();
 }
 
 void Node::Core::Handle(OpContext& context, PeerIndex from, wire::ReadRequest&& request) {

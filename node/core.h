@@ -119,7 +119,8 @@ class Node::Core final : public Router {
                      outbox,
                      operations_.recent(),
                      parked_,
-                     scripts};
+                     scripts,
+                     view_.common_format};
   }
   Readiness& readiness() { return readiness_; }
   HealthKeeper& health() { return health_; }

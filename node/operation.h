@@ -119,6 +119,7 @@ struct OpContext {
   RecentRequests& recent;
   ParkedRequests& parked;
   ScriptTime& scripts;
+  uint32_t common_format = 0;  // as in cluster::View
   // Whose answer this call is about, and when that one was asked.
   struct Heard {
     PeerIndex peer = kSelf;
@@ -154,9 +155,11 @@ struct OpContext {
   }
   // The owners of the key for whom there may be hints here: a stand-in's read joins them in. Not
   // an owner's: it speaks for what it holds itself, and a hint goes when the other one has it.
-  std::vector<NodeId> HintOwners(const Placement& placement) const {
+  // Nor in a linearizable bucket, whose hints count for nothing.
+  std::vector<NodeId> HintOwners(const Placement& placement, bool is_linearizable) const {
     std::vector<NodeId> owners;
-    if (hints.empty() || placement.PlaceOf(kSelf) < placement.readers) return owners;
+    if (hints.empty() || is_linearizable || placement.PlaceOf(kSelf) < placement.readers)
+      return owners;
     for (const PeerIndex owner : placement.replicas) {
       const NodeId id = peers.IdOf(owner);
       if (hints.MayHold(id)) owners.push_back(id);

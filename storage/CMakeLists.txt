@@ -1,5 +1,6 @@
 eddy_library(eddy_storage
   SOURCES records/apply.cc features/change_log.cc damage.cc features/event_marks.cc fetch.cc trees/hash_tree.cc hints/hint_key.cc
+          hints/hint_note.cc
           identity.cc features/voted/intent.cc inspection.cc trees/kept_trees.cc records/key.cc memory_engine.cc records/record_cache.cc
           records/record_codec.cc scan.cc
           features/voted/chunk_log.cc

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "storage/features/chunk_summaries.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/record_codec.h"
 #include "storage/witnessed_leases.h"
 
@@ -158,6 +159,11 @@ Status ReadHints(Engine* engine, std::map<NodeId, HintUsage>* hints) {
       HintUsage& usage = (*hints)[hint->owner];
       ++usage.rows;
       usage.bytes += key.size() + row.size();
+      std::string record(row.size() <= kHintNoteBytesMax + kRecordSealBytes ? row : "");
+      if (!record.empty() && UnsealRecord(key, &record) && IsHintNote(record)) {
+        ++usage.notes;
+        usage.note_bytes += key.size() + row.size();
+      }
     }
     return true;
   });

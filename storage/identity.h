@@ -120,6 +120,8 @@ inline constexpr uint32_t kFormatOfRecords = 19;
 inline constexpr uint32_t kFormatOfBlindAdditions = 20;
 // With a value that has metadata (model/record/metadata.h).
 inline constexpr uint32_t kFormatOfMetadata = 20;
+// Hints in linearizable buckets, notes (storage/hints/hint_note.h), and wire::HintNotice.
+inline constexpr uint32_t kFormatOfHintNotes = 20;
 // Every coordinator waits for a second zone (node/quorum/second_zone.h).
 inline constexpr uint32_t kFormatOfSecondZones = 20;
 // Pipelined scripts of a cache share a request (node::kReserveMark), which older nodes refuse.

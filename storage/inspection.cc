@@ -4,6 +4,7 @@
 
 #include "storage/features/chunk_summaries.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -104,6 +105,7 @@ Result<KeyInspection> InspectKey(Engine* engine, const std::string& key) {
         if (!hint.has_value() || hint->record_key != key) return true;
         std::string kept(row);
         const Result<uint64_t> since = UnsealRecord(row_key, &kept);
+        if (since.has_value() && IsHintNote(kept)) return true;
         found.hints.emplace(hint->owner, since.has_value()
                                              ? Result<std::string>(std::move(kept))
                                              : Result<std::string>(std::unexpected(since.error())));

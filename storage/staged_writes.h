@@ -26,6 +26,7 @@ struct StagedWrite {
   Logging logging = Logging::kLogged;
   uint64_t remembered_since = 0;
   size_t hint_bytes_before = 0;  // of a hint: its row before this turn
+  bool hint_was_note = false;    // likewise
   bool background = false;       // all its verbs were
   std::optional<WallTime> died_at = {};
   std::string patch = {};             // on the engine's record; empty: none is known

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/text/words.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/apply.h"
 #include "storage/records/key.h"
 #include "storage/records/lifetime.h"
@@ -205,7 +206,7 @@ Result<bool> Store::JoinHints(const StoreVerb& verb, Fetch* fetch, std::string* 
     if (!hint.has_value()) return std::unexpected(hint.error());
     if (!hint->has_value()) return false;
     JoinVerb join{std::string((*hint)->record)};
-    if (join.record.empty()) continue;
+    if (join.record.empty() || IsHintNote(join.record)) continue;
     Result<std::string> joined = ApplyJoin(&join, *record, {});
     if (!joined.has_value()) return std::unexpected(joined.error());
     *record = *std::move(joined);

@@ -183,8 +183,8 @@ class Store {
   struct HintChange {
     NodeId owner;
     Logging logging;
-    size_t before = 0;
-    size_t after = 0;
+    HintLedger::Row before;
+    HintLedger::Row after;
   };
 
   // A verb that is being executed.
@@ -233,6 +233,10 @@ class Store {
   Step FindPlace(const Call& call, Found* found);
   Step PrepareWrite(const Call& call, Found* found);
   void StageWrite(const Call& call, Found* found);
+  // Makes a note of the `record` that the verb has made of `stored`, or refuses it, if the owner's
+  // hints are full. `offered`: the digest of the verb's own record, if that is needed to decide.
+  Status LimitHint(const StoreVerb& verb, std::string_view stored, std::optional<Digest> offered,
+                   std::string* record);
   // The record that it finds stays valid while other rows are loaded.
   Step FindPlaceInBatch(const Call& call, Found* found);
   // So that the next try of its batch does not search the engine for the record again.

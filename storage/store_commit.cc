@@ -7,6 +7,7 @@
 #include "storage/features/log/log_row.h"
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/lifetime.h"
 #include "storage/records/record_codec.h"
@@ -61,8 +62,8 @@ Status Store::WriteTurn() {
       const std::string_view record = staged.write.value ? *staged.write.value : std::string_view();
       hint_changes_.push_back({.owner = DecodeHintKey(staged.write.key)->owner,
                                .logging = staged.logging,
-                               .before = staged.hint_bytes_before,
-                               .after = RowBytes(staged.write.key, record)});
+                               .before = {staged.hint_bytes_before, staged.hint_was_note},
+                               .after = {RowBytes(staged.write.key, record), IsHintNote(record)}});
     }
     if (staged.write.space != Space::kMeta) FinishWrite(&staged);
     WriteBatch& batch = staged.logging == Logging::kLogged ? logged_batch_ : unlogged_batch_;

@@ -12,6 +12,7 @@
 #include "storage/features/voted/chunk_log.h"
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/apply.h"
 #include "storage/records/delete_round.h"
 #include "storage/records/key.h"
@@ -204,7 +205,10 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     return RefuseWrite(call, *found, error, twin_of);
   };
   Stored& stored = found->stored;
-  if (stored.record.empty()) stored.remembered_since = minted_ + 1;
+  const bool writes_hint = verb.hint_owner && !std::holds_alternative<RemoveVerb>(verb.action);
+  const std::string_view base =
+      writes_hint && IsHintNote(stored.record) ? std::string_view() : stored.record;
+  if (base.empty()) stored.remembered_since = minted_ + 1;
   found->remembered_since = std::max(stored.remembered_since, forgotten_ + 1);
   // Of a write of our own, the last dot that was minted for it.
   std::optional<lattice::Dot> minted;
@@ -217,9 +221,14 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
   if (const auto* join = std::get_if<JoinVerb>(&verb.action)) {
     minted_ = std::max(minted_, join->minted);
   }
+  std::optional<Digest> offered;
+  if (verb.hint_overflow == HintOverflow::kNoteIfIncluded && writes_hint &&
+      !hints_.HasRoomForValue(*verb.hint_owner)) {
+    offered = RecordDigest(std::get<JoinVerb>(verb.action).record);
+  }
   Applied& applied = found->applied;
   Result<std::string> record =
-      Apply(&verb, stored.record, found->remembered_since, {actor_, minted_}, &applied);
+      Apply(&verb, base, found->remembered_since, {actor_, minted_}, &applied);
   if (!record.has_value()) {
     if (record.error().code == Code::kBusy) {
       const Result<Voted> voted = DecodeVoted(stored.record);
@@ -238,23 +247,44 @@ Store::Step Store::PrepareWrite(const Call& call, Found* found) {
     return refuse(record.error(), twin_of);
   }
   // Or replicas would copy the rows of a deleted table back to each other.
-  if (stored.record.empty() && std::holds_alternative<JoinVerb>(verb.action) &&
+  if (base.empty() && std::holds_alternative<JoinVerb>(verb.action) &&
       census_.IsDropped(verb.key)) {
     found->record.clear();
     return Step::kReady;
   }
   if (refuse_new_values_ && !IsSpared(verb) && std::holds_alternative<JoinVerb>(verb.action) &&
-      HasNewValues(*record, stored.record)) {
+      HasNewValues(*record, base)) {
     return refuse(*refuse_new_values_);
   }
-  if (verb.hint_owner && record->size() > stored.record.size() && !hints_.Admit(*verb.hint_owner)) {
-    return refuse({Code::kBusy,
-                   fmt::format("this node keeps {} bytes of hints for that replica already "
-                               "(hint_bytes_max): start that node, or remove it from the cluster",
-                               hints_.bytes_max())});
+  if (writes_hint) {
+    const Status fits = LimitHint(verb, stored.record, offered, &*record);
+    if (!fits) return refuse(fits.error());
   }
   found->record = *std::move(record);
   return Step::kReady;
+}
+
+Status Store::LimitHint(const StoreVerb& verb, std::string_view stored,
+                        std::optional<Digest> offered, std::string* record) {
+  const NodeId owner = *verb.hint_owner;
+  const bool is_replica = verb.hint_overflow != HintOverflow::kRefuse;
+  const bool has_note = IsHintNote(stored);
+  // A note stays one, because the verb may bring only a part of what it stands for.
+  if (!(has_note && is_replica)) {
+    if (record->size() <= (has_note ? 0 : stored.size()) || hints_.HasRoomForValue(owner))
+      return {};
+    const bool may_note =
+        verb.hint_overflow == HintOverflow::kNote || (offered && RecordDigest(*record) == *offered);
+    if (!may_note || common_format_ < kFormatOfHintNotes || !hints_.HasRoomForNote(owner)) {
+      hints_.CountRefusal(owner, /*is_dropped=*/is_replica);
+      return Fail(Code::kBusy,
+                  fmt::format("this node keeps {} bytes of hints for that replica already "
+                              "(hint_bytes_max): start that node, or remove it from the cluster",
+                              hints_.bytes_max()));
+    }
+  }
+  *record = HintNoteFor(*record);
+  return {};
 }
 
 void Store::StageWrite(const Call& call, Found* found) {
@@ -310,8 +340,11 @@ void Store::StageWrite(const Call& call, Found* found) {
       found->bad_hint_bytes > 0 ? found->bad_hint_bytes : RowBytes(place.key, stored.record);
   const auto died_at =
       place.space == Space::kData ? CountWrite(verb, stored, record) : std::nullopt;
+  const bool was_note = place.space == Space::kHints && IsHintNote(stored.record) &&
+                        !turn_.HasRecord(place.space, place.key);
   StageRecord(place, std::move(record), stored.remembered_since, logging, bytes_before,
               verb.background, died_at, applied.patch, digest);
+  if (was_note) turn_.FindRecord(place.space, place.key)->hint_was_note = true;
   // What was read is the past now, for the verbs that wait behind this one.
   call.fetch->rows.clear();
 }
@@ -371,6 +404,7 @@ void Store::StageRecord(const Place& place, std::string record, uint64_t remembe
     }
     if (format_ < kFormatOfMetadata && HasMetadata(record)) NeedFormat(kFormatOfMetadata);
   }
+  if (place.space == Space::kHints && IsHintNote(record)) NeedFormat(kFormatOfHintNotes);
   const std::string_view key = RecordKeyIn(place.space, place.key);
   if (format_ < kFormatOfEmptyKey && IsKeyEmpty(key)) NeedFormat(kFormatOfEmptyKey);
   if (format_ < kFormatOfTables && IsOrderedKey(key)) NeedFormat(kFormatOfTables);

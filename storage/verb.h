@@ -278,6 +278,16 @@ struct PutMetaVerb {
   bool damages_all = false;
 };
 
+// What becomes of a joined hint for which there is no room. Only a replica whose own record
+// includes the joined one may ask for a note (storage/hints/hint_note.h), and no quorum may count
+// the result.
+enum class HintOverflow : uint8_t {
+  kRefuse,
+  // Unless the row has a hint that the joined record does not include, which a quorum may rest on.
+  kNoteIfIncluded,
+  kNote,
+};
+
 struct StoreVerb {
   uint64_t id = 0;  // the caller's; comes back in every result
   std::string key;  // encoded record key (storage/records/key.h), or a meta row's name
@@ -297,6 +307,7 @@ struct StoreVerb {
   bool continues_batch = false;
   // It is stored even on a full disk, because it results from commands that need no room.
   bool uses_reserve = false;
+  HintOverflow hint_overflow = HintOverflow::kRefuse;
 };
 
 enum class Stage : uint8_t { kApplied, kDurable };

@@ -243,6 +243,8 @@ Result<PeerMessage> DecodePeerMessage(std::string_view payload) {
       return FromRegionBody(op, *message.body_as_LagReply());
     case flat::PeerBody::RemovalNotice:
       return FromBody(op, *message.body_as_RemovalNotice());
+    case flat::PeerBody::HintNotice:
+      return FromBody(op, *message.body_as_HintNotice());
     case flat::PeerBody::ReapRequest:
     case flat::PeerBody::NONE:
       break;

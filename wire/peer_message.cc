@@ -56,5 +56,6 @@ template PeerMessage::PeerMessage(ParcelReply&&);
 template PeerMessage::PeerMessage(LagRequest&&);
 template PeerMessage::PeerMessage(LagReply&&);
 template PeerMessage::PeerMessage(RemovalNotice&&);
+template PeerMessage::PeerMessage(HintNotice&&);
 
 }  // namespace eddy::wire

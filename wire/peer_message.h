@@ -202,6 +202,7 @@ struct TreeRequest {
   // Not 0: asks for this part of the filter (storage/trees/invertible_filter.h). The reply has its
   // cells as hashes, or none.
   uint32_t filter_part = 0;
+  bool may_wait = false;  // it begins a comparison that is no transfer and repairs no damage
 
   friend bool operator==(const TreeRequest&, const TreeRequest&) = default;
 };
@@ -432,6 +433,15 @@ struct RemovalNotice {
   bool wants_reply = false;
 
   friend bool operator==(const RemovalNotice&, const RemovalNotice&) = default;
+};
+
+// The sender is delivering hints to the receiver, or has finished
+// (node/hinted_handoff/hint_notices.h). Since disk format 20.
+struct HintNotice {
+  uint64_t op = 0;
+  bool delivers = false;
+
+  friend bool operator==(const HintNotice&, const HintNotice&) = default;
 };
 
 // The reaper's steps for many keys at once (node/tombstones/sweep.h): "Which of these records do
@@ -696,7 +706,7 @@ using PeerBodies =
                  GossipPacket, GossipState, QuietRequest, QuietReply, FencePassed, Publication,
                  WaitNotice, DigestRequest, DigestReply, SweepRequest, SweepReply, CountRequest,
                  CountReply, CacheNotice, LeaderNotice, OutcomeRequest, OutcomeReply, FailureNotice,
-                 Parcel, ParcelReply, LagRequest, LagReply, RemovalNotice>;
+                 Parcel, ParcelReply, LagRequest, LagReply, RemovalNotice, HintNotice>;
 
 template <class Body, class Variant>
 inline constexpr bool kIsAlternative = false;

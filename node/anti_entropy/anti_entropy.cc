@@ -311,8 +311,9 @@ std::optional<size_t> AntiEntropy::Next(OpContext& context) {
       Postpone(index, now + (soon ? kPause : PeriodOf(task)));
     } else if (task.far && !IsNeeded(task) && ring::HasRegion(paused_, *task.far)) {
       Postpone(index, now + kPause * 8);
-    } else if (!task.source && IsMended(task) &&
-               context.hints.MayHold(context.peers.IdOf(task.peer))) {
+    } else if ((awaits_hints_ && MayWait(task)) ||
+               (!task.source && IsMended(task) &&
+                context.hints.MayHold(context.peers.IdOf(task.peer)))) {
       Postpone(index, now + (enabled() ? std::min(kPause, period_) : kPause));
     } else if (IsBeingFilled(task) || AwaitsRelay(context, task) || AwaitsCatchUp(task) ||
                (under_way_ >= usual_max && !CatchesUp(task))) {

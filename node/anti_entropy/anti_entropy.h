@@ -105,6 +105,13 @@ class AntiEntropy {
   bool IsFilling(uint32_t partition, ReplicaCount n) const;
   // What the peer has must come here, whether owners are compared otherwise or not.
   bool IsNeeded(const Task& task) const { return !IsFilled(task) || !IsMended(task); }
+  // While hints are arriving (node/hinted_handoff/hint_notices.h), this node begins and answers no
+  // comparison that may wait. Transfers, the repair of damage and a region's catch-up may not.
+  void AwaitHints(bool awaits) { awaits_hints_ = awaits; }
+  bool awaits_hints() const { return awaits_hints_; }
+  bool MayWait(const Task& task) const {
+    return !task.source && !Mends(task) && (!task.far || IsMended(task));
+  }
   // So many have come, by this task.
   void Pulled(size_t task, size_t records, size_t bytes);
   // As Node::Filling.
@@ -190,6 +197,7 @@ class AntiEntropy {
   size_t under_way_ = 0;
   size_t asked_ = 0;
   size_t fills_ = 0;
+  bool awaits_hints_ = false;
   std::optional<MonotonicTime> fill_from_;
   std::map<uint32_t, MonotonicTime> mending_;  // by partition: since when
   std::map<uint32_t, MonotonicTime> copying_;  // likewise

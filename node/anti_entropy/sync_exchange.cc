@@ -81,15 +81,16 @@ Progress SyncExchange::OnStore(OpContext& context, storage::StoreResult result) 
   subtrees_ = ByteReader(result.reply).U32();
   answer_by_ = context.now.monotonic + kAnswerMax;
   const TreeComparison::TreeNode node = narrowing_ ? TreeComparison::TreeNode() : *trees_.Next();
-  context.Send(setting_.peer,
-               wire::TreeRequest{.op = id(),
-                                 .partition = setting_.partition,
-                                 .n = setting_.n.tree(),
-                                 .inner = node.inner,
-                                 .hash = result.hashes.front(),
-                                 .leaf = node.leaf,
-                                 .question = ++questions_,
-                                 .filter_part = narrowing_ ? *narrowing_->Next() : 0});
+  ++questions_;
+  context.Send(setting_.peer, wire::TreeRequest{.op = id(),
+                                                .partition = setting_.partition,
+                                                .n = setting_.n.tree(),
+                                                .inner = node.inner,
+                                                .hash = result.hashes.front(),
+                                                .leaf = node.leaf,
+                                                .question = questions_,
+                                                .filter_part = narrowing_ ? *narrowing_->Next() : 0,
+                                                .may_wait = setting_.may_wait && questions_ == 1});
   return progress();
 }
 

@@ -52,6 +52,7 @@ class SyncExchange final : public Errand {
     std::optional<ring::RegionId> catches_up = {};  // the peer's region, if that is the purpose
     bool is_far = false;                            // the peer is in another region
     bool is_needed = false;                         // something here waits for the peer's records
+    bool may_wait = false;                          // as AntiEntropy::MayWait
     bool was_unequal = false;      // the roots differed last time, so clients may be writing
     bool keeps_differing = false;  // several exchanges in a row have not verified the replicas
     std::optional<uint64_t> partition_bytes = {};  // here; nullopt: not counted yet

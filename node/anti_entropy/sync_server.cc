@@ -180,6 +180,8 @@ void SyncServer::Receive(OpContext& context, PeerIndex from, const wire::TreeReq
              anti_entropy_.AwaitsFarCopy(request.partition, ReplicaCount::OfTree(request.n))) {
     // The peer would find nothing here, and copy the partition from the other region too.
     context.Send(from, wire::TreeReply{.op = request.op, .known = false, .same = false});
+  } else if (request.may_wait && anti_entropy_.awaits_hints()) {
+    context.Send(from, wire::TreeReply{.op = request.op, .question = request.question});
   } else {
     setting_.errands.Begin<Tree>(*this, from, request).Begin(context);
   }

@@ -69,6 +69,7 @@ void Syncing::StartExchanges(OpContext& context) {
                               .catches_up = anti_entropy_.CatchesUp(of) ? of.far : std::nullopt,
                               .is_far = of.far.has_value(),
                               .is_needed = anti_entropy_.IsNeeded(of),
+                              .may_wait = anti_entropy_.MayWait(of),
                               .was_unequal = of.was_unequal,
                               .keeps_differing = of.misses > 1,
                               .partition_bytes = scrubber_.BytesOf(of.partition)});

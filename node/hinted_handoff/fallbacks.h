@@ -28,6 +28,8 @@ class Fallbacks {
   // Takes the node that is to keep the hint for this place. kSelf: none is left, so the coordinator
   // keeps it. nullopt: the coordinator has a hint for the place already.
   std::optional<PeerIndex> Choose(size_t place, Nodes nodes, const Peers& peers);
+  // The place is to get no hint.
+  void Forgo(size_t place) { kept_here_ |= PlaceBit(place); }
 
   // Takes the next node that `is_wanted`, and uses up those before it; nullopt: there is none.
   template <class IsWanted>

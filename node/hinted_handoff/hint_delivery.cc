@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "node/background/handover.h"
 #include "node/write_notes.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -14,50 +15,54 @@ namespace eddy::node {
 
 class HintDelivery::ToOwner final : public Errand {
  public:
-  ToOwner(HintDelivery& delivery, NodeId owner, PeerIndex to)
-      : delivery_(delivery), owner_(owner), to_(to) {}
+  ToOwner(HintDelivery& delivery, NodeId owner, Row row)
+      : delivery_(delivery),
+        owner_(owner),
+        digest_(storage::RecordDigest(row.record)),
+        bytes_(row.bytes()),
+        row_(std::move(row)) {}
 
-  void Begin(OpContext& context, Row row) {
-    digest_ = storage::RecordDigest(row.record);
-    bytes_ = row.key.size() + row.record.size();
-    give_up_at_ = context.now.monotonic + kRowMax;
-    key_ = row.key;
-    context.Send(to_,
-                 wire::WriteRequest{.op = id(),
-                                    .key = std::move(row.key),
-                                    .record = std::move(row.record),
-                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
-                                    .budget = kRowMax,
-                                    .background = true,
-                                    .outbox = WriteNotes::MarkForHint(context)});
+  void Begin(OpContext& context, PeerIndex to) {
+    to_ = to;
+    if (row_.read_bytes_max == 0) return Send(context, std::move(row_.record));
+    context.effects.verbs.push_back(storage::StoreVerb{
+        .id = id(),
+        .key = row_.key,
+        .action = storage::ReadVerb{.despite_damage = true, .bytes_max = row_.read_bytes_max},
+        .background = true});
   }
-
-  Progress OnWriteReply(OpContext& context, PeerIndex from,
-                        const wire::WriteReply& reply) override {
-    if (from != to_ || removing_) return Progress::kUnderWay;
-    context.peers.Answered(to_);
-    if (reply.error) return Progress::kFailed;
-    removing_ = true;
-    WriteNotes::NoteHintDelivered(context, to_);
-    context.counters.Add(Count::kHintsDelivered);
+  void Remove(OpContext& context) {
+    step_ = Step::kRemoving;
     // Synced: a hint that came back after a crash would be news of what may be forgotten by then.
     context.effects.verbs.push_back(
         storage::StoreVerb{.id = id(),
-                           .key = key_,
+                           .key = row_.key,
                            .durability = storage::Durability::kSync,
                            .action = storage::RemoveVerb{.digest = digest_},
                            .hint_owner = owner_,
                            .background = true});
+  }
+
+  Progress OnWriteReply(OpContext& context, PeerIndex from,
+                        const wire::WriteReply& reply) override {
+    if (from != to_ || step_ != Step::kSending) return Progress::kUnderWay;
+    context.peers.Answered(to_);
+    if (reply.error) return Progress::kFailed;
+    WriteNotes::NoteHintDelivered(context, to_);
+    context.counters.Add(Count::kHintsDelivered);
+    delivery_.announcer_.NoteDelivered(context, to_, row_.key);
+    Remove(context);
     return Progress::kUnderWay;
   }
-  Progress OnStore(OpContext&, storage::StoreResult result) override {
+  Progress OnStore(OpContext& context, storage::StoreResult result) override {
+    if (step_ == Step::kReading) return OnOwnRecord(context, std::move(result));
     return result.record && result.record->empty() ? Progress::kDone : Progress::kFailed;
   }
   Progress OnPeerDown(OpContext&, PeerIndex peer) override {
-    return removing_ || to_ != peer ? Progress::kUnderWay : Progress::kFailed;
+    return step_ == Step::kRemoving || to_ != peer ? Progress::kUnderWay : Progress::kFailed;
   }
   Progress OnTick(OpContext& context) override {
-    if (removing_ || context.now.monotonic < give_up_at_) return Progress::kUnderWay;
+    if (step_ != Step::kSending || context.now.monotonic < give_up_at_) return Progress::kUnderWay;
     context.peers.LeftUnanswered(to_);
     return Progress::kFailed;
   }
@@ -68,14 +73,45 @@ class HintDelivery::ToOwner final : public Errand {
   bool CarriesRecords() const override { return true; }
 
  private:
+  enum class Step : uint8_t { kReading, kSending, kRemoving };
+
+  Progress OnOwnRecord(OpContext& context, storage::StoreResult result) {
+    if (result.oversized_bytes > 0) {
+      row_.read_bytes_max = static_cast<uint32_t>(result.oversized_bytes) + kGrowthBytes;
+      delivery_.routes_[owner_].page.push_front(std::move(row_));
+      return Progress::kDone;
+    }
+    if (!result.record && result.record.error().code != Code::kCorruption) return Progress::kFailed;
+    if (result.record && !result.record->empty()) {
+      Send(context, *std::move(result.record));
+    } else {
+      // The record was handed over, dropped with its table, or lost.
+      Remove(context);
+    }
+    return Progress::kUnderWay;
+  }
+  void Send(OpContext& context, std::string record) {
+    step_ = Step::kSending;
+    give_up_at_ = context.now.monotonic + kRowMax;
+    // As a repair, which a replica of a linearizable key does not take for a vote.
+    context.Send(to_,
+                 wire::WriteRequest{.op = id(),
+                                    .key = row_.key,
+                                    .record = std::move(record),
+                                    .durability = static_cast<uint8_t>(storage::Durability::kSync),
+                                    .budget = kRowMax,
+                                    .background = true,
+                                    .outbox = WriteNotes::MarkForHint(context)});
+  }
+
   HintDelivery& delivery_;
   const NodeId owner_;
-  const PeerIndex to_;
-  std::string key_;
-  Digest digest_;
-  size_t bytes_ = 0;
+  const Digest digest_;
+  const size_t bytes_;
+  Row row_;
+  PeerIndex to_;
+  Step step_ = Step::kReading;
   MonotonicTime give_up_at_;
-  bool removing_ = false;
 };
 
 class HintDelivery::ToOthers final : public HandoverRow {
@@ -120,10 +156,7 @@ bool HintDelivery::StartFor(OpContext& context, NodeId owner, Route& route) {
     // One that has fallen silent is asked for one sign of life at a time.
     const auto peer = context.peers.Find(owner);
     if (route.in_flight > 0 && peer && context.peers.Silent(*peer)) return false;
-    const Row& next = route.page.front();
-    if (!context.budget.Take(context.now.monotonic, next.key.size() + next.record.size())) {
-      return false;
-    }
+    if (!context.budget.Take(context.now.monotonic, route.page.front().bytes())) return false;
     ++route.in_flight;
     Row row = std::move(route.page.front());
     route.page.pop_front();
@@ -154,7 +187,12 @@ void HintDelivery::BeginRow(OpContext& context, NodeId owner, Row row) {
   }
   const auto peer = context.peers.Find(owner);
   if (peer && topology.IsMember(*peer) && std::ranges::find(owners, *peer) != owners.end()) {
-    setting_.errands.Begin<ToOwner>(*this, owner, *peer).Begin(context, std::move(row));
+    setting_.errands.Begin<ToOwner>(*this, owner, std::move(row)).Begin(context, *peer);
+    return;
+  }
+  // The replicas that have taken its place get this node's own record by their transfer.
+  if (row.read_bytes_max > 0) {
+    setting_.errands.Begin<ToOwner>(*this, owner, std::move(row)).Remove(context);
     return;
   }
   std::erase_if(owners,
@@ -203,7 +241,9 @@ void HintDelivery::OnScanned(OpContext& context, NodeId owner, storage::StoreRes
       route.not_before = context.now.monotonic + kPause;
       continue;
     }
-    route.page.push_back(Row{std::move(row.key), *std::move(row.record)});
+    const std::optional<uint32_t> noted = storage::NotedBytes(*row.record);
+    route.page.push_back(
+        Row{std::move(row.key), *std::move(row.record), noted ? *noted + kGrowthBytes : 0});
   }
   route.next = std::move(result.next);
   route.at_end = route.next.empty();

@@ -3,7 +3,8 @@
 // said that the record is durable there, and only if it has not changed since it was sent, so a
 // crash of either side at any moment repeats work and loses nothing. Where the owner has left, or
 // its key belongs to others now, they get the record (node/background/handover.h). The rows are in
-// the store; what is here is only how far each owner's delivery has come.
+// the store; what is here is only how far each owner's delivery has come. For a note
+// (storage/hints/hint_note.h), the owner gets this node's own record of the key.
 //
 //   owner reachable ── scan a page ── send each row ── owner: durable ── remove it if unchanged
 //         ▲                 ▲                              │
@@ -17,6 +18,7 @@
 #include <string>
 
 #include "node/background/errand.h"
+#include "node/hinted_handoff/hint_notices.h"
 
 namespace eddy::node {
 
@@ -27,6 +29,7 @@ class HintDelivery final : public Activity {
   void Start(OpContext& context) override;
   // The topology has changed: every row under way was given up.
   void Follow() { routes_.clear(); }
+  HintAnnouncer& announcer() { return announcer_; }
 
  private:
   // A row on its way to its owner, then being removed; and one to those who own its key now.
@@ -39,10 +42,16 @@ class HintDelivery final : public Activity {
   static constexpr Duration kPause = std::chrono::milliseconds(500);
   static constexpr uint32_t kPageRows = 256;
   static constexpr size_t kPageBytes = size_t{1} << 20;
+  // By which a record may have grown since its note. One that has grown more is read again.
+  static constexpr uint32_t kGrowthBytes = 512;
 
   struct Row {
     std::string key;
     std::string record;
+    // Not 0: it is a note, and so much of the budget is taken for the record that it stands for.
+    uint32_t read_bytes_max = 0;
+
+    size_t bytes() const { return key.size() + record.size() + read_bytes_max; }
   };
   // One owner's delivery under way.
   struct Route {
@@ -66,6 +75,7 @@ class HintDelivery final : public Activity {
 
   const Setting setting_;
   std::map<NodeId, Route> routes_;
+  HintAnnouncer announcer_;
 };
 
 }  // namespace eddy::node

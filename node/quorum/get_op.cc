@@ -487,7 +487,8 @@ void GetOp::Ask(OpContext& context, size_t place) {
         .id = coordination_.op,
         .key = coordination_.key,
         .durability = coordination_.durability,
-        .action = storage::ReadVerb{.hint_owners = context.HintOwners(coordination_.placement),
+        .action = storage::ReadVerb{.hint_owners = context.HintOwners(coordination_.placement,
+                                                                      coordination_.linearizable()),
                                     .bytes_max = ReadBytesMax()}});
     return;
   }

@@ -11,6 +11,7 @@
 #include "node/leader_hooks.h"
 #include "node/quorum/write_context.h"
 #include "storage/features/voted/voted.h"
+#include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "wire/context_token.h"
@@ -89,7 +90,8 @@ storage::StoreVerb PutOp::Unpack(OpContext& context, Payload&& payload) {
   if (const auto* const retry = std::get_if<Retry>(&payload)) {
     kind_ = Kind::kRetry;
     retried_ = retry->dot;
-    return {.action = storage::ReadVerb{.hint_owners = context.HintOwners(placement())}};
+    return {.action = storage::ReadVerb{
+                .hint_owners = context.HintOwners(placement(), coordination_.linearizable())}};
   }
   kind_ = Kind::kRelay;
   // Another region has acknowledged it, so refusing it here would only leave fewer copies.
@@ -380,9 +382,11 @@ void PutOp::Ask(OpContext& context, std::span<const PeerIndex> peers, std::strin
 }
 
 void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
-  // A vote is the owner's own.
-  if (coordination_.one_order) return;
-  const std::optional<PeerIndex> peer = fallbacks_.Choose(place, fallback_nodes(), context.peers);
+  const bool is_vote = coordination_.one_order;
+  if (is_vote && context.common_format < storage::kFormatOfHintNotes) return;
+  // No other node can vote for a replica, so the leader keeps that hint.
+  const std::optional<PeerIndex> peer =
+      fallbacks_.Choose(place, is_vote ? Fallbacks::Nodes() : fallback_nodes(), context.peers);
   if (!peer) return;
   const PeerIndex owner = placement().replicas[place];
   if (*peer != kSelf) {
@@ -396,6 +400,11 @@ void PutOp::WriteHint(OpContext& context, size_t place, bool count) {
                           .key = coordination_.key,
                           .durability = coordination_.durability,
                           .action = storage::JoinVerb{record_}};
+  // Reads of the key would wait for the hint's sync.
+  if (is_vote && verb.durability == storage::Durability::kSync) {
+    verb.durability = storage::Durability::kOs;
+  }
+  if (!own_stands_in_) verb.hint_overflow = storage::HintOverflow::kNoteIfIncluded;
   context.HintHere(owner, &verb);
   Store(context, std::move(verb));
 }
@@ -428,6 +437,11 @@ bool PutOp::OnWriteReply(OpContext& context, PeerIndex from, const wire::WriteRe
       return false;
     }
     refused_ |= PlaceBit(place);
+    // A replica that follows another leader gets the key from that one. One that is full or damaged
+    // would refuse the hint too, which would then keep tombstones from being removed.
+    const bool wants_hint =
+        reply.error->code == Code::kBusy && reply.error->reason != Reason::kSuperseded;
+    if (coordination_.one_order && !wants_hint) fallbacks_.Forgo(place);
   }
   return PeerSettled(context, from, !reply.error);
 }
@@ -452,7 +466,7 @@ bool PutOp::OwnerSettled(OpContext& context, size_t place, bool acked) {
     owners_.acked |= PlaceBit(place);
     if (outcome_ == Outcome::kDone) NoteOwner(context.now.monotonic);
   } else if (placement().replicas[place] != kSelf && (fallbacks_.asked() & PlaceBit(place)) == 0) {
-    WriteHint(context, place, outcome_ == Outcome::kOpen);
+    WriteHint(context, place, true);
   }
   return Progress(context);
 }
@@ -460,7 +474,7 @@ bool PutOp::OwnerSettled(OpContext& context, size_t place, bool acked) {
 bool PutOp::StandInSettled(OpContext& context, size_t place, bool acked) {
   const PeerIndex node = fallbacks_.Settle(place, acked);
   if (!acked && node != kSelf && (owners_.acked & PlaceBit(place)) == 0) {
-    WriteHint(context, place, outcome_ == Outcome::kOpen);
+    WriteHint(context, place, true);
   }
   return Progress(context);
 }

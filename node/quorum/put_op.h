@@ -168,7 +168,8 @@ class PutOp {
   void Replicate(OpContext& context, std::string_view patch = {});
   void Ask(OpContext& context, std::span<const PeerIndex> peers, std::string_view record,
            uint64_t op, NodeId hint_for = {});
-  // Has the record stored with a hint for the replica at this place. `count`: towards w.
+  // Has the record stored with a hint for the replica at this place. `count`: the answer is
+  // awaited, to count towards w, and to ask the next node if this one has no room.
   void WriteHint(OpContext& context, size_t place, bool count);
   Fallbacks::Nodes fallback_nodes() const {
     return coordination_.quorum.sloppy ? Fallbacks::Nodes(placement().stand_ins)

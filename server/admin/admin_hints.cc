@@ -19,6 +19,8 @@ AdminAnswer ShowHints(const AdminSubject& subject, const nlohmann::ordered_json&
     shown.push_back({{"owner", owner.ToHex()},
                      {"keys", kept.usage.rows},
                      {"bytes", kept.usage.bytes},
+                     {"keys_without_value", kept.usage.notes},
+                     {"has_dropped", subject.hints.HasDropped(owner)},
                      {"noted", kept.notes.noted},
                      {"delivered", kept.notes.delivered}});
   }

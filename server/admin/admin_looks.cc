@@ -23,6 +23,7 @@
 #include "server/insight/keys/collection_json.h"
 #include "server/insight/keys/vector_clocks.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -128,6 +129,7 @@ Result<Json> ReadRow(storage::Engine* engine, storage::Space space, const std::s
   if (const auto unsealed = storage::UnsealRecord(key, &row); !unsealed) {
     return Json{{"error", unsealed.error().text}};
   }
+  if (space == storage::Space::kHints && storage::IsHintNote(row)) return Json();
   const auto record = storage::DecodeRecord(row);
   if (!record) return Json{{"error", record.error().text}};
   return Describe(*record, row, now);

@@ -62,10 +62,14 @@ static Json EventualQueues(const ProcessSubject& process) {
 
 AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
   Json hints = Json::array();
+  Json dropped_hints = Json::array();
   const ring::LayoutHistory* layouts = process.cluster.layouts();
   for (const NodeId owner : process.node.Describe().hint_owners) {
     const ring::Member* member = layouts == nullptr ? nullptr : layouts->newest().Find(owner);
     hints.push_back(member != nullptr ? member->name : owner.ToHex());
+    if (process.hints != nullptr && process.hints->HasDropped(owner)) {
+      dropped_hints.push_back(hints.back());
+    }
   }
   Json apart = Json::array();
   for (const auto& [name, doors] : process.founded_apart) {
@@ -113,6 +117,7 @@ AdminAnswer ShowProcess(const ProcessSubject& process, const Json& /*none*/) {
       {"store_stalled", health.stalled},
       {"backups", ShowLastBackup(process, Json()).value_or(Json())},
       {"hints_for", std::move(hints)},
+      {"hints_dropped_for", std::move(dropped_hints)},
       {"partition_sizes", ShowPartitionSizes(process.node)},
       {"eventual_queues", EventualQueues(process)},
       {"tombstone_tables", std::move(tombstone_tables)},

@@ -24,6 +24,7 @@
 #include "server/monitor/metrics/slow_operations.h"
 #include "storage/engine.h"
 #include "storage/features/undo/undo_log.h"
+#include "storage/hints/hint_ledger.h"
 #include "wire/admin.h"
 
 namespace eddy::server {
@@ -64,6 +65,7 @@ struct ProcessSubject {
   // Only for a change of the bucket redis (server/admin/settings/database_use.h).
   std::set<std::string> unwritten_databases = {};
   storage::UndoLog* undo = nullptr;
+  const storage::HintLedger* hints = nullptr;  // null: it has no store
   LastBackup* last_backup = nullptr;
 };
 

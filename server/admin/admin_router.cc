@@ -164,6 +164,7 @@ void AdminRouter::RunOnProcess(const wire::AdminRequest& request, Front::Answere
                       .tables = &parts_.tables,
                       .unwritten_databases = std::move(unwritten_databases),
                       .undo = &shard.undo(),
+                      .hints = &shard.store().turns().hints(),
                       .last_backup = &parts_.monitor.last_backup()},
                      request);
   parts_.monitor.last_backup().WriteOn(&backup_thread_, now.wall);

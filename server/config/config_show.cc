@@ -147,7 +147,9 @@ constexpr std::array kAbout = std::to_array<SettingAbout>({
     {"background", "scrub_hours",
      "Interval at which all data is read to find corruption. 0 disables scrubbing."},
     {"background", "reap_minutes", "Minimum time to keep a tombstone. 0 keeps tombstones forever."},
-    {"background", "hint_bytes_max", "Maximum size of the hints stored for each unreachable node."},
+    {"background", "hint_bytes_max",
+     "Maximum size of the hints stored for each unreachable node. Beyond it, replicas keep keys "
+     "without values, up to the same size again."},
     {"background", "outbox_bytes_max",
      "Maximum size of the list of keys that wait for another region. Beyond it the node drops the "
      "list, and compares its data with that region later."},

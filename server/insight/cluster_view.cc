@@ -66,7 +66,9 @@ Json ToleranceObject(const Tolerance& tolerance) {
 Json SafetyObject(const ClusterView& view, const Safety& safety) {
   Json hints = Json::array();
   for (const HintsAt& at : view.hints) {
-    if (!at.owners.empty()) hints.push_back({{"at", at.node}, {"for", at.owners}});
+    if (at.owners.empty()) continue;
+    hints.push_back({{"at", at.node}, {"for", at.owners}});
+    if (!at.dropped_for.empty()) hints.back()["dropped_for"] = at.dropped_for;
   }
   Json object = {
       {"serving", ToleranceObject(safety.serving)},
@@ -108,6 +110,9 @@ HintsAt ReadHints(const std::string& node, const Json& process) {
   HintsAt at{.node = node, .owners = {}};
   for (const Json& owner : process.value("hints_for", Json::array())) {
     if (owner.is_string()) at.owners.push_back(owner.get<std::string>());
+  }
+  for (const Json& owner : process.value("hints_dropped_for", Json::array())) {
+    if (owner.is_string()) at.dropped_for.push_back(owner.get<std::string>());
   }
   return at;
 }

@@ -372,6 +372,7 @@ std::vector<wire::Counter> Monitor::Counters() const {
   add("store_syncs", store.syncs);
   add("store_refused_busy", store.refused_busy + shard.replica_writes_refused());
   add("hints_refused", shard.store().turns().hints().refused());
+  add("hints_dropped", shard.store().turns().hints().dropped());
   add("store_refused_no_room", store.refused_no_room);
   add("now_disk_free_percent", disk_.free_percent());
   add("now_out_of_room", disk_.out_of_space() ? 1 : 0);

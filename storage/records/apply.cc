@@ -722,7 +722,9 @@ Result<std::string> Apply(StoreVerb* verb, std::string_view stored, uint64_t rem
     return RaiseOwnPut({newest.actor, join.raise.counter}, join.raise.timestamp,
                        *std::move(joined));
   }
-  if (!IsVoted(join.record) || verb->background) return JoinRecords(&join, stored, newest, applied);
+  if (!IsVoted(join.record) || verb->background || verb->hint_owner) {
+    return JoinRecords(&join, stored, newest, applied);
+  }
   if (ReplacesVote(join.record, stored)) return std::move(join.record);
   // Somebody counts the votes.
   Result<std::string> joined = JoinVoted(join.record, stored);

@@ -24,6 +24,7 @@ eddy_library(eddy_sim
           node/sim_node.cc node/sim_node_bugs.cc node/sim_node_disk.cc node/sim_node_store.cc trace.cc checkers/transaction_judge.cc
           checkers/pending_judge.cc
           checkers/backup_judge.cc
+          checkers/hint_checker.cc
           checkers/redis/batch_judge.cc checkers/redis/counter_judge.cc checkers/redis/feed_judge.cc checkers/redis/job_judge.cc
           checkers/redis/overwrite_judge.cc checkers/redis/pipeline_judge.cc
           checkers/redis/entry_judge.cc checkers/redis/row_checker.cc checkers/redis/sequence_history.cc checkers/redis/sequence_judge.cc

@@ -125,6 +125,8 @@ void Trace::Mix(const wire::PeerMessage& message) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.asker.low});
         } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
           hash_ = Chain<3>(hash_, {kind, body.marks.confirmed, body.marks.completed});
+        } else if constexpr (std::is_same_v<Body, wire::HintNotice>) {
+          hash_ = Chain<2>(hash_, {kind, body.delivers});
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
           hash_ = Chain<3>(hash_, {kind, body.op, body.remove},
                            body.for_region ? std::string_view() : body.entries);
@@ -285,6 +287,8 @@ std::string Describe(const wire::PeerMessage& message) {
         } else if constexpr (std::is_same_v<Body, wire::RemovalNotice>) {
           return fmt::format("removal rounds: confirmed {}, copied {}, completed {}",
                              body.marks.confirmed, body.marks.copied, body.marks.completed);
+        } else if constexpr (std::is_same_v<Body, wire::HintNotice>) {
+          return fmt::format("hints {}", body.delivers ? "are coming" : "are delivered");
         } else if constexpr (std::is_same_v<Body, wire::SweepRequest>) {
           std::string text = fmt::format("{} {:x}", body.remove ? "reap" : "confirm", body.op);
           if (body.for_region) return text + " in the region";

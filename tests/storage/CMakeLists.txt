@@ -3,6 +3,7 @@ eddy_test(storage_test IN core_test
           census/live_tokens_test.cc memory_engine_test.cc records/record_cache_test.cc
           features/log/clearings_test.cc features/log/log_test.cc records/record_codec_test.cc records/record_sketch_test.cc
           records/record_patch_test.cc store_cache_test.cc store_damage_test.cc store_fetch_test.cc store_test.cc
+          store_hint_notes_test.cc
           features/voted/chunk_log_test.cc trees/tree_journal_test.cc
           features/chunk_summaries_test.cc
           records/equal_siblings_test.cc records/record_sizes_test.cc staged_writes_test.cc trees/subtrees_test.cc

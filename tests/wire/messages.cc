@@ -263,6 +263,7 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       if (op % 5 == 0) request.verified_ms_ago = op / 5;
       request.question = static_cast<uint32_t>(op % 7);
       request.filter_part = static_cast<uint32_t>(op % 11);
+      request.may_wait = op % 2 == 0;
       return request;
     }
     case 9: {
@@ -420,6 +421,8 @@ PeerMessage MakePeerMessage(Random* random, size_t index) {
       return LagRequest{op, random->Chance(1, 2), std::vector<NodeId>(op % 3, NodeId{1, op})};
     case 39:
       return RemovalNotice{op, {op % 7, op % 11, op % 13, op % 17, op % 19}, op % 2 == 0};
+    case 40:
+      return HintNotice{op, op % 2 == 0};
     case 38: {
       LagReply reply{.op = op,
                      .life = random->Next(),

@@ -15,6 +15,7 @@
 #include "storage/features/voted/intent.h"
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "storage/scan.h"
@@ -111,6 +112,7 @@ void BackupReader::Fill(Source* source) {
     for (storage::ScannedRow& row : page.rows) {
       ++rows_;
       if (directory.supplies && !directory.supplies(storage::BucketIn(row.key))) continue;
+      if (row.record && source->hint_owner && storage::IsHintNote(*row.record)) continue;
       if (row.record) {
         source->rows.push_back(std::move(row));
         continue;
@@ -140,6 +142,7 @@ Result<bool> BackupReader::Holds(const std::string& key) {
     if (!found || !storage::UnsealRecord(row_key, &row)) {
       return Fail(Code::kCorruption, fmt::format("the backup of {} is damaged", directory.name));
     }
+    if (source.hint_owner && storage::IsHintNote(row)) continue;
     if (!storage::IsVoted(row) && storage::SiblingsIn(row) > 0) return true;
     JoinRow(source.directory, std::move(row), &joined);
   }

@@ -321,7 +321,7 @@ class Soak:
         yield from self.until(k, "health")
         ready = time.monotonic() - began
         first = self.clients.read_alone(k, FIRST_READS)
-        # A logged database has no hints, so only a comparison shows that its replica has caught up.
+        # A crash can lose hints, so only a comparison shows that a replica has caught up.
         for words in (("hints", "wait"), ("cluster", "wait"), ("repair", "--all", "--wait")):
             yield from self.until(k, *words)
         whole = time.monotonic() - began

@@ -17,7 +17,8 @@ Offset<flat::TreeRequest> ToBody(FlatBufferBuilder* builder, const TreeRequest& 
                                    : flatbuffers::Optional<uint8_t>(flatbuffers::nullopt);
   return flat::CreateTreeRequest(*builder, request.partition, static_cast<uint8_t>(request.n),
                                  inner, &hash, request.n >> 8, request.leaf,
-                                 request.verified_ms_ago, request.question, request.filter_part);
+                                 request.verified_ms_ago, request.question, request.filter_part,
+                                 request.may_wait);
 }
 
 Offset<flat::TreeReply> ToBody(FlatBufferBuilder* builder, const TreeReply& reply) {
@@ -91,6 +92,10 @@ Offset<flat::RemovalNotice> ToBody(FlatBufferBuilder* builder, const RemovalNoti
                                    marks.completed, marks.completed_layout, notice.wants_reply);
 }
 
+Offset<flat::HintNotice> ToBody(FlatBufferBuilder* builder, const HintNotice& notice) {
+  return flat::CreateHintNotice(*builder, notice.delivers);
+}
+
 Offset<flat::SweepRequest> ToBody(FlatBufferBuilder* builder, const SweepRequest& request) {
   const auto entries = ToBytesAlways(builder, request.entries);
   return flat::CreateSweepRequest(*builder, entries, request.remove, request.for_region);
@@ -120,7 +125,8 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::TreeRequest& flat) {
                       .leaf = flat.leaf(),
                       .verified_ms_ago = flat.verified_ms_ago(),
                       .question = flat.question(),
-                      .filter_part = flat.filter_part()};
+                      .filter_part = flat.filter_part(),
+                      .may_wait = flat.may_wait()};
   if (request.leaf >= kTreeLeaves) return Malformed("tree request");
   if (flat.inner()) request.inner = *flat.inner();
   if (request.inner && *request.inner >= kTreeFan) return Malformed("tree request");
@@ -260,6 +266,10 @@ Result<PeerMessage> FromBody(uint64_t op, const flat::RemovalNotice& flat) {
                                  .completed = flat.completed(),
                                  .completed_layout = flat.completed_layout()},
                        .wants_reply = flat.wants_reply()};
+}
+
+Result<PeerMessage> FromBody(uint64_t op, const flat::HintNotice& flat) {
+  return HintNotice{.op = op, .delivers = flat.delivers()};
 }
 
 Result<PeerMessage> FromBody(uint64_t op, const flat::SweepRequest& flat) {

@@ -9,6 +9,7 @@
 #include "node/quorum/batch_write.h"
 #include "storage/features/log/last_log_row.h"
 #include "storage/features/log/log_row.h"
+#include "storage/identity.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 
@@ -227,6 +228,7 @@ bool AppendOp::OnTick(OpContext& context) {
       if ((asked_ & PlaceBit(place)) != 0)
         context.peers.LeftUnanswered(placement().replicas[place]);
     }
+    KeepHints(context, ~PlaceMask{0});
     // The store may still take the row, and the next leader would then find it.
     is_sent_ |= (asked_ & ~busy_) != 0;
     Report(context, Error{Code::kUnavailable, "too few replicas have answered in time"});
@@ -258,9 +260,37 @@ bool AppendOp::Progress(OpContext& context) {
     Error error = refusal_.value_or(Error{Code::kUnavailable, "too few replicas can be reached"});
     error.code = error.reason == Reason::kSuperseded ? Code::kBusy : Code::kUnavailable;
     Report(context, std::move(error));
+    KeepHints(context, ~asked_);
     return true;
   }
-  return has_reported_ && asked_ == 0;
+  if (!has_reported_ || asked_ != 0) return false;
+  KeepHints(context, ~PlaceMask{0});
+  return true;
+}
+
+void AppendOp::KeepHints(OpContext& context, PlaceMask places) {
+  // A note needs the record in this node's store.
+  if (!is_sent_ || context.common_format < storage::kFormatOfHintNotes) return;
+  // Hints that a full replica refuses would keep tombstones from being removed.
+  const PlaceMask missed = places & ~(acked_ | Self() | terms_.deferred | terms_.left_out);
+  for (size_t place = 0; place < placement().replicas.size(); ++place) {
+    if ((missed & PlaceBit(place)) == 0) continue;
+    std::vector<storage::StoreVerb>& verbs = context.effects.verbs;
+    const size_t first = verbs.size();
+    const auto keep = [&](const Row& row) {
+      if (storage::IsLogKey(row.key)) return;
+      // One batch, which the store admits as one write, like the vote.
+      if (verbs.size() > first) verbs.back().continues_batch = true;
+      verbs.push_back({.id = kNobodyWaits,
+                       .key = row.key,
+                       .durability = storage::Durability::kOs,
+                       .action = storage::JoinVerb{storage::CopyForStore(row.record)},
+                       .hint_overflow = storage::HintOverflow::kNote});
+      context.HintHere(placement().replicas[place], &verbs.back());
+    };
+    std::ranges::for_each(rows_, keep);
+    if ((terms_.behind & PlaceBit(place)) != 0) std::ranges::for_each(terms_.backlog, keep);
+  }
 }
 
 void AppendOp::Report(OpContext& context, std::optional<Error> error) {

@@ -5,7 +5,9 @@
 //   Begin ── applied by this node's store ──▶ the other replicas ──▶ a majority: Inbox::appended
 //                                                 └── refuses the patches ──▶ whole records
 //
-// After its result it goes on until the deadline, for the replicas that have not answered.
+// After its result it goes on until the deadline, for the replicas that have not answered. At its
+// end, this node keeps the records as hints for those that have missed them. It never keeps the
+// log's row, so a hint holds only what is decided.
 #pragma once
 
 #include <cstddef>
@@ -71,6 +73,8 @@ class AppendOp {
   // The replica has not stored it. True: the operation has ended.
   bool Refused(OpContext& context, PlaceMask place, const Error& error);
   bool Progress(OpContext& context);
+  // For those of these replicas that have not stored the records, and get them with no later vote.
+  void KeepHints(OpContext& context, PlaceMask places);
   void Report(OpContext& context, std::optional<Error> error);
 
   Terms terms_;

@@ -198,7 +198,9 @@ bool ParcelSender::HasRoom(size_t bytes_max, size_t unsent_max) const {
 
 void ParcelSender::Begin(OpContext& context, RegionQueue::Item item) {
   const BucketProperties& bucket = node_.buckets.Find(storage::BucketIn(item.key));
-  if (!ring::HasRegion(node_.topology.RegionsOf(bucket.replicas()), region_)) {
+  // A key of a linearizable bucket comes here only as a hint, and reaches other regions by votes.
+  if (bucket.one_order() ||
+      !ring::HasRegion(node_.topology.RegionsOf(bucket.replicas()), region_)) {
     return Arrived(item);
   }
   storage::ReadVerb read{.bytes_max = item.bytes == 0 ? kSmallRecordBytesMax : 0};

@@ -135,13 +135,25 @@ void ExamineQueues(Diagnosis* diagnosis) {
 void ExamineRefusedHints(Diagnosis* diagnosis, const NodeFacts& node) {
   const uint64_t refused = CounterOf(node.view, "hints_refused").value_or(0);
   const auto owners = node.process->at("hints_for").get<std::vector<std::string>>();
+  const auto dropped = node.process->value("hints_dropped_for", std::vector<std::string>());
+  if (!dropped.empty()) {
+    diagnosis->Warning(
+        fmt::format("{} keeps not even the keys of some writes that {} missed, because it has "
+                    "reached hint_bytes_max",
+                    node.view.member.name, Listed(dropped)),
+        {"anti-entropy has to find them, and may read all data: once those replicas are back, run "
+         "'{}'",
+         Command("eddyctl repair --all --wait")});
+    return;
+  }
   if (refused == 0 || owners.empty()) return;
-  diagnosis->Warning(
-      fmt::format("{} has refused {} hints since it started, because it had reached "
-                  "hint_bytes_max; it holds hints for {}",
-                  node.view.member.name, FormatCount(refused), Listed(owners)),
-      {"hinted handoff will not bring those replicas up to date: once they are back, run '{}'",
-       Command("eddyctl repair --all --wait")});
+  diagnosis->Warning(fmt::format("{} has refused {} hints since it started, because it had reached "
+                                 "hint_bytes_max; it holds hints for {}",
+                                 node.view.member.name, FormatCount(refused), Listed(owners)),
+                     {"it is no fallback node for them any more, and hinted handoff may miss "
+                      "writes: once they are "
+                      "back, run '{}'",
+                      Command("eddyctl repair --all --wait")});
 }
 
 // Failures, changes and too small a cluster have their own findings.

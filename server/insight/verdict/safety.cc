@@ -218,7 +218,15 @@ std::string SayHints(const std::vector<HintsAt>& hints) {
   for (const auto& [owner, nodes] : holders) {
     parts.push_back(fmt::format("for {} at {}", owner, fmt::join(nodes, " and ")));
   }
-  return fmt::format("{}; delivered when the node is reachable", fmt::join(parts, ", "));
+  std::string text =
+      fmt::format("{}; delivered when the node is reachable", fmt::join(parts, ", "));
+  for (const HintsAt& at : hints) {
+    if (at.dropped_for.empty()) continue;
+    text +=
+        fmt::format("; {} has dropped keys for {} (hint_bytes_max), which anti-entropy must find",
+                    at.node, fmt::join(at.dropped_for, " and "));
+  }
+  return text;
 }
 
 }  // namespace eddy::insight

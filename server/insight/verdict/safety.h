@@ -60,6 +60,7 @@ Safety JudgeSafety(const ring::Layout& layout, const std::vector<NodeView>& view
 struct HintsAt {
   std::string node;
   std::vector<std::string> owners;
+  std::vector<std::string> dropped_for = {};  // those of them for which it has dropped even keys
 };
 
 // One sentence each, for people.

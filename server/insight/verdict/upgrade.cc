@@ -28,6 +28,7 @@ constexpr auto kFormatFeatures = std::to_array<FormatFeature>({
     {20, "waiting changes of members and buckets that survive restarts"},
     {20, "the bucket property w_zones"},
     {20, "ordered subscriptions, and invalidations for expired fields and undeclared keys"},
+    {20, "hints in linearizable buckets and tables, and hinted keys beyond hint_bytes_max"},
     {20, "protection from old disks that hold deleted keys, and cheaper removal of tombstones"},
 });
 

@@ -128,6 +128,9 @@ constexpr auto kCounterDescriptions = std::to_array<CounterDescription>({
      "Hints discarded because they were corrupt. Anti-entropy repairs the replica instead."},
     {"hints_refused",
      "Hints not stored because the hints for that replica had reached hint_bytes_max."},
+    {"hints_dropped",
+     "Writes of which this replica kept not even the key for another one, because of "
+     "hint_bytes_max. Anti-entropy repairs them."},
     {"trees_built", "Times this node built the Merkle trees of a partition by scanning its data."},
     {"syncs_equal", "Anti-entropy comparisons that found both replicas equal."},
     {"syncs_levelled", "Anti-entropy comparisons that found differences and repaired them."},

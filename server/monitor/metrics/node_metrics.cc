@@ -344,6 +344,10 @@ std::string NodeMetrics(const ProcessContext& context, const MonitoredParts& par
   page.Family("eddy_hint_keys", "gauge",
               "Keys stored on this node as hints for an unreachable replica. Label: peer.");
   AddHints(&page, parts, &storage::HintUsage::rows);
+  page.Family("eddy_hint_keys_without_value", "gauge",
+              "Hinted keys that are stored without a value, because of hint_bytes_max. Label: "
+              "peer.");
+  AddHints(&page, parts, &storage::HintUsage::notes);
   page.Family("eddy_hint_bytes", "gauge",
               "Size of the hints stored on this node for an unreachable replica. Label: peer.");
   AddHints(&page, parts, &storage::HintUsage::bytes);

@@ -1,5 +1,6 @@
 // Promises of sloppy quorums and hinted handoff (Dynamo, section 4.6).
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "tests/node/bench.h"
 
 namespace eddy::node {
@@ -348,6 +349,138 @@ TEST(Hint, ThatChangedWhileItWasDeliveredStays) {
   bench.Receive(Bench::Peer(3), wire::WriteReply{.op = delivery.sent[0].op});
   bench.Sync();
   EXPECT_TRUE(HintAt(bench, Bench::Peer(3), "k").context().Covers(newer.context()));
+}
+
+TEST(StandIn, IsFollowedByTheNextAlsoAfterTheWriteIsAnswered) {
+  Bench bench(5);
+  bench.GrantLeases();
+  const auto [key, walk] = FindKey(bench.layout(), 0);
+  bench.PeerDown(walk[1]);
+  const uint64_t ticket = bench.Submit(PutOf(key, "v"));
+  bench.Sync();
+  bench.Receive(walk[2], wire::WriteReply{.op = bench.Sent<wire::WriteRequest>(walk[2]).at(0).op});
+  ASSERT_NE(bench.Reply(ticket), nullptr);
+  for (const NodeId full : {walk[3], walk[4]}) {
+    bench.Receive(full, wire::WriteReply{.op = bench.Sent<wire::WriteRequest>(full).at(0).op,
+                                         .error = Error{Code::kBusy, "full"}});
+  }
+  bench.Sync();
+  EXPECT_FALSE(HintAt(bench, walk[1], key).empty());
+}
+
+// Node 1 of three, after the upgrade is finished.
+class HintDeliveryTest : public ::testing::Test {
+ protected:
+  HintDeliveryTest() {
+    bench_.GrantLeases();
+    bench_.Receive(Bench::Peer(2),
+                   wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
+                                    .stage = {},
+                                    .settings = {},
+                                    .disk_format = storage::kFormatVersion,
+                                    .common_format = storage::kFormatVersion});
+  }
+
+  void Miss(const std::vector<std::string>& keys, const std::string& value = "v") {
+    bench_.PeerDown(away_);
+    for (const std::string& key : keys) bench_.Submit(PutOf(key, value));
+    bench_.Sync();
+  }
+  void ReplaceByNote(const std::string& key, const std::string& noted_record) {
+    const std::string name = storage::EncodeHintKey(away_, RecordKeyOf(key));
+    std::string row = storage::HintNoteFor(noted_record);
+    storage::SealRecord(name, 1, &row);
+    ASSERT_TRUE(
+        bench_.engine().Write({{storage::Space::kHints, name, row}}, storage::Logging::kLogged));
+  }
+  std::vector<wire::WriteRequest> Return() {
+    bench_.PeerUp(away_);
+    bench_.Advance(milliseconds(5));
+    return bench_.Sent<wire::WriteRequest>(away_);
+  }
+  void Acknowledge(const wire::WriteRequest& hint) {
+    bench_.Receive(away_, wire::WriteReply{.op = hint.op});
+    bench_.Sync();
+    bench_.Advance(milliseconds(5));
+  }
+  std::vector<bool> Notices() {
+    std::vector<bool> delivers;
+    for (const auto& notice : bench_.Sent<wire::HintNotice>(away_)) {
+      delivers.push_back(notice.delivers);
+    }
+    return delivers;
+  }
+  bool Answers(bool may_wait) {
+    bench_.Receive(Bench::Peer(2), wire::TreeRequest{.op = 7, .n = 3, .may_wait = may_wait});
+    return bench_.Sent<wire::TreeReply>(Bench::Peer(2)).at(0).known;
+  }
+
+  const NodeId away_ = Bench::Peer(3);
+  Bench bench_{3};
+};
+
+TEST_F(HintDeliveryTest, ANoteBringsTheOwnRecordHoweverItHasGrown) {
+  Miss({"k"}, std::string(10'000, 'v'));
+  ReplaceByNote("k", "small");
+  const auto sent = Return();
+  ASSERT_EQ(sent.size(), 1U);
+  EXPECT_TRUE(sent[0].background);
+  EXPECT_EQ(sent[0].record, storage::EncodeRecord(bench_.Stored(RecordKeyOf("k"))));
+  EXPECT_FALSE(HintAt(bench_, away_, "k").empty());
+  Acknowledge(sent[0]);
+  EXPECT_TRUE(HintAt(bench_, away_, "k").empty());
+}
+
+TEST_F(HintDeliveryTest, ANoteWithoutARecordIsRemoved) {
+  Miss({"k"});
+  ReplaceByNote("gone", "record");
+  EXPECT_EQ(Return().size(), 1U);
+  bench_.Sync();
+  EXPECT_TRUE(HintAt(bench_, away_, "gone").empty());
+}
+
+TEST_F(HintDeliveryTest, OnlyProgressRenewsTheNotice) {
+  Miss({"a", "b"});
+  const auto sent = Return();
+  ASSERT_EQ(sent.size(), 2U);
+  EXPECT_EQ(Notices(), std::vector{true});
+  bench_.Advance(milliseconds(1100));
+  EXPECT_TRUE(Notices().empty());
+  Acknowledge(sent[0]);
+  EXPECT_EQ(Notices(), std::vector{true});
+  Acknowledge(sent[1]);
+  bench_.Advance(milliseconds(5));
+  EXPECT_EQ(Notices(), std::vector{false});
+}
+
+TEST(Hint, IsNotAnnouncedWhileTheUpgradeIsHeld) {
+  Delivery delivery;
+  EXPECT_FALSE(delivery.bench.HasSent<wire::HintNotice>(Bench::Peer(3)));
+}
+
+TEST_F(HintDeliveryTest, ARoutineComparisonWaitsForAnnouncedHints) {
+  bench_.Receive(away_, wire::HintNotice{.delivers = true});
+  bench_.Sent<wire::TreeRequest>(Bench::Peer(2));
+  for (int tick = 0; tick < 20; ++tick) bench_.Advance(milliseconds(100));
+  EXPECT_FALSE(bench_.HasSent<wire::TreeRequest>(Bench::Peer(2)));
+  EXPECT_TRUE(Answers(/*may_wait=*/false));
+  EXPECT_FALSE(Answers(/*may_wait=*/true));
+  bench_.Receive(away_, wire::HintNotice{.delivers = false});
+  EXPECT_TRUE(Answers(/*may_wait=*/true));
+  bench_.Advance(seconds(1));
+  EXPECT_TRUE(bench_.HasSent<wire::TreeRequest>(Bench::Peer(2)));
+}
+
+TEST_F(HintDeliveryTest, TheWaitEndsWhenTheDeliveryIsStuckOrItsNodeIsGone) {
+  bench_.Receive(away_, wire::HintNotice{.delivers = true});
+  bench_.Advance(seconds(9));
+  EXPECT_FALSE(Answers(/*may_wait=*/true));
+  bench_.Advance(seconds(1));
+  EXPECT_TRUE(Answers(/*may_wait=*/true));
+  bench_.Receive(away_, wire::HintNotice{.delivers = true});
+  bench_.PeerDown(away_);
+  bench_.Advance(milliseconds(5));
+  EXPECT_TRUE(Answers(/*may_wait=*/true));
 }
 
 }  // namespace

@@ -281,6 +281,8 @@ enum class PlantedBug : uint16_t {
   kMessageBeforeDecision,   // a replica publishes an entry's messages when it votes
   kReadKeepsExpired,        // a read does not delete the expired key that it finds
   kPatchBaseLost,           // a crash keeps a stored patch, but not the row that it changes
+  kHintOfUndecidedEntry,    // a leader keeps hints of an entry as soon as it votes for it
+  kHintCountsAsVote,        // a leader that keeps a hint needs one vote less
   // Of connections (tests/simulator/redis/connection_plan.h).
   kRefusalStopsNothing,  // the commands behind a temporary error run
   kLateReadTrusted,      // the reply of a read counts although it has overtaken an earlier read
@@ -558,6 +560,8 @@ inline constexpr std::array<std::string_view, static_cast<size_t>(PlantedBug::kC
                         "message-before-decision",
                         "read-keeps-expired",
                         "patch-base-lost",
+                        "hint-of-undecided-entry",
+                        "hint-counts-as-vote",
                         "refusal-stops-nothing",
                         "late-read-trusted",
                         "failed-watch-ignored",
@@ -622,7 +626,8 @@ inline constexpr std::array kBugsOfScenarios = {
     PlantedBug::kLogReadUnconfirmed,   PlantedBug::kLeaveUnheard,
     PlantedBug::kGroupRepeats,         PlantedBug::kLogReadTorn,
     PlantedBug::kLogDroppedAtOnce,     PlantedBug::kFormatUntold,
-    PlantedBug::kFilterLooksEmpty};
+    PlantedBug::kFilterLooksEmpty,     PlantedBug::kHintOfUndecidedEntry,
+    PlantedBug::kHintCountsAsVote};
 
 // Few seeds expose these, or none. Directed tests do.
 inline constexpr std::array kBugsWithoutSeed = {

@@ -644,6 +644,9 @@ void SimNode::SendAll(std::vector<wire::Send>* sends) {
         notice->reports.clear();
         notice->clock = {};
       }
+      if (const std::string_view wrong = HintChecker::CheckSend(message); !wrong.empty()) {
+        setting_.listener->CheckerFailed(setting_.index, std::string(wrong));
+      }
       if (!PlantInSend(to, &message)) return;
       to = region_bugs_.ReceiverOf(to, message);
       setting_.listener->Sent(setting_.index, to, std::move(message));
@@ -685,6 +688,9 @@ void SimNode::PerformEffects() {
   node_->TakeEffects(&effects_);
   if (SimAdmission* admission = server_->admission()) admission->Exchange(&effects_);
   SendAll(&effects_.sends);
+  if (setting_.bug == PlantedBug::kHintOfUndecidedEntry) {
+    for (const storage::StoreVerb& verb : effects_.verbs) PlantUndecidedHints(verb);
+  }
   for (storage::StoreVerb& verb : effects_.verbs) {
     TellReaped(verb);
     TakeVerb(std::move(verb));

@@ -31,6 +31,7 @@
 #include "tests/simulator/bugs/log_bugs.h"
 #include "tests/simulator/bugs/planted_bug.h"
 #include "tests/simulator/bugs/region_bugs.h"
+#include "tests/simulator/checkers/hint_checker.h"
 #include "tests/simulator/checkers/redis/row_checker.h"
 #include "tests/simulator/clock.h"
 #include "tests/simulator/network.h"
@@ -339,6 +340,7 @@ class SimNode {
   void PlantInTransaction(const std::string& key, std::string* packed);
   void PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* page);
   bool PlantInSend(NodeId to, wire::PeerMessage* message);
+  void PlantUndecidedHints(const storage::StoreVerb& verb);
   // For node::LocalReader. Some guesses are wrong on purpose, which no client may notice.
   std::string Guess(std::string_view key, storage::Tier tier);
   void PlantInDigests(wire::DigestReply* reply);
@@ -376,6 +378,7 @@ class SimNode {
   uint64_t life_ = 0;
   SimSubscriber subscriber_;
   RowChecker row_checker_;
+  HintChecker hint_checker_;
   std::set<uint64_t> published_early_;  // the numbers of messages, by an injected bug
   uint64_t reads_ = 0;
 

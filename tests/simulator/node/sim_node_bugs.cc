@@ -316,10 +316,30 @@ void SimNode::PlantInPage(const storage::StoreVerb& scan, storage::StoreResult* 
   page->next.clear();
 }
 
+void SimNode::PlantUndecidedHints(const storage::StoreVerb& verb) {
+  for (storage::StoreVerb& hint : PlantBeforeLogVerb(PlantedBug::kLogAppliedUndecided, verb)) {
+    hint.hint_overflow = storage::HintOverflow::kNote;
+    for (const ring::Member& member : layouts()->newest().members()) {
+      if (member.id == member_.id) continue;
+      hint.hint_owner = member.id;
+      TakeVerb(hint);
+    }
+  }
+}
+
 bool SimNode::PlantInSend(NodeId to, wire::PeerMessage* message) {
   if (auto* news = std::get_if<wire::LayoutNews>(message)) ForgetOrders(setting_.bug, &news->log);
   if (auto reply = PlantInLogSend(setting_.bug, message)) {
     node_->Receive(ProcessNow(), to, *std::move(reply));
+  }
+  if (const auto* vote = std::get_if<wire::WriteRequest>(message);
+      setting_.bug == PlantedBug::kHintCountsAsVote && vote != nullptr && !vote->background) {
+    const auto is_its_hint = [&](const storage::StoreVerb& verb) {
+      return verb.hint_owner && verb.key == vote->key && storage::IsVoted(vote->record);
+    };
+    if (std::ranges::any_of(effects_.verbs, is_its_hint)) {
+      node_->Receive(ProcessNow(), to, wire::WriteReply{.op = vote->op});
+    }
   }
   if (setting_.bug == PlantedBug::kHintUnacked) {
     if (const auto* write = std::get_if<wire::WriteRequest>(message)) {

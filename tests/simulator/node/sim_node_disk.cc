@@ -1,5 +1,6 @@
 // A simulated machine's disk from outside its process: what faults do to it, and what judges find
 // on it.
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "storage/features/voted/outcomes.h"
 #include "storage/features/voted/voted.h"
 #include "storage/hints/hint_key.h"
+#include "storage/hints/hint_note.h"
 #include "storage/records/key.h"
 #include "storage/records/record_codec.h"
 #include "tests/simulator/node/sim_node.h"
@@ -126,7 +128,8 @@ lattice::Record SimNode::Kept(const std::string& key, std::span<const NodeId> ow
   const auto join = [&](storage::Space space, const std::string& name) {
     const std::string* const stored = engine_.Peek(space, name);
     std::string row = stored == nullptr ? std::string() : *stored;
-    if (storage::UnsealRecord(name, &row).has_value()) all.Join(*storage::DecodeRecord(row));
+    if (!storage::UnsealRecord(name, &row).has_value() || storage::IsHintNote(row)) return;
+    all.Join(*storage::DecodeRecord(row));
   };
   join(storage::Space::kData, key);
   for (const NodeId owner : owners)
@@ -242,7 +245,11 @@ bool SimNode::HoldsHintOf(std::string_view key) {
 bool SimNode::HintsAreCounted() {
   // A planted bug may lie in the engine, past the store that counts.
   if (!running() || setting_.bug != PlantedBug::kNone) return true;
-  return turns_->hints().usage() == Hints();
+  // Which rows are notes cannot be told once they are corrupt.
+  const auto are_equal = [](const auto& a, const auto& b) {
+    return a.first == b.first && a.second.rows == b.second.rows && a.second.bytes == b.second.bytes;
+  };
+  return std::ranges::equal(turns_->hints().usage(), Hints(), are_equal);
 }
 
 bool SimNode::ChunksAreSummarized() {

@@ -40,6 +40,9 @@ void SimNode::TellReaped(const storage::StoreVerb& verb) {
 void SimNode::TakeVerb(storage::StoreVerb verb) {
   verb.continues_batch &= setting_.bug != PlantedBug::kBatchSplit;
   turns_->ReportSecondRound(verb);
+  if (const std::string_view wrong = hint_checker_.CheckVerb(verb); !wrong.empty()) {
+    setting_.listener->CheckerFailed(setting_.index, std::string(wrong));
+  }
   if (setting_.bug == PlantedBug::kColdReadIgnoresTerm) cold_reads_.NoteVerb(verb);
   if (KnowsVersions()) {
     const TableSize old{"bytes of old replies and messages in a vote",
@@ -204,9 +207,12 @@ void SimNode::CheckHints(const std::map<NodeId, storage::HintUsage>& before) {
   const auto& after = turns_->hints().usage();
   for (const auto& [owner, usage] : before) {
     const auto now = after.find(owner);
-    const bool grew = now != after.end() && now->second.bytes > usage.bytes;
-    if (grew && usage.bytes >= setting_.plan->hint_bytes_max) {
-      setting_.listener->Overfull(setting_.index, {"hint-bytes", now->second.bytes, usage.bytes});
+    if (now == after.end()) continue;
+    for (const auto& [was, is] : {std::pair(usage.value_bytes(), now->second.value_bytes()),
+                                  std::pair(usage.note_bytes, now->second.note_bytes)}) {
+      if (is > was && was >= setting_.plan->hint_bytes_max) {
+        setting_.listener->Overfull(setting_.index, {"hint-bytes", is, was});
+      }
     }
   }
 }

@@ -137,7 +137,7 @@ ExitCode ShowHints(const GlobalOptions& global) {
     if (said[i]->refused > 0) {
       notes.push_back(
           fmt::format("{} has refused {} hints since it started, because it holds at most {} per "
-                      "node (hint_bytes_max). Anti-entropy repairs those writes.",
+                      "node (hint_bytes_max). The replicas repair those writes.",
                       holder, FormatCount(said[i]->refused), FormatBytes(said[i]->bytes_max)));
     }
   }

@@ -164,6 +164,31 @@ TEST_F(DatabaseLogTest, AReplyWaitsForAMajorityAndTheRecordsForTheNextVote) {
   EXPECT_TRUE(storage::DecodeLogRow(RowIn(AnswerVote()))->changes.empty());
 }
 
+TEST_F(DatabaseLogTest, AReplicaThatFailsDuringAVoteGetsHintsOnceTheUpgradeIsFinished) {
+  const auto miss_a_write = [&] {
+    AnswerVote();
+    bench_.Advance(std::chrono::milliseconds(25));
+    bench_.Sync();
+    const uint64_t op = bench_.Sent<wire::WriteRequest>(Bench::Peer(2)).at(0).op;
+    bench_.Receive(Bench::Peer(2), wire::WriteReply{.op = op});
+    bench_.Receive(Bench::Peer(3), wire::WriteReply{.op = op, .error = Error{Code::kIo, "no"}});
+    return bench_.node().hint_book().MayHold(Bench::Peer(3));
+  };
+  Increment();
+  Elect();
+  EXPECT_FALSE(miss_a_write());
+  bench_.Receive(Bench::Peer(2),
+                 wire::LayoutNews{.history = ring::LayoutHistory(bench_.layout()).Encode(),
+                                  .stage = {},
+                                  .settings = {},
+                                  .disk_format = storage::kFormatVersion,
+                                  .common_format = storage::kFormatVersion});
+  Increment();
+  EXPECT_TRUE(miss_a_write());
+  bench_.Sync();
+  EXPECT_EQ(bench_.store().hints().usage().at(Bench::Peer(3)).rows, 1U) << "not the log's row";
+}
+
 // The leader has the key "n" in memory, and no other.
 class LoggedReadRunTest : public DatabaseLogTest {
  protected:

@@ -167,6 +167,14 @@ TEST(Doctor, WarnsOfRefusedHintsWhileHintsAreHeld) {
   EXPECT_THAT(Complaints(nodes, "replicas"), HasSubstr("n1 has refused 12 hints"));
 }
 
+TEST(Doctor, WarnsWhenEvenTheKeysOfHintsAreDropped) {
+  std::vector<NodeFacts> nodes = GoodNodes();
+  (*nodes[0].process)["hints_for"] = {"n3"};
+  (*nodes[0].process)["hints_dropped_for"] = {"n3"};
+  EXPECT_THAT(Complaints(nodes, "replicas"),
+              HasSubstr("n1 keeps not even the keys of some writes that n3 missed"));
+}
+
 TEST(Doctor, WarnsOfASweepThatLasts) {
   std::vector<NodeFacts> nodes = GoodNodes();
   nodes[0].view.status->counters.push_back({"now_log_sweep_seconds", 60});
