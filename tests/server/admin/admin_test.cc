@@ -94,7 +94,7 @@ TEST_F(AdminTest, NamesWhatIsWrong) {
 }
 
 TEST_F(AdminTest, ShowsTheHintsByOwner) {
-  hints_.Changed(IdOf("n2"), 0, 120);
+  hints_.Changed(IdOf("n2"), {}, {120});
   const auto shown = Ask("hints.show");
   EXPECT_EQ(shown["bytes_max"], 1000);
   EXPECT_EQ(shown["refused"], 0);
@@ -115,7 +115,7 @@ TEST_F(AdminTest, ShowsWhatTakesLongAndCancelsWhatCanBe) {
   EXPECT_FALSE(kinds().contains("repair"));
   EXPECT_FALSE(kinds().contains("hints"));
   const auto begun = Ask("repair.start")["begun"].get<uint64_t>();
-  hints_.Changed(IdOf(Other()), 0, 120);
+  hints_.Changed(IdOf(Other()), {}, {120});
   const auto tasks = kinds();
   ASSERT_TRUE(tasks.contains("repair") && tasks.contains("hints"));
   EXPECT_EQ(tasks.at("repair")["done"], 0);
