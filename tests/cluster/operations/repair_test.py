@@ -104,6 +104,39 @@ class RepairTest(unittest.TestCase):
             self.assertGreaterEqual(self.synced(cluster.nodes), KEYS)
             self.assert_same(cluster, n1, n3)
 
+    def test_a_crashed_replica_is_repaired_without_reading_whole_leaves(self):
+        with harness.Cluster(3, environment={"EDDY_PARTITIONS": "1"}) as cluster:
+            n1, _, n3 = cluster.nodes
+
+            def write(numbers):
+                imported = n1.ctl("import", "-", stdin=lines(numbers, lambda _: "x" * 100))
+                self.assertEqual(imported.returncode, harness.OK, imported)
+                harness.wait_until(lambda: json.loads(n1.ctl("hints", "--json").stdout)["hints"] == [], "the hints")
+                self.repair(n1)
+
+            def counted(nodes):
+                return [self.counters(nodes, name) for name in ("syncs_unnarrowed", "sync_equal_bytes")]
+
+            write(range(4000))
+            # An earlier copy of its disk lacks writes for which nobody keeps a hint.
+            n3.kill()
+            earlier = shutil.copytree(n3.directory, os.path.join(cluster.folder, "earlier"))
+            n3.start()
+            n3.wait_ready()
+            write(range(4000, 4100))
+            n3.kill()
+            shutil.rmtree(n3.directory)
+            os.rename(earlier, n3.directory)
+            unnarrowed, equal_bytes = counted(cluster.nodes[:2])
+            n3.start()
+            n3.wait_ready()
+            self.repair(n1)
+            unnarrowed_now, equal_bytes_now = counted(cluster.nodes)
+            self.assertEqual(unnarrowed_now, unnarrowed)
+            # A comparison may read what the other one has just repaired.
+            self.assertLess(equal_bytes_now - equal_bytes, 100 * 300)
+            self.assertGreaterEqual(self.synced(cluster.nodes), 100)
+
     def test_replicas_that_are_equal_are_compared_by_their_roots_alone(self):
         with harness.Cluster(3, start=False) as cluster:
             cluster.flags = ("--config", self.config(cluster, ROUND_SECONDS), "--durability", "os")
