@@ -2,6 +2,7 @@
 #include "storage/rocks/rocks_table_files.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -26,7 +27,7 @@ namespace {
 // One table with a block for each row, of which the block cache has none.
 class PageCacheReads : public testing::Test {
  protected:
-  static constexpr int kRows = 200;
+  static constexpr int kRows = RocksEngine::kPageCacheReadsMax + 2;
   static constexpr int kLargeRow = 0;
 
   static std::string KeyOfRow(int row) {
@@ -47,17 +48,32 @@ class PageCacheReads : public testing::Test {
     }
     ASSERT_TRUE(engine_->Flush());
     table_ = FilesEndingWith(directory_ / "data", ".sst").at(0);
-    if (!IsCached(0)) GTEST_SKIP() << "the temporary directory's file system lacks RWF_NOWAIT";
+    fd_ = ::open(table_.c_str(), O_RDONLY | O_CLOEXEC);
+    bytes_ = std::filesystem::file_size(table_);
+    pages_ = ::mmap(nullptr, bytes_, PROT_READ, MAP_SHARED, fd_, 0);
+    // Otherwise the kernel could evict them at any time.
+    if (::mlock(pages_, bytes_) != 0) GTEST_SKIP() << "this process cannot lock memory";
+    char byte = 0;
+    const iovec into{.iov_base = &byte, .iov_len = 1};
+    if (::preadv2(fd_, &into, 1, 0, RWF_NOWAIT) != 1) {
+      GTEST_SKIP() << "the temporary directory's file system lacks RWF_NOWAIT";
+    }
     engine_->RenewPageCacheReads();
   }
 
-  bool IsCached(off_t offset) const {
-    const int fd = ::open(table_.c_str(), O_RDONLY | O_CLOEXEC);
-    char byte = 0;
-    const iovec into{.iov_base = &byte, .iov_len = 1};
-    const bool is_cached = ::preadv2(fd, &into, 1, offset, RWF_NOWAIT) == 1;
-    ::close(fd);
-    return is_cached;
+  void TearDown() override {
+    if (fd_ < 0) return;
+    ::munmap(pages_, bytes_);
+    ::close(fd_);
+  }
+
+  // False: the file system keeps the pages.
+  bool EmptyPageCache() {
+    ::munmap(pages_, bytes_);
+    ::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED);
+    pages_ = ::mmap(nullptr, bytes_, PROT_READ, MAP_SHARED, fd_, 0);
+    unsigned char is_resident = 0;
+    return ::mincore(pages_, 1, &is_resident) == 0 && is_resident == 0;
   }
 
   // Whether that tier has the row. An error or a wrong value fails the test.
@@ -73,6 +89,9 @@ class PageCacheReads : public testing::Test {
   TempDir directory_;
   std::unique_ptr<RocksEngine> engine_;
   std::filesystem::path table_;
+  int fd_ = -1;
+  size_t bytes_ = 0;
+  void* pages_ = nullptr;
 };
 
 TEST_F(PageCacheReads, AreLimitedUntilTheyAreRenewed) {
@@ -92,17 +111,15 @@ TEST_F(PageCacheReads, LeaveALargeBlockAndTheRowsAfterItToReaders) {
 }
 
 TEST_F(PageCacheReads, AnEmptiedPageCacheIsNoErrorAndNoDamage) {
-  const int fd = ::open(table_.c_str(), O_RDONLY | O_CLOEXEC);
-  ASSERT_EQ(::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
-  ::close(fd);
+  if (!EmptyPageCache()) GTEST_SKIP() << "the temporary directory is in memory";
   int refused = 0;
   for (int row = kRows - 1; row > 0; --row) {
     engine_->RenewPageCacheReads();
     refused += Has(row) ? 0 : 1;
     EXPECT_TRUE(Has(row, Tier::kDisk));
   }
-  // A refused read starts the disk, which may even be fast enough. So the number is only shown.
-  RecordProperty("refused", refused);
+  // Not always all, because the kernel starts to read what it refuses, and may finish in time.
+  EXPECT_GT(refused, 0);
   EXPECT_FALSE(engine_->Health().damaged.has_value());
 }
 

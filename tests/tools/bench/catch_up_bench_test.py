@@ -26,7 +26,9 @@ class CatchUpBenchTest(unittest.TestCase):
         self.assertNotEqual(crash["node"], replace["node"])
         for row in (crash, replace):
             self.assertGreater(row["ops_per_s"], 0, row)
-            self.assertGreater(row["records_copied"], 0, row)
+            self.assertGreater(row["in_sync_s"], 0, row)
+        # The crashed node gets hints instead.
+        self.assertGreater(replace["records_copied"], 0, replace)
         self.assertEqual((check["keys"], check["wrong"]), (load["keys"], 0))
 
     def test_a_spread_bucket_and_a_table_and_another_build(self):
