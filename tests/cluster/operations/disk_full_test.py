@@ -1,6 +1,8 @@
 """A small disk fills up: one node's is a tmpfs in a mount namespace of its own, the others' is the machine's. Writes go
 on through every node, nothing that was acknowledged is lost, and with room again the node catches up by itself."""
 
+import contextlib
+import glob
 import json
 import os
 import re
@@ -53,8 +55,22 @@ class DiskFullTest(unittest.TestCase):
         """Somebody else's file takes the room."""
         disk = os.statvfs(self.disk(node))
         room = (disk.f_bavail - disk.f_blocks * free_percent // 100) * disk.f_frsize
-        with open(os.path.join(self.disk(node), "somebody-elses"), "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, room)
+        with open(os.path.join(self.disk(node), "somebody-elses"), "ab") as file:
+            if room > 0:
+                os.posix_fallocate(file.fileno(), file.tell(), room)
+
+    def fill_for_good(self, node, free_percent):
+        """RocksDB allocates 70 MiB for its log, which a flush would give back. So this ends only with a log that has none."""
+        def is_done():
+            self.assertEqual(node.ctl("compact", "--member", node.name, seconds=SECONDS).returncode, harness.OK)
+            self.fill_to(node, free_percent)
+            with contextlib.suppress(FileNotFoundError):
+                if all(os.stat(log).st_blocks * 512 < 1 << 20 for log in glob.glob(self.disk(node) + "/*.log")):
+                    self.fill_to(node, free_percent)
+                    return True
+            return False
+
+        harness.wait_until(is_done, "a full disk", SECONDS)
 
     def test_a_full_disk_refuses_puts_alone_and_the_others_stand_in(self):
         with harness.Cluster(4, start=False) as cluster:
@@ -64,7 +80,7 @@ class DiskFullTest(unittest.TestCase):
             before = {"before%d" % i: "v" for i in range(50)}
             small.put_new(before)
 
-            self.fill_to(small, 3)
+            self.fill_for_good(small, 3)
             harness.wait_until(lambda: self.now(small, small, "now_out_of_room") == 1, "the reserve", SECONDS)
             self.assertIn("refuses writes other than deletes", small.log())
             shown = cluster.nodes[1].ctl("status")
