@@ -3,7 +3,7 @@ rate. Three nodes run on default settings, apart from memory_limit. Each phase p
 
   load     writes every key once
   healthy  measures what the nodes read and write for each of the client's writes
-  crash    kills a node that does not serve the client, starts it again, and waits for its Merkle trees and for `eddyctl repair --all --wait`
+  crash    kills a node without the client, starts it again, and waits for its Merkle trees and for `eddyctl repair --all --wait`
   replace  kills the other such node, replaces it with an empty node, and also waits for the transfer
   check    stops the client and the third node, and reads the keys from the two nodes that had to catch up
 
