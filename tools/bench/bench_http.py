@@ -75,4 +75,4 @@ def main(arguments: list[str]) -> None:
         show_json({"rows": rows})
         return
     show(["request", "us", "requests/s", *(["the other's us", "the other's requests/s"] if options.against else [])],
-         [[name, *map(count, figures)] for name, *figures in map(dict.values, rows)])
+         [[name, *map(count, figures)] for name, *figures in (row.values() for row in rows)])
