@@ -13,7 +13,8 @@ from typing import Any
 import script_cases
 from bench_clients import PATIENCE_SECONDS, packed
 from bench_console import check_programs, fail, folder_of, list_of, parser_of, positive, say, show, show_json
-from bench_servers import REDIS_PORT, RESP_PORT, Eddy, Redis, Servers, cpu_seconds, settle
+from bench_servers import REDIS_PORT, RESP_PORT, Eddy, Redis, Servers, settle
+from local_cluster import cpu_seconds
 
 SETTINGS = {"EDDY_BOOTSTRAP_DATABASES": "linearizable", "EDDY_LIMITS_DEADLINE_MS": "60000"}
 DATABASE = "1"
@@ -93,6 +94,7 @@ def measure_case(case: str, elements: int, eddy: Client, redis: Client) -> dict[
 
 
 def measure(options: argparse.Namespace, cases: list[str]) -> list[dict[str, Any]]:
+    rows = []
     with folder_of(options) as folder, contextlib.ExitStack() as stack:
         node = stack.enter_context(Eddy(options, folder, nodes=1, settings=SETTINGS))
         server = stack.enter_context(Servers(options, folder))
@@ -104,11 +106,10 @@ def measure(options: argparse.Namespace, cases: list[str]) -> list[dict[str, Any
                 eddy.seconds_for(words)
                 redis.seconds_for(words)
         settle(node)
-        rows = []
         for case in cases:
             rows.append(measure_case(case, options.elements, eddy, redis))
             say(options, "%(case)s: %(eddy_us)s us, ratio %(ratio)s" % rows[-1])
-        return rows
+    return rows
 
 
 def main(arguments: list[str]) -> None:
