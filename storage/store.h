@@ -162,6 +162,7 @@ class Store {
   void ShrinkCache(size_t bytes) { cache_.Shrink(bytes); }
   const RecordCache& cache() const { return cache_; }
   const HintLedger& hints() const { return hints_; }
+  const Census& census() const { return census_; }
   UndoLog& undo() { return undo_; }
 
  private:

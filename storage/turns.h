@@ -118,6 +118,7 @@ class Turns {
 
   void UseFormat(uint32_t common_format) { store_->UseFormat(common_format); }
   void FollowBuckets(TreeKeeper::Naming former) { store_->FollowBuckets(std::move(former)); }
+  const Census& census() const { return store_->census(); }
   UndoLog& undo() { return store_->undo(); }
   const UndoLog& undo() const { return store_->undo(); }
   void ShrinkCache(size_t bytes) { store_->ShrinkCache(bytes); }

@@ -282,6 +282,20 @@ AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_
   return page;
 }
 
+std::vector<storage::TokenSpan> SpansOfStoredKeys(const storage::Census& census,
+                                                  const wire::AdminRequest& request) {
+  const AdminAnswer arguments = AdminArgumentsOf(request);
+  if (!arguments) return {{0, UINT64_MAX}};
+  const auto buckets = ReadBucketNames(*arguments);
+  if (!buckets || buckets->empty()) return {{0, UINT64_MAX}};
+  // The row of a database's log lies in a bucket of transactions.
+  const bool may_have_log = std::ranges::any_of(*buckets, storage::BucketDirectory::IsColocated);
+  const auto matches = [&](std::string_view bucket) {
+    return buckets->contains(bucket) || (may_have_log && storage::HoldsTransactions(bucket));
+  };
+  return census.AllSpansWhere(matches, /*skips_tombstones=*/true);
+}
+
 AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
                              const nlohmann::ordered_json& arguments) {
   const auto ranges = ReadSlotRanges(arguments);

@@ -2,10 +2,13 @@
 // scan the engine, so they run beside the loop (server/store/inspector.h).
 #pragma once
 
+#include <vector>
+
 #include <nlohmann/json.hpp>
 
 #include "base/time.h"
 #include "server/admin/admin_calls.h"
+#include "storage/census/census.h"
 #include "storage/engine.h"
 
 namespace eddy::server {
@@ -28,5 +31,8 @@ AdminAnswer CountBucketsPage(storage::Engine* engine, WallTime now,
 // `context_base64` if a delete with that context removes the values. `cursor` is there unless the
 // scan is complete.
 AdminAnswer ListStoredKeysPage(storage::Engine* engine, const nlohmann::ordered_json& arguments);
+// The tokens at which that call can find a record. Loop thread only.
+std::vector<storage::TokenSpan> SpansOfStoredKeys(const storage::Census& census,
+                                                  const wire::AdminRequest& request);
 
 }  // namespace eddy::server

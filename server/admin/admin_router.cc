@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "ring/machine.h"
 #include "server/admin/admin.h"
+#include "server/admin/admin_buckets.h"
 #include "server/admin/admin_looks.h"
 #include "server/admin/admin_process.h"
 #include "server/admin/admin_table.h"
@@ -18,6 +19,7 @@
 #include "server/admin/cluster_answers.h"
 #include "server/admin/settings/database_use.h"
 #include "server/api/key_lister.h"
+#include "server/store/narrowed_engine.h"
 
 namespace eddy::server {
 
@@ -87,8 +89,19 @@ void AdminRouter::Run(wire::AdminRequest request, Front::Answered answered) {
 }
 
 void AdminRouter::ListKeys(wire::KeyListRequest request, Front::Listed listed) {
-  RunOnInspector<wire::KeyListRequest, wire::KeyListReply>(&parts_.inspector, std::move(request),
-                                                           server::ListKeys, std::move(listed));
+  const auto matches = [&](std::string_view bucket) { return bucket == request.bucket; };
+  std::vector<storage::TokenSpan> spans = {{0, UINT64_MAX}};
+  if (!request.bucket.empty()) {
+    spans =
+        parts_.shard.store().turns().census().AllSpansWhere(matches, /*skips_tombstones=*/false);
+  }
+  RunOnInspector<wire::KeyListRequest, wire::KeyListReply>(
+      &parts_.inspector, std::move(request),
+      [spans = std::move(spans)](storage::Engine* engine, const wire::KeyListRequest& asked) {
+        NarrowedEngine narrowed(engine, spans);
+        return server::ListKeys(&narrowed, asked);
+      },
+      std::move(listed));
 }
 
 void AdminRouter::RunHere(wire::AdminRequest request, Front::Answered answered) {
@@ -186,10 +199,16 @@ void AdminRouter::RunOnRows(wire::AdminRequest request, Front::Answered answered
   subject.actor = parts_.shard.node().actor();
   subject.writers = parts_.monitor.writer_names().names();
   subject.writers[subject.actor] = context_.config.name;
+  std::vector<storage::TokenSpan> spans = {{0, UINT64_MAX}};
+  if (request.call == "buckets.stored") {
+    spans = SpansOfStoredKeys(parts_.shard.store().turns().census(), request);
+  }
   RunOnInspector<wire::AdminRequest, wire::AdminReply>(
       &parts_.inspector, std::move(request),
-      [subject = std::move(subject)](storage::Engine* engine, const wire::AdminRequest& asked) {
-        return RunLook(engine, subject, asked);
+      [subject = std::move(subject), spans = std::move(spans)](storage::Engine* engine,
+                                                               const wire::AdminRequest& asked) {
+        NarrowedEngine narrowed(engine, spans);
+        return RunLook(&narrowed, subject, asked);
       },
       std::move(answered));
 }

@@ -36,7 +36,7 @@ void BucketDirectory::Replace(std::string_view key, const BucketTally::Row& befo
   const bool was_live = was_there && !before.lifetime.is_tombstone;
   const bool is_live = is_there && !after.lifetime.is_tombstone;
   if (was_live != is_live) CountLiveRow(BucketIn(key), after.token, is_live);
-  if (was_there == is_there && !(is_table && is_there)) return;
+  if (was_there == is_there && was_live == is_live && !(is_table && is_there)) return;
   const std::string_view name = BucketIn(key);
   const uint64_t hash = Hash64(name);
   auto bucket = std::ranges::lower_bound(buckets_, hash, {}, &Bucket::hash);
@@ -59,6 +59,8 @@ void BucketDirectory::Replace(std::string_view key, const BucketTally::Row& befo
     ++bucket->items;
     bucket->item_bytes += after.bytes;
   }
+  if (!is_table && was_live) bucket->items -= std::min<uint64_t>(bucket->items, 1);
+  if (!is_table && is_live) ++bucket->items;
   if (!was_there) AddRow(&*bucket, after.token);
   if (!is_there) RemoveRow(&*bucket, after.token);
   if (bucket->rows == 0) buckets_.erase(bucket);
@@ -143,6 +145,11 @@ std::optional<std::vector<TokenSpan>> BucketDirectory::SpansWhere(const BucketFi
   }
   NormalizeSpans(&spans);
   return spans;
+}
+
+bool BucketDirectory::HasOnlyTombstones(std::string_view bucket) const {
+  const Bucket* const found = Find(bucket);
+  return is_exact_ && found != nullptr && found->items == 0 && !IsOrderedBucket(bucket);
 }
 
 KeyTotals BucketDirectory::TotalsOfTable(std::string_view bucket) const {

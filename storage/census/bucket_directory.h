@@ -42,6 +42,8 @@ class BucketDirectory {
   using BucketFilter = std::function<bool(std::string_view bucket)>;
   std::optional<std::vector<TokenSpan>> SpansWhere(const BucketFilter& matches,
                                                    TokenSpan within) const;
+  // Whether all its rows here are known to be tombstones.
+  bool HasOnlyTombstones(std::string_view bucket) const;
   bool Lists(std::string_view bucket) const { return Find(bucket) != nullptr; }
   // False: buckets that are not listed may have rows too.
   bool lists_all() const { return lists_all_; }
@@ -63,9 +65,8 @@ class BucketDirectory {
     bool is_large = false;
     std::vector<Place> places = {};  // ascending; empty if it is large
     std::string name = {};
-    // Only of a table.
-    uint64_t items = 0;
-    uint64_t item_bytes = 0;
+    uint64_t items = 0;       // of a table, its live items; else the rows that are no tombstones
+    uint64_t item_bytes = 0;  // only of a table
   };
 
   const Bucket* Find(std::string_view name) const;

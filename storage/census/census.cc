@@ -93,15 +93,36 @@ std::optional<std::vector<TokenSpan>> Census::SpansWhere(const BucketFilter& mat
   return directory.SpansWhere(matches, within);
 }
 
-std::vector<bool> Census::PartitionsWith(const BucketFilter& matches) const {
+std::vector<TokenSpan> Census::AllSpansWhere(const BucketFilter& matches,
+                                             bool skips_tombstones) const {
   const bool may_be_unlisted = MayBeUnlisted(matches);
-  std::vector<bool> partitions(counts_.size(), true);
+  std::vector<TokenSpan> all;
   for (size_t partition = 0; partition < counts_.size(); ++partition) {
-    if (!counts_[partition]) continue;
-    const BucketDirectory& directory = counts_[partition]->directory();
-    if (!directory.lists_all() && may_be_unlisted) continue;
-    const auto spans = directory.SpansWhere(matches, SpanOfPartition(partition, partition_bits_));
-    partitions[partition] = !spans || !spans->empty();
+    const TokenSpan whole = SpanOfPartition(partition, partition_bits_);
+    std::optional<std::vector<TokenSpan>> spans;
+    if (counts_[partition] && (counts_[partition]->directory().lists_all() || !may_be_unlisted)) {
+      const BucketDirectory& directory = counts_[partition]->directory();
+      const auto is_wanted = [&](std::string_view bucket) {
+        return matches(bucket) && !(skips_tombstones && directory.HasOnlyTombstones(bucket));
+      };
+      spans = directory.SpansWhere(is_wanted, whole);
+    }
+    if (spans) {
+      all.insert(all.end(), spans->begin(), spans->end());
+    } else if (!all.empty() && all.back().last + 1 == whole.first) {
+      all.back().last = whole.last;
+    } else {
+      all.push_back(whole);
+    }
+  }
+  return all;
+}
+
+std::vector<bool> Census::PartitionsWith(const BucketFilter& matches) const {
+  std::vector<bool> partitions(counts_.size());
+  for (const TokenSpan& span : AllSpansWhere(matches, /*skips_tombstones=*/false)) {
+    std::fill(partitions.begin() + PartitionOf(span.first),
+              partitions.begin() + PartitionOf(span.last) + 1, true);
   }
   return partitions;
 }

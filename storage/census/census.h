@@ -72,6 +72,8 @@ class Census {
   using BucketFilter = BucketDirectory::BucketFilter;
   std::optional<std::vector<TokenSpan>> SpansWhere(const BucketFilter& matches,
                                                    TokenSpan within) const;
+  // Likewise in all partitions. `skips_tombstones`: the spans may leave them out.
+  std::vector<TokenSpan> AllSpansWhere(const BucketFilter& matches, bool skips_tombstones) const;
   // By partition, whether it may have a row of such a bucket.
   std::vector<bool> PartitionsWith(const BucketFilter& matches) const;
 

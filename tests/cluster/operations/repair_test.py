@@ -192,6 +192,35 @@ class RepairTest(unittest.TestCase):
                 self.repair(n1)
                 self.assertEqual(self.counters([n3], "trees_built"), 0)
 
+    def test_settings_of_a_small_bucket_read_no_other_data(self):
+        with harness.Cluster(3) as cluster:
+            n1 = cluster.nodes[0]
+            values, value_bytes = 200, 50_000
+            with harness.RespClient(n1.address) as client:
+                for i in range(values):
+                    client.ask("SET", "k%d" % i, os.urandom(value_bytes))
+
+            def done(*words):
+                ended = n1.ctl(*words, seconds=REPAIR_SECONDS)
+                self.assertEqual(ended.returncode, harness.OK, ended)
+                return ended.stdout
+
+            def bytes_read():
+                harness.wait_until(lambda: not json.loads(done("tasks", "--json"))["tasks"], "the end of all tasks", REPAIR_SECONDS)
+                with open("/proc/%d/io" % n1.process.pid) as file:
+                    return int(file.readline().split()[1])
+
+            self.repair(n1)
+            done("compact")
+            before, built = bytes_read(), self.counters([n1], "trees_built")
+            done("bucket", "create", "locks", "consistency=linearizable")
+            done("bucket", "create", "small", "n=1")
+            for key in "abc":
+                done("put", key, "value", "--bucket", "small")
+            done("bucket", "drop", "small", "--yes")
+            self.assertLess(bytes_read() - before, values * value_bytes / 2)
+            self.assertEqual(self.counters([n1], "trees_built"), built)
+
     def test_status_and_mistakes(self):
         with harness.Cluster(3) as cluster:
             n1, n2, n3 = cluster.nodes

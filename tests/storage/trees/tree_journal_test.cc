@@ -212,6 +212,15 @@ TEST_F(JournaledTrees, MoveRowsUnderWritesAndFurtherChanges) {
   }
 }
 
+TEST_F(JournaledTrees, BeyondTheNamesThatTheCensusKeepsOnlyCrowdedPartitionsAreRead) {
+  CountAll();
+  for (int bucket = 0; bucket < 4000; ++bucket)
+    Put(std::string(200, 'b') + std::to_string(bucket), 1);
+  SetReplicasOfSmall(2);
+  EXPECT_EQ(trees_->known(), kPartitions - 1);
+  EXPECT_FALSE(trees_->IsKnown(0));
+}
+
 TEST_F(JournaledTrees, AScanSkipsTheRowsOfUnwantedTrees) {
   PutSome(100);
   CountAll();

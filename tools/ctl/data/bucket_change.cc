@@ -28,6 +28,7 @@
 #include "tools/ctl/data/bucket_usage.h"
 #include "tools/ctl/data/database_changes.h"
 #include "tools/ctl/data/log_removal.h"
+#include "tools/ctl/data/occupied_buckets.h"
 #include "tools/ctl/each_member.h"
 #include "tools/ctl/session.h"
 #include "tools/ctl/wait.h"
@@ -88,7 +89,17 @@ Result<std::vector<std::string>> CountLosses(const GlobalOptions& global, const 
                          : InferRegionChanges(change, ShownRegionsWithData(*status));
   }
   std::vector<std::string> losses;
-  if (MayLoseData(change)) {
+  const auto changes_only_empty_buckets = [&] {
+    const std::string prefix = SettingOf("");
+    for (const auto& [name, value] : changes.items()) {
+      if (!name.starts_with(prefix) ||
+          !IsEmptyBucket(global, *status, name.substr(prefix.size()))) {
+        return false;
+      }
+    }
+    return true;
+  };
+  if (MayLoseData(change) && !changes_only_empty_buckets()) {
     const auto usage = EstimateUsage(global, *status, BucketSettings(change.before));
     losses = usage ? LossesOf(change, *usage) : std::vector{SayUncounted(usage.error())};
   }

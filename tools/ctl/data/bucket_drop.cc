@@ -33,7 +33,8 @@ std::string SayDrop(const GlobalOptions& global, const Json& settings, const std
   const auto status = AskStatus(global);
   if (!status) return SayUncounted(status.error());
   const BucketSettings buckets(BucketsAfter(settings));
-  auto usage = EstimateUsage(global, *status, buckets);
+  auto usage = IsEmptyBucket(global, *status, bucket) ? UsageByBucket()
+                                                      : EstimateUsage(global, *status, buckets);
   const std::string held = usage ? SayKeys((*usage)[bucket].keys, (*usage)[bucket].bytes)
                                  : fmt::format("not counted ({})", usage.error().text);
   return fmt::format("This permanently deletes every key of bucket {} on all nodes: {}.",
@@ -125,6 +126,7 @@ ExitCode DropBucket(const GlobalOptions& global, const std::string& bucket, bool
       return ExitCode::kInterrupted;
     }
     if (pass.error) return unfinished(*pass.error, ExitCode::kPartial);
+    if (pass.live > 0 && !MayStoreValues(global, bucket)) break;
   }
   progress.Hide();
   if (Status rest = DeleteStoredValues(global, bucket); !rest) {
